@@ -104,7 +104,7 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
     const PartitionId id = *source.due.begin();
     source.due.erase(source.due.begin());
     const Replica* const replica = replicas_.find(id);
-    if (replica == nullptr || replica->truncating) continue;  // asked again when it is cut
+    if (replica == nullptr || replica->truncating || replica->lacks_producers) continue;  // due again after that
     const bool damaged = !replica->partition->damage().empty();
     const LogPosition position = replica->partition->flushed_position();
     if (!damaged && position != replica->partition->position()) {  // it led, and not all that it took is durable
@@ -162,7 +162,7 @@ bool Fetcher::counts(Source& source, const PartitionId& id, std::uint64_t number
 
 bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
   Replica* const replica = replicas_.find(item.partition);
-  if (replica == nullptr || !source.followed.contains(item.partition)) return false;
+  if (replica == nullptr || replica->lacks_producers || !source.followed.contains(item.partition)) return false;
   const Instant now = timer_.now();
   const auto later = [&](Duration pause) {
     source.later[item.partition] = now + pause;
@@ -201,6 +201,9 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
   // An answer from before the last election: the new leader is asked anyway.
   if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
   if (item.verdict == Verdict::diverges) {
+    // A crash left a new copy with only some of its first markers (K18).
+    if (replica->core.observes() && item.position.end < replica->partition->log_start())
+      return begin_again(item.partition, replica->partition->log_start()) ? false : later(retry_pause);
     cut(item.partition, *replica, item.position);
     return false;
   }
@@ -219,7 +222,7 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
 bool Fetcher::append(Replica& replica, const Item& item) {
   Partition& partition = *replica.partition;
   for (const auto& marker : item.markers)
-    if (marker.epoch > partition.position().epoch) partition.begin_epoch(marker.epoch, marker.voters);
+    if (marker.epoch > partition.position().epoch) partition.add_marker(marker);
   const std::int16_t error = item.batches.empty() ? 0 : partition.append_replicated(item.batches, item.append_ms);
   if (error != 0) {
     if (!std::exchange(replica.refuses, true))
@@ -235,17 +238,22 @@ bool Fetcher::append(Replica& replica, const Item& item) {
 
 Duration Fetcher::pause() const { return store_.full() ? full_pause : retry_pause; }
 
-// Nothing that it has is of use: it is damaged, or ends before the leader's log begins. False: not yet.
+// Drops a log that is damaged, or that ends before the leader's begins. False: not yet.
 bool Fetcher::begin_again(const PartitionId& id, Offset base) {
-  Replica* replica = replicas_.find(id);
-  if (!replica->core.observes()) {
-    LOG(warning, "{}: this replica ends at {}, and the leader has nothing before {}: copying it again",
-        disklog::partition_path(id), replica->partition->end().value(), base.value());
-    replicas_.observe(timer_.now(), id);
-    return false;
+  Replica& replica = *replicas_.find(id);
+  Partition& partition = *replica.partition;
+  if (replica.truncating) return false;
+  if (replica.core.observes() && !replica.core.skips()) {
+    if (!replica.core.informed()) return false;
+    partition.note_vote(replica.core.epoch(), observer);  // an earlier leader may end before `base`
+  } else {
+    if (!partition.damage().empty()) return false;  // it observes from the end of this turn
+    if (!replica.core.skips())
+      LOG(warning, "{}: this replica ends at {}, and the leader has deleted all before {}: continuing there",
+          disklog::partition_path(id), partition.end().value(), base.value());
+    replicas_.skip(replica);
   }
-  if (!replica->core.informed() || replica->truncating) return false;
-  replica->truncating = true;
+  replica.truncating = true;
   store_.restart(id, base, cut_done(id));
   return true;
 }

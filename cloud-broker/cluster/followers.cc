@@ -20,8 +20,8 @@ constexpr Duration watermark_delay = milliseconds(10);  // data usually comes so
 raft::Position known_position(const Partition& partition, LeaderEpoch epoch) {
   const auto epochs = partition.epochs();
   if (epochs.empty()) return {};
-  // Of a copy that has only begun.
-  if (epoch.value() < 0) return {epoch, std::max(epochs.front().start, partition.log_start())};
+  // A new copy holds nothing that could differ. It may begin at the log start of an earlier leader.
+  if (epoch.value() < 0) return {epoch, partition.end()};
   if (epochs.front().epoch > epoch) return {LeaderEpoch{-1}, epochs.front().start};
   const EpochEnd known = partition.end_offset_for_epoch(epoch);
   return {known.epoch, known.end};

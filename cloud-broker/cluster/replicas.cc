@@ -10,6 +10,22 @@ namespace edgelog::broker::cluster {
 namespace {
 constexpr std::size_t items_max = 10'000;  // of one message
 constexpr std::size_t early_max = 10'000;
+
+std::optional<raft::Position> saved_floor(const Partition& partition) {
+  const disklog::VoteFloor& floor = partition.vote_floor();
+  return floor.set ? std::optional(raft::Position{floor.epoch, floor.end}) : std::nullopt;
+}
+
+void save_vote(Replica& replica, const raft::Vote& vote) {
+  // After a crash it votes for nobody else in this epoch, so the candidate need not be stored.
+  if (const auto floor = replica.core.floor())
+    replica.partition->note_vote(vote.epoch, observer, {true, floor->epoch, floor->end});
+  else
+    replica.partition->note_vote(vote.epoch, vote.candidate);
+}
+
+// K19: the first marker arrives only after the producers.
+bool lacks_producers(const Replica& replica) { return replica.core.skips() && replica.partition->epochs().empty(); }
 }  // namespace
 
 Replicas::Replicas(Store& store, NodeId self, std::uint64_t seed, Events events)
@@ -38,13 +54,15 @@ void Replicas::open(Instant now, Partition& partition, std::vector<NodeId> voter
   const raft::Saved saved{{partition.term(), observes ? NodeId{-1} : partition.vote()},
                           whole ? to_raft(partition.flushed_position()) : no_log,
                           whole ? partition.committed() : no_log.end,
-                          observes};
+                          observes,
+                          saved_floor(partition)};
   if (observes) observers_.insert(partition.id());
   raft::Core core({self_, std::move(voters)}, saved, prng_.next());
   partition.set_leading(false);
   auto& replica = replicas_[partition.id()];
   ASSERT(!replica);
   replica = std::make_unique<Replica>(Replica{&partition, std::move(core)});
+  replica->lacks_producers = lacks_producers(*replica);
   if (replica->core.deadline() != never) deadlines_.emplace(replica->core.deadline(), partition.id());
   for (const NodeId peer : heard_)
     step(*replica, [&](raft::Core& raft, raft::Effects& out) { raft.peer_heard(now, peer, out); });
@@ -126,7 +144,7 @@ void Replicas::resign_all(Instant now) {
 void Replicas::observe(Instant now, const PartitionId& id) {
   Replica& replica = *replicas_.at(id);
   const bool damaged_since = !replica.partition->damage().empty() && replica.core.log() != no_log;
-  if (replica.core.observes() && !damaged_since) return;
+  if (replica.core.observes() && !replica.core.skips() && !damaged_since) return;
   step(replica, [&](raft::Core& core, raft::Effects& out) { core.resign(now, out); });
   replica.partition->note_vote(replica.partition->term(), observer);
   open_again(now, replica);
@@ -158,6 +176,17 @@ void Replicas::join(Replica& replica) {
   });
 }
 
+void Replicas::skip(Replica& replica) {
+  step(replica, [](raft::Core& core, raft::Effects& out) { core.skip(out); });
+  observers_.insert(replica.partition->id());
+}
+
+void Replicas::producers_stored(Replica& replica) {
+  replica.lacks_producers = false;
+  changed_.insert(replica.partition->id());
+  events_.turn_soon();
+}
+
 void Replicas::look_for_damage(Instant now) {
   const std::int64_t damaged = store_.metrics().damaged_partitions.value();
   if (std::exchange(damaged_, damaged) == damaged) return;
@@ -174,6 +203,7 @@ void Replicas::begin_epoch(Replica& replica, LeaderEpoch epoch) {
 
 void Replicas::truncated(Replica& replica) {
   replica.truncating = false;
+  replica.lacks_producers = lacks_producers(replica);
   // What was committed in a copy does not bind the one that follows.
   if (replica.partition->committed() < replica.core.committed()) return open_again(now_, replica);
   const auto marker = std::exchange(replica.marker, std::nullopt);
@@ -191,7 +221,7 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
   }
   if (replica.core.leads()) partition.log().set_kept_by_all(replica.core.kept_by_all());
   if (effects.vote) {
-    partition.note_vote(effects.vote->epoch, effects.vote->candidate);
+    save_vote(replica, *effects.vote);
     voted_ = true;
   }
   if (effects.marker) {

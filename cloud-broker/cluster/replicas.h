@@ -34,6 +34,8 @@ struct Replica {
   std::map<NodeId, Offset> had = {};  // what followers had of what is committed
   // K16: it votes again, but that is not on its disk yet.
   bool joins = false;
+  // K19: it skips deleted records, and fetches nothing until it has stored their producers.
+  bool lacks_producers = false;
   // K12: this broker shall not keep it, and its positions do not count. Its leader agreed in this epoch.
   bool leaves = false;
   std::optional<LeaderEpoch> released = {};
@@ -68,6 +70,9 @@ class Replicas {
   const std::set<PartitionId>& observers() const { return observers_; }
   void observe(Instant now, const PartitionId& id);
   void join(Replica& replica);
+  // K19: its leader has deleted what it lacks. It observes without losing its vote.
+  void skip(Replica& replica);
+  void producers_stored(Replica& replica);
 
   void heard(Instant now, NodeId peer);
   void lost(Instant now, NodeId peer);

@@ -1,5 +1,6 @@
 #include "cloud-broker/cluster/restorer.h"
 
+#include "cloud-broker/partition/partition_log.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker::cluster {
@@ -10,13 +11,19 @@ constexpr std::size_t asking_max = 64;
 constexpr Duration answer_timeout = seconds(5);
 constexpr Duration refused_pause = seconds(1);
 constexpr ProducerId before_all{INT64_MIN};
+
+// A replica that skips takes them before its first record (K19), any other observer after its last.
+bool wants_producers(const Replica& replica) {
+  if (replica.truncating) return false;
+  return replica.core.skips() ? replica.lacks_producers && replica.core.leader() : replica.core.restored();
+}
 }  // namespace
 
 void Restorer::answer(Replicas& replicas, const ProducersRequest& request,
                       const std::function<void(const ProducersResponse&)>& done) {
   const Replica* const replica = replicas.find(request.partition);
   ProducersResponse response{false, no_producer, {}};
-  if (replica == nullptr || !replica->core.confirmed() || replica->core.epoch() != request.epoch) return done(response);
+  if (replica == nullptr || !replica->core.leads() || replica->core.epoch() != request.epoch) return done(response);
   const Buffer page = replica->partition->producers_after(request.after, page_ids, response.last);
   response.leads = true;
   response.producers = page;
@@ -28,15 +35,12 @@ void Restorer::end_of_turn(const std::function<bool(const PartitionId&)>& may_jo
   const std::set<PartitionId> observers = replicas_.observers();
   for (const PartitionId& id : observers) {
     Replica& replica = *replicas_.find(id);
-    if (!replica.core.restored()) continue;
-    Copy& copy = copies_[id];
-    if (copy.asking || copy.ask_at > timer_.now()) continue;
-    if (copy.epoch != replica.core.epoch()) copy = {replica.core.epoch(), false, before_all, {}, copy.ask_at};
-    if (!copy.snapshot) {
-      ask(id, replica, copy);
-    } else if (!replica.partition->remembers(*copy.snapshot)) {
-      store_.save();
-    } else if (replica.core.committed() >= *copy.snapshot && may_join(id)) {
+    if (replica.lacks_producers) {
+      if (store_producers(id, replica)) replicas_.producers_stored(replica);
+      continue;
+    }
+    if (replica.truncating || !replica.core.restored()) continue;
+    if ((replica.core.skips() || store_producers(id, replica)) && may_join(id)) {
       replicas_.join(replica);
       copies_.erase(id);
     }
@@ -44,6 +48,22 @@ void Restorer::end_of_turn(const std::function<bool(const PartitionId&)>& may_jo
   if (!replicas_.observers().empty()) return;
   copies_.clear();
   LOG(info, "all data is copied: this broker votes in all of its partitions");
+}
+
+bool Restorer::store_producers(const PartitionId& id, const Replica& replica) {
+  if (!wants_producers(replica)) return false;
+  Copy& copy = copies_[id];
+  if (copy.asking || copy.ask_at > timer_.now()) return false;
+  const std::uint64_t truncations = replica.partition->log().truncations();
+  if (copy.epoch != replica.core.epoch() || copy.truncations != truncations)
+    copy = {replica.core.epoch(), false, before_all, {}, copy.ask_at, truncations};
+  if (!copy.snapshot) {
+    ask(id, replica, copy);
+    return false;
+  }
+  const bool durable = replica.partition->remembers(*copy.snapshot);
+  if (!durable) store_.save();
+  return durable && replica.partition->committed() >= *copy.snapshot;
 }
 
 void Restorer::ask(const PartitionId& id, const Replica& replica, Copy& copy) {
@@ -66,9 +86,14 @@ void Restorer::take(const PartitionId& id, LeaderEpoch epoch, ProducerId after, 
   if (found == copies_.end() || !found->second.asking || found->second.after != after) return;
   Copy& copy = found->second;
   copy.asking = false;
-  const Replica* const replica = replicas_.find(id);
+  Replica* const replica = replicas_.find(id);
   if (replica == nullptr) return void(copies_.erase(found));
-  if (response == nullptr || !response->leads || !replica->core.restored() || replica->core.epoch() != epoch) return;
+  if (response == nullptr || !wants_producers(*replica) || replica->core.epoch() != epoch) return;
+  if (copy.truncations != replica->partition->log().truncations()) return;
+  if (!response->leads) {
+    return replicas_.step(
+        *replica, [this](raft::Core& core, raft::Effects& out) { core.not_leader(timer_.now(), *core.leader(), out); });
+  }
   const auto snapshot = replica->partition->take_producers(response->producers, response->last == no_producer);
   if (!snapshot) {
     if (copy.ask_at == Instant{})
@@ -78,6 +103,7 @@ void Restorer::take(const PartitionId& id, LeaderEpoch epoch, ProducerId after, 
     return;
   }
   copy.after = response->last;
+  copy.truncations = replica->partition->log().truncations();
   if (response->last == no_producer) copy.snapshot = *snapshot;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // Brings this broker's observers back among the voters: when a replica has all that its leader vouched for, it takes
-// over the leader's producers too, waits until a checkpoint has them, and joins. Shard thread only.
+// over the leader's producers too, waits until a checkpoint has them, and joins. One that skips deleted records takes
+// the producers first. Shard thread only.
 #include <map>
 #include <optional>
 
@@ -29,7 +30,10 @@ class Restorer {
     ProducerId after;
     std::optional<Offset> snapshot;  // where all producers were written down
     Instant ask_at{};                // not earlier: the disk refused them. The next ping wakes this broker soon enough
+    std::uint64_t truncations = 0;   // of the log; another one drops what was taken
   };
+  // Takes the next step. True: neither a crash nor a truncation can take the leader's producers back.
+  bool store_producers(const PartitionId& id, const Replica& replica);
   void ask(const PartitionId& id, const Replica& replica, Copy& copy);
   void take(const PartitionId& id, LeaderEpoch epoch, ProducerId after, const ProducersResponse* response);
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cloud-broker/log/journal.h"
+#include "cloud-broker/log/manifest.h"
 
 namespace edgelog::broker::disklog {
 
@@ -81,7 +82,10 @@ struct Vote {
   static constexpr MetaKind kind = MetaKind::vote;
   LeaderEpoch epoch;
   NodeId candidate{-1};
-  static void fields(auto& c, auto&& f) { f(c.epoch), f(c.candidate); }
+  VoteFloor floor = {};
+  static void fields(auto& c, auto&& f) {
+    f(c.epoch), f(c.candidate), f(c.floor.set), f(c.floor.epoch), f(c.floor.end);
+  }
 };
 
 // What follows `to` is gone, and so are markers above `epoch`. The segment that held `to` is closed there, and a new

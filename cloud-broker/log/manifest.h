@@ -80,6 +80,20 @@ struct Manifest {
   }
 };
 
+// Where a replica's log ended before it skipped deleted records. It votes for no shorter log (common/raft, R7).
+struct VoteFloor {
+  bool set = false;
+  LeaderEpoch epoch{0};
+  Offset end{0};
+  bool operator==(const VoteFloor&) const = default;
+  template <class V>
+  static void describe(V& v, auto& m) {
+    v.field(m.set);
+    v.field(m.epoch);
+    v.field(m.end);
+  }
+};
+
 // Where a partition stood: everything before is in its segments, durable.
 struct FlushedPosition {
   PartitionId partition;
@@ -94,6 +108,7 @@ struct FlushedPosition {
   LeaderEpoch term{-1};                  // the latest epoch that the replica knows of
   NodeId vote{-1};                       // whom it voted for in that
   std::vector<EpochStart> markers = {};  // those that the manifest may lack
+  VoteFloor floor = {};
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.partition);
@@ -108,6 +123,7 @@ struct FlushedPosition {
     v.field(m.term, wire::since(2));
     v.field(m.vote, wire::since(2));
     v.field(m.markers, wire::since(2));
+    v.field(m.floor, wire::since(3));
   }
 };
 

@@ -18,7 +18,8 @@ namespace edgelog::broker::disklog {
 enum class SealedKind : std::uint8_t { manifest = 'M', checkpoint = 'C', producers = 'P', index = 'I' };
 // The format of what is written; lower ones are read too.
 constexpr std::uint8_t sealed_format(SealedKind kind) {
-  return kind == SealedKind::manifest || kind == SealedKind::checkpoint ? 2 : 1;
+  if (kind == SealedKind::checkpoint) return 3;
+  return kind == SealedKind::manifest ? 2 : 1;
 }
 
 // Of two copies, the one that must stay while the other is written.

@@ -7,15 +7,20 @@
 
 namespace edgelog::broker {
 
-void PartitionLog::note_vote(LeaderEpoch epoch, NodeId candidate) {
+void PartitionLog::note_vote(LeaderEpoch epoch, NodeId candidate, disklog::VoteFloor floor) {
   ASSERT(epoch > term_ || (epoch == term_ && (vote_ == candidate || vote_.value() < 0 || candidate == observer)));
-  if (epoch == term_ && vote_ == candidate) return;
+  if (epoch == term_ && vote_ == candidate && vote_floor_ == floor) return;
   term_ = epoch;
   vote_ = candidate;
-  change(disklog::Vote{epoch, candidate});
+  vote_floor_ = floor;
+  change(disklog::Vote{epoch, candidate, floor});
 }
 
-void PartitionLog::begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters) {
+void PartitionLog::add_marker(disklog::EpochStart marker) {
+  auto& [epoch, start, voters] = marker;
+  // Compaction may have left nothing before it. Only a log without records takes a marker from before its end.
+  if (start > end_ || end_ > segments_.front().info.base) start = end_;
+  if (!epochs_.empty()) start = std::max(start, epochs_.back().start);
   ASSERT(epoch > last_epoch() && !truncating());
   // A follower that catches up gets markers of epochs before the one that it knows of.
   if (epoch > term_) {
@@ -25,10 +30,10 @@ void PartitionLog::begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters) {
   // Where this replica is the only voter, all before is committed, and markers that nothing followed say nothing any
   // more. With others they stay: a replica's position depends on them.
   if (!epochs_.empty() && epochs_.back().voters == voters && voters.size() == 1) {
-    while (!epochs_.empty() && epochs_.back().start == end_) epochs_.pop_back();
+    while (!epochs_.empty() && epochs_.back().start == start) epochs_.pop_back();
   }
-  epochs_.push_back({epoch, end_, std::move(voters)});
-  change(disklog::MarkerChange{epoch, end_, epochs_.back().voters});
+  change(disklog::MarkerChange{epoch, start, voters});
+  epochs_.push_back(std::move(marker));
 }
 
 void PartitionLog::commit(Offset offset) { committed_ = std::max(committed_, std::min(offset, written())); }

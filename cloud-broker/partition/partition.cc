@@ -43,7 +43,11 @@ std::size_t Partition::producer_count() const { return log_->producers().size();
 LogPosition Partition::position() const { return log_->position(); }
 LogPosition Partition::flushed_position() const { return log_->flushed_position(); }
 NodeId Partition::vote() const { return log_->vote(); }
-void Partition::note_vote(LeaderEpoch epoch, NodeId candidate) { log_->note_vote(epoch, candidate); }
+void Partition::note_vote(LeaderEpoch epoch, NodeId candidate, disklog::VoteFloor floor) {
+  log_->note_vote(epoch, candidate, floor);
+}
+const disklog::VoteFloor& Partition::vote_floor() const { return log_->vote_floor(); }
+void Partition::add_marker(const disklog::EpochStart& marker) { log_->add_marker(marker); }
 void Partition::begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters) {
   log_->begin_epoch(epoch, std::move(voters));
 }

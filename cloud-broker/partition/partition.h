@@ -121,9 +121,12 @@ class Partition {
   // The latest epoch that this replica knows of, and whom it voted for in it (-1: nobody; or `observer`).
   LeaderEpoch term() const { return leader_epoch(); }
   NodeId vote() const;
-  void note_vote(LeaderEpoch epoch, NodeId candidate);
-  // Puts the marker of a new epoch at the end: a leader its own, a follower its leader's.
+  void note_vote(LeaderEpoch epoch, NodeId candidate, disklog::VoteFloor floor = {});
+  const disklog::VoteFloor& vote_floor() const;  // set only where the vote is `observer`
+  // Puts a leader's marker of its new epoch at the end.
   void begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters);
+  // A follower's copy of it. It starts before the end where this log began after the epoch did.
+  void add_marker(const disklog::EpochStart& marker);
   std::span<const disklog::EpochStart> epochs() const;
   // What is below log start stays until its segment goes. A follower that is behind reads it from kept_from() on; a new
   // copy begins at the batch that holds log start.

@@ -58,8 +58,9 @@ class PartitionLog {
     leading_ = leading;
     if (!leading) recent_.clear();
   }
-  void note_vote(LeaderEpoch epoch, NodeId candidate);
-  void begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters);
+  void note_vote(LeaderEpoch epoch, NodeId candidate, disklog::VoteFloor floor = {});
+  void begin_epoch(LeaderEpoch epoch, std::vector<NodeId> voters) { add_marker({epoch, end_, std::move(voters)}); }
+  void add_marker(disklog::EpochStart marker);
   void commit(Offset offset);
   void add_horizon(const disklog::ProducerHorizon& horizon);
   // All replicas have it up to there, as the leader says: one that missed a tombstone would keep what that deletes.
@@ -80,6 +81,7 @@ class PartitionLog {
   Offset committed() const { return committed_; }
   LeaderEpoch term() const { return term_; }
   NodeId vote() const { return vote_; }
+  const disklog::VoteFloor& vote_floor() const { return vote_floor_; }
   LogPosition position() const { return {last_epoch(), end_}; }
   LogPosition flushed_position() const { return {flushed_epoch_, flushed_}; }
   Offset settled() const { return std::min(committed_, flushed_); }  // neither truncated nor lost any more
@@ -254,6 +256,7 @@ class PartitionLog {
   Offset log_start_, end_, flushed_, committed_;
   LeaderEpoch term_{-1}, flushed_epoch_{-1};
   NodeId vote_{-1};
+  disklog::VoteFloor vote_floor_;
   bool leading_ = true;
   std::vector<disklog::EpochStart> epochs_;
   LeaderEpoch manifest_epoch_{-1};  // the last one that the newest manifest has

@@ -145,6 +145,7 @@ void PartitionRecovery::apply_changes(std::uint64_t applied) {
   if (const auto& from = evidence_.checkpoint) {
     log_.term_ = from->term;
     log_.vote_ = from->vote;
+    log_.vote_floor_ = from->floor;
   }
   for (const auto* change : evidence_.changes) {
     context_.last_change = std::max(context_.last_change, change->number);
@@ -225,6 +226,7 @@ void PartitionRecovery::apply_term(const disklog::MetaEntry& change) {
     const auto told = disklog::unpack<disklog::Vote>(change);
     if (told.epoch < log_.term_) return;
     if (told.epoch > log_.term_ || told.candidate != NodeId{-1}) log_.vote_ = told.candidate;
+    log_.vote_floor_ = told.floor;
     log_.term_ = told.epoch;
   }
 }

@@ -21,7 +21,7 @@ Result<disklog::Restarted> PartitionLog::plan_restart(Offset base) {
   auto fresh = context_.disk.open(segment_path(made), port::OpenMode::fresh);
   if (!fresh) return std::move(fresh).error();
   context_.disk.close(*fresh);
-  note_vote(term_, observer);
+  note_vote(term_, observer, vote_floor_);
   const disklog::Restarted out{base, made.version};
   change(out);
   truncation_ = context_.last_change;

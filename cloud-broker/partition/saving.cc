@@ -81,6 +81,7 @@ disklog::FlushedPosition PartitionLog::saved_position() const {
   out.manifest = bare_ ? 0 : std::max<std::uint64_t>(1, manifest_sequence_);
   out.term = term_;
   out.vote = vote_;
+  out.floor = vote_floor_;
   if (segments_.empty()) return out;  // damaged beyond a manifest
   out.committed = committed_;
   for (const auto& marker : epochs_)

@@ -16,7 +16,7 @@ Core::Core(Settings settings, const Saved& saved, std::uint64_t seed)
       flushed_(saved.log),
       committed_(saved.committed) {
   ASSERT(committed_ <= log_.end);
-  if (saved.observes) observer_.emplace().nonce = prng_.next();
+  if (saved.observes) observer_ = state::Observer{.nonce = prng_.next(), .floor = saved.floor};
   // A lone voter has nobody to wait for.
   if (voters_.size() == 1 && may_stand()) std::get<Follower>(role_).stand_at = Instant{};
 }
@@ -250,8 +250,8 @@ void Core::refuse(NodeId to, Effects& out) const {
 }
 
 void Core::judge(Instant now, NodeId from, const Message& message, Effects& out) {
-  if (observer_) return;
-  const bool complete = message.position >= log_;  // it has all that may be committed here
+  if (lost_data()) return;
+  const bool complete = message.position >= floor().value_or(log_);  // it has all that may be committed here
   if (message.kind == Kind::pre_vote) {
     const auto led_by = leader();
     const bool content = led_by && (*led_by == settings_.self ? hears_majority() : heard_.contains(*led_by));

@@ -94,6 +94,7 @@ struct Saved {
   Offset committed;  // known to be committed
   // It may have voted and acknowledged what is not on its disk any more (R6).
   bool observes = false;
+  std::optional<Position> floor = {};  // of an observer that skips deleted records (R7)
 };
 
 enum class Role : std::uint8_t { follower, candidate, leader };
@@ -126,6 +127,7 @@ struct Observer {
   std::uint64_t nonce = 0;  // so that only answers count that were given since the start
   std::map<NodeId, Told> told;
   Instant ask_at{};
+  std::optional<Position> floor;  // R7: where its log ended before it skipped
 };
 }  // namespace state
 
@@ -163,6 +165,13 @@ class Core {
   void join(Effects& out);
   // For a leader: a fetch of a voter that observes. What it acknowledged before may be lost.
   void observed(NodeId from);
+
+  // ---- Followers that skip deleted records (observer.cc): R7.
+  // The leader has deleted what follows this log. The owner stores floor() with the vote, and may then drop the log.
+  void skip(Effects& out);
+  // It observes, but has forgotten no vote: it still votes for candidates whose logs reach floor().
+  bool skips() const { return floor().has_value(); }
+  std::optional<Position> floor() const { return observer_ ? observer_->floor : std::nullopt; }
 
   // ---- Change of voters (R5).
   // For a confirmed leader: stands in the next epoch, whose marker shall name these. They differ by one node. Does
@@ -224,6 +233,7 @@ class Core {
   Message message(Kind kind, LeaderEpoch epoch) const { return {kind, epoch, log_, NodeId{-1}}; }
   bool majority(std::size_t count) const { return 2 * count > voters_.size(); }
   bool hears_majority() const;
+  bool lost_data() const { return observes() && !skips(); }
   bool may_stand() const { return !observer_ && votes(settings_.self); }
 
   const Settings settings_;

@@ -1,5 +1,6 @@
 // Observers: replicas that lost what they had voted and acknowledged. They come back as in Viewstamped Replication's
 // recovery: every majority that the lost state was part of has a member among a majority of the others.
+// A follower that skips deleted records observes too, but it lost no vote and needs nobody except its leader.
 #include <algorithm>
 
 #include "common/base/assert.h"
@@ -8,7 +9,7 @@
 namespace edgelog::raft {
 
 void Core::ask(Instant now, Effects& out) {
-  const bool done = goal() && leader();
+  const bool done = (skips() || goal()) && leader();
   observer_->ask_at = done ? never : now + settings_.election_timeout;
   if (done) return;
   Message question = message(Kind::asks, epoch_);
@@ -17,7 +18,9 @@ void Core::ask(Instant now, Effects& out) {
 }
 
 void Core::answer(NodeId from, const Message& question, Effects& out) const {
-  if (observer_) return;
+  if (lost_data()) return;
+  // The one who asks may be the only follower that can confirm this leader.
+  if (leads() && !confirmed()) out.messages.push_back({from, claim()});
   Message answer = message(confirmed() ? Kind::vouches : Kind::tells, epoch_);
   answer.nonce = question.nonce;
   if (confirmed()) answer.voters = voters_;
@@ -52,9 +55,16 @@ std::optional<Offset> Core::goal() const {
 }
 
 bool Core::restored() const {
-  const auto* follower = std::get_if<Follower>(&role_);
-  return observer_ && goal() && follower != nullptr && follower->leader && flushed_.epoch == epoch_ &&
-         committed_ >= *goal();
+  if (!observer_ || !leader() || flushed_.epoch != epoch_) return false;
+  if (skips()) return flushed_ > *floor();
+  return goal() && committed_ >= *goal();
+}
+
+void Core::skip(Effects& out) {
+  ASSERT(!lost_data() && leader() && !leads());
+  if (!observer_) observer_ = state::Observer{.nonce = prng_.next(), .ask_at = never, .floor = log_};
+  vote_ = {epoch_, *leader()};  // earlier leaders may lack what is skipped: it follows none of them after a crash
+  out.vote = vote_;
 }
 
 void Core::join(Effects& out) {

@@ -66,7 +66,10 @@ void Group::change_voters(Replica& leader) {
 }
 
 void Group::perform(Replica& replica, const Effects& effects) {
-  if (effects.vote) replica.vote = *effects.vote;
+  if (effects.vote) {
+    replica.vote = *effects.vote;
+    replica.floor = replica.core->floor();
+  }
   if (effects.marker) {
     const auto [first, fresh] = leaders_.emplace(*effects.marker, replica.id);
     if (!fresh) violated_ = "two leaders in an epoch";
@@ -129,6 +132,8 @@ void Group::fetch(Replica& follower) {
     perform(leader, effects);
   }
   if (prng_.chance(faults_.lost_percent, 100)) return;
+  const bool behind = !follower.observes && mine.end < leader.core->committed();
+  if (behind && faults_.skips_percent > 0 && prng_.chance(faults_.skips_percent, 100)) return skip(follower);
   if (cut) {
     std::size_t keep = 0;
     std::int64_t records = 0;
@@ -149,6 +154,21 @@ void Group::fetch(Replica& follower) {
   Effects committed;
   follower.core->leader_committed(leader.core->committed(), committed);
   perform(follower, committed);
+}
+
+// Logs of this model begin at 0, so the follower copies the deleted records too. Its votes must not depend on that.
+void Group::skip(Replica& follower) {
+  ++skips_;
+  Effects effects;
+  follower.core->skip(effects);
+  perform(follower, effects);
+  crash(follower);
+  follower.observes = true;
+  follower.log.clear();
+  follower.durable = 0;
+  follower.committed = {};
+  if (faults_.forget_floors) follower.floor = Position{};
+  restart(follower);
 }
 
 void Group::flush(Replica& replica) {
@@ -178,11 +198,12 @@ void Group::join(Replica& replica) {
 
 void Group::lose_disk(Replica& replica) {
   for (const Replica& other : replicas_)
-    if (other.observes) return;
+    if (other.observes && !other.floor) return;
   crash(replica);
   replica.log.clear();
   replica.durable = 0;
   replica.vote = {};
+  replica.floor.reset();
   replica.committed = {};
   replica.observes = !faults_.forget_losses;
 }
@@ -214,7 +235,7 @@ void Group::restart(Replica& replica) {
   if (replica.up) return;
   replica.up = true;
   const Position log = position(replica.log, replica.log.size());
-  const Saved saved{replica.vote, log, std::min(replica.committed, log.end), replica.observes};
+  const Saved saved{replica.vote, log, std::min(replica.committed, log.end), replica.observes, replica.floor};
   replica.core = std::make_unique<Core>(Settings{replica.id, voters_of(replica.log)}, saved, prng_.next());
   for (Replica& other : replicas_)
     if (other.id != replica.id) cut_or_heal(replica, other, cut_.contains({replica.id, other.id}));
@@ -273,7 +294,7 @@ std::string Group::run(int steps) {
 }
 
 std::string Group::settle() {
-  faults_.lost_percent = 0;
+  faults_.lost_percent = faults_.skips_percent = 0;
   for (Replica& replica : replicas_) restart(replica);
   for (Replica& a : replicas_)
     for (Replica& b : replicas_)

@@ -26,6 +26,8 @@ struct GroupFaults {
   bool change_early = false;             // deliberately wrong: before its own marker is committed
   bool forget_losses = false;            // deliberately wrong: it votes at once
   bool ask_nobody = false;               // deliberately wrong: it votes when it has what its leader has
+  std::uint32_t skips_percent = 0;       // of fetches from behind what is committed: the leader has deleted that
+  bool forget_floors = false;            // deliberately wrong: after a crash, one that skips votes for any log
 };
 
 class Group {
@@ -37,6 +39,7 @@ class Group {
   // Heals everything and waits. All replicas must end up equal, with all that was acknowledged.
   std::string settle();
   std::size_t committed() const { return committed_.size(); }
+  std::size_t skips() const { return skips_; }
   std::size_t epochs() const { return leaders_.size(); }
 
  private:
@@ -55,6 +58,7 @@ class Group {
     Vote vote;
     Offset committed;  // as it knew when it stopped
     bool up = true, observes = false;
+    std::optional<Position> floor;
   };
   struct Envelope {
     NodeId from, to;
@@ -72,6 +76,7 @@ class Group {
   void perform(Replica& replica, const Effects& effects);
   void deliver();
   void fetch(Replica& follower);
+  void skip(Replica& follower);
   void flush(Replica& replica);
   void append(Replica& leader);
   void crash(Replica& replica);
@@ -94,6 +99,7 @@ class Group {
   std::map<LeaderEpoch, NodeId> leaders_;
   std::vector<Entry> committed_;  // records, as the cluster committed them
   std::uint64_t next_value_ = 0;
+  std::size_t skips_ = 0;
   std::string violated_;
 };
 

@@ -42,6 +42,19 @@ TEST(RaftProperty, VotersChange) {
   }
 }
 
+TEST(RaftProperty, FollowersSkipDeletedRecordsWhileDisksAreLostOrVotersChange) {
+  std::size_t skips = 0;
+  for (std::uint64_t seed = 0; seed < seeds(); ++seed) {
+    const GroupFaults losses{.losses_per_mille = 5, .skips_percent = 30};
+    const GroupFaults changes{.changes_per_mille = 20, .skips_percent = 30};
+    Group group(seed % 4 == 3 ? 4 : 3, seed, seed % 2 == 0 ? losses : changes);
+    ASSERT_EQ(group.run(3000), "") << "seed " << seed;
+    ASSERT_EQ(group.settle(), "") << "seed " << seed;
+    skips += group.skips();
+  }
+  EXPECT_GT(skips, seeds());
+}
+
 // How many seeds a deliberately wrong variant survives.
 std::uint64_t first_caught(const GroupFaults& faults) {
   for (std::uint64_t seed = 0; seed < 2000; ++seed) {
@@ -58,6 +71,7 @@ TEST(RaftProperty, WrongVariantsAreCaught) {
   EXPECT_LT(first_caught({.losses_per_mille = 5, .forget_losses = true}), 2000U);
   EXPECT_LT(first_caught({.changes_per_mille = 50, .change_early = true}), 2000U);
   EXPECT_LT(first_caught({.losses_per_mille = 5, .ask_nobody = true}), 2000U);
+  EXPECT_LT(first_caught({.changes_per_mille = 50, .skips_percent = 50, .forget_floors = true}), 2000U);
 }
 
 }  // namespace
