@@ -101,10 +101,14 @@ bool Assignments::step(Instant now, const PartitionId& id, Wanted& wanted, const
   if (!core.confirmed()) return false;
   // K17: one that ends before the log begins would have to copy it again.
   const Offset end = std::max(std::exchange(wanted.end, core.log().end), replica->partition->log_start());
+  // K20: a majority of the new voters must know the log start too. Brokers of older versions report none.
+  const Offset start = replica->partition->log_start() > Offset{0} ? replica->partition->log_start() : Offset{-1};
   const auto next = next_voters(voters, wishes, replicas_.self(), [&](NodeId node) {
     const auto acknowledged = core.acknowledged(node);
     const bool may_vote = metadata == nullptr || metadata->core.votes(node);
-    return may_vote && replicas_.hears(node) && acknowledged && *acknowledged >= end;
+    const auto progress = replica->progress.find(node);
+    const bool has_start = progress != replica->progress.end() && progress->second.log_start >= start;
+    return may_vote && has_start && replicas_.hears(node) && acknowledged && *acknowledged >= end;
   });
   if (next == voters) {
     if (only_leader_leaves(voters, wishes, replicas_.self())) out.to_others.push_back(id);

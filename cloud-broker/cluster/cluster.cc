@@ -253,6 +253,12 @@ void Cluster::written(std::span<Partition* const> partitions) {
   if (state_) state_->followers.advanced(ports_.timer.now(), partitions, false);
 }
 
+void Cluster::start_flushed(std::span<Partition* const> partitions) {
+  if (!state_ || stopped_) return;
+  state_->followers.advanced(ports_.timer.now(), partitions, false);
+  for (const Partition* const partition : partitions) state_->fetcher.start_flushed(partition->id());
+}
+
 void Cluster::end_of_turn() {
   if (stopped_) return;
   self_.full = state_->store.full();

@@ -35,6 +35,8 @@ class Cluster final : public Replication, public Service {
   bool may_drop_copy(const PartitionId& partition) override;
   void flushed(std::span<Partition* const> partitions) override;
   void written(std::span<Partition* const> partitions) override;
+  void start_flushed(std::span<Partition* const> partitions) override;
+  bool start_committed(const PartitionId& partition, Offset start) const override;
   void end_of_turn() override;
   void forward(const std::string& client_host, Bytes frame, Answer answer) override;
   void leave(std::function<void()> done) override;

@@ -37,6 +37,12 @@ void Fetcher::removed(const PartitionId& id) {
   }
 }
 
+void Fetcher::start_flushed(const PartitionId& id) {
+  const Replica* const replica = replicas_.find(id);
+  if (replica == nullptr || replica->truncating || replica->core.leader() != replica->source) return;
+  acknowledge(replica->source, {{id, {replica->core.epoch(), replica->partition->position()}}}, 0);
+}
+
 void Fetcher::data_ready(NodeId) { turn_soon_(); }
 
 void Fetcher::data_lost(NodeId peer) {
@@ -87,8 +93,8 @@ void Fetcher::ask(NodeId leader, Source& source) {
     const Replica* const replica = replicas_.find(id);
     // What an earlier leader sent may have been cut off since.
     if (replica == nullptr || replica->truncating || replica->core.epoch() != durable.epoch) continue;
-    request.items.push_back(
-        {id, durable.epoch, to_raft(durable.position), Offset{-1}, replica->observes(), false, replica->leaves});
+    request.items.push_back({id, durable.epoch, to_raft(durable.position), Offset{-1}, replica->observes(), false,
+                             replica->leaves, replica->partition->flushed_start()});
   }
   add_due(source, request);
   ++source.open;
@@ -114,7 +120,7 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
     const auto horizons = replica->partition->horizons();
     request.items.push_back({id, replica->core.epoch(), position_of(*replica->partition),
                              horizons.empty() ? Offset{-1} : horizons.back().at, replica->observes(), true,
-                             replica->leaves});
+                             replica->leaves, damaged ? Offset{-1} : replica->partition->flushed_start()});
     source.asked_in[id] = source.requests;
   }
 }
@@ -209,13 +215,13 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
   }
   if (item.position != to_raft(replica->partition->position())) return later(retry_pause);
   const bool news = !item.markers.empty() || !item.batches.empty() || !item.horizons.empty();
-  if (news && !append(*replica, item)) return later(pause());
+  replica->heard_of_start(item.log_start);
+  const bool appended = !news || append(*replica, item);
+  // Also where the disk is full: the new log start may be what frees it.
   replicas_.step(*replica,
                  [&](raft::Core& core, raft::Effects& out) { core.leader_committed(item.high_watermark, out); });
-  Partition& partition = *replica->partition;
-  partition.log().set_kept_by_all(item.kept_by_all);
-  if (item.log_start > partition.log_start() && item.log_start <= partition.committed())
-    partition.delete_records(item.log_start);
+  if (!appended) return later(pause());
+  replica->partition->log().set_kept_by_all(item.kept_by_all);
   return news;
 }
 

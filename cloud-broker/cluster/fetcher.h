@@ -27,6 +27,7 @@ class Fetcher {
 
   void role_changed(const PartitionId& id, Replica& replica);
   void removed(const PartitionId& id);
+  void start_flushed(const PartitionId& id);  // tells the leader
   void data_ready(NodeId peer);
   void data_lost(NodeId peer);
   void end_of_turn();  // sends what is to be asked

@@ -81,39 +81,46 @@ void Followers::request(Instant now, const Asked& asked, const ReplicateRequest&
   Session& session = sessions_[asked.connection];
   // With nothing, so that what an answer holds follows from the requests up to its own.
   if (session.open) events_.answer(*session.open, {}, {});
-  for (const auto& item : request.items) {
-    Replica* const replica = replicas_.find(item.partition);
-    const bool led = replica != nullptr && replica->core.leads() && replica->core.epoch() == item.epoch;
-    // What is committed is never truncated, so it lost data: an old copy of its disk was put back.
-    const bool forgot = led && !item.observes && item.position.end < replica->had[asked.peer];
-    const bool fresh = item.observes && !item.leaves;
-    const bool old_copy = led && has_old_copy(*replica, asked.peer, fresh, item.position);
-    if (led && !item.observes) replica->clean_copies.erase(asked.peer);
-    if (item.again) {
-      Follower& follower = session.followers[item.partition];
-      follower = {item.epoch, item.position, Offset{-1},  item.horizon, follower.queued,
-                  forgot,     asked.peer,    item.leaves, fresh};
-      enqueue(session, item.partition, follower);
-      session.urgent = true;
-    } else if (const auto known = session.followers.find(item.partition); known != session.followers.end()) {
-      if (std::exchange(known->second.unacknowledged, 0) >= unacknowledged_max) {
-        enqueue(session, item.partition, known->second);
-        session.urgent = true;
-      }
-    }
-    if (!led || forgot) continue;
-    const bool counts = !item.observes && !item.leaves && !old_copy;
-    if (!counts) replicas_.step(*replica, [&](raft::Core& core, raft::Effects&) { core.observed(asked.peer); });
-    if (diverging(item.position, known_position(*replica->partition, item.position.epoch))) continue;
-    Offset& had = replica->had[asked.peer];
-    had = counts ? std::max(had, std::min(item.position.end, replica->core.committed())) : Offset{0};
-    if (!counts) continue;
-    replicas_.step(*replica,
-                   [&](raft::Core& core, raft::Effects& out) { core.fetched(asked.peer, item.position, out); });
-  }
+  for (const auto& item : request.items) take(session, asked.peer, item);
   session.open = asked;
   session.answer_at = session.queue.empty() ? now + park_max : std::min(session.answer_at, now + watermark_delay);
   events_.turn_soon();
+}
+
+void Followers::take(Session& session, NodeId peer, const ReplicateRequest::Item& item) {
+  Replica* const replica = replicas_.find(item.partition);
+  const bool led = replica != nullptr && replica->core.leads() && replica->core.epoch() == item.epoch;
+  // What is committed is never truncated, so it lost data: an old copy of its disk was put back.
+  const bool forgot = led && !item.observes && item.position.end < replica->had[peer];
+  const bool fresh = item.observes && !item.leaves;
+  const bool old_copy = led && has_old_copy(*replica, peer, fresh, item.position);
+  if (led && !item.observes) replica->clean_copies.erase(peer);
+  if (item.again) {
+    Follower& follower = session.followers[item.partition];
+    follower = {item.epoch, item.position, Offset{-1}, item.horizon, follower.queued, forgot, peer, item.leaves, fresh};
+    enqueue(session, item.partition, follower);
+    session.urgent = true;
+  } else if (const auto known = session.followers.find(item.partition); known != session.followers.end()) {
+    if (std::exchange(known->second.unacknowledged, 0) >= unacknowledged_max) {
+      enqueue(session, item.partition, known->second);
+      session.urgent = true;
+    }
+  }
+  if (led && !forgot) count(*replica, peer, item, !item.observes && !item.leaves && !old_copy);
+}
+
+// Takes a follower's position as its acknowledgement.
+void Followers::count(Replica& replica, NodeId peer, const ReplicateRequest::Item& item, bool counts) {
+  replica.heard_of_start(item.log_start);  // K20: before this request confirms the leader
+  Progress& progress = replica.progress[peer];
+  progress.counts = counts;
+  progress.log_start = item.log_start;
+  if (!counts) replicas_.step(replica, [&](raft::Core& core, raft::Effects&) { core.observed(peer); });
+  if (diverging(item.position, known_position(*replica.partition, item.position.epoch))) return;
+  Offset& had = replica.had[peer];
+  had = counts ? std::max(had, std::min(item.position.end, replica.core.committed())) : Offset{0};
+  if (!counts) return;
+  replicas_.step(replica, [&](raft::Core& core, raft::Effects& out) { core.fetched(peer, item.position, out); });
 }
 
 void Followers::advanced(Instant now, std::span<Partition* const> partitions, bool only_committed) {
@@ -244,7 +251,9 @@ bool Followers::describe(const PartitionId& id, Follower& follower, const Portio
   } else {
     add_data(partition, follower, portion, out, batches);
     const bool news = !out.markers.empty() || !out.horizons.empty() || !out.batches.empty();
-    if (!news && out.verdict == Verdict::follows && out.high_watermark <= follower.told) return false;
+    const bool moved = out.high_watermark > follower.told || out.log_start > follower.told_start;
+    if (!news && !moved && out.verdict == Verdict::follows) return false;
+    follower.told_start = out.log_start;
     follower.told = out.high_watermark;
     follower.unacknowledged += out.batches.size();
   }

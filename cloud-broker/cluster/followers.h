@@ -45,6 +45,7 @@ class Followers {
     bool leaves = false;             // K12
     bool fresh = false;              // it observes a copy that it began when it was wanted
     std::size_t unacknowledged = 0;  // bytes that it got since it last said where it is
+    Offset told_start{-1};
   };
   struct Session {
     std::map<PartitionId, Follower> followers;
@@ -59,6 +60,8 @@ class Followers {
   };
   using Item = ReplicateResponse::Item;
 
+  void take(Session& session, NodeId peer, const ReplicateRequest::Item& item);
+  void count(Replica& replica, NodeId peer, const ReplicateRequest::Item& item, bool counts);
   static void enqueue(Session& session, const PartitionId& id, Follower& follower);
   void answer(Session& session, WallMillis wall);
   bool has_more(const PartitionId& id, const Follower& follower) const;

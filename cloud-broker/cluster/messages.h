@@ -16,7 +16,7 @@ inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .
 inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 0};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
-inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 4};
+inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
 inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 0};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
 
@@ -130,8 +130,9 @@ struct ReplicateRequest {
     raft::Position position;
     Offset horizon{-1};  // `at` of its last producer horizon
     bool observes = false;
-    bool again = false;   // to be sent what follows, whatever was sent before; else only an acknowledgement
-    bool leaves = false;  // it is about to delete its copy, and asks whether it may
+    bool again = false;    // to be sent what follows, whatever was sent before; else only an acknowledgement
+    bool leaves = false;   // it is about to delete its copy, and asks whether it may
+    Offset log_start{-1};  // on its disk
     static void describe(auto& v, auto& m) {
       v.field(m.partition);
       v.field(m.epoch);
@@ -141,6 +142,7 @@ struct ReplicateRequest {
       v.field(m.observes);
       v.field(m.again);
       v.field(m.leaves);
+      v.field(m.log_start, wire::since(5));
     }
   };
   std::vector<Item> items;

@@ -64,7 +64,8 @@ void PeerLink::ask(const Request& request, Instant deadline, std::function<void(
   call.deadline = deadline;
   // Encoded now: what the request views may be gone when the connection takes it.
   Buffer body;
-  wire::encode(request, Request::api.last, body);
+  call.version_max = link_.ready() ? link_.version(Request::api) : Request::api.last;
+  wire::encode(request, call.version_max, body);
   call.encode = [body = std::move(body)](wire::Version version, std::int32_t correlation_id, Buffer& out) {
     encode_frame(Request::api.key, version, correlation_id, body, out);
   };

@@ -235,7 +235,10 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
     partition.commit(replica.core.committed());
     committed_.insert(id);
   }
+  if (replica.start_elsewhere > partition.log_start() && !replica.truncating)
+    partition.delete_records(replica.start_elsewhere);
   if (effects.role_changed) {
+    if (!replica.core.leads()) replica.progress.clear();
     if (!replica.core.leads() && !replica.core.changes_voters()) replica.clean_copies.clear();
     partition.set_leading(replica.core.confirmed());  // K17
     changed_.insert(id);

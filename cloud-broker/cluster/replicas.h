@@ -2,6 +2,7 @@
 // This broker's replicas: a Raft core for each partition, performed on the store. Votes and messages of a turn are
 // gathered, so that the partitions of a dead leader cost one round on the disk and one message to each peer. Shard
 // thread only.
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -22,6 +23,12 @@ inline raft::Position position_of(const Partition& partition) {
   return partition.damage().empty() ? to_raft(partition.position()) : no_log;
 }
 
+// What a leader knows of a follower from its latest request in this epoch.
+struct Progress {
+  bool counts = false;  // towards a majority, if it votes
+  Offset log_start{-1};
+};
+
 struct Replica {
   Partition* partition;
   raft::Core core;
@@ -32,6 +39,9 @@ struct Replica {
   bool confirmed = false;
   NodeId source{-1};                  // the leader that it fetched from last
   std::map<NodeId, Offset> had = {};  // what followers had of what is committed
+  std::map<NodeId, Progress> progress = {};
+  // K20: the highest log start of another replica. It takes effect here once that much is committed.
+  Offset start_elsewhere{0};
   // K16: it votes again, but that is not on its disk yet.
   bool joins = false;
   // K19: it skips deleted records, and fetches nothing until it has stored their producers.
@@ -47,6 +57,7 @@ struct Replica {
 
   // What it tells its leader: whether its positions count.
   bool observes() const { return core.observes() || joins; }
+  void heard_of_start(Offset start) { start_elsewhere = std::max(start_elsewhere, start); }
 };
 
 class Replicas {

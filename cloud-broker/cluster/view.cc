@@ -101,6 +101,15 @@ bool Cluster::has_all_metadata() const {
          metadata->core.committed() >= epochs.back().start;
 }
 
+bool Cluster::start_committed(const PartitionId& partition, Offset start) const {
+  const Replica* const replica = state_->replicas.find(partition);
+  if (replica == nullptr || !replica->core.confirmed()) return false;
+  std::size_t have = replica->partition->flushed_start() >= start ? 1 : 0;
+  for (const auto& [node, progress] : replica->progress)
+    if (progress.counts && replica->core.votes(node) && progress.log_start >= start) ++have;
+  return 2 * have > replica->core.voters().size();
+}
+
 std::vector<Member> Cluster::members() const {
   std::vector<Member> out{*member(self_.node)};
   for (const auto& [node, peer] : state_->peers.all())

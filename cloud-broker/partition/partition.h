@@ -88,6 +88,7 @@ class Partition {
   ReadResult read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit);
 
   Offset log_start() const;
+  Offset flushed_start() const;  // log start as it is on this node's disk
   Offset end() const;
   Offset written() const;
   Offset flushed() const;

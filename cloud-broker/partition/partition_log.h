@@ -75,6 +75,7 @@ class PartitionLog {
   bool removed() const { return removed_; }
   bool touched() const { return touched_; }
   Offset log_start() const { return log_start_; }
+  Offset flushed_start() const { return std::min(flushed_start_, log_start_); }
   Offset end() const { return end_; }
   Offset written() const { return pending_.empty() ? end_ : pending_.front().base; }
   Offset flushed() const { return flushed_; }
@@ -119,6 +120,7 @@ class PartitionLog {
   Status write_pending(std::size_t chunks);  // the first so many, what is not in their files yet
   void handed_over(std::size_t chunks);
   void flushed_to(Offset end, std::span<const DirectBytes> direct);
+  void start_flushed(Offset start) { flushed_start_ = start; }
   void marker_flushed(LeaderEpoch epoch) { flushed_epoch_ = std::max(flushed_epoch_, epoch); }
 
   // ---- Truncation (truncate.cc), in two steps: the change is durable before files are touched.
@@ -253,7 +255,7 @@ class PartitionLog {
   bool bare_ = false;
 
   std::vector<Segment> segments_;  // by base, never empty but in recovery
-  Offset log_start_, end_, flushed_, committed_;
+  Offset log_start_, flushed_start_, end_, flushed_, committed_;
   LeaderEpoch term_{-1}, flushed_epoch_{-1};
   NodeId vote_{-1};
   disklog::VoteFloor vote_floor_;

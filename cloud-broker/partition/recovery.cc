@@ -155,6 +155,7 @@ Status StoreState::recover_partitions(const disklog::Checkpoint& from, const dis
     if (about.mixed) about.checkpoint.reset();
     auto log = std::make_unique<PartitionLog>(context, id);
     TRY(PartitionRecovery(context, *log, about, unsynced).run());
+    log->start_flushed(log->log_start());
     partitions[id] = std::make_unique<Partition>(std::move(log));
   }
   return Ok{};

@@ -137,8 +137,11 @@ void StoreState::begin_round(RoundPlan plan) {
   std::erase_if(context.dirty, [](const PartitionLog* log) { return log->pending().empty(); });
   round.parts = std::move(plan.parts);
   for (const auto& change : plan.contents.meta) {
-    if (change.kind != static_cast<std::int8_t>(disklog::MetaKind::marker)) continue;
-    round.markers.emplace_back(change.partition, disklog::unpack<disklog::MarkerChange>(change).epoch);
+    const auto kind = static_cast<disklog::MetaKind>(change.kind);
+    if (kind == disklog::MetaKind::log_start)
+      round.log_starts.emplace_back(change.partition, disklog::unpack<disklog::LogStart>(change).offset);
+    if (kind == disklog::MetaKind::marker)
+      round.markers.emplace_back(change.partition, disklog::unpack<disklog::MarkerChange>(change).epoch);
   }
   context.pending_meta.erase(context.pending_meta.begin(),
                              context.pending_meta.begin() + static_cast<std::ptrdiff_t>(plan.contents.meta.size()));
@@ -197,11 +200,23 @@ void StoreState::end_round(Status status) {
   const auto& told = context.config.replicated ? events_.on_flushed : events_.on_committed;
   if (!advanced.empty() && told) told(advanced);
   for (auto& waiter : round.waiters) waiter();
+  starts_flushed(round);
   const std::uint64_t since = context.metrics.appended_bytes.value() - bytes_at_checkpoint_;
   if (since > context.config.journal_file_bytes * 32 && !checkpoint_)
     begin_checkpoint();  // bounds what a start reads again
   start_round();
   advance_close();
+}
+
+void StoreState::starts_flushed(const Round& round) {
+  std::vector<Partition*> moved;
+  for (const auto& [id, start] : round.log_starts) {
+    Partition* const partition = find(id);
+    if (partition == nullptr || start <= partition->flushed_start()) continue;
+    partition->log().start_flushed(start);
+    moved.push_back(partition);
+  }
+  if (!moved.empty() && events_.on_start_flushed) events_.on_start_flushed(moved);
 }
 
 void StoreState::when_durable(std::function<void()> done) {

@@ -58,6 +58,7 @@ struct StoreEvents {
   // Of a replicated store, instead: flushed_position() advanced, and written(). The latter is called while a round is
   // put together: nothing may be appended from within.
   Advanced on_flushed, on_written;
+  Advanced on_start_flushed;  // flushed_start() advanced
   // Called at most once; nothing more will be committed.
   std::function<void(const Error&)> on_fatal;
 };

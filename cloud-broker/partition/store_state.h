@@ -51,6 +51,7 @@ class StoreState {
   struct Round {
     std::vector<RoundPart> parts;
     std::vector<std::pair<PartitionId, LeaderEpoch>> markers;
+    std::vector<std::pair<PartitionId, Offset>> log_starts;
     std::vector<std::string> doomed;
     std::vector<std::function<void()>> waiters;
   };
@@ -77,6 +78,7 @@ class StoreState {
   void begin_round(RoundPlan plan);
   std::vector<std::function<void()>> take_waiters();
   void end_round(Status status);
+  void starts_flushed(const Round& round);
   void remove_doomed(const std::vector<std::string>& doomed);
   void trouble(const Error& error);  // full: wait for space; else the end
   void fail(Error error);

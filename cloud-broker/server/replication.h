@@ -43,6 +43,9 @@ class Replication : public ClusterView {
   virtual bool may_drop_copy(const PartitionId& partition) = 0;
   virtual void flushed(std::span<Partition* const> partitions) = 0;
   virtual void written(std::span<Partition* const> partitions) = 0;
+  virtual void start_flushed(std::span<Partition* const> partitions) = 0;
+  // Whether a majority of the partition's voters has a log start of at least `start` on disk. Only its leader knows.
+  virtual bool start_committed(const PartitionId& partition, Offset start) const = 0;
   virtual void end_of_turn() = 0;  // before the store's
   // Has the controller answer a client's request.
   virtual void forward(const std::string& client_host, Bytes frame, Answer answer) = 0;

@@ -69,7 +69,7 @@ struct Shard::State {
     if (ports.cluster != nullptr) metadata->join(replica_hooks());
     groups.emplace(*store, waits, log, controller, *metadata, metrics, prng, settings.groups, leads());
     world.emplace(World{settings, authorizer, routes, *store, controller, *metadata, *groups, waits, produces, fetches,
-                        replies, metrics, scratch, compressor, view(), forwarding, elections});
+                        replies, metrics, scratch, compressor, view(), forwarding, elections, deletions});
   }
 
   const ClusterView& view() {
@@ -115,6 +115,7 @@ struct Shard::State {
   Produces produces{waits, replies};
   Fetches fetches;
   Elections elections{replies, ports.cluster};
+  Deletions deletions{replies, ports.cluster};
   InternalLog log;
   record::Scratch scratch;
   record::Compressor compressor;
@@ -158,6 +159,7 @@ Result<std::unique_ptr<Shard>> Shard::start(ShardPorts ports, BrokerSettings set
   if (cluster != nullptr) {
     events.on_flushed = [cluster](std::span<Partition* const> partitions) { cluster->flushed(partitions); };
     events.on_written = [cluster](std::span<Partition* const> partitions) { cluster->written(partitions); };
+    events.on_start_flushed = [cluster](std::span<Partition* const> partitions) { cluster->start_flushed(partitions); };
   }
   events.on_fatal = [&state](const Error& error) { state.ports.fatal(error); };
   auto store = Store::open(state.ports.disk, config, std::move(events), at.now);
@@ -314,6 +316,7 @@ void Shard::end_of_turn(At at) {
   state.metadata->end_of_turn(at.wall);
   if (state.groups->load_some(at)) state.ports.turn_soon();
   state.elections.end_of_turn(at.now);
+  state.deletions.end_of_turn(at.now);
   if (state.ports.cluster != nullptr) {
     state.forwarding.end_of_turn(at.now);
     state.ports.cluster->end_of_turn();
@@ -339,7 +342,7 @@ Instant Shard::deadline() const {
   const State& state = *state_;
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
-                   state.held.empty() ? never : state.held_until});
+                   state.deletions.deadline(), state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port) {

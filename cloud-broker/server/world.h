@@ -5,6 +5,7 @@
 #include "cloud-broker/server/cluster_view.h"
 #include "cloud-broker/server/commit_waits.h"
 #include "cloud-broker/server/context.h"
+#include "cloud-broker/server/deletions.h"
 #include "cloud-broker/server/elections.h"
 #include "cloud-broker/server/fetches.h"
 #include "cloud-broker/server/forwarding.h"
@@ -42,6 +43,7 @@ struct World {
   const ClusterView& cluster;
   Forwarding& forwarding;
   Elections& elections;
+  Deletions& deletions;
 
   Partition* find(const Topic& topic, PartitionIndex index) const { return store.find({topic.id, index}); }
   Partition* find(const std::string& topic, PartitionIndex index) const {

@@ -146,6 +146,12 @@ void BrokerLink::pump() {
   }
 }
 
+wire::Version BrokerLink::version(const wire::Api& api) const {
+  const auto& spoken = std::get<Ready>(state_).spoken;
+  const auto theirs = spoken.find(api.key);
+  return theirs == spoken.end() ? api.last : std::clamp(theirs->second.last, api.first, api.last);
+}
+
 void BrokerLink::send(Call& call) {
   const auto& connection = std::get<Ready>(state_);
   const auto spoken = connection.spoken.find(call.api->key);

@@ -67,6 +67,8 @@ class BrokerLink final : public LinkEvents {
   // Requests that were handed in and not answered.
   std::size_t open_calls() const { return waiting_.size() + in_flight_.size(); }
   bool ready() const { return std::holds_alternative<Ready>(state_); }
+  // The version in which this connection sends a request. Only when ready().
+  wire::Version version(const wire::Api& api) const;
   bool pausing() const { return std::holds_alternative<Pausing>(state_); }
   const Address& address() const { return address_; }
   // Where the broker is now; another than before ends the connection.

@@ -1,9 +1,12 @@
 // DeleteRecords (21), versions 0-2: moves a partition's start up to `offset` (-1: the committed end) and
-// answers the start that then holds once it is durable. Below the start: nothing to do.
-// Refuses per partition: 29, 3, 6, 17 (internal), 1 (beyond the committed end), 56.
+// answers the start that then holds once a majority has it on disk. Below the start: nothing to do.
+// Refuses per partition: 29, 3, 6, 17 (internal), 1 (beyond the committed end), 56. After timeout_ms, but not before
+// wait_min: 7, and the records may be deleted all the same.
 #include "common/wire/delete_records.h"
 
-#include "cloud-broker/server/handlers/collect.h"
+#include <algorithm>
+#include <utility>
+
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
 
@@ -12,7 +15,8 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Response = wire::DeleteRecordsResponse;
+
+constexpr Duration wait_min = seconds(5);  // as for Produce: disks take their time
 
 ErrorCode delete_one(World& world, const Context& context, const std::string& topic,
                      const wire::DeleteRecordsRequest::Topic::Partition& wanted, Offset& low_watermark) {
@@ -33,18 +37,23 @@ ErrorCode delete_one(World& world, const Context& context, const std::string& to
 }  // namespace
 
 void handle_delete_records(World& world, const Context& context, const wire::DeleteRecordsRequest& request) {
-  const auto collected = collect<Response>(world, context);
+  const Duration timeout = std::max(wait_min, milliseconds(request.timeout_ms.value()));
+  Deletions::Request held{context, {}, {}, context.at.now + timeout};
+  held.context.frame = {};
   for (const auto& topic : request.topics) {
-    auto& out = collected->response.topics.emplace_back();
+    auto& out = held.response.topics.emplace_back();
     out.name = topic.name;
     for (const auto& wanted : topic.partitions) {
       auto& answer = out.partitions.emplace_back();
       answer.partition_index = wanted.partition_index;
       answer.low_watermark = Offset{-1};
       answer.error_code = delete_one(world, context, topic.name, wanted, answer.low_watermark);
+      if (answer.error_code != ErrorCode::none) continue;
+      held.awaited.push_back({world.find(topic.name, wanted.partition_index)->id(), answer.low_watermark,
+                              held.response.topics.size() - 1, out.partitions.size() - 1});
     }
   }
-  world.store.when_durable([collected] { collected->arrive(); });
+  world.store.when_durable([&world, held = std::move(held)]() mutable { world.deletions.hold(std::move(held)); });
 }
 
 }  // namespace edgelog::broker

@@ -107,6 +107,13 @@ void Checker::look_at_leader(Node& node, const Partition& partition) {
   if (leading != Leading::yes || committed) return;
   const Offset end = committed_before(partition.id(), epoch);
   committed = end;
+  const auto later = std::next(known);
+  const bool newest = later == leaders_.end() || later->first.first != partition.id();
+  const Offset start = logs_[partition.id()].start;
+  expect(!newest || partition.log_start() >= start, Check::deleted, [&] {
+    return fmt::format("{}: broker {} leads in epoch {} and starts at {}, not {}", name_of(partition.id()),
+                       node.id().value(), epoch.value(), partition.log_start().value(), start.value());
+  });
   expect(partition.end() >= end, Check::complete, [&] {
     return fmt::format("{}: broker {} leads in epoch {} and ends at {}, {} is committed", name_of(partition.id()),
                        node.id().value(), epoch.value(), partition.end().value(), end.value());
@@ -115,6 +122,11 @@ void Checker::look_at_leader(Node& node, const Partition& partition) {
 
 void Checker::acknowledged(const PartitionId& partition, Offset base, std::uint32_t crc) {
   acknowledged_[{partition, base}] = crc;
+}
+
+void Checker::deleted(const PartitionId& partition, Offset start) {
+  Log& log = logs_[partition];
+  log.start = std::max(log.start, start);
 }
 
 void Checker::judge_acknowledged() {
@@ -151,6 +163,9 @@ std::string Checker::difference(std::array<std::unique_ptr<Node>, brokers>& node
     for (const auto& [id, log] : logs_) {
       const Partition* const partition = node->shard().store().find(id);
       if (partition == nullptr) return fmt::format("broker {} lacks {}", node->id().value(), name_of(id));
+      if (partition->log_start() < log.start)
+        return fmt::format("broker {}: {} starts at {}, not {}", node->id().value(), name_of(id),
+                           partition->log_start().value(), log.start.value());
       if (partition->end() != log.end || partition->committed() != log.end)
         return fmt::format("broker {}: {} ends at {}, committed {}; {} is committed in all", node->id().value(),
                            name_of(id), partition->end().value(), partition->committed().value(), log.end.value());

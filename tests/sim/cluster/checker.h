@@ -26,19 +26,14 @@ enum class Check : unsigned char {
   offsets,
   topics,
   progress,
-  equal
+  equal,
+  deleted
 };
-inline constexpr std::array<std::string_view, 11> check_names{"committed prefixes are equal",
-                                                              "an epoch has one leader",
-                                                              "a new leader has all that was committed",
-                                                              "no data is damaged without cause",
-                                                              "acknowledged records are there",
-                                                              "each record once, in order",
-                                                              "the last value of each key stays",
-                                                              "committed offsets never go back",
-                                                              "topics stay",
-                                                              "two of three make progress",
-                                                              "replicas become equal"};
+inline constexpr std::array<std::string_view, 12> check_names{
+    "committed prefixes are equal",     "an epoch has one leader",         "a new leader has all that was committed",
+    "no data is damaged without cause", "acknowledged records are there",  "each record once, in order",
+    "the last value of each key stays", "committed offsets never go back", "topics stay",
+    "two of three make progress",       "replicas become equal",           "deleted records stay deleted"};
 
 class Checker {
  public:
@@ -48,6 +43,8 @@ class Checker {
   Offset committed(const PartitionId& partition) const;
   // A client was told that its batch lies there.
   void acknowledged(const PartitionId& partition, Offset base, std::uint32_t crc);
+  // A client was told that the records before `start` are deleted.
+  void deleted(const PartitionId& partition, Offset start);
   // The partition as producers see it: their sequences without a hole or a repeat.
   void judge_order();
   void judge_acknowledged();
@@ -77,7 +74,7 @@ class Checker {
   };
   struct Log {
     std::map<Offset, Batch> batches;  // by base
-    Offset end{0};
+    Offset start{0}, end{0};
     bool compacted = false;
   };
   struct Elected {

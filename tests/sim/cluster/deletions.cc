@@ -15,9 +15,11 @@ void World::delete_records() {
   wire::DeleteRecordsRequest request;
   request.topics.push_back({events_topic, {{index, to}}});
   mover_->call<wire::DeleteRecordsResponse>(
-      some_broker(), request, 2, patience, [this, index, to](const wire::DeleteRecordsResponse* response) {
+      some_broker(), request, 2, patience,
+      [this, id = topic->second, index, to](const wire::DeleteRecordsResponse* response) {
         if (response == nullptr || response->topics.at(0).partitions.at(0).error_code != wire::ErrorCode::none) return;
         fault(Fault::deletion);
+        checker_.deleted({id, index}, to);
         say("{}-{} is deleted up to {}", events_topic, index.value(), to.value());
       });
 }
