@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cloud-broker/adapters/cluster_loop.h"
+#include "cloud-broker/adapters/cluster_metrics.h"
 #include "cloud-broker/adapters/descriptors.h"
 #include "cloud-broker/adapters/metrics.h"
 #include "cloud-broker/adapters/shard_loop.h"
@@ -195,6 +196,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   io::Readiness readiness;
   MetricList metrics;
   broker::list_metrics(metrics, node, (*disk)->syncs());
+  if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
   io::AdminHttp admin(metrics, readiness);
   node.on_turn([&] {
     broker::watch_readiness(node.shard(), readiness);

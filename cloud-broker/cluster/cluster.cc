@@ -65,22 +65,24 @@ Peers::Events Cluster::peer_events() {
 }
 
 Listener::Events Cluster::listener_events() {
-  return {[this](const Introduction& peer) { return admit(peer); },
-          [this](NodeId peer, Stage stage) { stage_heard(peer, stage); },
-          [this](NodeId from, const VotesRequest& request) { votes(from, request); },
-          [this](const Asked& asked, const ReplicateRequest& request) {
-            state_->followers.request(ports_.timer.now(), asked, request);
-          },
-          [this](const Asked& asked, const ForwardRequest& request) {
-            state_->events.forwarded(request.client_host, request.frame, [this, asked](std::optional<Buffer> response) {
-              state_->listener.answer(asked, ForwardResponse{response.has_value(), response ? *response : Buffer{}});
-            });
-          },
-          [this](const Asked& asked, const ProducersRequest& request) {
-            Restorer::answer(state_->replicas, request,
-                             [&](const ProducersResponse& response) { state_->listener.answer(asked, response); });
-          },
-          [this](ConnectionId connection) { state_->followers.closed(connection); }};
+  return {
+      [this](const Introduction& peer) { return admit(peer); },
+      [this](NodeId peer, Stage stage) { stage_heard(peer, stage); },
+      [this](NodeId from, const VotesRequest& request) { votes(from, request); },
+      [this](const Asked& asked, const ReplicateRequest& request) {
+        state_->followers.request(ports_.timer.now(), asked, request);
+      },
+      [this](const Asked& asked, const ForwardRequest& request) {
+        state_->events.forwarded(request.client_host, request.frame, [this, asked](std::optional<Buffer> response) {
+          state_->listener.answer(asked, ForwardResponse{response.has_value(), response ? *response : Buffer{}});
+        });
+      },
+      [this](const Asked& asked, const ProducersRequest& request) {
+        Restorer::answer(state_->replicas, request,
+                         [&](const ProducersResponse& response) { state_->listener.answer(asked, response); });
+      },
+      [this](NodeId from, const LagRequest& request) { state_->health.reported(ports_.timer.now(), from, request); },
+      [this](ConnectionId connection) { state_->followers.closed(connection); }};
 }
 
 Replicas::Events Cluster::replica_events() {
@@ -281,6 +283,7 @@ void Cluster::on_alarm() {
   state_->peers.tick();
   resign_when_deposed();
   state_->replicas.wake(ports_.timer.now());
+  state_->health.tick(ports_.timer.now());
   // What was wanted once may be over.
   if (self_.stage == Stage::active && has_all_metadata()) assign();
   state_->events.turn_soon();  // which ends with schedule()
@@ -304,7 +307,8 @@ void Cluster::assign() {
 void Cluster::schedule() {
   if (!state_) return;  // still being made
   const Instant due = std::min({state_->peers.deadline(), state_->replicas.deadline(), state_->followers.deadline(),
-                                state_->fetcher.deadline(), state_->transfer.deadline(), state_->deposed_at});
+                                state_->fetcher.deadline(), state_->transfer.deadline(), state_->health.deadline(),
+                                state_->deposed_at});
   // One that rings too early costs less than one that is set anew in every turn.
   if (due >= alarm_at_) return;
   alarm_at_ = due;

@@ -7,6 +7,7 @@
 #include "cloud-broker/cluster/fetcher.h"
 #include "cloud-broker/cluster/followers.h"
 #include "cloud-broker/cluster/formation.h"
+#include "cloud-broker/cluster/health.h"
 #include "cloud-broker/cluster/listener.h"
 #include "cloud-broker/cluster/peers.h"
 #include "cloud-broker/cluster/replicas.h"
@@ -55,11 +56,18 @@ class Cluster final : public Replication, public Service {
   std::string trouble();
   // What operators should know of although clients are served: who does not answer, and what is copied again.
   std::vector<std::string> notes() const;
+  struct Metrics {
+    const HealthMetrics& health;
+    const FetcherMetrics& fetcher;
+    const Counter& elections;
+  };
+  Metrics metrics() const;  // once it was started
 
   std::vector<Member> members() const override;
   std::optional<Member> member(NodeId node) const override;
   Leading leading(const PartitionId& partition) const override;
   Leader leader(const PartitionId& partition) const override;
+  bool in_sync(const PartitionId& partition, NodeId replica) const override;
 
   void opened(ConnectionId connection, const std::string& peer_host) override;
   void request(ConnectionId connection, Ticket ticket, MutableBytes request) override;

@@ -114,6 +114,7 @@ void Followers::count(Replica& replica, NodeId peer, const ReplicateRequest::Ite
   replica.heard_of_start(item.log_start);  // K20: before this request confirms the leader
   Progress& progress = replica.progress[peer];
   progress.counts = counts;
+  progress.end = item.position.end;
   progress.log_start = item.log_start;
   if (!counts) replicas_.step(replica, [&](raft::Core& core, raft::Effects&) { core.observed(peer); });
   if (diverging(item.position, known_position(*replica.partition, item.position.epoch))) return;

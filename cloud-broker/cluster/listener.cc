@@ -9,7 +9,8 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::array apis{&hello_api, &prove_api, &ping_api, &votes_api, &replicate_api, &forward_api, &producers_api};
+constexpr std::array apis{&hello_api,     &prove_api,   &ping_api,      &votes_api,
+                          &replicate_api, &forward_api, &producers_api, &lag_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
 }  // namespace
 
@@ -121,6 +122,11 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
     case producers_api.key:
       return take<ProducersRequest>(asked, body,
                                     [&](const ProducersRequest& request) { events_.producers(asked, request); });
+    case lag_api.key:
+      return take<LagRequest>(asked, body, [&](const LagRequest& lags) {
+        answer(asked, LagResponse{});
+        events_.lags(asked.peer, lags);
+      });
     default: return refuse(asked, "unknown request");
   }
 }

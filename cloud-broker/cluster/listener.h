@@ -30,6 +30,7 @@ class Listener final : public Service {
     std::function<void(const Asked&, const ReplicateRequest&)> replicate;
     std::function<void(const Asked&, const ForwardRequest&)> forward;
     std::function<void(const Asked&, const ProducersRequest&)> producers;
+    std::function<void(NodeId, const LagRequest&)> lags;
     std::function<void(ConnectionId)> closed;
   };
   // All outlive it.

@@ -19,6 +19,7 @@ inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .
 inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
 inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 0};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
+inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -214,6 +215,29 @@ struct ProducersResponse {
     v.field(m.last);
     v.field(m.producers);
   }
+};
+
+// The followers that are out of sync, in all partitions that the sender leads. It replaces the previous report.
+struct LagRequest {
+  static constexpr const wire::Api& api = lag_api;
+  struct Item {
+    PartitionId partition;
+    NodeId follower;
+    static void describe(auto& v, auto& m) {
+      v.field(m.partition);
+      v.field(m.follower);
+    }
+  };
+  std::vector<Item> items;
+  std::int64_t bytes = 0;  // that the receiver lacks
+  static void describe(auto& v, auto& m) {
+    v.field(m.items);
+    v.field(m.bytes);
+  }
+};
+struct LagResponse {
+  static constexpr const wire::Api& api = lag_api;
+  static void describe(auto&, auto&) {}
 };
 
 // A client's whole request, for the controller to answer. Never forwarded twice.

@@ -95,6 +95,11 @@ Instant Peers::deadline() const {
   return at;
 }
 
+void Peers::report(NodeId to, const LagRequest& lags) {
+  if (!heard(to)) return;
+  at(to).control->call<LagRequest, LagResponse>(lags, timer_.now() + answer_timeout, [](const LagResponse*) {});
+}
+
 void Peers::send(NodeId to, const VotesRequest& votes) {
   const auto found = peers_.find(to);
   if (found == peers_.end() || !found->second.heard) return;

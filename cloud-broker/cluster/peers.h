@@ -42,6 +42,7 @@ class Peers {
 
   // Lost where the peer is not heard: Raft asks again.
   void send(NodeId to, const VotesRequest& votes);
+  void report(NodeId to, const LagRequest& lags);  // likewise
   // Says the new stage to all at once.
   void ping_now();
 

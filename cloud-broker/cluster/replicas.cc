@@ -225,6 +225,7 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
     voted_ = true;
   }
   if (effects.marker) {
+    elections_.add();
     if (replica.truncating)
       replica.marker = effects.marker;
     else

@@ -27,6 +27,9 @@ inline raft::Position position_of(const Partition& partition) {
 struct Progress {
   bool counts = false;  // towards a majority, if it votes
   Offset log_start{-1};
+  std::optional<Offset> end;   // none: it has not fetched yet
+  std::optional<Offset> goal;  // what it should have at the next survey (health.h)
+  Instant in_sync_until{};
 };
 
 struct Replica {
@@ -75,6 +78,7 @@ class Replicas {
   void open(Instant now, Partition& partition, std::vector<NodeId> voters);
   void remove(const PartitionId& id);
   Replica* find(const PartitionId& id);
+  const Counter& elections() const { return elections_; }  // that this broker won
   NodeId self() const { return self_; }
   const std::map<PartitionId, std::unique_ptr<Replica>>& all() const { return replicas_; }
   // Those that do not vote, since they lost data. They become voters again by join().
@@ -119,6 +123,7 @@ class Replicas {
   Store& store_;
   const NodeId self_;
   Instant now_{};  // of the latest call
+  Counter elections_;
   Prng prng_;
   Events events_;
   std::map<PartitionId, std::unique_ptr<Replica>> replicas_;

@@ -30,7 +30,8 @@ struct Cluster::State {
                 [this](const PartitionId& id) { events.old_copy(id); }),
         restorer(on, replicas, peers, cluster.ports_.timer, soon()),
         assignments(replicas),
-        transfer(replicas, peers, on, metadata.id()) {}
+        transfer(replicas, peers, on, metadata.id()),
+        health(replicas, peers) {}
 
   std::function<void()> soon() const {
     return [this] { events.turn_soon(); };
@@ -49,6 +50,7 @@ struct Cluster::State {
   Restorer restorer;
   Assignments assignments;
   Transfer transfer;
+  Health health;
   // K15: new partitions that this broker would vote in, until it has all metadata for the first time since its start.
   std::map<PartitionId, std::pair<Partition*, Replication::Placement>> postponed;
   bool knows_metadata = false;

@@ -1,4 +1,6 @@
 // What a broker says of its cluster: to clients, to operators, and to itself, whether it may still lead.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +11,15 @@ namespace edgelog::broker::cluster {
 namespace {
 // Peers give up a broker that does not answer for two seconds, not earlier than this.
 constexpr Duration lease = seconds(1), deposed_after = milliseconds(1500);
+
+std::string size_text(std::int64_t bytes) {
+  if (bytes >= 1'000'000'000) return fmt::format("{}.{} GB", bytes / 1'000'000'000, bytes / 100'000'000 % 10);
+  if (bytes >= 1'000'000) return fmt::format("{} MB", bytes / 1'000'000);
+  return fmt::format("{} kB", (bytes + 999) / 1000);
+}
+
+// Empty where the leaders have not reported it yet.
+std::string and_size(const Gauge& bytes) { return bytes.value() > 0 ? " and " + size_text(bytes.value()) : ""; }
 }  // namespace
 
 std::vector<NodeId> Cluster::voters() const {
@@ -38,7 +49,8 @@ std::string Cluster::trouble() {
   for (const auto& [id, replica] : replicas) behind += replica->core.caught_up() ? 0 : 1;
   caught_up_ = behind == 0;
   if (caught_up_) return {};
-  return "Copying data: " + std::to_string(behind) + " of " + std::to_string(replicas.size()) + " partitions left.";
+  return fmt::format("Copying data: {} of {} partitions{} left.", behind, replicas.size(),
+                     and_size(state_->health.metrics().lag_bytes));
 }
 
 bool Cluster::observes() const { return self_.stage != Stage::active || !state_->replicas.observers().empty(); }
@@ -51,6 +63,11 @@ std::vector<std::string> Cluster::notes() const {
         " partitions from the others, and does not use them yet: they move here, or were damaged or too old.");
   if (const std::size_t left = state_->assignments.left(); left > 0)
     out.push_back("Copying data to other brokers: " + std::to_string(left) + " partitions left.");
+  for (const auto& [node, partitions] : state_->health.out_of_sync()) {
+    out.push_back(
+        fmt::format("Under-replicated: broker {} is behind in {} of the partitions that this broker leads, by {}.",
+                    node.value(), partitions, size_text(state_->health.metrics().peers.at(node).lag_bytes.value())));
+  }
   for (const auto& [node, peer] : state_->peers.all()) {
     if (peer.heard) continue;
     const std::int64_t since = to_millis(ports_.timer.now() - peer.since) / 1000;
@@ -58,6 +75,14 @@ std::vector<std::string> Cluster::notes() const {
                   " seconds.");
   }
   return out;
+}
+
+Cluster::Metrics Cluster::metrics() const {
+  return {state_->health.metrics(), state_->fetcher.metrics(), state_->replicas.elections()};
+}
+
+bool Cluster::in_sync(const PartitionId& partition, NodeId replica) const {
+  return state_->health.in_sync(partition, leader(partition).node, replica);
 }
 
 // A process that was stopped, or cut off, may have been replaced while nobody could tell it.

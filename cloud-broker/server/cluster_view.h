@@ -35,6 +35,8 @@ class ClusterView {
   virtual std::optional<Member> member(NodeId node) const = 0;
   virtual Leading leading(const PartitionId& partition) const = 0;
   virtual Leader leader(const PartitionId& partition) const = 0;
+  // False where the leader reports that this replica is behind.
+  virtual bool in_sync(const PartitionId& partition, NodeId replica) const = 0;
 };
 
 class LoneBroker final : public ClusterView {
@@ -45,6 +47,7 @@ class LoneBroker final : public ClusterView {
   std::optional<Member> member(NodeId node) const override;
   Leading leading(const PartitionId& partition) const override;
   Leader leader(const PartitionId& partition) const override;
+  bool in_sync(const PartitionId&, NodeId) const override { return true; }
 
  private:
   const BrokerSettings& settings_;

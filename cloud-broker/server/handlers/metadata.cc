@@ -45,7 +45,8 @@ Response::Topic describe(const World& world, const Topic& topic, bool with_opera
     for (const NodeId node : each.replica_nodes) {
       const bool online = reachable(node) && (led || each.replica_nodes.size() > 1);
       if (!online) each.offline_replicas.push_back(node);
-      if (online && !is_added(topic, each.partition_index, node)) each.isr_nodes.push_back(node);
+      const bool in_sync = online && world.cluster.in_sync({topic.id, each.partition_index}, node);
+      if (in_sync && !is_added(topic, each.partition_index, node)) each.isr_nodes.push_back(node);
     }
     out.partitions.push_back(std::move(each));
   }

@@ -1,0 +1,34 @@
+#include "cloud-broker/adapters/cluster_metrics.h"
+
+namespace edgelog::broker {
+
+namespace {
+
+void list_peer(MetricList& list, NodeId node, const cluster::HealthMetrics::Peer& peer) {
+  const MetricList::Labels labels{{"peer", std::to_string(node.value())}};
+  list.add("edgelog_cluster_peer_up", "1 while this broker reaches the peer", peer.up, labels);
+  list.add("edgelog_cluster_peer_unreachable_seconds", "time since the peer was lost; 0 while it is up",
+           peer.unreachable_seconds, labels);
+  list.add("edgelog_cluster_peer_lag_bytes", "bytes that the peer lacks of partitions that this broker leads",
+           peer.lag_bytes, labels);
+  list.add({"edgelog_cluster_peer_round_trip_seconds", "round-trip time of the latest ping", labels, false,
+            [&peer] { return static_cast<double>(peer.round_trip_ns.value()) / 1e9; }});
+}
+
+}  // namespace
+
+void list_cluster_metrics(MetricList& list, const cluster::Cluster& cluster) {
+  const auto [health, fetcher, elections] = cluster.metrics();
+  list.add("edgelog_cluster_led_partitions", "partitions that this broker leads", health.led);
+  list.add("edgelog_cluster_leaderless_partitions", "partitions on this broker without a leader", health.leaderless);
+  list.add("edgelog_cluster_under_replicated_partitions", "led partitions with a follower that is out of sync",
+           health.under_replicated);
+  list.add("edgelog_cluster_lagging_partitions", "partitions in which this broker is out of sync", health.lagging);
+  list.add("edgelog_cluster_lag_bytes", "bytes left to copy while this broker is out of sync", health.lag_bytes);
+  list.add("edgelog_cluster_elections_total", "elections that this broker won", elections);
+  list.add("edgelog_cluster_truncations_total", "logs truncated where the leader's differs", fetcher.truncations);
+  list.add("edgelog_cluster_replicated_bytes_total", "bytes of record batches copied from leaders", fetcher.bytes);
+  for (const auto& [node, peer] : health.peers) list_peer(list, node, peer);
+}
+
+}  // namespace edgelog::broker

@@ -1,0 +1,130 @@
+#include "cloud-broker/cluster/health.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "cloud-broker/partition/partition_log.h"
+
+namespace edgelog::broker::cluster {
+
+namespace {
+constexpr Duration survey_interval = milliseconds(500);
+constexpr Duration lag_max = seconds(5);          // without catching up; Kafka's replica.lag.time.max.ms
+constexpr Duration first_fetch_max = seconds(1);  // after an election
+constexpr Duration report_lifetime = seconds(2);
+constexpr std::size_t items_max = 100'000;
+
+// An estimate that reads nothing: the records of a segment count as equally large.
+std::int64_t bytes_after(Partition& partition, Offset from) {
+  std::uint64_t sum = 0;
+  from = std::max(from, partition.log_start());
+  for (const Segment& segment : partition.log().segments() | std::views::reverse) {
+    const auto& info = segment.info;
+    if (info.end <= from) break;
+    const auto records = static_cast<std::uint64_t>(info.end - info.base);
+    sum += from <= info.base ? info.size : info.size * static_cast<std::uint64_t>(info.end - from) / records;
+  }
+  return static_cast<std::int64_t>(sum);
+}
+
+bool keeps_copy(const raft::Core& core, NodeId node) {
+  return core.votes(node) || std::find(core.copies().begin(), core.copies().end(), node) != core.copies().end();
+}
+
+// A follower that has not fetched from this leader yet has about what was there when the leader was elected.
+Offset end_of(const Progress& progress, const Partition& partition) {
+  return progress.end.value_or(partition.epochs().empty() ? Offset{0} : partition.epochs().back().start);
+}
+}  // namespace
+
+Health::Health(Replicas& replicas, Peers& peers) : replicas_(replicas), peers_(peers) {
+  for (const auto& [node, peer] : peers.all()) metrics_.peers.try_emplace(node);
+}
+
+void Health::tick(Instant now) {
+  if (now < survey_at_) return;
+  survey_at_ = now + survey_interval;
+  std::erase_if(reports_, [now](const auto& each) { return each.second.at + report_lifetime < now; });
+  Survey survey;
+  survey_partitions(now, survey);
+  publish(now, survey);
+}
+
+void Health::survey_partitions(Instant now, Survey& survey) {
+  std::int64_t led = 0, leaderless = 0, under_replicated = 0;
+  for (const auto& [id, replica] : replicas_.all()) {
+    if (!replica->core.leader()) ++leaderless;
+    if (!replica->core.leads()) continue;
+    ++led;
+    const std::size_t before = survey.lags.items.size();
+    survey_followers(now, *replica, survey);
+    if (survey.lags.items.size() > before) ++under_replicated;
+  }
+  metrics_.led.set(led);
+  metrics_.leaderless.set(leaderless);
+  metrics_.under_replicated.set(under_replicated);
+}
+
+// A follower has caught up when it has what was committed at the previous survey.
+void Health::survey_followers(Instant now, Replica& replica, Survey& survey) const {
+  const Offset committed = replica.core.committed();
+  for (const auto& [node, peer] : peers_.all()) {
+    if (!keeps_copy(replica.core, node)) continue;
+    Progress& progress = replica.progress[node];
+    const auto goal = std::exchange(progress.goal, committed);
+    const bool observes = progress.end && !progress.counts;
+    if (!peer.heard || observes)
+      progress.in_sync_until = now;
+    else if (replica.core.acknowledged(node) >= goal.value_or(committed))
+      progress.in_sync_until = now + lag_max;
+    else if (!goal)
+      progress.in_sync_until = now + first_fetch_max;
+    survey.bytes[node] += bytes_after(*replica.partition, end_of(progress, *replica.partition));
+    if (progress.in_sync_until <= now) survey.lags.items.push_back({replica.partition->id(), node});
+  }
+}
+
+void Health::publish(Instant now, Survey& survey) {
+  LagRequest& lags = survey.lags;
+  const bool news = !lags.items.empty() || !out_of_sync_.empty();
+  out_of_sync_.clear();
+  for (const auto& item : lags.items) ++out_of_sync_[item.follower];
+  if (lags.items.size() > items_max) lags.items.resize(items_max);
+  reported(now, replicas_.self(), lags);
+  for (const auto& [node, peer] : peers_.all()) {
+    lags.bytes = survey.bytes[node];
+    if (news) peers_.report(node, lags);
+    HealthMetrics::Peer& metrics = metrics_.peers.at(node);
+    metrics.up.set(peer.heard ? 1 : 0);
+    metrics.unreachable_seconds.set(peer.heard ? 0 : to_millis(now - peer.since) / 1000);
+    metrics.round_trip_ns.set(peer.round_trip.value());
+    metrics.lag_bytes.set(lags.bytes);
+  }
+}
+
+void Health::reported(Instant now, NodeId leader, const LagRequest& request) {
+  Report& report = reports_[leader] = {now, {}};
+  for (const auto& item : request.items) {
+    report.lagging.emplace(item.partition, item.follower);
+    if (item.follower == replicas_.self()) ++report.own_replicas;
+  }
+  if (report.own_replicas > 0) report.own_bytes = request.bytes;
+  sum_reports();
+}
+
+void Health::sum_reports() {
+  std::int64_t replicas = 0, bytes = 0;
+  for (const auto& [leader, report] : reports_) {
+    replicas += report.own_replicas;
+    bytes += report.own_bytes;
+  }
+  metrics_.lagging.set(replicas);
+  metrics_.lag_bytes.set(bytes);
+}
+
+bool Health::in_sync(const PartitionId& partition, NodeId leader, NodeId follower) const {
+  const auto report = reports_.find(leader);
+  return report == reports_.end() || !report->second.lagging.contains({partition, follower});
+}
+
+}  // namespace edgelog::broker::cluster
