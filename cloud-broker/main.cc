@@ -209,7 +209,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
       node.shard().store().identity().cluster_id, where.listen.host, node.port(), where.admin.host, admin.port(),
       config.data);
 
-  if (where.advertised.host.empty())
+  if (where.advertised.host.empty() && !cluster)
     LOG(warning,
         "listening on all addresses without --advertised: each client is told the address at which it reached "
         "this broker. Set --advertised HOST:PORT if clients come through a proxy or address translation.");

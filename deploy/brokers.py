@@ -31,7 +31,7 @@ class Brokers:
             Process(f'broker{i + 1}', [
                 *(machines.inside(i) if machines else []),
                 bin_dir / 'edgelog-broker', '--data', self.directory(i), '--node', i + 1,
-                '--listen', f'{host}:{base_port + i}', '--admin', f'{host}:{base_port + 200 + i}',
+                '--listen', f'{"0.0.0.0" if machines else host}:{base_port + i}', '--admin', f'{host}:{base_port + 200 + i}',
                 '--cluster', members, '--cluster-secret', secret, *arguments], logs / f'broker{i + 1}.log')
             for i, host in enumerate(self.hosts)]
         self.restart_at: dict[str, float] = {}

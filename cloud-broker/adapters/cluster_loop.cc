@@ -54,7 +54,7 @@ cluster::Self self_of(const ClusterConfig& config, const config::Endpoint& clien
   self.cluster_id = cluster::derive_cluster_id(config.secret, names_of(config));
   self.node = config.node;
   // Who listens everywhere is reached by clients where the other brokers reach it.
-  const bool everywhere = clients.host == "0.0.0.0" || clients.host == "::";
+  const bool everywhere = clients.host.empty() || clients.host == "0.0.0.0" || clients.host == "::";
   self.client_host = everywhere ? own_address(config).host : clients.host;
   self.client_port = clients.port;
   self.secret = config.secret;
