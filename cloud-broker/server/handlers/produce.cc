@@ -182,6 +182,18 @@ Answer produce_one(World& world, const Context& context, const std::string& topi
   return answer;
 }
 
+// KIP-951: the client retries at the new leader without asking for metadata first.
+void name_leader(const World& world, const Context& context, const std::string& topic, Answer& answer,
+                 std::vector<wire::ProduceResponse::Endpoint>& endpoints) {
+  const Topic* const known = world.controller.find(topic);
+  const Leader leader = known != nullptr ? world.cluster.leader({known->id, answer.index}) : Leader{};
+  const auto member = world.cluster.member(leader.node);
+  if (!member || leader.node == world.settings.node) return;
+  answer.current_leader = {leader.node, leader.epoch};
+  if (std::none_of(endpoints.begin(), endpoints.end(), [&](const auto& each) { return each.node_id == leader.node; }))
+    endpoints.push_back({leader.node, host_of(world, context, *member), member->port, {}});
+}
+
 }  // namespace
 
 void handle_produce(World& world, const Context& context, const wire::ProduceRequest& request) {
@@ -203,6 +215,8 @@ void handle_produce(World& world, const Context& context, const wire::ProduceReq
       } else {
         answer = produce_one(world, context, topic.name, wanted, request.acks, partition, commit_at);
       }
+      if (answer.error_code == ErrorCode::not_leader_or_follower)
+        name_leader(world, context, topic.name, answer, response.node_endpoints);
       failed = failed || answer.error_code != ErrorCode::none;
       if (partition != nullptr) {
         awaited.push_back({partition, commit_at, response.topics.size() - 1, topic_out.partitions.size()});
