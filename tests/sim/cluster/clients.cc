@@ -47,7 +47,7 @@ void World::administer() {
   if (administering_) return;
   if (!topics_.contains(events_topic)) {
     // What is deleted leaves the disk with its segment.
-    const auto segment_bytes = std::to_string(chance(1, 2) ? 1'000'000'000 : random_.between(25'000, 100'000));
+    const auto segment_bytes = std::to_string(chance(1, 3) ? 1'000'000'000 : random_.between(25'000, 50'000));
     return make_topic(events_topic, events_partitions, {{"segment.bytes", segment_bytes}});
   }
   if (!topics_.contains(latest_topic)) return make_latest();

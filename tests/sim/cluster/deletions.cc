@@ -24,4 +24,20 @@ void World::delete_records() {
       });
 }
 
+// A follower skips deleted records within a few syncs, so other faults would seldom meet it.
+void World::watch_skips(Node& node) {
+  if (!faulty_ || !weather(Fault::deletion)) return;
+  for (const auto* const partition : node.shard().store().all()) {
+    const std::pair replica{node.machine(), partition->id()};
+    if (!partition->vote_floor().set) {
+      skipping_.erase(replica);
+    } else if (skipping_.insert(replica).second) {
+      fault(Fault::skip);
+      if (!weather(Fault::skip) || succession_) continue;
+      Node& victim = chance(1, 2) ? node : *nodes_[random_.below(brokers)];
+      if (victim.running()) victim.die_within(random_.below(80) + 1);
+    }
+  }
+}
+
 }  // namespace edgelog::sim::cluster

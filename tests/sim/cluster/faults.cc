@@ -74,6 +74,7 @@ void World::strike(Fault kind, Node& node) {
     case Fault::at_election:  // elected()
     case Fault::move:         // move()
     case Fault::deletion:     // delete_records()
+    case Fault::skip:         // watch_skips()
     case Fault::slow_sync:
     case Fault::busy: return;
   }

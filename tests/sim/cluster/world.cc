@@ -9,13 +9,17 @@ World::World(std::uint64_t seed, Trace& trace) : random_(seed), trace_(trace) {
   net_.start(outside);
   checker_.elected = [this](Node& node) { elected(node); };
   for (int i = 0; i < brokers; ++i) {
-    nodes_[static_cast<std::size_t>(i)] = std::make_unique<Node>(
-        i, events_, net_, random_,
-        Node::Told{[this](Node& node) { checker_.observe(node); }, [this](Node& node) { restart_later(node); },
-                   [this](const std::string& why) {
-                     if (checker_.failure.empty()) checker_.failure = why;
-                   },
-                   [this](const std::string& what) { say("{}", what); }});
+    nodes_[static_cast<std::size_t>(i)] =
+        std::make_unique<Node>(i, events_, net_, random_,
+                               Node::Told{[this](Node& node) {
+                                            checker_.observe(node);
+                                            watch_skips(node);
+                                          },
+                                          [this](Node& node) { restart_later(node); },
+                                          [this](const std::string& why) {
+                                            if (checker_.failure.empty()) checker_.failure = why;
+                                          },
+                                          [this](const std::string& what) { say("{}", what); }});
   }
   draw_weather();
 }

@@ -36,9 +36,10 @@ enum class Fault : unsigned char {
   old_disk,
   move,
   succession,
-  deletion
+  deletion,
+  skip
 };
-inline constexpr std::array<std::string_view, 20> fault_names{"kill",
+inline constexpr std::array<std::string_view, 21> fault_names{"kill",
                                                               "power cut",
                                                               "crash between two effects",
                                                               "power cut of two",
@@ -57,7 +58,8 @@ inline constexpr std::array<std::string_view, 20> fault_names{"kill",
                                                               "old disk put back",
                                                               "partition moved",
                                                               "three leaders in succession",
-                                                              "records deleted"};
+                                                              "records deleted",
+                                                              "follower behind log start"};
 
 inline constexpr Duration patience = seconds(3);                                 // of clients, for an answer
 inline constexpr const char *events_topic = "events", *latest_topic = "latest";  // the second is compacted
@@ -168,6 +170,7 @@ class World {
 
   // deletions.cc
   void delete_records();
+  void watch_skips(Node& node);
 
   // latest.cc
   void make_latest();
@@ -197,10 +200,11 @@ class World {
     int first, second = -1;
   };
   std::optional<Succession> succession_;
-  std::set<int> held_;     // machines that are not started before release()
-  int flipping_ = 0;       // the machine whose disk damages what it holds
-  int resting_ = -1;       // the machine that is not started again
-  bool old_disk_ = false;  // was put back
+  std::set<std::pair<int, PartitionId>> skipping_;  // by machine
+  std::set<int> held_;                              // machines that are not started before release()
+  int flipping_ = 0;                                // the machine whose disk damages what it holds
+  int resting_ = -1;                                // the machine that is not started again
+  bool old_disk_ = false;                           // was put back
   bool faulty_ = true, administering_ = false, ending_ = false, settled_ = false;
   std::array<bool, fault_names.size()> weather_{};
   std::array<std::uint64_t, fault_names.size()> faults_{};

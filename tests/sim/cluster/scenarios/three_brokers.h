@@ -29,9 +29,10 @@ class ThreeBrokers {
     }
   }
   // One replica on each broker; they lead in turn.
-  void create_topic(const std::string& name, int partitions) {
+  void create_topic(const std::string& name, int partitions,
+                    std::vector<wire::CreateTopicsRequest::Topic::Config> configs = {}) {
     wire::CreateTopicsRequest request;
-    request.topics.push_back({name, partitions, brokers, {}, {}});
+    request.topics.push_back({name, partitions, brokers, {}, std::move(configs)});
     auto error = wire::ErrorCode::unknown_server_error;
     client_->call<wire::CreateTopicsResponse>(0, request, 7, seconds(3), [&](const auto* response) {
       if (response != nullptr) error = response->topics.at(0).error_code;
@@ -48,6 +49,18 @@ class ThreeBrokers {
     });
     pass(milliseconds(50));
     ASSERT_EQ(error, wire::ErrorCode::none);
+  }
+  // Throws, and so fails the test, where the broker does not answer.
+  template <class Response, class Request>
+  Response call(const Node& node, const Request& request, wire::Version version) {
+    std::optional<Response> answer;
+    bool over = false;
+    client_->call<Response>(node.machine(), request, version, seconds(20), [&](const Response* response) {
+      if (response != nullptr) answer = *response;
+      over = true;
+    });
+    while (!over) pass(microseconds(100));
+    return answer.value();
   }
   static int led_by(Node& node) {
     int count = 0;

@@ -1,0 +1,62 @@
+#pragma once
+// Three brokers with a topic of one partition, and a client that writes to it.
+#include "common/wire/delete_records.h"
+#include "common/wire/metadata.h"
+#include "common/wire/produce.h"
+#include "tests/sim/cluster/scenarios/three_brokers.h"
+#include "tests/support/batches.h"
+
+namespace edgelog::sim::cluster {
+
+class OnePartition : public ::testing::Test {
+ protected:
+  using Produced = wire::ProduceResponse::Topic::Partition;
+  static constexpr const char* topic = "events";
+  static constexpr int record_bytes = 10'000;  // two fill a segment
+
+  // `first` leads.
+  void create(const std::string& retention_ms = "-1") {
+    cluster.create_topic(topic, 1, {{"segment.bytes", "25000"}, {"retention.ms", retention_ms}});
+    cluster.pass(seconds(15));  // until the preferred replica leads
+    const auto described = describe(cluster.at(0));
+    id = {described.topic_id, PartitionIndex{0}};
+    const int leads = described.partitions.at(0).leader_id.value() - 1;
+    first = &cluster.at(leads);
+    second = &cluster.at((leads + 1) % brokers);
+    third = &cluster.at((leads + 2) % brokers);
+  }
+  edgelog::broker::Partition& log(Node* node) const { return *node->shard().store().find(id); }
+  Node* leader() {
+    for (Node* const node : {first, second, third})
+      if (node->running() && node->cluster().leading(id) == edgelog::broker::Leading::yes) return node;
+    throw std::runtime_error("the partition has no leader");
+  }
+
+  wire::MetadataResponse::Topic describe(const Node& node) {
+    wire::MetadataRequest request;
+    request.topics.emplace().emplace_back().name = topic;
+    return cluster.call<wire::MetadataResponse>(node, request, 12).topics.at(0);
+  }
+  wire::ProduceResponse send(const Node* node, const testing::BatchSpec& spec) {
+    const Buffer batch = testing::make_batch(spec);
+    wire::ProduceRequest request;
+    request.topics.push_back({topic, {{id.index, Bytes(batch)}}});
+    return cluster.call<wire::ProduceResponse>(*node, request, 10);
+  }
+  Produced produce(const testing::BatchSpec& spec) { return send(leader(), spec).topics.at(0).partitions.at(0); }
+  void write(int records) {
+    for (int i = 0; i < records; ++i)
+      ASSERT_EQ(produce({.value_bytes = record_bytes}).error_code, wire::ErrorCode::none);
+  }
+  wire::ErrorCode delete_before(Offset start) {
+    wire::DeleteRecordsRequest request;
+    request.topics.push_back({topic, {{id.index, start}}});
+    return cluster.call<wire::DeleteRecordsResponse>(*leader(), request, 2).topics.at(0).partitions.at(0).error_code;
+  }
+
+  ThreeBrokers cluster;
+  PartitionId id;
+  Node *first = nullptr, *second = nullptr, *third = nullptr;
+};
+
+}  // namespace edgelog::sim::cluster
