@@ -16,6 +16,9 @@ second, whose age counts from when they were due to their acknowledgement. Memor
 and at most. Figures are medians of the rounds; behind those of others stands ours divided by theirs. Apache Kafka needs a
 JRE, and mvn once; NATS needs Go once.
 
+All three replicas share one disk. After each of our loads, three writers append the same amount to plain files and sync every
+4 MiB: the bare disk. A third of its speed is the limit for a log that syncs three copies.
+
 Nothing here asserts: it prints figures, and the last line as JSON.
 """
 from __future__ import annotations
@@ -26,6 +29,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections import defaultdict
 from dataclasses import replace
 from pathlib import Path
@@ -34,8 +38,8 @@ from statistics import median
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
-from clusters import Apache, ApacheSynced, Load, Ours, cpu_seconds, memory_mb  # noqa: E402
-from disk import await_quiet  # noqa: E402
+from clusters import NODES, Apache, ApacheSynced, Load, Ours, cpu_seconds, idle_seconds, memory_mb  # noqa: E402
+from disk import Activity, activity, await_quiet, bare_mb_per_s  # noqa: E402
 from natscluster import Nats, NatsSynced  # noqa: E402
 from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
 
@@ -85,12 +89,29 @@ class Bench:
             load = self.shorter(whole)
             log.create(f'load{number}', load.partitions)
             log.produce(f'load{number}', replace(load, count=load.count // 3))  # connections, and what a JVM compiles
-            before = sum(map(cpu_seconds, log.pids()))
+            before, disk_before = sum(map(cpu_seconds, log.pids())), activity(self.directory)
+            began, idle_before = time.monotonic(), idle_seconds()
             rate = log.produce(f'load{number}', load)['mb_per_s']
+            idle = (idle_seconds() - idle_before) / (time.monotonic() - began)
             used = sum(map(cpu_seconds, log.pids())) - before
             self.note(name, f'MB/s, {what}', rate)
             self.note(name, f'us of the brokers for a record, {what}', used * 1e6 / load.count)
+            self.note(name, f'% of the time cores busy, {what}', 100 * (1 - idle))
             say(f'  {name}: {what}: {rate} MB/s, {used * 1e6 / load.count:.2f} us of the brokers for a record')
+            if name == 'ours':
+                self.disk_limit(what, load, rate, disk_before)
+
+    def disk_limit(self, what: str, load: Load, rate: float, before: Activity | None) -> None:
+        """Right after the load, since a virtual disk changes its speed from minute to minute."""
+        after, payload = activity(self.directory), load.count * load.bytes
+        bare = bare_mb_per_s(self.directory / 'ours' / what, NODES, payload)
+        self.note('ours', f'MB/s of the bare disk, {what}', bare)
+        if before is None or after is None:
+            return
+        seconds, written = payload / 1e6 / rate, after.written_bytes - before.written_bytes
+        self.note('ours', f'% of that written, {what}', 100 * written / 1e6 / seconds / bare)
+        self.note('ours', f'% of the time disk busy, {what}', 100 * (after.busy_seconds - before.busy_seconds) / seconds)
+        self.note('ours', f'disk bytes per record byte, {what}', written / payload)
 
     def latency(self, name, log) -> None:
         load = self.shorter(STEADY)
@@ -104,14 +125,17 @@ class Bench:
 
     def table(self) -> None:
         figures = {log: {what: median(values) for what, values in whats.items()} for log, whats in self.found.items()}
-        say(f'{"":42}' + ''.join(f'{log:>22}' for log in figures))
-        for what in next(iter(figures.values())):
-            row = f'{what:42}'
+        say(f'{"":56}' + ''.join(f'{log:>22}' for log in figures))
+        for what in max(figures.values(), key=len):
+            row = f'{what:56}'
             for log, values in figures.items():
+                if what not in values:
+                    row += ' ' * 22
+                    continue
                 mine = figures.get('ours', {}).get(what)
                 ratio = f' ({mine / values[what]:.2f})' if mine and log != 'ours' and values[what] else ''
                 row += f'{values[what]:.4g}{ratio}'.rjust(22)
-            say(row)
+            say(row.rstrip())
         json_line({'medians': figures, 'all': self.found})
 
 

@@ -35,6 +35,12 @@ def cpu_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / TICKS
 
 
+def idle_seconds() -> float:
+    """Of the average core, waiting for the disk included."""
+    fields = Path('/proc/stat').read_text().split(maxsplit=6)
+    return (int(fields[4]) + int(fields[5])) / TICKS / (os.cpu_count() or 1)
+
+
 def memory_mb(pid: int, field: str) -> float:
     """VmRSS (now) or VmHWM (at most) of a process."""
     for line in Path(f'/proc/{pid}/status').read_text().splitlines():
