@@ -4,8 +4,8 @@ group, and a site whose agent sends events through Mosquitto and a gateway. They
 each other, one way too, lose their disks, and are restarted one by one; the disk of one fills up.
 
 Every acknowledged record and every event of the site must be read once and in order, no error may reach the producer, and
-at the end all replicas hold the same bytes. `pauses_s` says how long a partition took no writes after each kind of fault, at
-worst. Exit code 0: all held; 1: not; 77: this Python has no librdkafka.
+at the end all replicas hold the same bytes. `pauses_s` says how long a partition took no writes after each kind of fault: the
+median and the worst. Exit code 0: all held; 1: not; 77: this Python has no librdkafka.
 
   ./run e2e cluster
   ./run e2e cluster --seconds 600 --seed 7
@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import math
 import os
 import random
 import shutil
@@ -29,6 +30,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from itertools import pairwise
 from pathlib import Path
+from statistics import median
 
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY), str(DIRECTORY.parent / 'compat')]
@@ -37,7 +39,7 @@ import machines  # noqa: E402
 import packages  # noqa: E402
 from batches import batch  # noqa: E402
 from brokers import Brokers  # noqa: E402
-from procs import Stopped, Trouble, get, has_librdkafka, programs, raise_when_stopped, say, wait_until  # noqa: E402
+from procs import Stopped, Trouble, get, has_librdkafka, metrics, programs, raise_when_stopped, say, wait_until  # noqa: E402
 from raw import Connection  # noqa: E402
 from site_events import SiteEvents  # noqa: E402
 
@@ -82,8 +84,8 @@ class Writer(threading.Thread):
         self.acknowledged: dict[int, set[int]] = defaultdict(set)
         self.errors: list[str] = []
         self.last = [time.monotonic()] * PARTITIONS
-        self.pause_of: dict[str, float] = defaultdict(float)
-        self.fault = 'none'
+        self.pause_of: dict[tuple[str, int], float] = defaultdict(float)  # by kind and number of the fault
+        self.fault = ('none', 0)
         self.over = threading.Event()
 
     def told(self, error: object, message: object) -> None:
@@ -159,6 +161,10 @@ class Faults:
     def leader(self) -> int:
         return self.brokers.leader(TOPIC, self.chance.randrange(PARTITIONS)) - 1
 
+    def metric(self, name: str, brokers: Iterable[int]) -> float:
+        """The sum over these brokers; NaN where one does not report it."""
+        return sum(metrics(self.brokers.admins()[index]).get(f'edgelog_cluster_{name}', math.nan) for index in brokers)
+
     def await_all(self) -> None:
         for index in range(3):
             self.brokers.await_ready(index)
@@ -172,7 +178,11 @@ class Faults:
     def kill(self) -> None:
         index = self.leader()
         self.brokers.processes[index].kill()
+        others = [other for other in range(3) if other != index]
+        wait_until(lambda: self.metric(f'peer_up{{peer="{index + 1}"}}', others) == 0, 'metrics name the dead broker', 30)
+        wait_until(lambda: self.metric('under_replicated_partitions', others) > PARTITIONS, 'all is under-replicated', 30)
         self.back(index)
+        wait_until(lambda: self.metric('under_replicated_partitions', range(3)) == 0, 'nothing is under-replicated', 60)
 
     def stop(self) -> None:
         process = self.brokers.processes[self.leader()]
@@ -253,11 +263,18 @@ def disturb(faults: Faults, names: list[str], seconds: float, writer: Writer) ->
     while time.monotonic() < until or not all(counts.values()):
         name = min(names, key=lambda each: (counts[each], faults.chance.random()))
         say(f'{name.replace("_", " ")}')
-        writer.fault = name
+        writer.fault = (name, counts[name])
         getattr(faults, name)()
         counts[name] += 1
         time.sleep(faults.chance.uniform(0.5, 1.5))
     return counts
+
+
+def pauses(writer: Writer) -> dict[str, list[float]]:
+    by_kind = defaultdict(list)
+    for (kind, _), pause in writer.pause_of.items():
+        by_kind[kind].append(pause)
+    return {kind: [round(median(found), 2), round(max(found), 2)] for kind, found in by_kind.items()}
 
 
 def judge(writer: Writer, reader: Reader) -> dict[str, object]:
@@ -269,7 +286,7 @@ def judge(writer: Writer, reader: Reader) -> dict[str, object]:
         disordered += sum(1 for one, other in pairwise(values) if other < one)
     return {'acknowledged': sum(map(len, writer.acknowledged.values())), 'read': reader.count(), 'lost': lost,
             'duplicated': duplicated, 'disordered': disordered, 'conflicts': reader.conflicts[:3],
-            'errors': writer.errors[:3], 'pauses_s': {name: round(pause, 2) for name, pause in writer.pause_of.items()}}
+            'errors': writer.errors[:3], 'pauses_s': pauses(writer)}
 
 
 def log_bytes(directory: Path) -> dict[str, bytes]:

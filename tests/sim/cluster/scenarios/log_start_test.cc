@@ -91,6 +91,7 @@ TEST_F(BehindLogStart, AFollowerStillVotesAfterPowerCutsInTheMiddle) {
     for (Node* const node : {first, third}) node->start();
     ASSERT_TRUE(log(third).vote_floor().set);
   }
+  cluster.reconnect();
   cluster.pass(seconds(10));
   write(1);
 }

@@ -50,6 +50,8 @@ class ThreeBrokers {
     pass(milliseconds(50));
     ASSERT_EQ(error, wire::ErrorCode::none);
   }
+  // A connection from before a power cut would fail the next call.
+  void reconnect() { retired_.push_back(std::exchange(client_, std::make_unique<Caller>(events_, net_, random_))); }
   // Throws, and so fails the test, where the broker does not answer.
   template <class Response, class Request>
   Response call(const Node& node, const Request& request, wire::Version version) {
@@ -75,6 +77,7 @@ class ThreeBrokers {
   Net net_{events_, random_};
   std::array<std::unique_ptr<Node>, brokers> nodes_;
   std::unique_ptr<Caller> client_;
+  std::vector<std::unique_ptr<Caller>> retired_;  // the network may still call them
 };
 
 }  // namespace edgelog::sim::cluster
