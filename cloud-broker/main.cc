@@ -1,4 +1,5 @@
 // edgelog-broker: joins configuration, disk, loop, shard and admin page to a process.
+#include <malloc.h>
 #include <unistd.h>
 #include <cstdio>
 #include <filesystem>
@@ -164,6 +165,12 @@ std::uint64_t random_seed() {
   return static_cast<std::uint64_t>(device()) << 32 | device();
 }
 
+// Frames and responses of a few megabytes come and go. Memory that went back to the kernel would be zeroed each time.
+void reuse_large_buffers() {
+  mallopt(M_MMAP_THRESHOLD, 8 << 20);
+  mallopt(M_TRIM_THRESHOLD, 16 << 20);
+}
+
 int fail(const char* what, const Error& error) {
   LOG(error, "{}: {}", what, error.what);
   return error.code == Code::locked ? exit_locked : exit_failed;
@@ -244,5 +251,6 @@ int main(int argc, char** argv) {
     return Ok{};
   });
   if (const auto code = settings.start(argc, argv)) return *code;
+  reuse_large_buffers();
   return serve(config, *endpoints(config), *cluster_config(config));
 }

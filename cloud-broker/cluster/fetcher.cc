@@ -13,7 +13,7 @@ constexpr Duration answer_timeout = seconds(3);     // the leader answers within
 constexpr Duration retry_pause = milliseconds(50);  // of a partition that could not be fetched or appended
 constexpr Duration full_pause = seconds(1);         // while the disk is full
 constexpr std::size_t items_max = 10'000;
-constexpr std::uint64_t unsynced_bytes_max = 4 << 20;  // nothing more is asked for then
+constexpr std::uint64_t unsynced_bytes_max = 8 << 20;  // nothing more is asked for then
 }  // namespace
 
 void Fetcher::role_changed(const PartitionId& id, Replica& replica) {

@@ -279,11 +279,17 @@ void PartitionLog::flushed_to(Offset end, std::span<const DirectBytes> direct) {
   ASSERT(end > flushed_ && end <= end_);  // S1
   flushed_ = end;
   for (const auto& [base, bytes] : direct) {
-    Segment* const segment = find_segment(base);
-    if (segment == nullptr) continue;
-    segment->synced = std::max(segment->synced, bytes);
-    segment->named = named_ = true;
+    if (Segment* const segment = find_segment(base)) note_synced(*segment, bytes);
   }
+}
+
+// Only leaders serve reads. A follower's pages would crowd theirs out of the cache, and the kernel hands out pages that
+// were just freed at a fraction of the cost of untouched ones. Compaction reads on every replica.
+void PartitionLog::note_synced(Segment& segment, std::uint64_t bytes) {
+  segment.synced = std::max(segment.synced, bytes);
+  segment.named = named_ = true;
+  if (leading_ || settings_.cleanup_compact || segment.synced < context_.config.direct_bytes) return;
+  if (const auto opened = file(segment)) context_.disk.evict(*opened, segment.synced);
 }
 
 void PartitionLog::begin_log(Offset base) {

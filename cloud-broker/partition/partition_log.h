@@ -202,6 +202,7 @@ class PartitionLog {
   bool must_roll(std::uint64_t bytes, Offset last, std::int64_t append_ms);
   void take(Bytes batch, const record::BatchHeader& header, std::int64_t append_ms);
   void keep(PendingChunk& chunk, Bytes batch);
+  void note_synced(Segment& segment, std::uint64_t bytes);
   void keep_recent(PendingChunk& chunk);
   // The batch stands in the log.
   void note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position, bool with_producers);

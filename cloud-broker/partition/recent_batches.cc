@@ -65,13 +65,18 @@ std::optional<RecentBatches::Found> RecentBatches::read(Offset from, std::size_t
   auto piece = std::find_if(pieces_.rbegin(), pieces_.rend(), [&](const Piece& each) { return each.base <= from; });
   if (piece == pieces_.rend() || piece->next <= from) return std::nullopt;
   Found out{{}, from};
+  std::vector<Bytes> parts;
+  std::size_t bytes = 0;
   for (auto at = std::prev(piece.base()); at != pieces_.end() && at->base <= out.next; ++at) {
-    const Part part = find_part(at->batches, out.next, at_most - out.batches.size(), limit);
-    append(out.batches, Bytes(at->batches).subspan(part.begin, part.end - part.begin));
+    const Part part = find_part(at->batches, out.next, at_most - bytes, limit);
+    parts.push_back(Bytes(at->batches).subspan(part.begin, part.end - part.begin));
+    bytes += parts.back().size();
     out.next = part.next;
     if (part.end < at->batches.size()) break;
   }
-  if (out.batches.empty()) return std::nullopt;
+  if (bytes == 0) return std::nullopt;
+  out.batches.reserve(bytes);
+  for (const Bytes part : parts) append(out.batches, part);
   return out;
 }
 

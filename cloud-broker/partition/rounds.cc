@@ -28,7 +28,7 @@ bool StoreState::plan_part(RoundPlan& plan, PartitionLog& log, std::uint32_t& di
   for (std::size_t i = 0; i < count; ++i) bytes += log.pending()[i].bytes;
   // Their files are all open when the round's sync begins.
   const bool may_direct =
-      direct_count < context.config.direct_partitions_max && plan.direct_files + count <= context.config.open_files_max;
+      direct_count < context.config.direct_partitions_max && plan.direct_files + count <= disklog::FileCache::kept_min;
   const bool fits = plan.inline_bytes + bytes <= journal_->payload_bytes_max();
   const bool direct = may_direct && (bytes >= context.config.direct_bytes || !fits);
   if (!direct && !fits) return false;

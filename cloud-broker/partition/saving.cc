@@ -111,8 +111,7 @@ std::vector<Offset> PartitionLog::begin_sync() {
 void PartitionLog::segment_synced(Offset base, std::uint32_t version, std::uint64_t bytes) {
   Segment* const segment = removed_ ? nullptr : find_segment(base);
   if (segment == nullptr || segment->info.version != version) return;
-  segment->synced = std::max(segment->synced, bytes);
-  segment->named = named_ = true;
+  note_synced(*segment, bytes);
 }
 
 void PartitionLog::snapshots_synced(Offset newest, std::uint64_t truncations) {

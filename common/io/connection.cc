@@ -38,7 +38,8 @@ void Connection::start() { wait_to_read(); }
 
 bool Connection::may_take() const {
   const auto& limits = host_.options();
-  return !host_.stopping() && slots_.size() < limits.in_flight_max && unsent_ + unreleased_ < limits.unsent_bytes_max;
+  return !host_.stopping() && slots_.size() < limits.in_flight_max && in_flight_bytes_ < limits.in_flight_bytes_max &&
+         unsent_ + unreleased_ < limits.unsent_bytes_max;
 }
 
 void Connection::wait_to_read() {
@@ -127,7 +128,8 @@ std::size_t Connection::serve(MutableBytes data) {
     const auto size = static_cast<std::size_t>(length);
     if (data.size() - used - length_bytes < size) break;
     const Ticket ticket{first_ticket_ + slots_.size()};
-    slots_.emplace_back();
+    slots_.emplace_back().request_bytes = size;
+    in_flight_bytes_ += size;
     host_.metrics().requests.add();
     const auto self = shared_from_this();  // the service may close us
     host_.service().request(id_, ticket, data.subspan(used + length_bytes, size));
@@ -173,6 +175,7 @@ void Connection::respond(Ticket request, std::optional<Reply> reply) {
   Slot& slot = slots_[static_cast<std::size_t>(request.value() - first_ticket_)];
   ASSERT(!slot.done);  // one response per request
   slot.done = true;
+  in_flight_bytes_ -= slot.request_bytes;
   if (reply) {
     const std::size_t bytes = reply->size() + length_bytes;
     if (unsent_ + unreleased_ == 0) owes_since_ = host_.now();

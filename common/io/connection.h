@@ -65,6 +65,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
  private:
   struct Slot {
     bool done = false;
+    std::size_t request_bytes = 0;
     std::optional<Reply> reply;
   };
 
@@ -88,6 +89,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t counted_ = 0;   // of pending_, where nothing is reserved
   std::deque<Slot> slots_;    // requests in flight, the oldest first
   std::uint64_t first_ticket_ = 0;
+  std::size_t in_flight_bytes_ = 0;  // of unanswered requests
   std::deque<Buffer> out_;
   std::size_t out_sent_ = 0;                 // of out_.front()
   std::size_t unsent_ = 0, unreleased_ = 0;  // bytes in out_; bytes of replies that wait for their turn

@@ -13,8 +13,9 @@
 namespace edgelog::io {
 
 namespace {
-constexpr std::uint64_t begin_bytes = 256 << 10;
-}
+constexpr std::uint64_t begin_bytes = 256 << 10, begin_bulk_bytes = 16 << 20;
+constexpr std::uint64_t evict_step = 256 << 10;
+}  // namespace
 
 Descriptor::~Descriptor() { ::close(fd); }
 
@@ -61,12 +62,23 @@ Error DiskSyncs::note(Error error) {
   return error;
 }
 
+// A large write is usually synced at once. Starting it earlier only splits it into more requests to the disk.
 void DiskSyncs::written(const DescriptorPtr& file, std::uint64_t bytes) {
   file->idle_bytes += bytes;
-  if (file->idle_bytes < begin_bytes) return;
-  file->idle_bytes = 0;
+  file->bulk = file->bulk || bytes >= begin_bytes;
+  if (file->idle_bytes < (file->bulk ? begin_bulk_bytes : begin_bytes)) return;
+  file->writeback_begins();
   // What fails here is told by the next sync.
   pool_.run(port::Urgency::background, [file] { ::sync_file_range(file->fd, 0, 0, SYNC_FILE_RANGE_WRITE); });
+}
+
+// The last page stays: the next append would have to read it back from the disk.
+void DiskSyncs::evict(const DescriptorPtr& file, std::uint64_t bytes) {
+  bytes -= bytes % evict_step;
+  if (bytes <= file->evicted_bytes) return;
+  file->evicted_bytes = bytes;
+  pool_.run(port::Urgency::background,
+            [file, bytes] { ::posix_fadvise(file->fd, 0, static_cast<off_t>(bytes), POSIX_FADV_DONTNEED); });
 }
 
 // One after the other, and none after a failure: Linux tells of pages that it could not write once per open file, so
@@ -117,6 +129,7 @@ void DiskSyncs::sync(std::vector<DescriptorPtr> files, std::vector<std::string> 
   request->directories = std::move(directories);
   request->done = std::move(done);
   request->left = request->files.size();
+  for (const auto& file : request->files) file->writeback_begins();
   if (urgency == port::Urgency::background) {
     {
       const std::scoped_lock hold(mutex_);

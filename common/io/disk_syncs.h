@@ -25,7 +25,14 @@ struct Descriptor {
   const int fd;
   const std::string path;
   std::mutex syncing;
-  std::uint64_t idle_bytes = 0;  // written since the disk was last told to begin; of the owner's thread
+  // Of the owner's thread.
+  std::uint64_t idle_bytes = 0;  // written since the disk was last told to begin
+  bool bulk = false;             // one of those writes was large
+  std::uint64_t evicted_bytes = 0;
+  void writeback_begins() {
+    idle_bytes = 0;
+    bulk = false;
+  }
 };
 using DescriptorPtr = std::shared_ptr<Descriptor>;
 
@@ -47,6 +54,8 @@ class DiskSyncs {
   // Has the disk begin with what was written, once it is much. Otherwise all of it waits for the next sync, and so do
   // the syncs of others meanwhile.
   void written(const DescriptorPtr& file, std::uint64_t bytes);
+  // As port::Disk::evict().
+  void evict(const DescriptorPtr& file, std::uint64_t bytes);
   Status sync_file(Descriptor& file);
   Status sync_directory(const std::string& path);
   // The whole file system. False: something could not be written, which may be somebody else's. Each file's own sync

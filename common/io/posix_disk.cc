@@ -151,6 +151,8 @@ Result<std::uint64_t> PosixDisk::size(FileId id) {
   return static_cast<std::uint64_t>(info.st_size);
 }
 
+void PosixDisk::evict(FileId id, std::uint64_t bytes) { state_->syncs.evict(state_->descriptor(id), bytes); }
+
 Status PosixDisk::rename(std::string_view from, std::string_view to) {
   if (::rename(state_->full(from).c_str(), state_->full(to).c_str()) != 0)
     return failure("rename", state_->full(from), errno);

@@ -25,6 +25,7 @@ class PosixDisk final : public port::Disk {
   Status truncate(port::FileId file, std::uint64_t size) override;
   Status reserve(port::FileId file, std::uint64_t at, std::uint64_t size) override;
   Result<std::uint64_t> size(port::FileId file) override;
+  void evict(port::FileId file, std::uint64_t bytes) override;
   Status rename(std::string_view from, std::string_view to) override;
   Status remove(std::string_view path) override;
   Result<std::vector<std::string>> list(std::string_view directory) override;

@@ -26,10 +26,11 @@ struct TcpServerOptions {
   // Half-received frames and unsent replies, all connections. At it, large frames wait for room; a quarter
   // above it, who has held memory for longest is closed.
   std::size_t memory_bytes_max = 256 << 20;
-  std::size_t in_flight_max = 32;          // unanswered requests per connection; then it is not read
-  std::size_t unsent_bytes_max = 1 << 20;  // per connection; above it no further request is taken
-  Duration idle_max = seconds(600);        // Kafka's connections.max.idle.ms
-  Duration stalled_max = seconds(60);      // mid-frame or mid-reply without a byte moving
+  std::size_t in_flight_max = 32;              // unanswered requests per connection; then it is not read
+  std::size_t in_flight_bytes_max = 16 << 20;  // likewise their size, which the service may hold until it answers
+  std::size_t unsent_bytes_max = 1 << 20;      // per connection; above it no further request is taken
+  Duration idle_max = seconds(600);            // Kafka's connections.max.idle.ms
+  Duration stalled_max = seconds(60);          // mid-frame or mid-reply without a byte moving
   // While others wait for memory, a large frame that comes slower than this is closed after the grace.
   std::size_t frame_bytes_per_second_min = 1 << 20;
   Duration frame_grace = seconds(5);

@@ -50,6 +50,8 @@ class Disk {
   // Makes room for [at, at + size): later writes there do not fail for space. The file's size does not change.
   virtual Status reserve(FileId file, std::uint64_t at, std::uint64_t size) = 0;
   virtual Result<std::uint64_t> size(FileId file) = 0;
+  // A hint: the first `bytes` are synced and will not be read soon, so the page cache may drop them.
+  virtual void evict(FileId /*file*/, std::uint64_t /*bytes*/) {}
 
   virtual Status rename(std::string_view from, std::string_view to) = 0;
   virtual Status remove(std::string_view path) = 0;  // a file or an empty directory; Ok if there is none

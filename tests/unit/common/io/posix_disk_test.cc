@@ -39,6 +39,18 @@ class PosixDiskTest : public ::testing::Test {
   std::unique_ptr<PosixDisk> disk_;
 };
 
+TEST_F(PosixDiskTest, EvictedBytesAreReadBackWithWhatWasAppendedMeanwhile) {
+  const auto file = *disk_->open("a", OpenMode::fresh);
+  const std::string synced((1 << 20) + 17, 's'), later(5000, 'l');
+  const Bytes first = as_bytes(synced), second = as_bytes(later);
+  ASSERT_TRUE(disk_->write(file, 0, {&first, 1}));
+  ASSERT_TRUE(disk_->sync_now(file));
+  disk_->evict(file, synced.size());
+  ASSERT_TRUE(disk_->write(file, synced.size(), {&second, 1}));
+  disk_ = std::move(*PosixDisk::open(directory_, [](const std::function<void()>&) {}));  // waits for its threads
+  EXPECT_EQ(read_all(*disk_->open("a", OpenMode::existing)), synced + later);
+}
+
 TEST_F(PosixDiskTest, WritesManyPiecesAndReadsThemBack) {
   ASSERT_TRUE(disk_->make_directory("d"));
   const auto file = *disk_->open("d/a", OpenMode::fresh);

@@ -36,6 +36,7 @@ class Echo : public Service {
     if (text == "none") return clients->no_response(id, ticket);
     if (text == "close") return clients->close(id);
     if (text == "hold") return held.push_back({id, ticket});
+    if (text == "count") return clients->respond(id, ticket, reply(std::to_string(held.size())));
     if (text == "go") {
       for (const auto& [who, which] : held) clients->respond(who, which, reply("held"));
       held.clear();
@@ -196,6 +197,29 @@ TEST_F(TcpServerTest, InFlightIsBoundedAndGoesOnAfterwards) {
   }
   for (int i = 0; i < 3; ++i) EXPECT_EQ(client.receive(), "held");
   for (int i = 0; i < 200; ++i) EXPECT_EQ(client.receive(), std::to_string(i));
+}
+
+TEST_F(TcpServerTest, BytesInFlightAreBoundedAndOneLargerRequestPasses) {
+  TcpServerOptions options;
+  options.in_flight_bytes_max = 8;
+  serve(options);
+  Client client(port), other(port);
+  const std::string large(100, 'l');
+  std::string many;
+  for (int i = 0; i < 4; ++i) many += Client::frame("hold");
+  client.send_raw(many + Client::frame(large));
+  for (int pair = 0; pair < 2; ++pair) {
+    std::string held = "0";
+    while (held == "0" || held == "1") {
+      other.send("count");
+      held = other.receive();
+    }
+    ASSERT_EQ(held, "2");
+    other.send("go");
+    EXPECT_EQ(other.receive(), "go");
+  }
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(client.receive(), "held");
+  EXPECT_EQ(client.receive(), large);
 }
 
 TEST_F(TcpServerTest, ASlowReaderHoldsBackItsOwnRequestsOnly) {
