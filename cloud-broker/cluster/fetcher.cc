@@ -120,7 +120,8 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
     const auto horizons = replica->partition->horizons();
     request.items.push_back({id, replica->core.epoch(), position_of(*replica->partition),
                              horizons.empty() ? Offset{-1} : horizons.back().at, replica->observes(), true,
-                             replica->leaves, damaged ? Offset{-1} : replica->partition->flushed_start()});
+                             replica->leaves, damaged ? Offset{-1} : replica->partition->flushed_start(),
+                             replica->core.floor().value_or(no_log).end});
     source.asked_in[id] = source.requests;
   }
 }
@@ -207,9 +208,9 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
   // An answer from before the last election: the new leader is asked anyway.
   if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
   if (item.verdict == Verdict::diverges) {
-    // A crash left a new copy with only some of its first markers (K18).
+    // A crash left a new copy with only some of its first markers (K18). The leader names the next beginning.
     if (replica->core.observes() && item.position.end < replica->partition->log_start())
-      return begin_again(item.partition, replica->partition->log_start()) ? false : later(retry_pause);
+      return begin_again(item.partition, Offset{0}) ? false : later(retry_pause);
     cut(item.partition, *replica, item.position);
     return false;
   }

@@ -33,10 +33,11 @@ bool outlived(const Partition& partition, LeaderEpoch epoch) {
   return epoch.value() >= 0 && !epochs.empty() && epochs.front().epoch > epoch && epochs.front().start > Offset{0};
 }
 
-// The leader no longer has what follows it. One that has only begun to copy takes nothing that is deleted.
+// The leader no longer has what follows it. An empty copy takes nothing that is deleted. One that has chosen its
+// beginning stays there, or frequent deletions would restart it again and again.
 bool is_too_old(Partition& partition, const raft::Position& position, bool fresh) {
   if (position.end < partition.kept_from() || outlived(partition, position.epoch)) return true;
-  const bool begins = fresh && position.epoch.value() < 0 && position.end < partition.log_start();
+  const bool begins = fresh && position == raft::Position{} && position.end < partition.log_start();
   return begins && position.end < partition.copy_start();
 }
 
@@ -91,7 +92,8 @@ void Followers::take(Session& session, NodeId peer, const ReplicateRequest::Item
   Replica* const replica = replicas_.find(item.partition);
   const bool led = replica != nullptr && replica->core.leads() && replica->core.epoch() == item.epoch;
   // What is committed is never truncated, so it lost data: an old copy of its disk was put back.
-  const bool forgot = led && !item.observes && item.position.end < replica->had[peer];
+  const Offset remembered = item.observes ? item.floor : item.position.end;
+  const bool forgot = led && (!item.observes || item.floor >= Offset{0}) && remembered < replica->had[peer];
   const bool fresh = item.observes && !item.leaves;
   const bool old_copy = led && has_old_copy(*replica, peer, fresh, item.position);
   if (led && !item.observes) replica->clean_copies.erase(peer);

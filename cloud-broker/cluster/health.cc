@@ -30,11 +30,6 @@ std::int64_t bytes_after(Partition& partition, Offset from) {
 bool keeps_copy(const raft::Core& core, NodeId node) {
   return core.votes(node) || std::find(core.copies().begin(), core.copies().end(), node) != core.copies().end();
 }
-
-// A follower that has not fetched from this leader yet has about what was there when the leader was elected.
-Offset end_of(const Progress& progress, const Partition& partition) {
-  return progress.end.value_or(partition.epochs().empty() ? Offset{0} : partition.epochs().back().start);
-}
 }  // namespace
 
 Health::Health(Replicas& replicas, Peers& peers) : replicas_(replicas), peers_(peers) {
@@ -65,21 +60,24 @@ void Health::survey_partitions(Instant now, Survey& survey) {
   metrics_.under_replicated.set(under_replicated);
 }
 
-// A follower has caught up when it has what was committed at the previous survey.
+// A follower has caught up when it has what its leader had on disk at the previous survey.
 void Health::survey_followers(Instant now, Replica& replica, Survey& survey) const {
-  const Offset committed = replica.core.committed();
+  const Offset flushed = replica.partition->flushed();
+  const auto epochs = replica.partition->epochs();
+  const Offset elected_at = epochs.empty() ? Offset{0} : epochs.back().start;
   for (const auto& [node, peer] : peers_.all()) {
     if (!keeps_copy(replica.core, node)) continue;
     Progress& progress = replica.progress[node];
-    const auto goal = std::exchange(progress.goal, committed);
+    const auto goal = std::exchange(progress.goal, flushed);
+    const Offset end = progress.end.value_or(elected_at);  // at most, if it has not fetched from this leader
     const bool observes = progress.end && !progress.counts;
     if (!peer.heard || observes)
       progress.in_sync_until = now;
-    else if (replica.core.acknowledged(node) >= goal.value_or(committed))
+    else if (replica.core.acknowledged(node) >= goal.value_or(replica.core.committed()))
       progress.in_sync_until = now + lag_max;
-    else if (!goal)
+    else if (!goal && end >= elected_at)
       progress.in_sync_until = now + first_fetch_max;
-    survey.bytes[node] += bytes_after(*replica.partition, end_of(progress, *replica.partition));
+    survey.bytes[node] += bytes_after(*replica.partition, end);
     if (progress.in_sync_until <= now) survey.lags.items.push_back({replica.partition->id(), node});
   }
 }

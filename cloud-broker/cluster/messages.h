@@ -134,6 +134,7 @@ struct ReplicateRequest {
     bool again = false;    // to be sent what follows, whatever was sent before; else only an acknowledgement
     bool leaves = false;   // it is about to delete its copy, and asks whether it may
     Offset log_start{-1};  // on its disk
+    Offset floor{-1};      // where its log ended, if it skips deleted records
     static void describe(auto& v, auto& m) {
       v.field(m.partition);
       v.field(m.epoch);
@@ -144,6 +145,7 @@ struct ReplicateRequest {
       v.field(m.again);
       v.field(m.leaves);
       v.field(m.log_start, wire::since(5));
+      v.field(m.floor, wire::since(5));
     }
   };
   std::vector<Item> items;

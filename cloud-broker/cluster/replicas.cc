@@ -237,7 +237,7 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
     committed_.insert(id);
   }
   if (replica.start_elsewhere > partition.log_start() && !replica.truncating)
-    partition.delete_records(replica.start_elsewhere);
+    partition.delete_records(std::min(replica.start_elsewhere, partition.committed()));
   if (effects.role_changed) {
     if (!replica.core.leads()) replica.progress.clear();
     if (!replica.core.leads() && !replica.core.changes_voters()) replica.clean_copies.clear();

@@ -43,7 +43,7 @@ struct Replica {
   NodeId source{-1};                  // the leader that it fetched from last
   std::map<NodeId, Offset> had = {};  // what followers had of what is committed
   std::map<NodeId, Progress> progress = {};
-  // K20: the highest log start of another replica. It takes effect here once that much is committed.
+  // K20: the highest log start of another replica. It takes effect here as far as records are committed.
   Offset start_elsewhere{0};
   // K16: it votes again, but that is not on its disk yet.
   bool joins = false;

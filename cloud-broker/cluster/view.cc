@@ -64,9 +64,10 @@ std::vector<std::string> Cluster::notes() const {
   if (const std::size_t left = state_->assignments.left(); left > 0)
     out.push_back("Copying data to other brokers: " + std::to_string(left) + " partitions left.");
   for (const auto& [node, partitions] : state_->health.out_of_sync()) {
+    const std::int64_t bytes = state_->health.metrics().peers.at(node).lag_bytes.value();
     out.push_back(
-        fmt::format("Under-replicated: broker {} is behind in {} of the partitions that this broker leads, by {}.",
-                    node.value(), partitions, size_text(state_->health.metrics().peers.at(node).lag_bytes.value())));
+        fmt::format("Under-replicated: broker {} is out of sync in {} of the partitions that this broker leads{}.",
+                    node.value(), partitions, bytes > 0 ? ", and lacks " + size_text(bytes) + " or more" : ""));
   }
   for (const auto& [node, peer] : state_->peers.all()) {
     if (peer.heard) continue;
@@ -131,7 +132,7 @@ bool Cluster::start_committed(const PartitionId& partition, Offset start) const 
   if (replica == nullptr || !replica->core.confirmed()) return false;
   std::size_t have = replica->partition->flushed_start() >= start ? 1 : 0;
   for (const auto& [node, progress] : replica->progress)
-    if (progress.counts && replica->core.votes(node) && progress.log_start >= start) ++have;
+    if (progress.counts && replica->core.votes(node) && std::max(progress.log_start, Offset{0}) >= start) ++have;
   return 2 * have > replica->core.voters().size();
 }
 

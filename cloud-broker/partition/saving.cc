@@ -165,7 +165,9 @@ void PartitionLog::load_snapshot() {
   confirmed_snapshot_ = std::min(confirmed_snapshot_, newest_snapshot());
   // Retention took what an older snapshot would need.
   const Offset base = segments_.front().info.base;
-  if (newest_snapshot() < base && base > Offset{0} && vote_ != observer)  // an observer gets them with its copy
+  // An observer gets them with its copy; one that skips got them before its first marker.
+  const bool to_come = vote_ == observer && (!vote_floor_.set || epochs_.empty());
+  if (newest_snapshot() < base && base > Offset{0} && !to_come)
     damage("no producer snapshot can be read for the beginning of the log");
 }
 

@@ -32,6 +32,14 @@ TEST_F(Health, EveryBrokerReportsAReachableFollowerThatFallsBehind) {
   }
 }
 
+TEST_F(Health, FollowersAreOutOfSyncWhileNeitherCanAppend) {
+  second->fill_disk(0);
+  third->fill_disk(0);
+  EXPECT_EQ(produce({}).error_code, wire::ErrorCode::request_timed_out);
+  cluster.pass(seconds(3));
+  EXPECT_EQ(in_sync(first), std::set{first->id()});
+}
+
 TEST_F(Health, BusyFollowersStayInSync) {
   for (int i = 0; i < 200; ++i) {
     write(1);

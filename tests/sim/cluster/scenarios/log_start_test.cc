@@ -39,6 +39,20 @@ TEST_F(LogStart, ADeletionIsNotConfirmedWithoutAMajority) {
   EXPECT_EQ(delete_before(Offset{7}), ErrorCode::not_leader_or_follower);
 }
 
+TEST_F(LogStart, ADeletionFreesTheDiskOfAFollowerThatCannotAppend) {
+  create();
+  write(100);
+  cluster.pass(seconds(3));
+  third->fill_disk(100'000);  // less than its reserve
+  write(1);
+  cluster.pass(seconds(3));
+  ASSERT_EQ(log(third).end(), Offset{100});
+  ASSERT_EQ(delete_before(Offset{101}), ErrorCode::none);
+  cluster.pass(seconds(10));
+  EXPECT_EQ(log(third).end(), Offset{101});
+  EXPECT_FALSE(third->shard().store().full());
+}
+
 // `third` was down while the others wrote records and deleted them.
 class BehindLogStart : public OnePartition {
  protected:
