@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "cloud-broker/cluster/timeouts.h"
+
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr Duration ping_interval = milliseconds(200);
 constexpr Duration answer_timeout = seconds(2);
 }  // namespace
 
@@ -60,7 +61,7 @@ void Peers::ping(Peer& peer) {
   const Instant asked = timer_.now();
   peer.pinging = true;
   peer.ping_at = never;
-  peer.control->call<PingRequest, PingResponse>({self_.stage}, asked + answer_timeout,
+  peer.control->call<PingRequest, PingResponse>({self_.stage}, asked + ping_timeout,
                                                 [this, &peer, asked](const PingResponse* answer) {
                                                   if (answer == nullptr) return;
                                                   peer.pinging = false;

@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "cloud-broker/cluster/state.h"
+#include "cloud-broker/cluster/timeouts.h"
 
 namespace edgelog::broker::cluster {
 
 namespace {
-// Peers give up a broker that does not answer for two seconds, not earlier than this.
-constexpr Duration lease = seconds(1), deposed_after = milliseconds(1500);
-
 std::string size_text(std::int64_t bytes) {
   if (bytes >= 1'000'000'000) return fmt::format("{}.{} GB", bytes / 1'000'000'000, bytes / 100'000'000 % 10);
   if (bytes >= 1'000'000) return fmt::format("{} MB", bytes / 1'000'000);

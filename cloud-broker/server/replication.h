@@ -59,8 +59,8 @@ class Replication : public ClusterView {
   virtual bool cut_off() const = 0;
   // The store is about to close: nothing is appended, voted or answered from now on.
   virtual void stop() = 0;
-  // Whether what this broker takes itself to lead is surely led by nobody else: a majority answered within the last
-  // second, and gives up a leader after two at the earliest. Cheap.
+  // Whether what this broker takes itself to lead is surely led by nobody else: a majority answered so recently
+  // that it cannot have given up this leader. Cheap.
   virtual bool certain() const = 0;
 };
 

@@ -75,7 +75,7 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         from confluent_kafka import Producer
         self.producer = Producer({'bootstrap.servers': brokers, 'enable.idempotence': True, 'linger.ms': 5,
-                                  'message.timeout.ms': 120_000, 'socket.timeout.ms': 2_000,  # notices a stopped broker
+                                  'message.timeout.ms': 120_000, 'socket.timeout.ms': 1_000,  # notices a stopped broker
                                   'retry.backoff.ms': 50,
                                   'topic.metadata.refresh.interval.ms': 1_000, 'reconnect.backoff.ms': 50,
                                   'reconnect.backoff.max.ms': 500})
