@@ -54,6 +54,8 @@ struct Cluster::State {
   // K15: new partitions that this broker would vote in, until it has all metadata for the first time since its start.
   std::map<PartitionId, std::pair<Partition*, Replication::Placement>> postponed;
   bool knows_metadata = false;
+  // Until all have. Under load there may be no moment at which all of them have everything.
+  std::set<PartitionId> caught_up;
   std::set<NodeId> accusers;                // say that this broker's data is old, as it says of theirs
   std::map<PartitionId, Leader> elsewhere;  // leaders of partitions without a replica here
   Instant answered{};                       // a majority, this broker included, answered what was asked then

@@ -44,8 +44,13 @@ std::string Cluster::trouble() {
   if (caught_up_) return {};
   std::size_t behind = 0;
   const auto& replicas = state_->replicas.all();
-  for (const auto& [id, replica] : replicas) behind += replica->core.caught_up() ? 0 : 1;
+  for (const auto& [id, replica] : replicas) {
+    if (replica->core.caught_up()) state_->caught_up.insert(id);
+    if (replica->core.observes()) state_->caught_up.erase(id);
+    if (!state_->caught_up.contains(id)) ++behind;
+  }
   caught_up_ = behind == 0;
+  if (caught_up_ || self_.full) state_->caught_up.clear();
   if (caught_up_) return {};
   return fmt::format("Copying data: {} of {} partitions{} left.", behind, replicas.size(),
                      and_size(state_->health.metrics().lag_bytes));
