@@ -12,9 +12,11 @@
 #include <cerrno>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "common/io/disk_syncs.h"
+#include "common/io/trash.h"
 
 namespace edgelog::io {
 
@@ -60,6 +62,7 @@ struct PosixDisk::State {
   DescriptorPtr lock;
   std::uint32_t next = 1;
   DiskSyncs syncs;
+  std::optional<Trash> trash;  // once the directory is locked
 };
 
 PosixDisk::PosixDisk(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -161,6 +164,7 @@ Status PosixDisk::rename(std::string_view from, std::string_view to) {
 
 Status PosixDisk::remove(std::string_view path) {
   const std::string full = state_->full(path);
+  if (state_->trash && state_->trash->take(full)) return Ok{};
   if (::unlink(full.c_str()) == 0 || errno == ENOENT) return Ok{};
   if (errno != EISDIR && errno != EPERM) return failure("unlink", full, errno);
   if (::rmdir(full.c_str()) != 0 && errno != ENOENT) return failure("rmdir", full, errno);
@@ -203,6 +207,7 @@ Status PosixDisk::lock(std::string_view path) {
     return failure("flock", full, errno);
   }
   state_->lock = std::move(held);
+  state_->trash.emplace(state_->full("trash"));
   return state_->sync_name();
 }
 

@@ -1,0 +1,79 @@
+#include "common/io/trash.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "common/base/log.h"
+
+namespace edgelog::io {
+
+namespace fs = std::filesystem;
+
+namespace {
+// A file with a second name is somebody's backup: it must keep its content, and unlinking it frees nothing.
+bool worth_slicing(const fs::path& file, struct stat& info) {
+  return ::lstat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1 &&
+         std::cmp_greater(info.st_size, Trash::slice_bytes);
+}
+}  // namespace
+
+Trash::Trash(fs::path directory) : directory_(std::move(directory)) {
+  if (std::error_code ignored; fs::exists(directory_, ignored)) wake();
+}
+
+bool Trash::take(const fs::path& file) {
+  struct stat info{};
+  if (!worth_slicing(file, info)) return false;
+  std::error_code error;
+  fs::create_directory(directory_, error);
+  if (!error) fs::rename(file, directory_ / std::to_string(info.st_ino), error);
+  if (error) return false;
+  wake();
+  return true;
+}
+
+void Trash::wake() {
+  const std::scoped_lock hold(mutex_);
+  ++wanted_;
+  if (!thread_.joinable()) thread_ = std::jthread([this](const std::stop_token& stop) { serve(stop); });
+  changed_.notify_all();
+}
+
+void Trash::wait_until_empty() {
+  std::unique_lock hold(mutex_);
+  changed_.wait(hold, [this] { return done_ == wanted_; });
+}
+
+void Trash::serve(const std::stop_token& stop) {
+  std::unique_lock hold(mutex_);
+  while (changed_.wait(hold, stop, [this] { return done_ < wanted_; })) {
+    const std::uint64_t pass = wanted_;
+    hold.unlock();
+    std::error_code error;
+    for (fs::directory_iterator at(directory_, error), end; !error && at != end; at.increment(error)) erase(*at, stop);
+    if (error) LOG(warning, "{}: {}; trying again with the next deletion", directory_.string(), error.message());
+    hold.lock();
+    done_ = pass;
+    changed_.notify_all();
+  }
+}
+
+void Trash::erase(const fs::path& file, const std::stop_token& stop) {
+  for (struct stat info{}; worth_slicing(file, info);) {
+    if (stop.stop_requested()) return;
+    const auto began = std::chrono::steady_clock::now();
+    if (::truncate(file.c_str(), info.st_size - static_cast<off_t>(slice_bytes)) != 0) break;
+    // Leaves the disk to others for half of the time.
+    std::unique_lock hold(mutex_);
+    changed_.wait_for(hold, stop, std::chrono::steady_clock::now() - began, [] { return false; });
+  }
+  std::error_code error;
+  fs::remove(file, error);
+  if (error) LOG(warning, "{}: {}; trying again with the next deletion", file.string(), error.message());
+}
+
+}  // namespace edgelog::io
