@@ -156,6 +156,8 @@ io::TcpServerOptions server_options(const Config& config, const config::Endpoint
   options.connections_max = connections;
   options.frame_bytes_max = static_cast<std::size_t>(config.request_bytes_max.value());
   options.memory_bytes_max = static_cast<std::size_t>(config.memory_max.value());
+  // A producer without linger sends a request per millisecond or more. It must not queue up while syncs are slow.
+  options.in_flight_max = 256;
   options.idle_max = config.idle_max;
   return options;
 }
