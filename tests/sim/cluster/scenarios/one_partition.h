@@ -45,8 +45,9 @@ class OnePartition : public ::testing::Test {
   }
   Produced produce(const testing::BatchSpec& spec) { return send(leader(), spec).topics.at(0).partitions.at(0); }
   void write(int records) {
-    for (int i = 0; i < records; ++i)
-      ASSERT_EQ(produce({.value_bytes = record_bytes}).error_code, wire::ErrorCode::none);
+    testing::BatchSpec spec;
+    spec.value_bytes = record_bytes;
+    for (int i = 0; i < records; ++i) ASSERT_EQ(produce(spec).error_code, wire::ErrorCode::none);
   }
   wire::ErrorCode delete_before(Offset start) {
     wire::DeleteRecordsRequest request;

@@ -51,7 +51,7 @@ Manifest sample_manifest(int format = 2) {
   return m;
 }
 
-Checkpoint sample_checkpoint(int format = 2) {
+Checkpoint sample_checkpoint(int format = 3) {
   Checkpoint c;
   c.epoch = LeaderEpoch{4};
   c.round = 900;
@@ -65,6 +65,7 @@ Checkpoint sample_checkpoint(int format = 2) {
     c.partitions[0].vote = NodeId{2};
     c.partitions[0].markers = {{LeaderEpoch{5}, Offset{44}, {NodeId{1}}}};
   }
+  if (format > 2) c.partitions[0].floor = {true, LeaderEpoch{3}, Offset{17}};
   return c;
 }
 
@@ -166,6 +167,15 @@ TEST(Golden, Format1IsRead) {
   EXPECT_EQ(encode(found->rounds[0].contents), encode(sample_contents(1)));
 }
 
+TEST(Golden, CheckpointsAndVotesFromBeforeFloorsAreRead) {
+  const auto sealed = unseal(SealedKind::checkpoint, testing::from_hex(read_golden().at("checkpoint.2")), "checkpoint");
+  ASSERT_TRUE(sealed);
+  Checkpoint checkpoint;
+  ASSERT_TRUE(decode(sealed->payload, sealed->format, checkpoint));
+  EXPECT_EQ(encode(checkpoint), encode(sample_checkpoint(2)));
+  EXPECT_EQ(unpack<Vote>({sample_id(), 82, static_cast<std::int8_t>(MetaKind::vote), 6, -2}).floor, VoteFloor{});
+}
+
 TEST(Changes, AreUnpackedAsTheyWerePacked) {
   const Truncated cut{Offset{9}, LeaderEpoch{3}, Offset{5}, 700, 1'700'000'000'000, 4};
   const MetaEntry packed = pack(sample_id(), 80, cut);
@@ -186,7 +196,7 @@ TEST(Golden, AndIsReadBack) {
   EXPECT_EQ(manifest.epochs, sample_manifest().epochs);
   EXPECT_EQ(manifest.damage, sample_manifest().damage);
   Checkpoint checkpoint;
-  ASSERT_TRUE(decode(encode(sample_checkpoint()), 2, checkpoint));
+  ASSERT_TRUE(decode(encode(sample_checkpoint()), 3, checkpoint));
   EXPECT_EQ(checkpoint.partitions[0].position, 512u);
   EXPECT_TRUE(checkpoint.clean);
   EXPECT_EQ(
