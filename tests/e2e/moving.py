@@ -38,7 +38,7 @@ def offsets_on(brokers: list[int]) -> Plan:
 
 def step(writer: Writer, name: str) -> None:
     say(name)
-    writer.fault = name
+    writer.fault = (name, 0)
 
 
 def move_around(writer: Writer, mover: Mover) -> None:
