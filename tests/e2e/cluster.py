@@ -97,6 +97,10 @@ class Writer(threading.Thread):
         self.last[partition] = now
         self.acknowledged[partition].add(int(message.value()))  # type: ignore[attr-defined]
 
+    def await_writes(self) -> None:
+        since = time.monotonic()
+        wait_until(lambda: min(self.last) > since or bool(self.errors), 'every partition takes writes', 60)
+
     def run(self) -> None:
         from confluent_kafka import KafkaException
         at = time.monotonic()
@@ -266,6 +270,7 @@ def disturb(faults: Faults, names: list[str], seconds: float, writer: Writer) ->
         writer.fault = (name, counts[name])
         getattr(faults, name)()
         counts[name] += 1
+        writer.await_writes()  # or this pause would count for the next fault
         time.sleep(faults.chance.uniform(0.5, 1.5))
     return counts
 
