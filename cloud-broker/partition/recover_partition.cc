@@ -294,7 +294,8 @@ Status PartitionRecovery::check_files() {
   auto names = context_.disk.list(log_.path());
   if (!names) {
     if (names.error().code != Code::not_found) return std::move(names).error();
-    if (!began_bare()) {
+    // A partition that was bare gets its directory with the new beginning, and no sync has covered that yet.
+    if (!began_bare() && new_beginning() == nullptr) {
       log_.damage("its directory is missing");
       return Ok{};
     }

@@ -53,6 +53,21 @@ TEST_F(LogStart, ADeletionFreesTheDiskOfAFollowerThatCannotAppend) {
   EXPECT_FALSE(third->shard().store().full());
 }
 
+// Its directory was created for the skip, and only the journal had reached the disk.
+TEST_F(LogStart, AFollowerWithoutFilesSurvivesAPowerCutWhileItSkips) {
+  create();
+  third->kill(false);
+  write(20);
+  ASSERT_EQ(delete_before(Offset{15}), ErrorCode::none);
+  cluster.pass(seconds(5));
+  third->start();
+  for (int i = 0; i < 500'000 && log(third).log_start() == Offset{0}; ++i) cluster.pass(microseconds(10));
+  third->kill(true);
+  third->start();
+  EXPECT_EQ(log(third).damage(), "");
+  EXPECT_TRUE(log(third).vote_floor().set);
+}
+
 // `third` was down while the others wrote records and deleted them.
 class BehindLogStart : public OnePartition {
  protected:
