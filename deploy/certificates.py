@@ -38,6 +38,13 @@ def _new_key(path: Path) -> None:
         file.write(_openssl('genpkey', '-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'))
 
 
+def require_ca_key(folder: Path) -> None:
+    """Refuses the folder of a server that shares another server's CA: a second CA there would lock all sites out."""
+    if (folder / 'ca.pem').exists() and not (folder / 'ca.key').exists():
+        raise ValueError(f'{folder} has ca.pem but no ca.key: run this on the server that has the CA, with --export, and '
+                         'unpack the result here. To start a new CA instead, use an empty folder')
+
+
 def make_ca(folder: Path) -> Path:
     """The CA's certificate; made once. When it is made again, every other certificate has to be."""
     certificate, key = folder / 'ca.pem', folder / 'ca.key'
@@ -80,7 +87,7 @@ def revoke(folder: Path, certificates: list[Path]) -> Path:
 def alternative_name(name: str) -> str:
     """A host's name or address as a certificate has it."""
     try:
-        return f'IP:{ipaddress.ip_address(name)}'
+        return f'IP:{ipaddress.ip_address(name.strip("[]"))}'
     except ValueError:
         if not re.fullmatch(r'(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]{0,251}[A-Za-z0-9_])?', name):
             raise ValueError(f'"{name}": expected a host name or an IP address') from None
@@ -109,7 +116,7 @@ def make_server(folder: Path, hosts: list[str], days: int = DAYS) -> Path:
     had = []
     if certificate.exists():
         text = _openssl('x509', '-in', certificate, '-noout', '-ext', 'subjectAltName')
-        had = [name.replace('IP Address:', 'IP:') for name in re.findall(r'(?:DNS|IP Address):[^,\s]+', text)]
+        had = [alternative_name(name) for name in re.findall(r'(?:DNS|IP Address):([^,\s]+)', text)]
     if set(names) <= set(had) and _is_good(certificate):
         return certificate
     _issue(folder, 'server', hosts[0], usage='serverAuth', names=list(dict.fromkeys([*names, *had])), days=days)

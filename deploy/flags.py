@@ -2,7 +2,7 @@
 import argparse
 import re
 
-BROKERS = r'[^:,\s]+:\d{1,5}', 'HOST:PORT'
+BROKERS = r'([^:,\s]+|\[[0-9A-Fa-f:.]+(%[\w.-]+)?\]):\d{1,5}', 'HOST:PORT, an IPv6 address in brackets'
 
 
 def number(low, high):

@@ -10,6 +10,9 @@ it write and read its own topics only. --tls-port adds a listener with TLS for a
 small CA signs the server's certificate and one for each agent. A site needs ca.pem, ID.pem and ID.key from DIR, and
 no password. Keep ca.key secret.
 
+Several servers share one CA: run this on one of them with the --names of all and --export FILE.tar, and unpack that
+file into the same DIR on the others. It has neither ca.key nor the sites' keys.
+
 Site: between devices and their agent, anonymous on loopback, or with --users by password. Sessions and up to 100,000
 messages for an agent that is away survive a restart of Mosquitto.
 
@@ -26,6 +29,7 @@ import re
 import secrets
 import subprocess
 import sys
+import tarfile
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -125,6 +129,7 @@ def _access_list(directory: Path, agents: Iterable[str]) -> None:
 def remove(directory: str | Path, users: Sequence[str]) -> None:
     """Locks users out: password, rights and certificate go."""
     directory = Path(directory).absolute()
+    certificates.require_ca_key(directory)
     for user in users:
         if user in RESERVED or not USER.fullmatch(user):
             raise ValueError(f'user "{user}": expected an agent or a device')
@@ -147,15 +152,20 @@ def _conf(access: str, listeners: str) -> str:
     return f'{root}{COMMON}{access}{listeners}'
 
 
+def _listener(port: int, host: str) -> str:
+    """Without a host, Mosquitto listens on all IPv4 and IPv6 addresses."""
+    return f'listener {port} {host.strip("[]")}'.rstrip()
+
+
 def _tls_listener(directory: Path, port: int, host: str) -> str:
     """The certificate says who a client is: no password is asked for here."""
-    return (f'\nlistener {port} {host}\ncafile {directory}/ca.pem\ncertfile {directory}/server.pem\n'
+    return (f'\n{_listener(port, host)}\ncafile {directory}/ca.pem\ncertfile {directory}/server.pem\n'
             f'keyfile {directory}/server.key\ncrlfile {directory}/crl.pem\nrequire_certificate true\n'
             'use_identity_as_username true\n')
 
 
 def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: str = '127.0.0.1', extra: str = '',
-                tls_port: int | None = None, tls_host: str = '0.0.0.0', names: Sequence[str] = ()) -> dict[str, Any]:
+                tls_port: int | None = None, tls_host: str = '', names: Sequence[str] = ()) -> dict[str, Any]:
     """Gives {"conf": path, "passwords": {user: file}} for agents, "gateway" and "monitor"; all that were there stay.
     With `tls_port` there are certificates too; `names`: the hosts under which agents reach the server."""
     directory = Path(directory).absolute()
@@ -164,19 +174,20 @@ def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: s
             raise ValueError(f'agent id "{agent}": expected [a-z0-9._-]{{1,64}}, not {", ".join(RESERVED)}')
     if names and not tls_port:
         raise ValueError('names are for certificates: expected a port for TLS too')
+    certificates.require_ca_key(directory)
     directory.mkdir(parents=True, exist_ok=True)
     passwords = _passwords(directory, [*OWN, *agents])
     _access_list(directory, agents)
-    listeners = f'listener {port} {host}\n{extra}'
+    listeners = f'{_listener(port, host)}\n{extra}'
     conf = directory / 'mosquitto.conf'
     # A listener with TLS stays when agents are added without naming it again.
-    before = re.search(r'^\nlistener (\d+) (\S+)\ncafile .*', _read(conf), re.M)
+    before = re.search(r'^\nlistener (\d+) ?(\S*)\ncafile .*', _read(conf), re.M)
     if not tls_port and before:
         tls_port, tls_host = int(before[1]), before[2]
     if tls_port:
         certificates.make_ca(directory)
         certificates.revoke(directory, [])
-        certificates.make_server(directory, [*names, 'localhost', '127.0.0.1'])
+        certificates.make_server(directory, [*names, 'localhost', '127.0.0.1', '::1'])
         for user in passwords:
             certificates.make_client(directory, user)
         listeners += _tls_listener(directory, tls_port, tls_host)
@@ -185,12 +196,23 @@ def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: s
     return {'conf': str(conf), 'passwords': passwords, **({'ca': str(directory / 'ca.pem')} if tls_port else {})}
 
 
+def export(directory: str | Path, archive: str | Path) -> None:
+    """Packs what another server needs: the configuration, the files that it names, and the gateway's password."""
+    directory = Path(directory).absolute()
+    named = re.findall(rf'^\w+ {re.escape(str(directory))}/(.+)$', _read(directory / 'mosquitto.conf'), re.M)
+    with open(os.open(archive, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 'wb') as file:
+        os.fchmod(file.fileno(), 0o600)
+        with tarfile.open(fileobj=file, mode='w') as tar:
+            for name in ('.', 'mosquitto.conf', 'gateway.password', *named):
+                tar.add(directory / name, name, recursive=False)
+
+
 def write_site(directory: str | Path, port: int, host: str = '127.0.0.1', users: Sequence[str] = (),
                extra: str = '') -> dict[str, Any]:
     """A site's own. Without users it is anonymous, and then only on loopback."""
     directory = Path(directory).absolute()
     users = [*users, *(file.name.removesuffix('.password') for file in sorted(directory.glob('*.password')))]
-    if not users and host not in ('127.0.0.1', '::1', 'localhost'):
+    if not users and host.strip('[]') not in ('127.0.0.1', '::1', 'localhost'):
         raise ValueError(f'host {host}: expected loopback, or users with passwords')
     for user in users:
         if not USER.fullmatch(user):
@@ -202,7 +224,7 @@ def write_site(directory: str | Path, port: int, host: str = '127.0.0.1', users:
         passwords = _passwords(directory, users)
         access = f'allow_anonymous false\npassword_file {directory}/passwd\n'
     conf = directory / 'mosquitto.conf'
-    _write(conf, _conf(SITE.format(directory=directory) + access, f'listener {port} {host}\n{extra}'))
+    _write(conf, _conf(SITE.format(directory=directory) + access, f'{_listener(port, host)}\n{extra}'))
     return {'conf': str(conf), 'passwords': passwords}
 
 
@@ -222,7 +244,8 @@ def _arguments() -> argparse.Namespace:
         if kind == 'cloud':
             sub.add_argument('--agents', type=_names, default=[], help='ids to add, separated by commas')
             sub.add_argument('--tls-port', type=int, help='a listener with TLS on this port, such as 8883')
-            sub.add_argument('--tls-host', default='0.0.0.0', help='address that it listens on')
+            sub.add_argument('--tls-host', default='', help='address that it listens on (default: all, IPv4 and IPv6)')
+            sub.add_argument('--export', metavar='FILE.tar', help='also write what the other servers of a cluster need')
             sub.add_argument('--names', type=_names, default=[],
                              help='host names and addresses under which agents reach the server, for its certificate')
         else:
@@ -237,6 +260,8 @@ def main() -> int:
             remove(args.dir, args.remove)
         if args.kind == 'cloud':
             made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names)
+            if args.export:
+                export(args.dir, args.export)
         else:
             made = write_site(args.dir, args.port, args.host, args.users)
     except (ValueError, OSError, subprocess.CalledProcessError) as error:

@@ -137,6 +137,28 @@ class CloudWithTls(Case):
             for agent in ('a2', 'a3'):
                 self.assertIn('RC:16', self.says(agent, f'edgelog/1/hb/{agent}').stdout)
 
+    def test_another_server_accepts_the_same_sites_and_makes_no_second_ca(self):
+        with tempfile.TemporaryDirectory() as other:
+            mosquitto.export(self.dir, f'{other}/servers.tar')
+            Path(self.dir).rename(f'{other}/first')
+            Path(self.dir).mkdir()
+            subprocess.run(['tar', '-xf', f'{other}/servers.tar', '-C', self.dir], check=True)
+            self.assertEqual([key.name for key in Path(self.dir).glob('*.key')], ['server.key'])
+            with self.assertRaisesRegex(ValueError, 'the server that has the CA'):
+                mosquitto.write_cloud(self.dir, self.port, ['a3'])
+            for name in ('a1.pem', 'a1.key'):
+                shutil.copy(f'{other}/first/{name}', self.dir)
+        with Server(self.conf, self.port):
+            self.assertIn('RC:16', self.says('a1', 'edgelog/1/hb/a1').stdout)
+
+    def test_an_ipv6_address_is_one_name_however_it_is_written(self):
+        mosquitto.write_cloud(self.dir, self.port, [], tls_port=self.tls, names=['[2001:db8::a]'])
+        before = Path(self.dir, 'server.pem').read_text()
+        mosquitto.write_cloud(self.dir, self.port, [], tls_port=self.tls, names=['2001:DB8:0::A'])
+        mosquitto.write_cloud(self.dir, self.port, ['a3'])
+        self.assertEqual(Path(self.dir, 'server.pem').read_text(), before)
+        self.assertIn(f'listener {self.tls}\n', Path(self.conf).read_text())
+
     def test_running_again_adds_names_and_keeps_certificates(self):
         before = {file.name: file.read_text() for file in Path(self.dir).glob('*.pem')}
         mosquitto.write_cloud(self.dir, self.port, ['a1'], tls_port=self.tls)
