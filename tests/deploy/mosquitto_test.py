@@ -121,7 +121,7 @@ class CloudWithTls(Case):
                                topic, '-m', 'x', '-d', *own, *more], capture_output=True, text=True)
 
     def test_the_certificate_is_the_login_until_it_is_removed(self):
-        with Server(self.conf, self.port):
+        with Server(self.conf, self.tls):
             self.assertIn('received PUBACK (Mid: 1, RC:16)', self.says('a1', 'edgelog/1/hb/a1').stdout)
             self.assertIn('RC:135', self.says('a1', 'edgelog/1/hb/a2').stdout)
             bare = subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.tls), '--cafile',
@@ -132,7 +132,7 @@ class CloudWithTls(Case):
         self.conf = mosquitto.write_cloud(self.dir, self.port, ['a3'])['conf']
         for end, text in kept.items():
             Path(self.dir, f'a1.{end}').write_text(text)
-        with Server(self.conf, self.port):
+        with Server(self.conf, self.tls):
             self.assertNotEqual(self.says('a1', 'edgelog/1/hb/a1').returncode, 0)
             for agent in ('a2', 'a3'):
                 self.assertIn('RC:16', self.says(agent, f'edgelog/1/hb/{agent}').stdout)
@@ -148,7 +148,7 @@ class CloudWithTls(Case):
                 mosquitto.write_cloud(self.dir, self.port, ['a3'])
             for name in ('a1.pem', 'a1.key'):
                 shutil.copy(f'{other}/first/{name}', self.dir)
-        with Server(self.conf, self.port):
+        with Server(self.conf, self.tls):
             self.assertIn('RC:16', self.says('a1', 'edgelog/1/hb/a1').stdout)
 
     def test_an_ipv6_address_is_one_name_however_it_is_written(self):
