@@ -1,18 +1,24 @@
 # Flags for all of our targets; third-party headers are system headers and exempt from warnings.
 add_library(edgelog_flags INTERFACE)
 target_include_directories(edgelog_flags INTERFACE ${CMAKE_SOURCE_DIR})
+target_link_libraries(edgelog_flags INTERFACE fmt::fmt)  # part of the precompiled headers
 target_compile_options(edgelog_flags INTERFACE
-  -Wall -Wextra -Wpedantic -Werror -Wconversion -Wshadow -Wnon-virtual-dtor -Wold-style-cast
+  -Wall -Wextra -Wpedantic $<$<BOOL:${EDGELOG_WERROR}>:-Werror> -Wconversion -Wnon-virtual-dtor -Wold-style-cast
   -Woverloaded-virtual -Wno-missing-field-initializers -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC reports these inside the standard library's own templates once sanitizers or LTO move code about.
   target_compile_options(edgelog_flags INTERFACE -Wno-maybe-uninitialized -Wno-stringop-overflow
     -Wno-array-bounds -Wno-restrict)
+  # Not all of -Wshadow: in a unit it would report the file-local names of neighbouring files.
+  target_compile_options(edgelog_flags INTERFACE $<IF:$<BOOL:${EDGELOG_UNITY}>,-Wshadow=local,-Wshadow>)
+  # GCC takes the files of a unity build for headers, in which it dislikes anonymous namespaces.
+  target_compile_options(edgelog_flags INTERFACE -Wno-subobject-linkage -Wno-error=invalid-pch)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # libstdc++'s own algorithms use what it has deprecated (std::get_temporary_buffer in stable_sort).
   # In GCC's C++ -Wconversion does not include the signs.
   target_compile_options(edgelog_flags INTERFACE -Wno-deprecated-declarations -Wno-sign-conversion)
+  target_compile_options(edgelog_flags INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # for ccache
 endif()
 if(EDGELOG_SANITIZE)
   # Of a target with EDGELOG_NO_TSAN nothing is looked at by ThreadSanitizer: it does not know the threads of C11's
@@ -29,10 +35,6 @@ if(EDGELOG_SANITIZE)
   endif()
 endif()
 
-# Tests themselves are not optimised: they compile in half the time.
-add_library(edgelog_test_flags INTERFACE)
-target_compile_options(edgelog_test_flags INTERFACE -O0)
-
 find_program(EDGELOG_MOLD mold)
 if(EDGELOG_MOLD AND NOT CMAKE_INTERPROCEDURAL_OPTIMIZATION)
   target_link_options(edgelog_flags INTERFACE -fuse-ld=mold)
@@ -40,6 +42,7 @@ endif()
 find_program(EDGELOG_CCACHE ccache)
 if(EDGELOG_CCACHE)
   # Paths are hashed relative to the checkout, so that a second clone finds what the first one compiled.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${EDGELOG_CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${EDGELOG_CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()

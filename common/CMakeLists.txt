@@ -1,5 +1,5 @@
 edgelog_library(common/base DEPENDS fmt::fmt spdlog::spdlog Threads::Threads)
-edgelog_library(common/record DEPENDS common_base PkgConfig::ZSTD PkgConfig::LZ4 ${SNAPPY_LIBRARY} ZLIB::ZLIB $<$<BOOL:${ISAL_FOUND}>:PkgConfig::ISAL>)
+edgelog_library(common/record HOT DEPENDS common_base PkgConfig::ZSTD PkgConfig::LZ4 ${SNAPPY_LIBRARY} ZLIB::ZLIB $<$<BOOL:${ISAL_FOUND}>:PkgConfig::ISAL>)
 if(ISAL_FOUND)
   target_compile_definitions(common_record PRIVATE EDGELOG_ISAL)
 endif()
@@ -11,10 +11,8 @@ edgelog_library(common/port DEPENDS common_base)
 edgelog_library(common/uplink DEPENDS common_wire OpenSSL::Crypto)
 edgelog_library(common/text DEPENDS common_base)
 edgelog_library(common/config DEPENDS common_text PkgConfig::TOML)
-set_source_files_properties(${CMAKE_SOURCE_DIR}/common/config/settings.cc DIRECTORY ${CMAKE_SOURCE_DIR}/common
-  PROPERTIES COMPILE_DEFINITIONS EDGELOG_VERSION="${PROJECT_VERSION}")
-# CLI11's templates take 19 s with -O1 and sanitizers, 5 s without; they run once, at start.
-set_source_files_properties(${CMAKE_SOURCE_DIR}/common/config/flags.cc DIRECTORY ${CMAKE_SOURCE_DIR}/common
-  PROPERTIES COMPILE_OPTIONS "-O0;-fno-sanitize=all")
+target_compile_definitions(common_config PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
+# CLI11's templates take four times as long to compile when optimised. They run once, at start.
+set_source_files_properties(config/flags.cc PROPERTIES COMPILE_OPTIONS "-O0;-fno-sanitize=all" SKIP_PRECOMPILE_HEADERS ON)
 edgelog_library(common/io DEPENDS common_port common_wire common_mqtt Boost::headers OpenSSL::SSL ${PAHO_CPP_LIBRARY} ${PAHO_C_LIBRARY} PkgConfig::HTTPLIB prometheus-cpp::core nlohmann_json::nlohmann_json)
 edgelog_library(common/client DEPENDS common_wire common_record common_port)

@@ -8,7 +8,8 @@ endif()
 # Real processes of ours against a log, a real Mosquitto between them. EDGELOG_TEST_LOG=host:port names a log
 # that is there (Apache Kafka, say); otherwise edgelog-broker is started.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/gateway/*.cc)
-add_executable(compat_gateway ${sources})
+add_executable(compat_gateway)
+edgelog_compile(compat_gateway tests ${sources})
 target_link_libraries(compat_gateway PRIVATE edgelog_flags common_io common_record common_uplink common_client GTest::gmock)
 set_target_properties(compat_gateway PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 edgelog_script(compat.gateway LABEL compat TIMEOUT 600

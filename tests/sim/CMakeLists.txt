@@ -1,11 +1,14 @@
 # The simulators: seeded worlds around the real cores.
-file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/edge/*.cc
-  ${CMAKE_CURRENT_SOURCE_DIR}/broker/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/cluster/*.cc)
+edgelog_library(tests/sim/edge DEPENDS edge-agent_agent gateway_core firmware-sim_core common_window tests_support)
+edgelog_library(tests/sim/broker DEPENDS cloud-broker_server_handlers tests_support)
+edgelog_library(tests/sim/cluster DEPENDS cloud-broker_server_handlers cloud-broker_cluster tests_support)
+file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 set(sim_commit ${CMAKE_CURRENT_BINARY_DIR}/commit.cc)
 add_custom_target(sim_commit BYPRODUCTS ${sim_commit}
   COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DOUT=${sim_commit} -P ${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
-add_executable(edgelog-sim ${sim_sources} ${sim_commit})
-target_link_libraries(edgelog-sim PRIVATE edgelog_flags edge-agent_agent gateway_core firmware-sim_core common_window cloud-broker_server_handlers cloud-broker_cluster tests_support fmt::fmt)
+add_executable(edgelog-sim ${sim_commit})
+edgelog_compile(edgelog-sim optimised ${sim_sources})
+target_link_libraries(edgelog-sim PRIVATE tests_sim_edge tests_sim_broker tests_sim_cluster)
 add_dependencies(simulators edgelog-sim)
 set_target_properties(edgelog-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 if(EDGELOG_SANITIZE)
@@ -21,22 +24,25 @@ set_tests_properties(sim.edge sim.edge.twice sim.broker sim.broker.twice sim.clu
 
 # What the simulator found, told by hand: fast, so they run with the unit tests.
 file(GLOB scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.cc)
-add_executable(test_sim_scenarios ${scenario_sources} edge/store.cc)
-target_link_libraries(test_sim_scenarios PRIVATE edgelog_flags edgelog_test_flags edge-agent_core GTest::gtest_main)
+add_executable(test_sim_scenarios)
+edgelog_compile(test_sim_scenarios tests ${scenario_sources} edge/store.cc)
+target_link_libraries(test_sim_scenarios PRIVATE edgelog_flags edge-agent_core GTest::gtest_main)
 set_target_properties(test_sim_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME unit.edge-agent.scenarios COMMAND test_sim_scenarios)
 set_tests_properties(unit.edge-agent.scenarios PROPERTIES LABELS unit)
 
 file(GLOB cluster_scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/scenarios/*.cc)
-add_executable(test_cluster_scenarios ${cluster_scenario_sources} cluster/net.cc cluster/node.cc)
-target_link_libraries(test_cluster_scenarios PRIVATE edgelog_flags edgelog_test_flags cloud-broker_server_handlers cloud-broker_cluster tests_support GTest::gtest_main)
+add_executable(test_cluster_scenarios)
+edgelog_compile(test_cluster_scenarios tests ${cluster_scenario_sources} cluster/net.cc cluster/node.cc)
+target_link_libraries(test_cluster_scenarios PRIVATE edgelog_flags cloud-broker_server_handlers cloud-broker_cluster tests_support GTest::gtest_main)
 set_target_properties(test_cluster_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME unit.cloud-broker.cluster.scenarios COMMAND test_cluster_scenarios)
 set_tests_properties(unit.cloud-broker.cluster.scenarios PROPERTIES LABELS unit)
 
 # What each sync of the broker's store is for: minutes under sanitizers, so only without them.
 if(NOT EDGELOG_SANITIZE)
-  add_executable(test_power_cuts power_cuts/broker_power_cuts.cc)
+  add_executable(test_power_cuts)
+  edgelog_compile(test_power_cuts optimised power_cuts/broker_power_cuts.cc)
   target_link_libraries(test_power_cuts PRIVATE edgelog_flags tests_support GTest::gtest_main)
   set_target_properties(test_power_cuts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   add_dependencies(simulators test_power_cuts)

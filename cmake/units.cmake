@@ -1,0 +1,67 @@
+# Unity builds and precompiled headers. Parsing headers and instantiating their templates takes most of the time of a
+# small file, so the files of a target compile as one unit. File-local names must therefore be unique in their folder.
+
+include(cmake/collisions.cmake)
+
+# The lines that put one file into a unit. Macros give its colliding names a suffix; its headers come first, so that
+# they do not see the macros.
+function(edgelog_unit_lines out path)
+  set(lines "#include \"${path}\"\n")
+  get_filename_component(stem ${path} NAME_WE)
+  set(names ${EDGELOG_COLLISIONS})
+  list(FILTER names INCLUDE REGEX "^${stem}\\.cc:")
+  list(TRANSFORM names REPLACE ".*:" "")
+  foreach(name ${names})
+    set(lines "#define ${name} ${name}_in_${stem}\n${lines}#undef ${name}\n")
+  endforeach()
+  if(names)
+    file(STRINGS ${CMAKE_SOURCE_DIR}/${path} headers REGEX "^#include ")
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${path})
+    string(JOIN "\n" lines ${headers} "${lines}")
+  endif()
+  set(${out} "${lines}" PARENT_SCOPE)
+endfunction()
+
+# edgelog_sources(TARGET FILE...): adds the files to the target as one unit. Unlike CMake's UNITY_BUILD it includes them
+# by relative path, so ccache finds what another checkout has compiled.
+function(edgelog_sources target)
+  set(unit "")
+  foreach(source ${ARGN})
+    get_filename_component(source ${source} ABSOLUTE)
+    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${source})
+    if(EDGELOG_UNITY AND NOT path IN_LIST EDGELOG_COMPILED_ALONE)
+      edgelog_unit_lines(lines ${path})
+      string(APPEND unit "${lines}")
+    else()
+      target_sources(${target} PRIVATE ${source})
+    endif()
+  endforeach()
+  if(unit)
+    file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/units/${target}.cc CONTENT "${unit}")
+    target_sources(${target} PRIVATE ${CMAKE_BINARY_DIR}/units/${target}.cc)
+  endif()
+endfunction()
+
+# A precompiled header serves either optimised or unoptimised code: one for the product, one for its tests.
+function(edgelog_header_set name)
+  cmake_parse_arguments(ARG "" "" "OPTIONS;HEADERS" ${ARGN})
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/units/empty.cc CONTENT "")
+  add_library(headers_${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/units/empty.cc)
+  target_link_libraries(headers_${name} PRIVATE edgelog_flags)
+  target_compile_options(headers_${name} PRIVATE ${ARG_OPTIONS})
+  target_precompile_headers(headers_${name} PRIVATE <algorithm> <array> <atomic> <charconv> <chrono> <deque>
+    <functional> <map> <memory> <mutex> <optional> <set> <span> <string> <thread> <variant> <vector> <fmt/format.h>
+    ${ARG_HEADERS})
+endfunction()
+edgelog_header_set(optimised)
+edgelog_header_set(tests OPTIONS -O0 -DGTEST_HAS_PTHREAD=1 HEADERS <filesystem> <fstream> <gtest/gtest.h> <gmock/gmock.h>)
+
+# edgelog_compile(TARGET optimised|tests FILE...): the target's sources and its precompiled header. Tests are not
+# optimised, which halves their compile time.
+function(edgelog_compile target headers)
+  edgelog_sources(${target} ${ARGN})
+  target_precompile_headers(${target} REUSE_FROM headers_${headers})
+  if(headers STREQUAL tests)
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
+endfunction()
