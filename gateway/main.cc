@@ -6,7 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/io/admin_http.h"
-#include "common/io/tcp_client.h"
+#include "common/net/tcp_client.h"
 #include "gateway/adapters/metrics.h"
 #include "gateway/adapters/mqtt_uplink.h"
 #include "gateway/adapters/settings.h"

@@ -8,7 +8,7 @@
 #include "cloud-broker/cluster/proof.h"
 #include "common/base/assert.h"
 #include "common/config/quantity.h"
-#include "common/io/shared_key.h"
+#include "common/net/shared_key.h"
 
 namespace edgelog::broker {
 

@@ -9,8 +9,8 @@
 #include "common/config/quantity.h"
 #include "common/io/admin_http.h"
 #include "common/io/loop.h"
-#include "common/io/tcp_client.h"
-#include "common/io/tcp_server.h"
+#include "common/net/tcp_client.h"
+#include "common/net/tcp_server.h"
 
 namespace edgelog::broker {
 

@@ -9,7 +9,7 @@
 #include "cloud-broker/adapters/timed_clients.h"
 #include "cloud-broker/server/shard.h"
 #include "common/io/loop.h"
-#include "common/io/tcp_server.h"
+#include "common/net/tcp_server.h"
 
 namespace edgelog::broker {
 

@@ -1,6 +1,6 @@
 #pragma once
 // The edge of the world where clients are: whole requests come in, whole responses go out. Two
-// implementations: common/io/tcp_server in production, an event queue in the simulator. Every call
+// implementations: common/net/tcp_server in production, an event queue in the simulator. Every call
 // is on the shard's thread.
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // Connections that we open, as a client of somebody's protocol of length-prefixed frames sees them. Two
-// implementations: common/io/tcp_client in production, an event queue in the simulator. Owner's thread only.
+// implementations: common/net/tcp_client in production, an event queue in the simulator. Owner's thread only.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -5,7 +5,7 @@
 
 #include "common/config/quantity.h"
 #include "common/config/settings.h"
-#include "common/io/mqtt_options.h"
+#include "common/mqtt/io/mqtt_options.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/core/config.h"
 

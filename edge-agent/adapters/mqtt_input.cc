@@ -6,7 +6,7 @@
 #include <charconv>
 
 #include "common/base/log.h"
-#include "common/io/mqtt_trouble.h"
+#include "common/mqtt/io/mqtt_trouble.h"
 
 namespace edgelog::agent {
 namespace {

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "common/base/metrics.h"
-#include "common/io/byte_link.h"
-#include "common/io/connect_probe.h"
-#include "common/io/mqtt_options.h"
-#include "common/io/mqtt_retry.h"
+#include "common/net/byte_link.h"
+#include "common/net/connect_probe.h"
+#include "common/mqtt/io/mqtt_options.h"
+#include "common/mqtt/io/mqtt_retry.h"
 #include "edge-agent/adapters/mqtt_session.h"
 #include "edge-agent/adapters/session_notes.h"
 #include "edge-agent/adapters/window_guess.h"

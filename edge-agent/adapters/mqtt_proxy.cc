@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/io/byte_link.h"
-#include "common/io/mqtt_trouble.h"
+#include "common/net/byte_link.h"
+#include "common/mqtt/io/mqtt_trouble.h"
 #include "edge-agent/adapters/window_guess.h"
 
 namespace edgelog::agent {

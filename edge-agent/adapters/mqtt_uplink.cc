@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "common/io/subscriptions.h"
+#include "common/mqtt/subscriptions.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"

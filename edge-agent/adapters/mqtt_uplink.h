@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/return_turn.h"
 #include "edge-agent/agent/driver.h"
 

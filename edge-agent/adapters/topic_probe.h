@@ -4,7 +4,7 @@
 // topics only, for a few seconds, with a session of its own. Loop thread.
 #include <memory>
 
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/agent/intake.h"
 
 namespace edgelog::agent {

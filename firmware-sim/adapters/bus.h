@@ -14,7 +14,7 @@
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "firmware-sim/adapters/ledger.h"
 #include "firmware-sim/core/outbox.h"
 #include "firmware-sim/core/source.h"

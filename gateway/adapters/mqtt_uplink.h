@@ -1,12 +1,12 @@
 #pragma once
-// The bridge's MQTT side over common/io/loop_mqtt_client.
+// The bridge's MQTT side over common/mqtt/io/loop_mqtt_client.
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 
-#include "common/io/loop_mqtt_client.h"
+#include "common/mqtt/io/loop_mqtt_client.h"
 #include "gateway/bridge/uplink.h"
 
 namespace edgelog::gateway {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "common/io/tls_check.h"
+#include "common/net/tls_check.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "common/config/settings.h"
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "gateway/bridge/bridge.h"
 
 namespace edgelog::gateway {

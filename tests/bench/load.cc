@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "common/io/loop.h"
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "tests/bench/produce.h"
 #include "tests/bench/wire.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/io/loop.h"
-#include "common/io/mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "common/record/builder.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"

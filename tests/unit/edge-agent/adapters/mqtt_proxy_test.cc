@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/io/byte_link.h"
+#include "common/net/byte_link.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
 

@@ -1,0 +1,41 @@
+#pragma once
+// What mqtt_client.h does over Paho, without Paho: an MQTT 5 client with a clean session that runs on the owner's Loop.
+// It is for a gateway, which carries thousands of messages a second (docs/decisions/0013-gateway-mqtt-client.md). What
+// comes is acknowledged once its handler has returned, so that a busy owner slows the server down instead of losing
+// messages. `published` also tells 0x10, nobody subscribes.
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "common/mqtt/io/mqtt_client.h"
+
+namespace edgelog::io {
+
+// Owned and called by the loop's thread; an object may be destroyed in one of its own handlers.
+class LoopMqttClient {
+ public:
+  LoopMqttClient(Loop& loop, MqttOptions options, MqttHandlers handlers);
+  ~LoopMqttClient();  // disconnects without sending the will; no handler runs afterwards
+
+  void start();
+  // A filter that every connection subscribes to, from this one on; QoS 1.
+  void subscribe(std::string filter);
+  void unsubscribe(const std::string& filter);
+
+  // True from `connected` to `disconnected`: subscribed and able to publish.
+  bool connected() const;
+  // Places left in the send window.
+  std::size_t places() const;
+  // While held, what comes is not acknowledged, so the server soon sends nothing more.
+  void hold(bool held);
+  // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data.
+  Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
+                                const UserProperties& properties = {});
+  const MqttCounters& counters() const;
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace edgelog::io

@@ -1,0 +1,54 @@
+#include "common/mqtt/io/mqtt_retry.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/io/loop.h"
+#include "common/mqtt/io/mqtt_trouble.h"
+
+namespace edgelog::io {
+namespace {
+constexpr Duration short_session = seconds(10);
+constexpr std::uint32_t short_sessions_max = 3;
+}  // namespace
+
+MqttRetry::MqttRetry(const MqttOptions& options)
+    : options_(options),
+      chance_(static_cast<std::uint64_t>(boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40) {}
+
+void MqttRetry::ready(Instant now) {
+  ready_at_ = now;
+  unexplained_ = false;
+}
+
+bool MqttRetry::was_short(Instant now) const { return ready_at_ != never && now - ready_at_ < short_session; }
+
+// Mosquitto 2.0 ends the older of two sessions of one client id without a word; both clients come back, and end each
+// other's session for ever.
+std::string MqttRetry::lost(Instant now) const {
+  const bool again = was_short(now) && short_sessions_ + 1 >= short_sessions_max;
+  return again ? same_id(options_) : not_connected(options_, "connection lost");
+}
+
+// A server that was just starting answers the second time; one that speaks something else never does.
+std::string MqttRetry::failed(const std::string& found) {
+  if (!found.empty()) return not_connected(options_, found);
+  const bool again = std::exchange(unexplained_, true);
+  return not_connected(
+      options_, again ? "the server does not answer as an MQTT server: check the port" : "the connection failed");
+}
+
+Instant MqttRetry::over(Instant now) {
+  if (ready_at_ != never) {
+    short_sessions_ = was_short(now) ? short_sessions_ + 1 : 0;
+    if (short_sessions_ < short_sessions_max) failures_ = 0;
+    ready_at_ = never;
+  }
+  const auto doublings = std::min<std::uint32_t>(failures_++, 16);
+  const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
+  return now + nanoseconds(chance_.between(ceiling / 2, ceiling));
+}
+
+}  // namespace edgelog::io

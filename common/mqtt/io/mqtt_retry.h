@@ -1,0 +1,38 @@
+#pragma once
+// When an MQTT client connects again, and what it says of connections that ended without a reason.
+#include <cstdint>
+#include <string>
+
+#include "common/base/prng.h"
+#include "common/base/time.h"
+#include "common/mqtt/io/mqtt_options.h"
+
+namespace edgelog::io {
+
+class MqttRetry {
+ public:
+  explicit MqttRetry(const MqttOptions& options);
+
+  void ready(Instant now);
+
+  // Why a session ended of which the server said nothing.
+  std::string lost(Instant now) const;
+
+  // Why an attempt failed. `found`: what was found wrong with the address, if anything.
+  std::string failed(const std::string& found);
+
+  // The session or attempt is over; the next one may begin at the result.
+  Instant over(Instant now);
+
+ private:
+  bool was_short(Instant now) const;
+
+  const MqttOptions& options_;
+  Prng chance_;
+  Instant ready_at_ = never;          // of the present session
+  std::uint32_t short_sessions_ = 0;  // in a row
+  std::uint32_t failures_ = 0;
+  bool unexplained_ = false;  // an attempt failed, and nothing was found wrong
+};
+
+}  // namespace edgelog::io
