@@ -3,7 +3,6 @@
 # Files that compile on their own.
 set(EDGELOG_COMPILED_ALONE
   common/config/flags.cc
-  common/io/mqtt_client.cc  # Paho has a namespace mqtt too
   tests/unit/edge-agent/adapters/power_cut_vfs.cc)
 
 # FILE:NAME, for each file-local name that another file of the same folder also has.
@@ -47,9 +46,6 @@ set(EDGELOG_COLLISIONS
   stdin_input.cc:chunk_bytes
   sqlite.cc:write_file
   sync_group.cc:answer
-  tcp_client.cc:length_bytes tcp_client.cc:pieces_max tcp_client.cc:scratch_bytes
-  tcp_server.cc:accept_pause
-  tcp_server_test.cc:Echo
   thermostat.cc:day_ms thermostat.cc:hour_ms
   topics.cc:failure_pause
   webhook_sink.cc:turn

@@ -14,5 +14,7 @@ edgelog_library(common/config DEPENDS common_text PkgConfig::TOML)
 target_compile_definitions(common_config PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 # CLI11's templates take four times as long to compile when optimised. They run once, at start.
 set_source_files_properties(config/flags.cc PROPERTIES COMPILE_OPTIONS "-O0;-fno-sanitize=all" SKIP_PRECOMPILE_HEADERS ON)
-edgelog_library(common/io DEPENDS common_port common_wire common_mqtt Boost::headers OpenSSL::SSL ${PAHO_CPP_LIBRARY} ${PAHO_C_LIBRARY} PkgConfig::HTTPLIB prometheus-cpp::core nlohmann_json::nlohmann_json)
+edgelog_library(common/io DEPENDS common_port Boost::headers PkgConfig::HTTPLIB prometheus-cpp::core nlohmann_json::nlohmann_json)
+edgelog_library(common/net DEPENDS common_io OpenSSL::SSL)
+edgelog_library(common/mqtt/io DEPENDS common_mqtt common_net ${PAHO_CPP_LIBRARY} ${PAHO_C_LIBRARY})
 edgelog_library(common/client DEPENDS common_wire common_record common_port)

@@ -8,7 +8,7 @@
 #include "cloud-broker/cluster/proof.h"
 #include "common/base/assert.h"
 #include "common/config/quantity.h"
-#include "common/net/shared_key.h"
+#include "common/net/tls_context.h"
 
 namespace edgelog::broker {
 
@@ -77,7 +77,7 @@ io::TcpServerOptions server_options(const ClusterConfig& config, std::size_t fra
   options.connections_max = 64;
   options.frame_bytes_max = frame_bytes_max;
   options.in_flight_max = 1024;
-  options.key = config.key;
+  options.tls = config.key;
   options.unsent_bytes_max = 16 << 20;
   return options;
 }
@@ -112,7 +112,7 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
     return Error{Code::invalid, "cluster_secret: expected a first line of 16 characters or more in " + secret_file +
                                     "; `openssl rand -hex 32` makes one"};
   out.secret = std::move(*secret);
-  if (!local) out.key = std::make_shared<io::SharedKey>(cluster::derive_key(out.secret));
+  if (!local) out.key = std::make_shared<io::TlsContext>(cluster::derive_key(out.secret));
   return out;
 }
 
@@ -132,7 +132,7 @@ void watch_cluster(cluster::Cluster& cluster, io::Readiness& readiness) {
 
 ClusterLoop::ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const config::Endpoint& clients,
                          config::ByteSize request_bytes_max)
-    : links_(loop, {.frame_bytes_max = frame_bytes(request_bytes_max), .key = config.key}),
+    : links_(loop, {.frame_bytes_max = frame_bytes(request_bytes_max), .tls = config.key}),
       timer_(loop, [this] { cluster_.on_alarm(); }),
       server_(loop, cluster_, server_options(config, frame_bytes(request_bytes_max))),
       cluster_(self_of(config, clients), {links_, server_, timer_, io::wall_now, disk},

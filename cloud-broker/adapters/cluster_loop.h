@@ -19,7 +19,7 @@ struct ClusterConfig {
   NodeId node;
   std::vector<std::pair<NodeId, Address>> brokers;  // all of them, by id
   std::string secret;
-  std::shared_ptr<const io::SharedKey> key;  // none: all of them are on this machine
+  std::shared_ptr<io::TlsContext> key;  // none: all of them are on this machine
 
   std::vector<NodeId> nodes() const;
 };

@@ -1,7 +1,7 @@
 #pragma once
 // One thread's world: an event loop with a clock and alarms. Everything that a shard, an agent or a
 // gateway owns is touched on its loop's thread only; other threads hand work in through post().
-// Asio stands behind it; code outside common/io sees no Asio.
+// Asio stands behind it; code outside common/io and common/net sees no Asio.
 #include <functional>
 #include <memory>
 
@@ -35,7 +35,7 @@ class Loop {
   // Calls `handler` once on the loop's thread when SIGINT or SIGTERM arrives; a second signal ends the process.
   void on_stop_signal(std::function<void()> handler);
 
-  boost::asio::io_context& context();  // for the other adapters in common/io
+  boost::asio::io_context& context();  // for common/net
 
  private:
   struct State;

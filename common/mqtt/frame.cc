@@ -36,4 +36,11 @@ Cut cut_packet(Bytes data, std::size_t packet_bytes_max) {
   return {Cut::Result::packet, frame, size};
 }
 
+Frame beginning(Bytes data) {
+  std::size_t header = 2;
+  while (std::to_integer<unsigned>(data[header - 1]) >= 0x80) ++header;
+  const auto first = std::to_integer<unsigned>(data[0]);
+  return {static_cast<Type>(first >> 4), static_cast<std::uint8_t>(first & 15), data.subspan(header), data};
+}
+
 }  // namespace edgelog::mqtt

@@ -45,5 +45,7 @@ struct Cut {
 
 // Cuts the first packet off `data`. A packet above `packet_bytes_max` is too_large as soon as its length is known.
 Cut cut_packet(Bytes data, std::size_t packet_bytes_max);
+// The first bytes of a packet as a frame. `data` includes the whole fixed header.
+Frame beginning(Bytes data);
 
 }  // namespace edgelog::mqtt

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace edgelog::io {
+namespace edgelog::mqtt {
 
 bool Subscriptions::add(const std::string& filter) { return filters_.insert(filter).second; }
 
@@ -47,4 +47,4 @@ std::optional<Refusals> Subscriptions::news() {
   return out;
 }
 
-}  // namespace edgelog::io
+}  // namespace edgelog::mqtt

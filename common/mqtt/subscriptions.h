@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace edgelog::io {
+namespace edgelog::mqtt {
 
 inline constexpr int first_failure_reason = 0x80;  // MQTT 5, 2.4
 inline constexpr int unknown_reason = -1;          // the SUBACK's reader keeps the reason for this filter to itself
@@ -43,4 +43,4 @@ class Subscriptions {
   std::set<std::string> unanswered_;    // filters whose own answer is awaited
 };
 
-}  // namespace edgelog::io
+}  // namespace edgelog::mqtt

@@ -1,18 +1,11 @@
 #include "common/net/byte_link.h"
 
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/post.hpp>
 #include <utility>
-#include <vector>
 
 #include "common/base/assert.h"
-#include "common/net/tcp_stream.h"
-#include "common/net/tls_stream.h"
+#include "common/net/dialer.h"
 
 namespace edgelog::io {
-namespace asio = boost::asio;
-using asio::ip::tcp;
-using boost::system::error_code;
 
 namespace {
 constexpr std::size_t chunk_bytes = 64 << 10;
@@ -28,16 +21,8 @@ MutableBytes scratch() {
 
 struct ByteLink::State : std::enable_shared_from_this<ByteLink::State> {
   State(Loop& owner, ByteLinkHandlers given, ByteLinkOptions limits)
-      : loop(owner),
-        handlers(std::move(given)),
-        options(std::move(limits)),
-        resolver(owner.context()),
-        socket(owner.context()),
-        patience(owner, [this] { give_up_address(); }) {}
+      : loop(owner), handlers(std::move(given)), options(std::move(limits)), dialer(owner, {.tls = options.tls}) {}
 
-  void try_next(const std::string& before);
-  void give_up_address();
-  void connected();
   void opened(std::unique_ptr<Stream> connected);
   void wait_to_read();
   void on_readable();
@@ -58,11 +43,8 @@ struct ByteLink::State : std::enable_shared_from_this<ByteLink::State> {
   Loop& loop;
   const ByteLinkHandlers handlers;
   const ByteLinkOptions options;
-  tcp::resolver resolver;
-  tcp::socket socket;  // until it is connected
-  Alarm patience;
-  std::string host;
-  std::vector<tcp::endpoint> addresses;  // not yet tried, the next one last
+  Dialer dialer;
+  std::shared_ptr<Dialer::Attempt> attempt;
   std::unique_ptr<Stream> stream;
   std::uint64_t connection = 0;
   Buffer received, out;
@@ -70,33 +52,8 @@ struct ByteLink::State : std::enable_shared_from_this<ByteLink::State> {
   bool reading = false, writing = false, flush_posted = false, paused = false, offering = false;
 };
 
-void ByteLink::State::try_next(const std::string& before) {
-  if (addresses.empty()) return fail("connect: " + before);
-  const tcp::endpoint address = addresses.back();
-  addresses.pop_back();
-  socket = tcp::socket(loop.context());
-  patience.wake_at(boottime_now() + options.address_timeout);
-  socket.async_connect(address, guarded([](State& self, const error_code& error) {
-                         self.patience.wake_at(never);
-                         if (!error && self.socket.is_open()) return self.connected();
-                         const bool late = !error || error == asio::error::operation_aborted;
-                         self.try_next(late ? "timed out" : error.message());
-                       }));
-}
-
-void ByteLink::State::give_up_address() {
-  error_code ignored;
-  if (!stream) socket.close(ignored);  // its handler tries the next one
-}
-
-void ByteLink::State::connected() {
-  if (!options.tls.on) return opened(std::make_unique<TcpStream>(std::move(socket)));
-  auto encrypted = TlsStream::open(std::move(socket), host, options.tls);
-  if (!encrypted) return fail(encrypted.error().what);
-  opened(std::move(*encrypted));
-}
-
 void ByteLink::State::opened(std::unique_ptr<Stream> connected) {
+  attempt.reset();
   stream = std::move(connected);
   const auto keep = shared_from_this();
   const std::uint64_t number = connection;
@@ -184,12 +141,8 @@ void ByteLink::State::flush() {
 
 void ByteLink::State::reset() {
   ++connection;
-  resolver.cancel();
-  patience.wake_at(never);
-  error_code ignored;
-  socket.close(ignored);
+  attempt.reset();
   stream.reset();
-  addresses.clear();
   received.clear();
   out.clear();
   sent = 0;
@@ -198,8 +151,9 @@ void ByteLink::State::reset() {
 
 void ByteLink::State::fail(const std::string& reason) {
   const auto keep = shared_from_this();
+  const std::string trouble = stream ? stream->trouble() : "";
   reset();
-  if (handlers.closed) handlers.closed(reason);
+  if (handlers.closed) handlers.closed(trouble.empty() ? reason : std::string(not_encrypted) + ": " + trouble);
 }
 
 ByteLink::ByteLink(Loop& loop, ByteLinkHandlers handlers, ByteLinkOptions options)
@@ -209,13 +163,9 @@ ByteLink::~ByteLink() { state_->reset(); }
 
 void ByteLink::dial(const Address& address) {
   state_->reset();
-  state_->host = address.host;
-  state_->resolver.async_resolve(
-      address.host, std::to_string(address.port), tcp::resolver::numeric_service,
-      state_->guarded([](State& self, const error_code& error, const tcp::resolver::results_type& found) {
-        if (error) return self.fail("resolve: " + error.message());
-        for (const auto& one : found) self.addresses.insert(self.addresses.begin(), one.endpoint());
-        self.try_next("no address");
+  state_->attempt =
+      state_->dialer.dial(address, state_->guarded([](State& self, Result<std::unique_ptr<Stream>> stream) {
+        stream ? self.opened(std::move(*stream)) : self.fail(stream.error().what);
       }));
 }
 
@@ -229,7 +179,7 @@ void ByteLink::close() { state_->reset(); }
 void ByteLink::send(Bytes bytes) {
   append(state_->out, bytes);
   if (std::exchange(state_->flush_posted, true)) return;
-  asio::post(state_->loop.context(), state_->guarded([](State& self) { self.flush(); }));
+  state_->loop.post(state_->guarded([](State& self) { self.flush(); }));
 }
 
 std::size_t ByteLink::unsent() const { return state_->out.size() - state_->sent; }

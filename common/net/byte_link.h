@@ -10,7 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/io/loop.h"
 #include "common/net/stream.h"
-#include "common/net/tls_session.h"
+#include "common/net/tls_context.h"
 #include "common/port/links.h"
 
 namespace edgelog::io {
@@ -26,8 +26,7 @@ struct ByteLinkHandlers {
 
 struct ByteLinkOptions {
   std::size_t unused_bytes_max = 1 << 20;  // received and not used: more is not read
-  Duration address_timeout = seconds(3);   // of one of a name's addresses; then the next is tried
-  TlsOptions tls = {};                     // of what is dialled
+  std::shared_ptr<TlsContext> tls = {};    // for dial(); null: plain TCP
 };
 
 class ByteLink {

@@ -1,27 +1,38 @@
 #pragma once
-// Finds out why a connection to a server fails, where the library that tried says no more than "failure": resolves,
-// connects and, with TLS, shakes hands itself, and gives the system's or OpenSSL's reason. Loop thread only.
+// Finds out why a connection fails when the library that tried reports only "failure". It connects, tries a TLS
+// handshake, and gives the system's or OpenSSL's reason. Loop thread only; destroying it cancels the probe.
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
-#include "common/io/loop.h"
-#include "common/mqtt/io/mqtt_options.h"
+#include "common/net/dialer.h"
 
 namespace edgelog::io {
 
+inline constexpr const char* no_answer = "no answer in time: check host and port, and whether a firewall is between";
+
 class ConnectProbe {
  public:
-  explicit ConnectProbe(Loop& loop);
-  ~ConnectProbe();  // ends a search; `done` is not called
-  // Calls `done` once, later, with a sentence; empty: this time it worked. A search that is under way ends unheard.
-  void start(const MqttOptions& to, std::function<void(const std::string& why)> done);
+  using Done = std::function<void(const std::string& why)>;
+
+  explicit ConnectProbe(Loop& loop) : loop_(loop), alarm_(loop, [this] { finish(has_tls() ? "" : no_answer); }) {}
+  // Calls `done` once, later; `why` is empty if nothing is wrong. Cancels a running probe.
+  void start(const Address& address, const TlsOptions& tls, Done done);
   void cancel();
 
  private:
-  struct Search;
+  bool has_tls() const { return stream_ && stream_->encrypted(); }
+  void shake_hands();
+  void finish(const std::string& why);
+
   Loop& loop_;
-  std::shared_ptr<Search> search_;
+  Alarm alarm_;
+  std::optional<Dialer> dialer_;
+  std::shared_ptr<Dialer::Attempt> attempt_;
+  std::unique_ptr<Stream> stream_;
+  Done done_;
+  bool wants_tls_ = false;
 };
 
 }  // namespace edgelog::io

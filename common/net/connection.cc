@@ -13,7 +13,6 @@ namespace edgelog::io {
 
 namespace {
 constexpr std::size_t length_bytes = 4;
-constexpr std::size_t pieces_max = 64;
 
 std::int32_t frame_length(Bytes data) { return load_big<std::int32_t>(data.data()); }
 

@@ -2,11 +2,11 @@
 
 #include <sys/resource.h>
 
-#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/v6_only.hpp>
+#include <set>
 #include <utility>
 
 #include "common/base/log.h"
-#include "common/net/open_port.h"
 #include "common/net/tcp_stream.h"
 
 namespace edgelog::io {
@@ -18,55 +18,87 @@ namespace {
 
 constexpr Duration accept_pause = milliseconds(100);  // after "too many open files"
 
+// An IPv4 address that the system shows as IPv6 becomes IPv4 again.
+std::string host_text(const tcp::endpoint& endpoint) {
+  const auto address = endpoint.address();
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string();
+  return address.to_string();
+}
+
+error_code open_port(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, bool only_address) {
+  error_code error;
+  acceptor.open(endpoint.protocol(), error);
+  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error && endpoint.address().is_v6()) acceptor.set_option(asio::ip::v6_only(!only_address), error);
+  if (!error) acceptor.bind(endpoint, error);
+  if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
+  return error;
+}
+
 }  // namespace
 
-struct Listener::State : std::enable_shared_from_this<Listener::State> {
-  State(Loop& on, Accepted handler)
-      : loop(on), accepted(std::move(handler)), acceptor(on.context()), again(on, [this] { accept(); }) {}
+// One listening socket.
+struct Listener::Port : std::enable_shared_from_this<Port> {
+  explicit Port(Listener& listener)
+      : owner(listener), acceptor(owner.loop_.context()), again(owner.loop_, [this] { accept(); }) {}
 
   void accept() {
     acceptor.async_accept([weak = weak_from_this()](const error_code& error, tcp::socket socket) {
       const auto self = weak.lock();
-      if (!self || !self->acceptor.is_open() || error == asio::error::operation_aborted) return;
+      if (!self) return;
       if (error) {
-        std::uint64_t suppressed = 0;
-        if (self->complaints.pass(boottime_now(), suppressed)) LOG(warning, "accept: {}", error.message());
+        self->complain(error.message());
         return self->again.wake_at(boottime_now() + accept_pause);
       }
-      error_code ignored;  // the other side of a dead connection says nothing: the kernel asks
-      socket.set_option(asio::socket_base::keep_alive(true), ignored);
-      const auto peer = socket.remote_endpoint(ignored);
-      self->accepted(std::make_unique<TcpStream>(std::move(socket)), ignored ? std::string() : host_text(peer));
-      if (self->acceptor.is_open()) self->accept();
+      self->hand_out(std::move(socket));
+      self->accept();
     });
   }
 
-  Loop& loop;
-  const Accepted accepted;
+  void hand_out(tcp::socket socket) {
+    error_code error;
+    socket.set_option(asio::socket_base::keep_alive(true), error);  // detects dead peers
+    Hosts hosts;
+    if (const auto peer = socket.remote_endpoint(error); !error) hosts.peer = host_text(peer);
+    if (const auto local = socket.local_endpoint(error); !error) hosts.local = host_text(local);
+    auto stream = open_stream(std::move(socket), owner.tls_, TlsSide::server, {});
+    if (!stream) return complain(stream.error().what);
+    owner.accepted_(std::move(*stream), hosts);
+  }
+
+  void complain(const std::string& why) {
+    std::uint64_t suppressed = 0;
+    if (complaints.pass(boottime_now(), suppressed)) LOG(warning, "accept: {}", why);
+  }
+
+  Listener& owner;
   tcp::acceptor acceptor;
   Alarm again;
   log::RateLimit complaints{1, seconds(10)};
 };
 
-Listener::Listener(Loop& loop, Accepted accepted) : state_(std::make_shared<State>(loop, std::move(accepted))) {}
-
-Listener::~Listener() { stop(); }
-
 Status Listener::start(const std::string& host, std::uint16_t port) {
-  TRY(open_port(state_->acceptor, host, port));
-  state_->accept();
+  const std::string where = "listen on " + host + ":" + std::to_string(port) + ": ";
+  error_code error;
+  std::set<asio::ip::address> addresses;
+  for (const auto& found : tcp::resolver(loop_.context()).resolve(host, "0", tcp::resolver::passive, error))
+    addresses.insert(found.endpoint().address());
+  if (addresses.empty()) return Error{Code::invalid, where + error.message()};
+  std::vector<std::shared_ptr<Port>> ports;
+  for (const auto& address : addresses) {
+    auto one = std::make_shared<Port>(*this);
+    error = open_port(one->acceptor, {address, port}, addresses.size() == 1);
+    if (error.value() == EADDRNOTAVAIL || error.value() == EAFNOSUPPORT) continue;
+    if (error) return Error{Code::io, where + error.message()};
+    port = one->acceptor.local_endpoint(error).port();
+    one->accept();
+    ports.push_back(std::move(one));
+  }
+  if (ports.empty()) return Error{Code::io, where + error.message()};
+  ports_ = std::move(ports);
+  port_ = port;
   return Ok{};
-}
-
-std::uint16_t Listener::port() const {
-  error_code ignored;
-  return state_->acceptor.local_endpoint(ignored).port();
-}
-
-void Listener::stop() {
-  error_code ignored;
-  state_->acceptor.close(ignored);
-  state_->again.wake_at(never);
 }
 
 std::uint64_t raise_open_files_limit() {

@@ -11,6 +11,8 @@
 
 namespace edgelog::io {
 
+inline constexpr std::size_t pieces_max = 64;  // of one write
+
 enum class Went : unsigned char { on, would_block, ended };  // `ended`: closed by the peer, or broken
 
 struct Moved {
@@ -26,10 +28,11 @@ class Stream {
   virtual void wait_readable(std::function<void()> ready) = 0;
   virtual void wait_writable(std::function<void()> ready) = 0;
   virtual Moved read(MutableBytes into) = 0;
-  // Writes the pieces one after the other in one system call as far as it takes them (at most 64).
+  // Writes the pieces one after the other in one system call as far as it takes them (at most pieces_max).
   virtual Moved write(std::span<const Bytes> pieces) = 0;
   // Why it ended, where more is known than that.
   virtual std::string trouble() const { return {}; }
+  virtual bool encrypted() const { return false; }  // the TLS handshake is complete
 };
 
 }  // namespace edgelog::io

@@ -1,6 +1,6 @@
 #pragma once
 // Links over TCP: framed connections that this process opens (common/port/links.h). Nagle's algorithm is
-// off; names are resolved on a thread of Asio's own. Loop thread only.
+// off. Loop thread only.
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -12,7 +12,7 @@
 
 namespace edgelog::io {
 
-class SharedKey;
+class TlsContext;
 
 struct TcpClientOptions {
   std::size_t frame_bytes_max = 100 << 20;  // a longer frame ends its link
@@ -20,7 +20,7 @@ struct TcpClientOptions {
   Duration address_timeout = seconds(2);
   // Instead of the system's resolver: a name's addresses as numbers.
   std::function<std::vector<Address>(const Address&)> resolve = {};
-  std::shared_ptr<const SharedKey> key = {};  // encrypts; the servers have it too
+  std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
 };
 
 class TcpClient final : public Links {

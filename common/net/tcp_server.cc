@@ -1,7 +1,6 @@
 #include "common/net/tcp_server.h"
 
 #include <algorithm>
-#include <boost/asio/ip/tcp.hpp>
 #include <deque>
 #include <map>
 #include <utility>
@@ -10,21 +9,15 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/net/connection.h"
-#include "common/net/open_port.h"
-#include "common/net/tcp_stream.h"
-#include "common/net/tls_stream.h"
+#include "common/net/listener.h"
 
 namespace edgelog::io {
-namespace asio = boost::asio;
-using asio::ip::tcp;
-using boost::system::error_code;
 
 namespace {
 constexpr std::size_t scratch_bytes = 64 << 10;
 constexpr std::size_t pooled_bytes_max = 8 << 20;
 constexpr Duration sweep_period = seconds(5);
-constexpr Duration accept_pause = milliseconds(100);  // after "too many open files"
-constexpr Duration refusals_interval = seconds(10);   // between log lines about them
+constexpr Duration refusals_interval = seconds(10);  // between log lines about them
 
 }  // namespace
 
@@ -33,10 +26,12 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
       : loop(on),
         service_(served),
         options_(std::move(with)),
-        acceptor(on.context()),
+        listener(
+            on,
+            [this](std::unique_ptr<Stream> stream, const Listener::Hosts& hosts) { take(std::move(stream), hosts); },
+            options_.tls),
         scratch_(scratch_bytes),
-        sweep(on, [this] { check_idle(); }),
-        accept_again(on, [this] { accept(); }) {}
+        sweep(on, [this] { check_idle(); }) {}
 
   const TcpServerOptions& options() const override { return options_; }
   TcpServerMetrics& metrics() override { return metrics_; }
@@ -137,26 +132,7 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
     return at == connections.end() ? nullptr : at->second;
   }
 
-  void accept() {
-    acceptor.async_accept([weak = weak_from_this()](const error_code& error, tcp::socket socket) {
-      const auto self = weak.lock();
-      if (!self || self->stopping_ || error == asio::error::operation_aborted) return;
-      if (error) {
-        LOG(warning, "accept: {}", error.message());
-        self->accept_again.wake_at(self->now() + accept_pause);
-        return;
-      }
-      self->take(std::move(socket));
-      self->accept();
-    });
-  }
-
-  std::unique_ptr<Stream> stream_over(tcp::socket socket) const {
-    if (options_.key) return TlsStream::open(std::move(socket), *options_.key, SharedKey::Side::accepts);
-    return std::make_unique<TcpStream>(std::move(socket));
-  }
-
-  void take(tcp::socket socket) {
+  void take(std::unique_ptr<Stream> stream, const Listener::Hosts& hosts) {
     metrics_.accepted.add();
     if (connections.size() >= options_.connections_max) {
       metrics_.refused.add();
@@ -168,15 +144,11 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
       return;  // closes it
     }
     const ConnectionId id{next_id++};
-    error_code error;
-    const auto peer = socket.remote_endpoint(error);
-    const std::string host = error ? std::string() : host_text(peer);
-    const auto own = socket.local_endpoint(error);
-    local_hosts[id] = error ? std::string() : host_text(own);
-    const auto connection = std::make_shared<Connection>(*this, id, stream_over(std::move(socket)));
+    local_hosts[id] = hosts.local;
+    const auto connection = std::make_shared<Connection>(*this, id, std::move(stream));
     connections.emplace(id, connection);
     metrics_.connections.set(static_cast<std::int64_t>(connections.size()));
-    service_.opened(id, host);
+    service_.opened(id, hosts.peer);
     connection->start();
     if (!sweeping) {
       sweeping = true;
@@ -207,7 +179,7 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
   Loop& loop;
   Service& service_;
   const TcpServerOptions options_;
-  tcp::acceptor acceptor;
+  Listener listener;
   Buffer scratch_;
   BufferPool buffers_{pooled_bytes_max};
   TcpServerMetrics metrics_;
@@ -218,7 +190,7 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
   std::size_t memory = 0, beginnings = 0;
   std::uint64_t next_id = 1;
   bool stopping_ = false, resuming = false, sweeping = false, shedding = false;
-  Alarm sweep, accept_again;
+  Alarm sweep;
   Instant tell_refused_at{};
 };
 
@@ -230,22 +202,13 @@ TcpServer::~TcpServer() {
   close_all();
 }
 
-Status TcpServer::start() {
-  const auto& options = state_->options_;
-  TRY(open_port(state_->acceptor, options.host, options.port));
-  state_->accept();
-  return Ok{};
-}
+Status TcpServer::start() { return state_->listener.start(state_->options_.host, state_->options_.port); }
 
-std::uint16_t TcpServer::port() const {
-  error_code ignored;
-  return state_->acceptor.local_endpoint(ignored).port();
-}
+std::uint16_t TcpServer::port() const { return state_->listener.port(); }
 
 void TcpServer::stop_accepting() {
   state_->stopping_ = true;
-  error_code ignored;
-  state_->acceptor.close(ignored);
+  state_->listener.stop();
 }
 
 bool TcpServer::quiet() const {

@@ -16,7 +16,7 @@
 
 namespace edgelog::io {
 
-class SharedKey;
+class TlsContext;
 
 struct TcpServerOptions {
   std::string host = "127.0.0.1";
@@ -34,7 +34,7 @@ struct TcpServerOptions {
   // While others wait for memory, a large frame that comes slower than this is closed after the grace.
   std::size_t frame_bytes_per_second_min = 1 << 20;
   Duration frame_grace = seconds(5);
-  std::shared_ptr<const SharedKey> key = {};  // encrypts; the clients have it too
+  std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
 };
 
 struct TcpServerMetrics {

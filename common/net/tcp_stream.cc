@@ -47,7 +47,7 @@ Moved TcpStream::read(MutableBytes into) {
 }
 
 Moved TcpStream::write(std::span<const Bytes> pieces) {
-  std::array<asio::const_buffer, 64> buffers;
+  std::array<asio::const_buffer, pieces_max> buffers;
   const std::size_t count = std::min(pieces.size(), buffers.size());
   for (std::size_t i = 0; i < count; ++i) buffers[i] = asio::const_buffer(pieces[i].data(), pieces[i].size());
   error_code error;

@@ -1,10 +1,11 @@
 #pragma once
-// The plain TCP stream. Included by the adapters of common/io only, since it shows Asio.
+// The plain TCP stream. Included by the adapters of common/net only, since it shows Asio.
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <span>
 
 #include "common/net/stream.h"
+#include "common/net/tls_context.h"
 
 namespace edgelog::io {
 
@@ -16,9 +17,15 @@ class TcpStream final : public Stream {
   void wait_writable(std::function<void()> ready) override;
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
+  int descriptor() { return socket_.native_handle(); }
 
  private:
   boost::asio::ip::tcp::socket socket_;
 };
+
+// A stream over a connected socket, with TLS unless `tls` is null. The handshake happens within the first reads and
+// writes; a refused certificate or key ends the stream.
+Result<std::unique_ptr<Stream>> open_stream(boost::asio::ip::tcp::socket socket, const std::shared_ptr<TlsContext>& tls,
+                                            TlsSide side, const std::string& host);
 
 }  // namespace edgelog::io

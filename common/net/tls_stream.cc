@@ -1,5 +1,4 @@
-#include "common/net/tls_stream.h"
-
+// TLS over a TcpStream, and the choice between the two.
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
@@ -7,18 +6,11 @@
 #include <csignal>
 #include <utility>
 
-namespace edgelog::io {
-using boost::asio::ip::tcp;
-using boost::system::error_code;
+#include "common/net/tcp_stream.h"
 
+namespace edgelog::io {
 namespace {
 constexpr std::size_t record_bytes = 16 << 10;  // TLS encrypts at most so many at once
-
-void prepare(tcp::socket& socket) {
-  error_code ignored;  // a socket that is broken already shows it at the first read
-  socket.native_non_blocking(true, ignored);
-  socket.set_option(tcp::no_delay(true), ignored);
-}
 
 // What makes the next record of `pieces`, without the first `skip` bytes: small pieces would each cost a record and a
 // system call. A write that is tried again begins with the same bytes.
@@ -34,51 +26,49 @@ Bytes next_record(std::span<const Bytes> pieces, std::size_t skip) {
   }
   return gathered;
 }
-}  // namespace
 
-Result<std::unique_ptr<Stream>> TlsStream::open(tcp::socket socket, const std::string& host,
-                                                const TlsOptions& options) {
-  prepare(socket);
-  auto session = begin_tls(socket.native_handle(), host, options, TlsJudge::refuse);
-  if (!session) return session.error();
-  return std::unique_ptr<Stream>(std::make_unique<TlsStream>(std::move(socket), std::move(*session)));
-}
-
-std::unique_ptr<Stream> TlsStream::open(tcp::socket socket, const SharedKey& key, SharedKey::Side side) {
-  prepare(socket);
-  TlsSession session = key.begin(socket.native_handle(), side);
-  return std::make_unique<TlsStream>(std::move(socket), std::move(session));
-}
-
-TlsStream::TlsStream(tcp::socket socket, TlsSession session)
-    : socket_(std::move(socket)), session_(std::move(session)) {
-  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to the socket without MSG_NOSIGNAL
-}
-
-void TlsStream::wait(Wants what, std::function<void()> ready) {
-  socket_.async_wait(what == Wants::readable ? tcp::socket::wait_read : tcp::socket::wait_write,
-                     [ready = std::move(ready)](const error_code& error) {
-                       if (error != boost::asio::error::operation_aborted) ready();
-                     });
-}
-
-void TlsStream::wait_readable(std::function<void()> ready) {
+class TlsStream final : public Stream {
+ public:
+  TlsStream(std::unique_ptr<TcpStream> plain, std::shared_ptr<TlsContext> context, TlsSession session, std::string host)
+      : tcp_(std::move(plain)), context_(std::move(context)), session_(std::move(session)), host_(std::move(host)) {
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to the socket without MSG_NOSIGNAL
+  }
   // What OpenSSL has read already does not make the socket readable; it can be written to nearly always.
-  wait(more_ ? Wants::writable : reader_, std::move(ready));
-}
+  void wait_readable(std::function<void()> ready) override {
+    wait(more_ || ended_ ? Wants::writable : reader_, std::move(ready));
+  }
+  void wait_writable(std::function<void()> ready) override { wait(writer_, std::move(ready)); }
+  Moved read(MutableBytes into) override;
+  Moved write(std::span<const Bytes> pieces) override;
+  std::string trouble() const override { return trouble_; }
+  bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
 
-void TlsStream::wait_writable(std::function<void()> ready) { wait(writer_, std::move(ready)); }
+ private:
+  enum class Wants : unsigned char { readable, writable };
+  void wait(Wants what, std::function<void()> ready) {
+    if (what == Wants::readable) return tcp_->wait_readable(std::move(ready));
+    tcp_->wait_writable(std::move(ready));
+  }
+  Went outcome(int result, Wants& wants);
+
+  std::unique_ptr<TcpStream> tcp_;
+  std::shared_ptr<TlsContext> context_;
+  TlsSession session_;
+  std::string host_, trouble_;
+  // What the socket has to allow before the next try: TLS may have to write before it can read, and the reverse.
+  Wants reader_ = Wants::readable, writer_ = Wants::writable;
+  bool more_ = false;  // perhaps more was received than was read
+  bool ended_ = false;
+};
 
 Went TlsStream::outcome(int result, Wants& wants) {
-  switch (SSL_get_error(session_.get(), result)) {
-    case SSL_ERROR_WANT_READ: wants = Wants::readable; return Went::would_block;
-    case SSL_ERROR_WANT_WRITE: wants = Wants::writable; return Went::would_block;
-    case SSL_ERROR_SSL:
-      if (ERR_GET_REASON(ERR_peek_last_error()) != SSL_R_UNEXPECTED_EOF_WHILE_READING) trouble_ = tls_error();
-      break;
-    default: break;
+  const int error = SSL_get_error(session_.get(), result);
+  if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
+    wants = error == SSL_ERROR_WANT_READ ? Wants::readable : Wants::writable;
+    return Went::would_block;
   }
-  ended_ = true;
+  trouble_ = context_->explain(session_.get(), host_);
+  ended_ = error != SSL_ERROR_SYSCALL || &wants == &reader_;  // a peer's last bytes can be read after a failed write
   return Went::ended;
 }
 
@@ -114,6 +104,17 @@ Moved TlsStream::write(std::span<const Bytes> pieces) {
     moved.bytes += bytes;
   }
   return moved;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Stream>> open_stream(boost::asio::ip::tcp::socket socket, const std::shared_ptr<TlsContext>& tls,
+                                            TlsSide side, const std::string& host) {
+  auto plain = std::make_unique<TcpStream>(std::move(socket));
+  if (!tls) return std::unique_ptr<Stream>(std::move(plain));
+  auto session = tls->begin(plain->descriptor(), side, host);
+  if (!session) return session.error();
+  return std::unique_ptr<Stream>(std::make_unique<TlsStream>(std::move(plain), tls, std::move(*session), host));
 }
 
 }  // namespace edgelog::io

@@ -19,7 +19,7 @@ struct Address {
   auto operator<=>(const Address&) const = default;
 };
 
-// How the reason of closed() begins where the other side has another key.
+// How the reason of closed() begins when TLS failed, for example because the peer has another key.
 inline constexpr std::string_view not_encrypted = "no encrypted connection";
 
 class LinkEvents {

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
-#include "common/net/tls_check.h"
+#include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/agent/mapping_file.h"

@@ -6,7 +6,6 @@
 #include <charconv>
 
 #include "common/base/log.h"
-#include "common/mqtt/io/mqtt_trouble.h"
 
 namespace edgelog::agent {
 namespace {
@@ -35,42 +34,30 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       notes_(notes),
       intake_(intake),
       driver_(driver),
-      session_(session_options(),
-               {.send = [this](Bytes packets) { link_.send(packets); },
-                .message = [this](const MqttDelivery& delivery) { return message(delivery); },
-                .subscribed = [this](bool kept) { subscribed(kept); },
-                .refused =
-                    [this](const std::string& which) {
-                      refused_ = which;
-                      judge_test();
-                    },
-                .published = [this](std::uint16_t id, std::uint8_t reason) { published(id, reason); }}),
-      link_(loop,
-            {.opened =
-                 [this] {
-                   session_.opened(io::boottime_now());
-                   schedule();
-                 },
-             .received = [this](Bytes bytes) { return received(bytes); },
-             .closed = [this](const std::string&) { lost(); }},
-            {.unused_bytes_max = 4 << 20}),
-      alarm_(loop, [this] { on_alarm(); }),
-      probe_(loop),
-      retry_(options_.server) {
+      link_(loop, options_.server, session_options(), handlers()),
+      test_timeout_(loop, [this] { judge_test(); }),
+      test_again_(loop, [this] { send_test_messages(); }) {
   driver_.add_input(name_, *this);
 }
 
-MqttInput::~MqttInput() {
-  driver_.remove_input(name_);
-  session_.say_goodbye();
-  link_.flush();
+MqttInput::~MqttInput() { driver_.remove_input(name_); }
+
+io::SessionLinkHandlers MqttInput::handlers() {
+  io::SessionLinkHandlers out;
+  out.session.message = [this](const mqtt::Publish& packet, std::size_t bytes) { return message(packet, bytes); };
+  out.session.subscribed = [this](bool kept) { subscribed(kept); };
+  out.session.refused = [this](const mqtt::Refusals& news) {
+    refused_ = news.filters.empty() ? "" : "subscriptions: " + news.sentence;
+    judge_test();
+  };
+  out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
+  out.disconnected = [this](const std::string& why) { ended(why); };
+  out.received = [this] { received(); };
+  return out;
 }
 
-MqttSessionOptions MqttInput::session_options() const {
-  MqttSessionOptions out;
-  out.client_id = options_.server.client_id;
-  out.user = options_.server.user;
-  out.password = options_.server.password;
+mqtt::SessionOptions MqttInput::session_options() const {
+  mqtt::SessionOptions out;
   out.expiry = options_.session_expiry;
   out.payload_bytes_max = intake_.options().message_bytes_max;
   for (const std::string& filter : filters_) out.filters.push_back({filter, mqtt::Qos::at_least_once, true});
@@ -83,41 +70,24 @@ MqttSessionOptions MqttInput::session_options() const {
   return out;
 }
 
-void MqttInput::start() { attempt(); }
+void MqttInput::start() { link_.start(); }
 
-void MqttInput::attempt() {
-  retry_at_ = never;
-  probe_.cancel();
-  link_.dial({options_.server.host, options_.server.port});
-}
+void MqttInput::stop() { stopping_ = true; }
 
-void MqttInput::stop() {
-  stopping_ = true;
-  link_.pause();
-}
-
-std::size_t MqttInput::received(Bytes bytes) {
-  if (stopping_) return 0;
-  const std::size_t used = session_.received(io::boottime_now(), bytes);
+void MqttInput::received() {
   driver_.settle();
-  if (session_.last_message() > asked_) {
-    asked_ = session_.last_message();
-    if (window_.is_full(session_.unacknowledged())) driver_.hurry();
-    driver_.when_durable(*this, asked_);
-  }
-  look_after_session();
-  return used;
+  if (session_.last_message() == asked_) return;
+  asked_ = session_.last_message();
+  if (window_.is_full(session_.unacknowledged())) driver_.hurry();
+  driver_.when_durable(*this, asked_);
 }
 
 // What cannot be taken now stays in the connection, and behind that at the server.
-bool MqttInput::message(const MqttDelivery& delivery) {
-  if (delivery.topic == drops_topic) return server_dropped(as_text(delivery.payload)), true;
-  if (is_test(delivery.topic)) return test_message_came(delivery.topic, delivery.payload), true;
-  if (intake_.deliver(delivery.topic, delivery.payload, delivery.retained) == Outcome::blocked) {
-    blocked_ = true;
-    link_.pause();
-    return false;
-  }
+bool MqttInput::message(const mqtt::Publish& packet, std::size_t /*payload_bytes*/) {
+  if (stopping_) return false;
+  if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
+  if (is_test(packet.topic)) return test_message_came(packet.topic, packet.payload), true;
+  if (intake_.deliver(packet.topic, packet.payload, packet.retain) == Outcome::blocked) return false;
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
 }
@@ -129,9 +99,7 @@ void MqttInput::durable(std::uint64_t message) {
 }
 
 void MqttInput::resume() {
-  if (!blocked_ || stopping_) return;
-  blocked_ = false;
-  link_.read_on();
+  if (session_.blocked() && !stopping_) link_.resume();
 }
 
 void MqttInput::subscribed(bool kept) {
@@ -148,8 +116,6 @@ void MqttInput::subscribed(bool kept) {
   notes_.put(name_, {address_, filters_, known ? before->dropped : server_total_});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
-  connected_ = true;
-  retry_.ready(io::boottime_now());
   send_test_messages();
 }
 
@@ -176,14 +142,18 @@ void MqttInput::server_dropped(std::string_view total) {
 // An access list may let a client subscribe and withhold the messages. Nothing but a message shows that.
 void MqttInput::send_test_messages() {
   tests_.clear();
+  if (session_.version() != mqtt::Version::v5) {  // such a server hides a refusal, or disconnects
+    LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
+    return judge_test();
+  }
   for (const std::string& filter : filters_) {
     std::string topic = test_topic(filter);
     if (topic.empty()) continue;
-    if (const auto id = session_.publish(topic, as_bytes(options_.server.client_id)))
-      tests_.emplace(std::move(topic), *id);
+    if (const auto ticket = session_.publish(topic, as_bytes(options_.server.client_id)))
+      tests_.emplace(std::move(topic), *ticket);
   }
   test_ends_ = io::boottime_now() + test_patience;
-  test_again_ = never;
+  test_timeout_.wake_at(test_ends_);
   judge_test();
 }
 
@@ -195,9 +165,9 @@ void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
 }
 
 // Who may not write there cannot find out.
-void MqttInput::published(std::uint16_t id, std::uint8_t reason) {
+void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
   if (reason < mqtt::reason_failed) return;
-  const auto test = std::find_if(tests_.begin(), tests_.end(), [&](const auto& one) { return one.second == id; });
+  const auto test = std::find_if(tests_.begin(), tests_.end(), [&](const auto& one) { return one.second == ticket; });
   if (test == tests_.end()) return;
   LOG(info, "input {}: cannot check whether {} delivers what is subscribed to: it lets nobody write to {}", name_,
       address_, test->first);
@@ -206,66 +176,29 @@ void MqttInput::published(std::uint16_t id, std::uint8_t reason) {
 }
 
 void MqttInput::judge_test() {
-  if (!connected_) return;
+  if (!session_.ready()) return;
   const bool late = io::boottime_now() >= test_ends_;
   if (!tests_.empty() && !late) return;
   test_ends_ = never;
   if (tests_.empty()) return say(refused_);
-  if (session_.version() != mqtt::Version::v5) {  // its PUBACK does not tell who may not write
-    LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
-    tests_.clear();
-    return say(refused_);
-  }
-  test_again_ = io::boottime_now() + test_pause;
+  test_again_.wake_at(io::boottime_now() + test_pause);
   say(
       fmt::format("{} takes the subscriptions, but delivers nothing from {}: let user \"{}\" read it in the server's "
                   "access list",
                   address_, tests_.begin()->first, options_.server.user));
 }
 
-void MqttInput::look_after_session() {
-  const MqttSessionEnd end = session_.end();
-  if (end.kind == MqttSessionEnd::Kind::none) return schedule();
-  link_.close();
-  switch (end.kind) {
-    case MqttSessionEnd::Kind::other_version: return attempt();
-    case MqttSessionEnd::Kind::refused: return ended(io::connect_refused(options_.server, end.code));
-    case MqttSessionEnd::Kind::ended: return ended(io::session_ended(options_.server, end.code));
-    default: return ended(io::not_connected(options_.server, end.why));
-  }
-}
-
-void MqttInput::lost() {
-  session_.closed();
-  if (connected_) return ended(retry_.lost(io::boottime_now()));
-  probe_.start(options_.server, [this](const std::string& why) { ended(retry_.failed(why)); });
-}
-
 void MqttInput::ended(const std::string& why) {
-  connected_ = blocked_ = false;
   tests_.clear();
-  test_ends_ = test_again_ = never;
+  refused_.clear();
+  test_again_.wake_at(never);
   say(why);
-  if (stopping_) return;
-  retry_at_ = retry_.over(io::boottime_now());
-  schedule();
 }
 
 void MqttInput::say(const std::string& trouble) {
   if (trouble != trouble_ && !trouble.empty()) LOG(warning, "input {}: {}", name_, trouble);
   trouble_ = trouble;
 }
-
-void MqttInput::on_alarm() {
-  const Instant now = io::boottime_now();
-  if (now >= retry_at_) return attempt();
-  if (now >= test_ends_) judge_test();
-  if (now >= test_again_) send_test_messages();
-  session_.tick(now);
-  look_after_session();
-}
-
-void MqttInput::schedule() { alarm_.wake_at(std::min({retry_at_, test_ends_, test_again_, session_.deadline()})); }
 
 // A confirmation that finds no way is given again when the device repeats itself.
 void MqttInput::confirm(std::string_view device, std::string_view incarnation, std::int64_t through) {

@@ -9,11 +9,7 @@
 #include <vector>
 
 #include "common/base/metrics.h"
-#include "common/net/byte_link.h"
-#include "common/net/connect_probe.h"
-#include "common/mqtt/io/mqtt_options.h"
-#include "common/mqtt/io/mqtt_retry.h"
-#include "edge-agent/adapters/mqtt_session.h"
+#include "common/mqtt/io/session_link.h"
 #include "edge-agent/adapters/session_notes.h"
 #include "edge-agent/adapters/window_guess.h"
 #include "edge-agent/agent/intake.h"
@@ -43,22 +39,18 @@ class MqttInput : public Inlet {
   const Counter& sessions_lost() const { return sessions_lost_; }  // that the server did not keep
 
  private:
-  MqttSessionOptions session_options() const;
-  void attempt();
-  std::size_t received(Bytes bytes);
-  bool message(const MqttDelivery& delivery);
+  mqtt::SessionOptions session_options() const;
+  io::SessionLinkHandlers handlers();
+  void received();
+  bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
   void subscribed(bool kept);
   void server_dropped(std::string_view total);
   void send_test_messages();
   void test_message_came(std::string_view topic, Bytes payload);
-  void published(std::uint16_t id, std::uint8_t reason);
+  void published(std::uint64_t ticket, std::uint8_t reason);
   void judge_test();
-  void look_after_session();
-  void lost();
   void ended(const std::string& why);
   void say(const std::string& trouble);
-  void on_alarm();
-  void schedule();
 
   const MqttInputOptions options_;
   const std::vector<std::string> filters_;
@@ -66,18 +58,15 @@ class MqttInput : public Inlet {
   SessionNotes& notes_;
   Intake& intake_;
   Driver& driver_;
-  MqttSession session_;
-  io::ByteLink link_;
-  io::Alarm alarm_;
-  io::ConnectProbe probe_;
-  io::MqttRetry retry_;
+  io::SessionLink link_;
+  mqtt::Session& session_ = link_.session();
+  io::Alarm test_timeout_, test_again_;
   WindowGuess window_;
   std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
-  bool stopping_ = false, blocked_ = false, connected_ = false;
-  Instant retry_at_ = never;
-  // Messages to this client that show whether the server lets it read: by topic, the packet's id.
-  std::map<std::string, std::uint16_t, std::less<>> tests_;
-  Instant test_ends_ = never, test_again_ = never;
+  bool stopping_ = false;
+  // Messages to this client that show whether the server lets it read: by topic, the ticket.
+  std::map<std::string, std::uint64_t, std::less<>> tests_;
+  Instant test_ends_ = never;
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
   std::string trouble_ = "not connected yet", refused_;
   Counter dropped_, sessions_lost_;

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/net/byte_link.h"
 #include "common/mqtt/io/mqtt_trouble.h"
+#include "common/net/byte_link.h"
 #include "edge-agent/adapters/window_guess.h"
 
 namespace edgelog::agent {
@@ -53,7 +53,7 @@ MqttProxy::MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, D
       intake_(intake),
       driver_(driver),
       listener_(loop, [this](std::unique_ptr<io::Stream> stream,
-                             const std::string& peer) { accept(std::move(stream), peer); }),
+                             const io::Listener::Hosts& hosts) { accept(std::move(stream), hosts.peer); }),
       sweeper_(loop, [this] { sweep(); }),
       probe_(loop) {
   driver_.add_input(name_, *this);
@@ -213,7 +213,7 @@ void MqttProxy::server_closed(Connection& c) {
 
 void MqttProxy::find_out_why() {
   if (std::exchange(probing_, true)) return;
-  probe_.start(options_.server, [this](const std::string& why) {
+  probe_.start({options_.server.host, options_.server.port}, options_.server.tls, [this](const std::string& why) {
     probing_ = false;
     if (!why.empty()) say(io::not_connected(options_.server, why));
   });

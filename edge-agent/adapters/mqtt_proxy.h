@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "common/base/metrics.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "common/net/connect_probe.h"
 #include "common/net/listener.h"
-#include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/agent/intake.h"
 #include "edge-agent/proxy/proxy_session.h"
 

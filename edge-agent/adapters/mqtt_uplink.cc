@@ -56,7 +56,7 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, const std::strin
   handlers.message = [this](const io::MqttMessage& came) { message(came); };
   handlers.published = [this](std::uint64_t ticket, int reason) {
     if (ticket != test_ticket_) return driver_->handed_over(ticket);
-    if (reason < io::first_failure_reason) return;
+    if (reason < mqtt::first_failure_reason) return;
     LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
         uplink::ack_topic(agent_));
     awaits_test_ = false;

@@ -13,14 +13,6 @@ constexpr std::size_t publish_overhead_max = 160 << 10;  // header, topic, packe
 constexpr std::size_t header_bytes_max = 5;
 constexpr std::size_t answer_bytes_max = 256 << 10;  // of a CONNACK, PUBACK or PUBREC: their properties
 
-// The first bytes of a packet that is too large to be looked at whole. `data` has more than its header.
-mqtt::Frame beginning(Bytes data) {
-  std::size_t header = 2;
-  while (std::to_integer<unsigned>(data[header - 1]) >= 0x80) ++header;
-  const auto first = std::to_integer<unsigned>(data[0]);
-  return {static_cast<Type>(first >> 4), static_cast<std::uint8_t>(first & 15), data.subspan(header), data};
-}
-
 // What else may come in on an MQTT port.
 std::string_view other_protocol(Bytes data) {
   const auto first = std::to_integer<unsigned>(data[0]);
@@ -59,7 +51,7 @@ std::size_t ProxySession::from_device(Bytes data, ProxyOutput& out) {
     if (cut.result == Cut::Result::incomplete) break;
     const bool whole = cut.result == Cut::Result::packet;
     if (!whole && rest.size() < packet_part_max()) break;
-    const mqtt::Frame frame = whole ? cut.frame : beginning(rest.first(packet_part_max()));
+    const mqtt::Frame frame = whole ? cut.frame : mqtt::beginning(rest.first(packet_part_max()));
     const Fate fate = device_packet(frame, out);
     if (fate == Fate::waits) break;
     if (fate == Fate::passes) pass(frame, cut.bytes - frame.whole.size(), out);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "common/net/tls_check.h"
+#include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {

@@ -14,7 +14,7 @@ namespace edgelog::io {
 // Owned and called by the loop's thread; an object may be destroyed in one of its own handlers.
 class LoopMqttClient {
  public:
-  LoopMqttClient(Loop& loop, MqttOptions options, MqttHandlers handlers);
+  LoopMqttClient(Loop& loop, const MqttOptions& options, MqttHandlers handlers);
   ~LoopMqttClient();  // disconnects without sending the will; no handler runs afterwards
 
   void start();

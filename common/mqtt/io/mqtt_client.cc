@@ -12,11 +12,11 @@
 #include <variant>
 
 #include "common/base/log.h"
-#include "common/net/connect_probe.h"
 #include "common/mqtt/io/mqtt_retry.h"
 #include "common/mqtt/io/mqtt_trouble.h"
 #include "common/mqtt/io/no_delay.h"
 #include "common/mqtt/subscriptions.h"
+#include "common/net/connect_probe.h"
 
 namespace edgelog::io {
 namespace {
@@ -25,7 +25,6 @@ constexpr Duration connect_timeout = seconds(5);
 constexpr Duration ready_timeout = seconds(10);  // from CONNECT to SUBACK, and for finding out why one fails
 constexpr int receive_maximum_default = 65'535;  // MQTT 5, 3.2.2.3.3: when CONNACK does not say
 constexpr std::size_t turn_max = 64;             // events that are handled before others have the loop
-constexpr const char* no_answer = "no answer in time: check host and port, and whether a firewall is between";
 
 // What Paho's threads saw, in their order. `of` is the number of the connection attempt.
 struct Accepted {
@@ -34,7 +33,7 @@ struct Accepted {
 };
 struct Subscribed {
   std::uint64_t of;
-  std::vector<std::pair<std::string, int>> answers;  // filter, reason code or unknown_reason
+  std::vector<std::pair<std::string, int>> answers;  // filter, reason code or mqtt::unknown_reason
   std::string failure;                               // why there is no answer; empty: there is one
 };
 struct Broken {
@@ -66,38 +65,38 @@ void* as_context(std::uint64_t number) {
   static_assert(sizeof(void*) <= sizeof number);
   return reinterpret_cast<void*>(static_cast<std::uintptr_t>(number));
 }
-std::uint64_t number_of(const mqtt::token& token) {
+std::uint64_t number_of(const ::mqtt::token& token) {
   return static_cast<std::uint64_t>(reinterpret_cast<std::uintptr_t>(token.get_user_context()));
 }
 
-std::string failure_of(const mqtt::token& token) {
+std::string failure_of(const ::mqtt::token& token) {
   const auto reason = static_cast<int>(token.get_reason_code());
-  if (reason >= first_failure_reason) return fmt::format("refused, reason {:#x}", reason);
+  if (reason >= mqtt::first_failure_reason) return fmt::format("refused, reason {:#x}", reason);
   const char* text = MQTTAsync_strerror(token.get_return_code());
   return fmt::format("no answer (Paho: {}, {})", token.get_return_code(), text ? text : "no text");
 }
 
 // Of a CONNACK; Paho has it in either place.
-int code_of(const mqtt::token& token) {
+int code_of(const ::mqtt::token& token) {
   const auto reason = static_cast<int>(token.get_reason_code());
   return reason > 0 ? reason : token.get_return_code() > 0 ? token.get_return_code() : -1;
 }
 
 // Of a SUBACK. Paho C++ 1.2.0 throws instead where the first of many is refused, and keeps the others to itself.
-std::vector<int> reasons_of(const mqtt::token& token) {
+std::vector<int> reasons_of(const ::mqtt::token& token) {
   std::vector<int> out;
   try {
     const auto answer = token.get_subscribe_response();
     for (const auto code : answer.get_reason_codes()) out.push_back(static_cast<int>(code));
-  } catch (const mqtt::exception&) {
+  } catch (const ::mqtt::exception&) {
     out.push_back(static_cast<int>(token.get_reason_code()));
   }
   return out;
 }
 
-mqtt::properties to_paho(const UserProperties& list) {
-  mqtt::properties out;
-  for (const auto& [key, value] : list) out.add({mqtt::property::USER_PROPERTY, key, value});
+::mqtt::properties to_paho(const UserProperties& list) {
+  ::mqtt::properties out;
+  for (const auto& [key, value] : list) out.add({::mqtt::property::USER_PROPERTY, key, value});
   return out;
 }
 
@@ -105,7 +104,7 @@ std::string text_of(const MQTTLenString& text) {
   return text.data ? std::string(text.data, static_cast<std::size_t>(text.len)) : std::string();
 }
 
-MqttMessage from_paho(const mqtt::message& message) {
+MqttMessage from_paho(const ::mqtt::message& message) {
   const auto& payload = message.get_payload_ref();
   MqttMessage out;
   out.topic = message.get_topic();
@@ -113,7 +112,7 @@ MqttMessage from_paho(const mqtt::message& message) {
   out.payload.assign(bytes.begin(), bytes.end());
   out.retained = message.is_retained();
   out.duplicate = message.is_duplicate();
-  // By hand: mqtt::get() looks for the i-th from the first on.
+  // By hand: ::mqtt::get() looks for the i-th from the first on.
   const MQTTProperties& list = message.get_properties().c_struct();
   for (int i = 0; i < list.count && out.properties.size() < user_properties_max; ++i)
     if (list.array[i].identifier == MQTTPROPERTY_CODE_USER_PROPERTY)
@@ -147,47 +146,47 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   // --- Paho's threads ---
-  struct ConnectListener : mqtt::iaction_listener {
+  struct ConnectListener : ::mqtt::iaction_listener {
     State* state = nullptr;
-    void on_success(const mqtt::token& token) override {
+    void on_success(const ::mqtt::token& token) override {
       int maximum = receive_maximum_default;
       const auto answer = token.get_connect_response();
-      if (answer.get_properties().contains(mqtt::property::RECEIVE_MAXIMUM))
-        maximum = mqtt::get<std::uint16_t>(answer.get_properties(), mqtt::property::RECEIVE_MAXIMUM);
+      if (answer.get_properties().contains(::mqtt::property::RECEIVE_MAXIMUM))
+        maximum = ::mqtt::get<std::uint16_t>(answer.get_properties(), ::mqtt::property::RECEIVE_MAXIMUM);
       state->put(Accepted{number_of(token), static_cast<std::size_t>(maximum)});
     }
-    void on_failure(const mqtt::token& token) override { state->put(NotAccepted{number_of(token), code_of(token)}); }
+    void on_failure(const ::mqtt::token& token) override { state->put(NotAccepted{number_of(token), code_of(token)}); }
   };
-  struct SubscribeListener : mqtt::iaction_listener {
+  struct SubscribeListener : ::mqtt::iaction_listener {
     State* state = nullptr;
-    void on_success(const mqtt::token& token) override {
+    void on_success(const ::mqtt::token& token) override {
       Subscribed event{number_of(token), {}, {}};
       const auto asked = token.get_topics();
       const auto reasons = reasons_of(token);
       for (std::size_t i = 0; asked && i < asked->size(); ++i)
-        event.answers.emplace_back((*asked)[i], i < reasons.size() ? reasons[i] : unknown_reason);
+        event.answers.emplace_back((*asked)[i], i < reasons.size() ? reasons[i] : mqtt::unknown_reason);
       state->put(std::move(event));
     }
     // Also where the one filter of a SUBSCRIBE is refused.
-    void on_failure(const mqtt::token& token) override {
+    void on_failure(const ::mqtt::token& token) override {
       Subscribed event{number_of(token), {}, {}};
       const auto reason = static_cast<int>(token.get_reason_code());
       const auto asked = token.get_topics();
-      if (reason < first_failure_reason || !asked)
+      if (reason < mqtt::first_failure_reason || !asked)
         event.failure = failure_of(token);
       else
         for (std::size_t i = 0; i < asked->size(); ++i) event.answers.emplace_back((*asked)[i], reason);
       state->put(std::move(event));
     }
   };
-  struct PublishListener : mqtt::iaction_listener {
+  struct PublishListener : ::mqtt::iaction_listener {
     State* state = nullptr;
-    void on_success(const mqtt::token& token) override {
+    void on_success(const ::mqtt::token& token) override {
       state->put(Answered{number_of(token), static_cast<int>(token.get_reason_code())});
     }
-    void on_failure(const mqtt::token& token) override {
+    void on_failure(const ::mqtt::token& token) override {
       const auto reason = static_cast<int>(token.get_reason_code());
-      state->put(Answered{number_of(token), reason >= first_failure_reason ? reason : -1});
+      state->put(Answered{number_of(token), reason >= mqtt::first_failure_reason ? reason : -1});
     }
   };
 
@@ -261,12 +260,13 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void subscribe_to(const std::vector<std::string>& wanted) {
-    auto list = std::make_shared<mqtt::string_collection>();
+    auto list = std::make_shared<::mqtt::string_collection>();
     for (const auto& filter : wanted) list->push_back(filter);
     subscriptions.asked(wanted);
     try {
-      paho->subscribe(list, mqtt::iasync_client::qos_collection(wanted.size(), 1), as_context(connection), subscribing);
-    } catch (const mqtt::exception& error) {
+      paho->subscribe(list, ::mqtt::iasync_client::qos_collection(wanted.size(), 1), as_context(connection),
+                      subscribing);
+    } catch (const ::mqtt::exception& error) {
       broken(fmt::format("subscribe: {}", error.what()));
     }
   }
@@ -307,7 +307,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (event.code > 0) return broken(connect_refused(options, event.code));
     if (boottime_now() - attempted_at >= connect_timeout) return broken(not_connected(options, no_answer));
     phase = Phase::probing;
-    probe.start(options, [self = weak_from_this()](const std::string& why) {
+    probe.start({options.host, options.port}, options.tls, [self = weak_from_this()](const std::string& why) {
       const auto state = self.lock();
       if (state && !state->closed && state->phase == Phase::probing) state->broken(state->retry.failed(why));
     });
@@ -341,7 +341,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void drop_connection() {
     try {
       if (paho->is_connected()) paho->disconnect(0);
-    } catch (const mqtt::exception&) {
+    } catch (const ::mqtt::exception&) {
       // It was gone already.
     }
   }
@@ -359,24 +359,24 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     alarm.wake_at(boottime_now() + ready_timeout);
     try {
       paho->connect(connect_options, as_context(connection), connecting);
-    } catch (const mqtt::exception& error) {
+    } catch (const ::mqtt::exception& error) {
       broken(error.what());
     }
   }
 
   void start() {
     if (const auto warning = clear_text_password(options); !warning.empty()) LOG(warning, "{}", warning);
-    const mqtt::create_options create = [] {
-      mqtt::create_options made(MQTTVERSION_5);
+    const ::mqtt::create_options create = [] {
+      ::mqtt::create_options made(MQTTVERSION_5);
       made.set_send_while_disconnected(false);
       made.set_max_buffered_messages(receive_maximum_default);  // it counts while connected too; the window is ours
       return made;
     }();
     leave_openssl_alone();
-    paho = std::make_unique<mqtt::async_client>(paho_address(), options.client_id, create);
-    paho->set_message_callback([this](const mqtt::const_message_ptr& message) { put(from_paho(*message)); });
+    paho = std::make_unique<::mqtt::async_client>(paho_address(), options.client_id, create);
+    paho->set_message_callback([this](const ::mqtt::const_message_ptr& message) { put(from_paho(*message)); });
     paho->set_connection_lost_handler([this](const std::string&) { lost(""); });
-    paho->set_disconnected_handler([this](const mqtt::properties&, mqtt::ReasonCode reason) {
+    paho->set_disconnected_handler([this](const ::mqtt::properties&, ::mqtt::ReasonCode reason) {
       lost(session_ended(options, static_cast<int>(reason)));
     });
     // No v5 properties here: Paho C++ 1.2.0 passes this object on by value, and a copy keeps a dangling
@@ -391,8 +391,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (!options.password.empty()) connect_options.set_password(options.password);
     if (options.tls.on) use_tls();
     if (options.will)
-      connect_options.set_will_message(mqtt::message(options.will->topic, options.will->payload.data(),
-                                                     options.will->payload.size(), 1, options.will->retain));
+      connect_options.set_will_message(::mqtt::message(options.will->topic, options.will->payload.data(),
+                                                       options.will->payload.size(), 1, options.will->retain));
     attempt();
   }
 
@@ -403,7 +403,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void use_tls() {
-    mqtt::ssl_options tls;
+    ::mqtt::ssl_options tls;
     tls.set_enable_server_cert_auth(true);
     tls.set_verify(true);  // the host's name too
     if (!options.tls.ca_file.empty()) tls.set_trust_store(options.tls.ca_file);
@@ -426,15 +426,15 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   const MqttOptions options;
   MqttHandlers handlers;
   MqttCounters counters;
-  std::unique_ptr<mqtt::async_client> paho;
-  mqtt::connect_options connect_options;
+  std::unique_ptr<::mqtt::async_client> paho;
+  ::mqtt::connect_options connect_options;
   ConnectListener connecting;
   SubscribeListener subscribing;
   PublishListener publishing;
   Alarm alarm;
   ConnectProbe probe;
   MqttRetry retry;
-  Subscriptions subscriptions;
+  mqtt::Subscriptions subscriptions;
   std::vector<Event> draining;
   std::vector<MqttMessage> early;  // between CONNACK and `connected`; the server's own window bounds it
   Phase phase = Phase::idle;
@@ -461,7 +461,7 @@ MqttClient::~MqttClient() {
   try {
     // DISCONNECT has to leave before the object goes: without it the server publishes the will.
     if (state_->paho->is_connected()) state_->paho->disconnect(0)->wait_for(std::chrono::seconds(1));
-  } catch (const mqtt::exception&) {
+  } catch (const ::mqtt::exception&) {
     // It was not connected any more.
   }
   state_->paho.reset();
@@ -486,7 +486,7 @@ void MqttClient::unsubscribe(const std::string& filter) {
   if (!known || !s.accepted()) return;
   try {
     s.paho->unsubscribe(filter);
-  } catch (const mqtt::exception& error) {
+  } catch (const ::mqtt::exception& error) {
     s.broken(fmt::format("unsubscribe: {}", error.what()));
   }
 }
@@ -506,9 +506,10 @@ Result<std::uint64_t> MqttClient::publish(const std::string& topic, Bytes payloa
   const std::uint64_t ticket = s.next_ticket++;
   ++s.in_flight;  // before Paho, whose thread may answer first
   try {
-    const auto message = mqtt::message::create(topic, payload.data(), payload.size(), qos, retain, to_paho(properties));
+    const auto message =
+        ::mqtt::message::create(topic, payload.data(), payload.size(), qos, retain, to_paho(properties));
     s.paho->publish(message, as_context(ticket), s.publishing);
-  } catch (const mqtt::exception& error) {
+  } catch (const ::mqtt::exception& error) {
     --s.in_flight;
     return Error{Code::closed, "publish " + topic + ": " + error.what()};
   }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/base/time.h"
+#include "common/net/tls_context.h"
 
 namespace edgelog::io {
 
@@ -13,14 +14,6 @@ struct MqttWill {
   std::string topic;
   std::string payload;
   bool retain = false;
-};
-
-// Files in PEM format. The server's certificate must be signed by `ca_file` (empty: the system's certificates) and
-// carry the host's name.
-struct TlsOptions {
-  bool on = false;
-  std::string ca_file;
-  std::string certificate_file, key_file;  // of this client; empty: it has none
 };
 
 struct MqttOptions {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace edgelog::io {
+namespace edgelog::mqtt {
 namespace {
 
 constexpr int granted = 1, not_authorized = 0x87;
@@ -90,4 +90,4 @@ TEST(Subscriptions, ANewConnectionBeginsWithNothingTold) {
 }
 
 }  // namespace
-}  // namespace edgelog::io
+}  // namespace edgelog::mqtt

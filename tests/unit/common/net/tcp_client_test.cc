@@ -10,16 +10,16 @@
 #include <string>
 #include <vector>
 
-#include "common/net/shared_key.h"
 #include "common/net/tcp_server.h"
+#include "common/net/tls_context.h"
 
 namespace edgelog::io {
 namespace {
 
 // Listens and accepts nothing; with its queue full, the kernel does not answer who connects.
-class Listener {
+class Backlog {
  public:
-  explicit Listener(const char* host) : host_(host), fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  explicit Backlog(const char* host) : host_(host), fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     at_.sin_family = AF_INET;
     ::inet_pton(AF_INET, host, &at_.sin_addr);
     socklen_t size = sizeof at_;
@@ -27,7 +27,7 @@ class Listener {
     EXPECT_EQ(::getsockname(fd_, reinterpret_cast<sockaddr*>(&at_), &size), 0);
     EXPECT_EQ(::listen(fd_, 0), 0);
   }
-  ~Listener() {
+  ~Backlog() {
     for (const int one : {fill_, fd_})
       if (one >= 0) ::close(one);
   }
@@ -74,7 +74,7 @@ std::string dial(const std::vector<Address>& addresses) {
 }
 
 TEST(TcpClientTest, ADeadAddressDoesNotHideTheNext) {
-  Listener dead("127.0.0.1"), alive("127.0.0.1");
+  Backlog dead("127.0.0.1"), alive("127.0.0.1");
   dead.fill();
   EXPECT_EQ(dial({dead.address(), alive.address()}), "opened");
   EXPECT_EQ(dial({dead.address(), dead.address()}), "connect: timed out");
@@ -82,8 +82,8 @@ TEST(TcpClientTest, ADeadAddressDoesNotHideTheNext) {
 
 // The caller waits for two and a half addresses, each time anew.
 TEST(TcpClientTest, WhatWasTriedInVainIsNotTheFirstOfTheNextDial) {
-  Listener one("127.0.0.1"), two("127.0.0.1"), three("127.0.0.1"), alive("127.0.0.1");
-  for (Listener* dead : {&one, &two, &three}) dead->fill();
+  Backlog one("127.0.0.1"), two("127.0.0.1"), three("127.0.0.1"), alive("127.0.0.1");
+  for (Backlog* dead : {&one, &two, &three}) dead->fill();
   Loop loop;
   TcpClientOptions options;
   options.address_timeout = milliseconds(200);
@@ -107,7 +107,7 @@ TEST(TcpClientTest, WhatWasTriedInVainIsNotTheFirstOfTheNextDial) {
 
 // Whoever has one address and a long way to it is not cut off.
 TEST(TcpClientTest, ALoneAddressHasTheCallersTime) {
-  Listener dead("127.0.0.1");
+  Backlog dead("127.0.0.1");
   dead.fill();
   Loop loop;
   TcpClientOptions options;
@@ -125,17 +125,17 @@ TEST(TcpClientTest, ALoneAddressHasTheCallersTime) {
 TEST(TcpClientTest, ARefusalGoesOnToTheNextAtOnce) {
   Address nobody;
   {
-    const Listener gone("127.0.0.1");
+    const Backlog gone("127.0.0.1");
     nobody = gone.address();
   }
-  Listener alive("127.0.0.1");
+  Backlog alive("127.0.0.1");
   EXPECT_EQ(dial({nobody, alive.address()}), "opened");
   EXPECT_EQ(dial({nobody}), "connect: Connection refused");
   EXPECT_EQ(dial({}), "connect: no address");
 }
 
 // Answers each frame with itself.
-struct Echo final : Service {
+struct Mirror final : Service {
   void opened(ConnectionId, const std::string&) override {}
   void closed(ConnectionId) override {}
   void request(ConnectionId connection, Ticket ticket, MutableBytes frame) override {
@@ -146,12 +146,12 @@ struct Echo final : Service {
   TcpServer* server = nullptr;
 };
 
-std::shared_ptr<const SharedKey> key_of(unsigned char first) {
-  return std::make_shared<SharedKey>(SharedKey::Key{std::byte{first}});
+std::shared_ptr<TlsContext> key_of(unsigned char first) {
+  return std::make_shared<TlsContext>(SharedKey{std::byte{first}});
 }
 
 // What a client with this key says of a server with that one: frames of many sizes go there and back.
-std::string talk(std::shared_ptr<const SharedKey> mine, std::shared_ptr<const SharedKey> servers) {
+std::string talk(std::shared_ptr<TlsContext> mine, std::shared_ptr<TlsContext> servers) {
   struct Talk final : LinkEvents {
     void opened(LinkId link) override {
       for (const std::size_t size : sizes) {
@@ -178,14 +178,14 @@ std::string talk(std::shared_ptr<const SharedKey> mine, std::shared_ptr<const Sh
     std::string said;
   } talk;
   Loop loop;
-  Echo echo;
+  Mirror echo;
   TcpServerOptions server_options;
-  server_options.key = std::move(servers);
+  server_options.tls = std::move(servers);
   TcpServer server(loop, echo, server_options);
   echo.server = &server;
   EXPECT_TRUE(server.start());
   TcpClientOptions options;
-  options.key = std::move(mine);
+  options.tls = std::move(mine);
   TcpClient client(loop, options);
   talk.loop = &loop;
   talk.client = &client;

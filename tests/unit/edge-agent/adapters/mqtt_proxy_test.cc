@@ -146,7 +146,7 @@ struct MqttProxyTest : ::testing::Test {
                 driver,
                 [this](Bytes document, JsonObject& out) { return parser.parse(document, out); }};
   std::vector<std::unique_ptr<Peer>> servers;
-  io::Listener listener{loop, [this](std::unique_ptr<io::Stream> stream, const std::string&) {
+  io::Listener listener{loop, [this](std::unique_ptr<io::Stream> stream, const io::Listener::Hosts&) {
                           servers.push_back(std::make_unique<Peer>(loop, true));
                           servers.back()->link.adopt(std::move(stream));
                         }};

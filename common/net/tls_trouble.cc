@@ -1,4 +1,4 @@
-#include "common/net/tls_check.h"
+#include "common/net/tls_trouble.h"
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
@@ -7,8 +7,8 @@
 #include <openssl/x509v3.h>
 
 #include <array>
+#include <cstring>
 #include <ctime>
-#include <utility>
 
 namespace edgelog::io {
 namespace {
@@ -80,63 +80,23 @@ std::string certificate_trouble(long result, const X509* certificate, const std:
 
 }  // namespace
 
-struct TlsCheck::State {
-  std::string host;
-  TlsOptions options;
-  TlsSession session;
-  std::string trouble;
-  bool shaken = false, speaks_tls = false;
-
-  Next failed(int result) {
-    const int error = SSL_get_error(session.get(), result);
-    if (error == SSL_ERROR_WANT_READ) return Next::read;
-    if (error == SSL_ERROR_WANT_WRITE) return Next::write;
-    const bool alert = ERR_GET_REASON(ERR_peek_last_error()) >= SSL_AD_REASON_OFFSET;  // what the server sent
-    speaks_tls = shaken || alert;
-    if (!speaks_tls)
-      trouble = "the server does not speak TLS on this port: use its TLS port, or turn TLS off here";
-    else if (options.certificate_file.empty())
-      trouble = fmt::format("the server ended the TLS handshake ({}): it may want a client certificate", tls_error());
-    else
-      trouble = fmt::format("the server does not accept {} ({}): use a certificate that its CA signed",
-                            options.certificate_file, tls_error());
-    return Next::done;
-  }
-};
-
-TlsCheck::TlsCheck(int socket, const std::string& host, const TlsOptions& options) : state_(std::make_unique<State>()) {
-  State& s = *state_;
-  s.host = host;
-  s.options = options;
-  auto session = begin_tls(socket, host, options, options.on ? TlsJudge::tell : TlsJudge::none);
-  if (session)
-    s.session = std::move(*session);
-  else
-    s.trouble = session.error().what;
+std::string tls_error() {
+  const unsigned long code = ERR_peek_last_error();
+  if (ERR_SYSTEM_ERROR(code)) return std::strerror(ERR_GET_REASON(code));
+  const char* const text = ERR_reason_error_string(code);
+  return text ? text : "no reason given";
 }
 
-TlsCheck::~TlsCheck() = default;
-
-TlsCheck::Next TlsCheck::step() {
-  State& s = *state_;
-  if (!s.session) return Next::done;
-  ERR_clear_error();
-  if (!s.shaken) {
-    if (const int result = SSL_connect(s.session.get()); result != 1) return s.failed(result);
-    s.shaken = s.speaks_tls = true;
-    if (!s.options.on) return Next::done;
-    if (const long result = SSL_get_verify_result(s.session.get()); result != X509_V_OK) {
-      s.trouble = certificate_trouble(result, SSL_get0_peer_certificate(s.session.get()), s.host, s.options);
-      return Next::done;
-    }
-  }
-  // With TLS 1.3 the server judges the client's certificate after the handshake: its alert comes as data.
-  char byte = 0;
-  const int result = SSL_read(s.session.get(), &byte, 1);
-  return result > 0 ? Next::done : s.failed(result);
+std::string handshake_trouble(const ssl_st* session, const std::string& host, const TlsOptions& options) {
+  const X509* const certificate = sk_X509_value(SSL_get_peer_cert_chain(session), 0);
+  if (const long result = SSL_get_verify_result(session); certificate != nullptr && result != X509_V_OK)
+    return certificate_trouble(result, certificate, host, options);
+  const int alert = ERR_GET_REASON(ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
+  if (alert < 0 || alert > UINT8_MAX) return certificate != nullptr ? "" : std::string(server_without_tls);
+  if (options.certificate_file.empty())
+    return fmt::format("the server ended the TLS handshake ({}): it may want a client certificate", tls_error());
+  return fmt::format("the server does not accept {} ({}): use a certificate that its CA signed",
+                     options.certificate_file, tls_error());
 }
-
-const std::string& TlsCheck::trouble() const { return state_->trouble; }
-bool TlsCheck::server_speaks_tls() const { return state_->speaks_tls; }
 
 }  // namespace edgelog::io

@@ -1,5 +1,5 @@
 #pragma once
-// A subscriber's session with an MQTT server, in MQTT 5 or 3.1.1: it connects, subscribes, receives, and acknowledges a
+// A client's session with an MQTT server, in MQTT 5 or 3.1.1: it connects, subscribes, receives, and acknowledges a
 // message only when it is told to. Bytes in, bytes out: it opens nothing and reads no clock. It lives on across
 // connections, as the session at the server does. Owner's thread.
 //
@@ -8,7 +8,7 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,14 +17,16 @@
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "common/mqtt/packets.h"
+#include "common/mqtt/subscriptions.h"
 
-namespace edgelog::agent {
+namespace edgelog::mqtt {
 
-struct MqttSessionOptions {
+struct SessionOptions {
   std::string client_id, user, password;
+  std::optional<Will> will;  // its texts outlive the session
   struct Filter {
     std::string text;
-    mqtt::Qos qos = mqtt::Qos::at_least_once;
+    Qos qos = Qos::at_least_once;
     bool retained = false;  // the server also sends what it retains
     bool optional = false;  // nobody is told that it was refused
   };
@@ -33,27 +35,26 @@ struct MqttSessionOptions {
   Duration expiry = seconds(86'400);        // how long the server keeps the session of a client that is away
   Duration keep_alive = seconds(20), answer_timeout = seconds(10), refused_pause = seconds(30);
   std::size_t payload_bytes_max = 1 << 20;  // of a larger one only the beginning is handed out
-};
-
-struct MqttDelivery {
-  std::string_view topic;
-  Bytes payload;  // valid during the call
-  bool retained = false, duplicate = false;
+  bool refuse_larger = false;               // asks the server not to send those
+  bool only_version_5 = false;
+  std::optional<std::uint16_t> receive_maximum = 1000;  // unacknowledged messages; none: the server decides
+  std::size_t in_flight_max = 60'000;                   // unanswered publishes, unless the server takes fewer
 };
 
 // What the session wants done. None may destroy it.
-struct MqttSessionHandlers {
+struct SessionHandlers {
   std::function<void(Bytes packets)> send;
   // False: it cannot be taken now. The session offers it again with the next call of received().
-  std::function<bool(const MqttDelivery&)> message;
+  // `payload_bytes` is the true size, also if the packet has only the beginning.
+  std::function<bool(const Publish&, std::size_t payload_bytes)> message;
   // The subscriptions are answered; `kept`: the server still had the session.
   std::function<void(bool kept)> subscribed;
-  std::function<void(const std::string& which)> refused;  // subscriptions; empty: none any more
-  std::function<void(std::uint16_t id, std::uint8_t reason)> published;
+  std::function<void(const Refusals&)> refused;  // whenever they change; a new connection has none
+  std::function<void(std::uint64_t ticket, std::uint8_t reason)> published;
 };
 
 // Why a connection is of no use any more.
-struct MqttSessionEnd {
+struct SessionEnd {
   enum class Kind : std::uint8_t {
     none,
     refused,        // `code` is CONNACK's
@@ -65,9 +66,9 @@ struct MqttSessionEnd {
   std::string why = {};
 };
 
-class MqttSession {
+class Session {
  public:
-  MqttSession(MqttSessionOptions options, MqttSessionHandlers handlers);
+  Session(SessionOptions options, SessionHandlers handlers);
 
   void opened(Instant now);  // a new connection: everything before is void
   void closed();             // by the other side
@@ -75,18 +76,25 @@ class MqttSession {
   std::size_t received(Instant now, Bytes data);
   void tick(Instant now);  // due at deadline()
   Instant deadline() const;
-  const MqttSessionEnd& end() const { return end_; }  // to be looked at after each of the calls above
+  const SessionEnd& end() const { return end_; }  // to be looked at after each of the calls above
 
   bool ready() const { return phase_ == Phase::ready; }
+  bool accepted() const { return ready() || phase_ == Phase::subscribing; }
+  bool blocked() const { return blocked_; }              // the owner did not take a message
+  std::size_t packet_bytes_max() const;                  // received() needs at most this much at once
+  void subscribe(const SessionOptions::Filter& filter);  // on this and all later connections
+  void unsubscribe(const std::string& filter);
   // Messages are counted from 1 on, across connections.
   std::uint64_t last_message() const { return messages_; }
   std::size_t unacknowledged() const { return unacknowledged_.size(); }
   // Acknowledges all messages up to this one, in their order (MQTT 5, 4.6).
   void acknowledge_through(std::uint64_t message);
-  // At QoS 1; gives the packet's id. Code::full: the server takes no more before it has answered.
-  Result<std::uint16_t> publish(std::string_view topic, Bytes payload);
+  // At QoS 1; returns a ticket. Code::full: the server takes no more before it has answered.
+  Result<std::uint64_t> publish(std::string_view topic, Bytes payload, bool retain = false, Properties properties = {});
+  std::size_t places() const { return ready() ? in_flight_max_ - in_flight_.size() : 0; }
   void say_goodbye();  // DISCONNECT; the session stays
-  mqtt::Version version() const { return version_; }
+  Version version() const { return version_; }
+  void prefer_version_5() { version_ = Version::v5; }  // for the next connection
 
  private:
   enum class Phase : std::uint8_t { closed, connecting, subscribing, ready };
@@ -99,22 +107,23 @@ class MqttSession {
   template <class Packet>
   void send(const Packet& packet);
   void connect();
-  void subscribe(const std::vector<std::string>& wanted);
+  void send_subscribe(std::vector<std::string> wanted);
+  void send_unsubscribe(const std::vector<std::string>& filters);
   void fail(std::string why);
-  bool handle(const mqtt::Frame& frame);
-  void on_connack(const mqtt::Connack& packet);
-  void on_suback(const mqtt::Suback& packet);
-  bool on_publish(const mqtt::Publish& packet);
+  bool handle(const Frame& frame, std::size_t missing_bytes = 0);
+  void on_connack(const Connack& packet);
+  void on_suback(const Suback& packet);
+  bool on_publish(const Publish& packet, std::size_t missing_bytes);
   std::size_t take_large(Bytes data, std::size_t size);
   void tell_refused();
   Instant ping_due() const;
   std::uint16_t next_id();
 
-  MqttSessionOptions options_;
-  MqttSessionHandlers handlers_;
+  SessionOptions options_;
+  SessionHandlers handlers_;
   Phase phase_ = Phase::closed;
-  MqttSessionEnd end_;
-  mqtt::Version version_ = mqtt::Version::v5;
+  SessionEnd end_;
+  Version version_ = Version::v5;
   bool spoke_5_ = false;  // once the server did, it is not asked in 3.1.1
   Instant now_{}, since_{}, sent_at_{}, heard_at_{}, pinged_at_{}, ask_again_at_ = never;
   bool kept_ = false, awaits_pong_ = false;
@@ -123,13 +132,15 @@ class MqttSession {
   std::deque<Taken> unacknowledged_;
   std::deque<Taken> acknowledged_;                       // lately: the server may not have read it
   std::map<std::uint16_t, std::uint64_t> taken_before_;  // of earlier connections: the server may send it again
-  std::vector<std::string> asked_;                       // filters of the SUBSCRIBE that waits for its answer
-  std::set<std::string> refused_;
-  std::uint16_t subscribe_id_ = 0, last_id_ = 0;
-  std::set<std::uint16_t> in_flight_;  // publishes that the server has not answered
+  std::map<std::string, SessionOptions::Filter> filters_;
+  Subscriptions subscriptions_;
+  std::map<std::uint16_t, std::vector<std::string>> asked_;  // filters of unanswered SUBSCRIBEs, by packet id
+  std::map<std::uint16_t, std::uint64_t> in_flight_;         // tickets of unanswered publishes, by packet id
+  std::uint64_t last_ticket_ = 0;
+  std::uint16_t last_id_ = 0;
   std::size_t in_flight_max_ = 0;
   std::size_t skip_ = 0;  // bytes of a packet that was too large
   Buffer out_;
 };
 
-}  // namespace edgelog::agent
+}  // namespace edgelog::mqtt

@@ -1,47 +1,44 @@
-#include "edge-agent/adapters/mqtt_session.h"
+#include "common/mqtt/session.h"
 
 #include <gtest/gtest.h>
 
 #include <optional>
 
-#include "edge-agent/adapters/window_guess.h"
-
-namespace edgelog::agent {
+namespace edgelog::mqtt {
 namespace {
-
-using mqtt::Version;
 
 // The server's side, packet by packet.
 struct Server {
   Server() {
-    MqttSessionOptions options;
+    SessionOptions options;
     options.client_id = "edge-1-site";
-    options.filters = {{"events/#"}, {"$SYS/x", mqtt::Qos::at_most_once, true, true}};
+    options.filters = {{"events/#"}, {"$SYS/x", Qos::at_most_once, true, true}};
     options.former_filters = {"old/#"};
     options.payload_bytes_max = 100;
-    MqttSessionHandlers handlers;
+    SessionHandlers handlers;
     handlers.send = [this](Bytes packets) { append(sent, packets); };
-    handlers.message = [this](const MqttDelivery& delivery) {
+    handlers.message = [this](const Publish& delivery, std::size_t bytes) {
+      sizes.push_back(bytes);
       if (taking) messages.emplace_back(as_text(delivery.payload));
       return taking;
     };
     handlers.subscribed = [this](bool was_kept) { kept = was_kept; };
-    handlers.refused = [this](const std::string& which) { refused = which; };
+    handlers.refused = [this](const Refusals& news) { refused = news.sentence; };
     session.emplace(options, handlers);
   }
   // The next packet that the session sent, which has to be a P.
   template <class P>
   P next() {
     P packet;
-    const mqtt::Cut cut = mqtt::cut_packet(Bytes(sent).subspan(read), mqtt::packet_bytes_limit);
-    EXPECT_TRUE(cut.result == mqtt::Cut::Result::packet && mqtt::decode(cut.frame, version, packet));
+    const Cut cut = cut_packet(Bytes(sent).subspan(read), packet_bytes_limit);
+    EXPECT_TRUE(cut.result == Cut::Result::packet && decode(cut.frame, version, packet));
     read += cut.bytes;
     return packet;
   }
   bool sent_nothing() const { return read == sent.size(); }
   template <class P>
   void say(const P& packet) {
-    mqtt::encode(packet, version, unread);
+    encode(packet, version, unread);
     hear();
   }
   void hear() {
@@ -49,8 +46,8 @@ struct Server {
     unread.erase(unread.begin(), unread.begin() + static_cast<std::ptrdiff_t>(used));
   }
   void publish(std::uint16_t id, std::string_view payload, bool duplicate = false) {
-    mqtt::Publish packet;
-    packet.qos = mqtt::Qos::at_least_once;
+    Publish packet;
+    packet.qos = Qos::at_least_once;
     packet.id = id;
     packet.topic = "events/doors/d";
     packet.payload = as_bytes(payload);
@@ -59,18 +56,18 @@ struct Server {
   }
   void accept(bool session_kept) {
     session->opened(now);
-    next<mqtt::Connect>();
-    mqtt::Connack connack;
+    next<Connect>();
+    Connack connack;
     connack.session_present = session_kept;
     say(connack);
     if (session_kept) {
-      EXPECT_EQ(next<mqtt::Unsubscribe>().filters.at(0), "old/#");
+      EXPECT_EQ(next<Unsubscribe>().filters.at(0), "old/#");
     }
     answer_subscribe({1, 0});
   }
   void answer_subscribe(std::vector<std::uint8_t> reasons) {
-    const auto subscribe = next<mqtt::Subscribe>();
-    mqtt::Suback suback;
+    const auto subscribe = next<Subscribe>();
+    Suback suback;
     suback.id = subscribe.id;
     suback.reasons = std::as_bytes(std::span(reasons));
     say(suback);
@@ -82,34 +79,35 @@ struct Server {
   std::size_t read = 0;
   bool taking = true;
   std::vector<std::string> messages;
+  std::vector<std::size_t> sizes;
   std::optional<bool> kept;
   std::string refused = "not told";
-  std::optional<MqttSession> session;
+  std::optional<Session> session;
 };
 
-TEST(MqttSession, AsksTheServerToKeepItsSessionForADay) {
+TEST(Session, AsksTheServerToKeepItsSessionForADay) {
   Server server;
   server.session->opened(server.now);
-  const auto connect = server.next<mqtt::Connect>();
+  const auto connect = server.next<Connect>();
   EXPECT_FALSE(connect.clean_start);
   EXPECT_EQ(connect.client_id, "edge-1-site");
   EXPECT_EQ(connect.properties.session_expiry_s, 86'400u);
 }
 
-TEST(MqttSession, AcknowledgesInOrderAndOnlyWhatItIsToldTo) {
+TEST(Session, AcknowledgesInOrderAndOnlyWhatItIsToldTo) {
   Server server;
   server.accept(true);
   EXPECT_EQ(server.kept, true);
   for (std::uint16_t id = 7; id <= 9; ++id) server.publish(id, "x");
   EXPECT_TRUE(server.sent_nothing());
   server.session->acknowledge_through(2);
-  EXPECT_EQ(server.next<mqtt::Puback>().id, 7);
-  EXPECT_EQ(server.next<mqtt::Puback>().id, 8);
+  EXPECT_EQ(server.next<Puback>().id, 7);
+  EXPECT_EQ(server.next<Puback>().id, 8);
   EXPECT_TRUE(server.sent_nothing());
   EXPECT_EQ(server.session->unacknowledged(), 1u);
 }
 
-TEST(MqttSession, OffersAMessageAgainThatWasNotTaken) {
+TEST(Session, OffersAMessageAgainThatWasNotTaken) {
   Server server;
   server.accept(false);
   server.taking = false;
@@ -122,7 +120,7 @@ TEST(MqttSession, OffersAMessageAgainThatWasNotTaken) {
 }
 
 // The acknowledgement was never sent: the packet with this id can be no other message.
-TEST(MqttSession, AMessageThatComesAgainAfterABrokenConnectionIsTakenOnce) {
+TEST(Session, AMessageThatComesAgainAfterABrokenConnectionIsTakenOnce) {
   Server server;
   server.accept(false);
   server.publish(7, "a");
@@ -132,28 +130,28 @@ TEST(MqttSession, AMessageThatComesAgainAfterABrokenConnectionIsTakenOnce) {
   server.publish(8, "b", true);
   EXPECT_EQ(server.messages, (std::vector<std::string>{"a", "b"}));
   server.session->acknowledge_through(server.session->last_message());
-  EXPECT_EQ(server.next<mqtt::Puback>().id, 7);
-  EXPECT_EQ(server.next<mqtt::Puback>().id, 8);
+  EXPECT_EQ(server.next<Puback>().id, 7);
+  EXPECT_EQ(server.next<Puback>().id, 8);
 }
 
-TEST(MqttSession, AnAcknowledgementThatTheServerDidNotReadMakesNoSecondEvent) {
+TEST(Session, AnAcknowledgementThatTheServerDidNotReadMakesNoSecondEvent) {
   Server server;
   server.accept(false);
   server.publish(7, "a");
   server.publish(8, "b");
   server.session->acknowledge_through(server.session->last_message());
   server.session->closed();
-  server.next<mqtt::Puback>();
-  server.next<mqtt::Puback>();
+  server.next<Puback>();
+  server.next<Puback>();
   server.accept(true);
   server.publish(7, "a", true);
   server.publish(8, "c", true);
   EXPECT_EQ(server.messages, (std::vector<std::string>{"a", "b", "c"})) << "8 is another message";
   server.session->acknowledge_through(server.session->last_message());
-  EXPECT_EQ(server.next<mqtt::Puback>().id, 7);
+  EXPECT_EQ(server.next<Puback>().id, 7);
 }
 
-TEST(MqttSession, AServerThatForgotTheSessionSendsNewMessagesUnderOldIds) {
+TEST(Session, AServerThatForgotTheSessionSendsNewMessagesUnderOldIds) {
   Server server;
   server.accept(false);
   server.publish(7, "a");
@@ -163,32 +161,32 @@ TEST(MqttSession, AServerThatForgotTheSessionSendsNewMessagesUnderOldIds) {
   EXPECT_EQ(server.messages, (std::vector<std::string>{"a", "b"}));
 }
 
-TEST(MqttSession, SpeaksMqtt311WhereTheServerRefuses5) {
+TEST(Session, SpeaksMqtt311WhereTheServerRefuses5) {
   Server server;
   server.session->opened(server.now);
-  server.next<mqtt::Connect>();
-  mqtt::Connack refusal;
+  server.next<Connect>();
+  Connack refusal;
   refusal.reason = 1;
   server.version = Version::v311;  // which servers of that version answer in
   server.say(refusal);
-  EXPECT_EQ(server.session->end().kind, MqttSessionEnd::Kind::other_version);
+  EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::other_version);
   server.unread.clear();
   server.accept(false);
   server.publish(7, "a");
   EXPECT_EQ(server.messages.size(), 1u);
 }
 
-TEST(MqttSession, SpeaksMqtt311WhereTheServerHangsUpOn5) {
+TEST(Session, SpeaksMqtt311WhereTheServerHangsUpOn5) {
   Server server;
   server.session->opened(server.now);
-  server.next<mqtt::Connect>();
+  server.next<Connect>();
   server.session->closed();
   server.version = Version::v311;
   server.accept(false);
   EXPECT_TRUE(server.session->ready());
 }
 
-TEST(MqttSession, HandsOutTheBeginningOfAMessageThatIsTooLarge) {
+TEST(Session, HandsOutTheBeginningOfAMessageThatIsTooLarge) {
   Server server;
   server.accept(false);
   server.publish(7, std::string(1 << 20, 'x'));
@@ -196,40 +194,41 @@ TEST(MqttSession, HandsOutTheBeginningOfAMessageThatIsTooLarge) {
   ASSERT_EQ(server.messages.size(), 2u);
   EXPECT_GT(server.messages[0].size(), 100u);
   EXPECT_LT(server.messages[0].size(), 1u << 20);
+  EXPECT_EQ(server.sizes[0], 1u << 20);
   EXPECT_EQ(server.messages[1], "b");
   EXPECT_EQ(server.session->unacknowledged(), 2u);
 }
 
-TEST(MqttSession, ASubscriptionThatIsRefusedIsNamedAndAskedForAgain) {
+TEST(Session, ASubscriptionThatIsRefusedIsNamedAndAskedForAgain) {
   Server server;
   server.session->opened(server.now);
-  server.next<mqtt::Connect>();
-  server.say(mqtt::Connack{});
+  server.next<Connect>();
+  server.say(Connack{});
   server.answer_subscribe({0x87, 0x87});
-  EXPECT_EQ(server.refused, "1 of 2 subscriptions refused, such as events/#");
+  EXPECT_EQ(server.refused, "1 of 2 refused, such as events/# (reason 0x87)");
   server.now = server.now + seconds(30);
   server.session->tick(server.now);
   server.answer_subscribe({1});
   EXPECT_EQ(server.refused, "");
 }
 
-TEST(MqttSession, AServerThatFellSilentIsGivenUp) {
+TEST(Session, AServerThatFellSilentIsGivenUp) {
   Server server;
   server.accept(false);
   server.now = server.session->deadline();
   server.session->tick(server.now);
-  server.next<mqtt::Pingreq>();
-  server.say(mqtt::Pingresp{});
+  server.next<Pingreq>();
+  server.say(Pingresp{});
   for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ(server.session->end().kind, MqttSessionEnd::Kind::none);
+    EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::none);
     server.now = server.session->deadline();
     server.session->tick(server.now);
   }
-  EXPECT_EQ(server.session->end().why, "it does not answer");
+  EXPECT_EQ(server.session->end().why, "the server does not answer any more");
 }
 
 // While the log has no room the answers to pings are not read either.
-TEST(MqttSession, AServerIsNotGivenUpWhileItsMessagesWait) {
+TEST(Session, AServerIsNotGivenUpWhileItsMessagesWait) {
   Server server;
   server.accept(false);
   server.taking = false;
@@ -237,42 +236,10 @@ TEST(MqttSession, AServerIsNotGivenUpWhileItsMessagesWait) {
   for (int i = 0; i < 5; ++i) {
     server.now = server.session->deadline();
     server.session->tick(server.now);
-    server.next<mqtt::Pingreq>();
+    server.next<Pingreq>();
   }
-  EXPECT_EQ(server.session->end().kind, MqttSessionEnd::Kind::none);
-}
-
-TEST(WindowGuess, IsWhatAServerStoppedAtAndWentOnFrom) {
-  WindowGuess guess;
-  Instant now = Instant{} + seconds(1);
-  for (std::size_t i = 0; i < 3; ++i) guess.received(now, i);
-  now = now + milliseconds(100);
-  guess.acknowledged_all(now, 3);
-  guess.received(now + milliseconds(1), 0);
-  EXPECT_FALSE(guess.is_full(2));
-  EXPECT_TRUE(guess.is_full(3));
-}
-
-TEST(WindowGuess, ThatWasTooSmallIsGivenUp) {
-  WindowGuess guess;
-  Instant now = Instant{} + seconds(1);
-  guess.received(now, 0);
-  now = now + milliseconds(100);
-  guess.acknowledged_all(now, 1);
-  guess.received(now, 0);
-  ASSERT_TRUE(guess.is_full(1));
-  guess.received(now + milliseconds(7), 1);
-  EXPECT_FALSE(guess.is_full(1000));
-}
-
-TEST(WindowGuess, IsNoneWhereMessagesComeAllTheTime) {
-  WindowGuess guess;
-  Instant now = Instant{} + seconds(1);
-  guess.received(now, 0);
-  guess.acknowledged_all(now + milliseconds(2), 1);
-  guess.received(now + milliseconds(3), 0);
-  EXPECT_FALSE(guess.is_full(1));
+  EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::none);
 }
 
 }  // namespace
-}  // namespace edgelog::agent
+}  // namespace edgelog::mqtt

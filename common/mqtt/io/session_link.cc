@@ -1,0 +1,118 @@
+#include "common/mqtt/io/session_link.h"
+
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/mqtt/io/mqtt_trouble.h"
+
+namespace edgelog::io {
+namespace {
+
+mqtt::SessionOptions with_login(mqtt::SessionOptions session, const MqttOptions& server) {
+  session.client_id = server.client_id;
+  session.user = server.user;
+  session.password = server.password;
+  session.keep_alive = server.keep_alive;
+  session.refused_pause = server.refused_pause;
+  if (const auto& will = server.will)
+    session.will = mqtt::Will{will->topic, as_bytes(will->payload), mqtt::Qos::at_least_once, will->retain, {}};
+  return session;
+}
+
+}  // namespace
+
+SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions session, SessionLinkHandlers handlers)
+    : server_(std::move(server)),
+      handlers_(std::move(handlers)),
+      session_(with_login(std::move(session), server_), session_handlers()),
+      link_(loop,
+            {.opened =
+                 [this] {
+                   session_.opened(boottime_now());
+                   check_session();
+                 },
+             .received = [this](Bytes bytes) { return receive(bytes); },
+             .closed = [this](const std::string&) { lost(); }},
+            {.unused_bytes_max = session_.packet_bytes_max(), .tls = make_tls(server_.tls)}),
+      alarm_(loop, [this] { on_alarm(); }),
+      redial_(loop, [this] { dial(); }),
+      probe_(loop),
+      retry_(server_) {}
+
+mqtt::SessionHandlers SessionLink::session_handlers() {
+  mqtt::SessionHandlers out = handlers_.session;
+  out.send = [this](Bytes packets) { link_.send(packets); };
+  out.subscribed = [this](bool kept) {
+    retry_.ready(boottime_now());
+    handlers_.session.subscribed(kept);
+  };
+  return out;
+}
+
+void SessionLink::start() {
+  if (const auto warning = clear_text_password(server_); !warning.empty()) LOG(warning, "{}", warning);
+  dial();
+}
+
+void SessionLink::dial() { link_.dial({server_.host, server_.port}); }
+
+void SessionLink::close() {
+  if (std::exchange(closed_, true)) return;
+  session_.say_goodbye();
+  link_.flush();
+  link_.close();
+  probe_.cancel();
+  alarm_.wake_at(never);
+  redial_.wake_at(never);
+}
+
+std::size_t SessionLink::receive(Bytes bytes) {
+  const std::size_t used = session_.received(boottime_now(), bytes);
+  if (closed_) return used;
+  if (session_.blocked()) link_.pause();
+  handlers_.received();
+  check_session();
+  return used;
+}
+
+void SessionLink::check_session() {
+  using Kind = mqtt::SessionEnd::Kind;
+  const mqtt::SessionEnd end = session_.end();
+  if (end.kind == Kind::none) {
+    // The deadline moves with each packet; an early alarm costs less than setting it each time.
+    alarm_at_ = std::min(alarm_at_, session_.deadline());
+    return alarm_.wake_at(alarm_at_);
+  }
+  link_.close();
+  alarm_.wake_at(alarm_at_ = never);
+  switch (end.kind) {
+    case Kind::other_version: return dial();
+    case Kind::refused: return retry_later(connect_refused(server_, end.code));
+    case Kind::ended: return retry_later(session_ended(server_, end.code));
+    default: return retry_later(not_connected(server_, end.why));
+  }
+}
+
+void SessionLink::lost() {
+  if (closed_) return;
+  const bool accepted = session_.accepted();
+  session_.closed();
+  if (accepted) return retry_later(retry_.lost(boottime_now()));
+  probe_.start({server_.host, server_.port}, server_.tls, [this](const std::string& why) {
+    if (!why.empty()) session_.prefer_version_5();  // the version was not the cause
+    retry_later(retry_.failed(why));
+  });
+}
+
+void SessionLink::retry_later(const std::string& why) {
+  redial_.wake_at(retry_.over(boottime_now()));
+  handlers_.disconnected(why);
+}
+
+void SessionLink::on_alarm() {
+  alarm_at_ = never;
+  session_.tick(boottime_now());
+  check_session();
+}
+
+}  // namespace edgelog::io

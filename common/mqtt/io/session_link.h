@@ -1,0 +1,52 @@
+#pragma once
+// Runs an mqtt::Session on a loop: dials, keeps its timers, explains failures and reconnects with backoff. Loop thread
+// only. A handler may call close(), but must not destroy the link.
+#include <functional>
+#include <string>
+
+#include "common/mqtt/io/mqtt_options.h"
+#include "common/mqtt/io/mqtt_retry.h"
+#include "common/mqtt/session.h"
+#include "common/net/byte_link.h"
+#include "common/net/connect_probe.h"
+
+namespace edgelog::io {
+
+struct SessionLinkHandlers {
+  mqtt::SessionHandlers session;                             // without `send`
+  std::function<void(const std::string& why)> disconnected;  // also after each failed attempt
+  std::function<void()> received;                            // after each burst of packets
+};
+
+class SessionLink {
+ public:
+  // Login, will and timing come from `server` and replace those in `session`.
+  SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions session, SessionLinkHandlers handlers);
+  ~SessionLink() { close(); }
+
+  void start();
+  void resume() { link_.read_on(); }  // offers the message again that the owner could not take
+  void close();                       // sends DISCONNECT; no handler runs afterwards
+  mqtt::Session& session() { return session_; }
+
+ private:
+  mqtt::SessionHandlers session_handlers();
+  void dial();
+  std::size_t receive(Bytes bytes);
+  void check_session();
+  void lost();
+  void retry_later(const std::string& why);
+  void on_alarm();
+
+  const MqttOptions server_;
+  const SessionLinkHandlers handlers_;
+  mqtt::Session session_;
+  ByteLink link_;
+  Alarm alarm_, redial_;
+  ConnectProbe probe_;
+  MqttRetry retry_;
+  Instant alarm_at_ = never;
+  bool closed_ = false;
+};
+
+}  // namespace edgelog::io

@@ -1,0 +1,39 @@
+#pragma once
+// Opens TCP connections, with or without TLS. Tries all IPv4 and IPv6 addresses of a name in turn. Loop thread only.
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "common/io/loop.h"
+#include "common/net/stream.h"
+#include "common/net/tls_context.h"
+#include "common/port/links.h"
+
+namespace edgelog::io {
+
+struct DialOptions {
+  std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
+  Duration address_timeout = seconds(3);
+  bool caller_times_out = false;  // then a name's only address has no timeout
+  // Replaces the system's resolver; returns numeric addresses.
+  std::function<std::vector<Address>(const Address&)> resolve = {};
+};
+
+class Dialer {
+ public:
+  struct Attempt;
+  // A network error begins with "resolve: " or "connect: ".
+  using Done = std::function<void(Result<std::unique_ptr<Stream>>)>;
+
+  Dialer(Loop& loop, DialOptions options) : loop_(loop), options_(std::move(options)) {}
+  // Calls `done` once, in a later turn. Dropping the result cancels the attempt; it must not outlive the dialer.
+  [[nodiscard]] std::shared_ptr<Attempt> dial(const Address& name, Done done);
+
+ private:
+  Loop& loop_;
+  const DialOptions options_;
+  std::map<Address, std::size_t> failures_;  // by name: addresses tried since the last success
+};
+
+}  // namespace edgelog::io

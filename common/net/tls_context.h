@@ -1,0 +1,68 @@
+#pragma once
+// What TLS connections are opened with: certificates from files, or a key that both sides share. Changed files are
+// reloaded before the next connection; while they are invalid, the old ones stay in use. One thread.
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+
+struct ssl_st;
+struct ssl_ctx_st;
+
+namespace edgelog::io {
+
+// Files in PEM format. A client requires a certificate with the host's name, signed by `ca_file` (empty: the system's
+// CAs). A server requires client certificates only if it has a `ca_file`.
+struct TlsOptions {
+  bool on = false;
+  std::string ca_file;
+  std::string certificate_file, key_file;  // our own; a client may have none
+  std::string server_name = {};            // if set, a client expects this name instead of the host's
+};
+
+using SharedKey = std::array<std::byte, 32>;
+enum class TlsSide : unsigned char { client, server };
+
+struct FreeTls {
+  void operator()(ssl_st* session) const;
+  void operator()(ssl_ctx_st* context) const;
+};
+using TlsSession = std::unique_ptr<ssl_st, FreeTls>;
+
+class TlsContext {
+ public:
+  // TLS 1.2 or later. Without `options.on`, a client trusts no CA.
+  TlsContext(TlsOptions options, TlsSide side) : options_(std::move(options)), side_(side) {}
+  // TLS 1.3 without certificates, for both sides. A key that leaks later does not reveal recorded traffic.
+  explicit TlsContext(const SharedKey& key);
+
+  // Loads the files if they have changed. Returns what is wrong with them, or nothing.
+  const std::string& reload();
+  // `socket` stays the caller's. `host`: the name that a client expects. Fails if the files have never been valid.
+  Result<TlsSession> begin(int socket, TlsSide side, const std::string& host);
+  // Why the last call on `session` failed; empty if the peer only closed the connection.
+  std::string explain(const ssl_st* session, const std::string& host) const;
+
+ private:
+  std::string name_for(const std::string& host) const {
+    return options_.server_name.empty() ? host : options_.server_name;
+  }
+
+  TlsOptions options_;
+  TlsSide side_ = TlsSide::client;
+  std::unique_ptr<SharedKey> key_;
+  std::unique_ptr<ssl_ctx_st, FreeTls> context_;
+  std::vector<std::int64_t> versions_;  // of the files, when they were last read
+  std::string trouble_;
+};
+
+// Null unless `options.on`.
+std::shared_ptr<TlsContext> make_tls(const TlsOptions& options, TlsSide side = TlsSide::client);
+// What is wrong with the files, or nothing.
+std::string check_tls_files(const TlsOptions& options, TlsSide side = TlsSide::client);
+
+}  // namespace edgelog::io

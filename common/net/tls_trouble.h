@@ -1,0 +1,18 @@
+#pragma once
+// Explains a failed TLS connection: what is wrong with certificate, name or server, and what to do about it.
+#include <string>
+#include <string_view>
+
+#include "common/net/tls_context.h"
+
+namespace edgelog::io {
+
+inline constexpr std::string_view server_without_tls =
+    "the server does not speak TLS on this port: use its TLS port, or turn TLS off here";
+
+// OpenSSL's last error on this thread, or the system's.
+std::string tls_error();
+// For a client whose last call failed. Empty if neither the certificates nor the port are the cause.
+std::string handshake_trouble(const ssl_st* session, const std::string& host, const TlsOptions& options);
+
+}  // namespace edgelog::io
