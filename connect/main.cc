@@ -31,13 +31,15 @@ int main(int argc, char** argv) {
   }
   io::Loop loop;
   loop.on_stop_signal([&] { loop.stop(); });
-  for (const auto& connector : connectors) connector->start();
+  for (const auto& connector : connectors) connector->job().start();
   LOG(info, "connectors: {}; status page: http://{}:{}/", connectors.size(), config.admin_endpoint.host, admin.port());
   loop.run();
 
   LOG(info, "stopping");
-  for (const auto& connector : connectors) connector->ask_to_stop();
-  for (const auto& connector : connectors) connector->join();
+  std::vector<worker::Job*> jobs;
+  for (const auto& connector : connectors) jobs.push_back(&connector->job());
+  // Every connector survives a kill, so leaving a blocked one behind loses nothing.
+  if (!worker::stop_all(jobs, seconds(4))) std::_Exit(EXIT_SUCCESS);
   admin.stop();
   return EXIT_SUCCESS;
 }

@@ -6,20 +6,13 @@
 #include <string_view>
 #include <vector>
 
+#include "common/json/reader.h"
+
 namespace edgelog::connect {
 
-enum class Json : unsigned char { null, boolean, number, string, nested };
-
-struct Value {
-  Json kind = Json::null;
-  std::string_view text;  // a string without quotes and escapes; everything else as it stands in the record
-  std::string_view raw;   // as it stands in the record
-};
-
-struct Field {
-  std::string_view name;
-  Value value;
-};
+using Json = json::Kind;
+using json::Field;
+using json::Value;
 
 struct Row {
   std::optional<std::string_view> key;

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "connect/core/backoff.h"
-#include "connect/json/reader.h"
+#include "common/json/reader.h"
+#include "common/worker/backoff.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/table_store.h"
@@ -80,8 +80,8 @@ class Sink {
   Report& report_;
   Clock clock_;
   Health health_;
-  Backoff backoff_;
-  JsonReader json_;
+  worker::Backoff backoff_;
+  json::Reader json_;
 
   std::uint64_t generation_ = 0;  // of the reader's assignment that stored_ belongs to; 0: begin again
   Instant retry_{};               // nothing is tried before

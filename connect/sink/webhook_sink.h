@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "connect/core/backoff.h"
+#include "common/worker/backoff.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/webhook.h"
@@ -49,7 +49,7 @@ class WebhookSink {
   Report& report_;
   Clock clock_;
   Health health_;
-  Backoff backoff_;
+  worker::Backoff backoff_;
   std::uint64_t generation_ = 0;
   Instant retry_{};
   Duration asked_{};  // how long the server wants to be left alone

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "connect/core/backoff.h"
+#include "common/worker/backoff.h"
 #include "connect/port/log.h"
 #include "connect/port/report.h"
 #include "connect/port/table_reader.h"
@@ -39,7 +39,7 @@ class Source {
   TableReader& table_;
   Report& report_;
   Clock clock_;
-  Backoff backoff_;
+  worker::Backoff backoff_;
   Comparison comparison_;
   std::uint64_t generation_ = 0;
   Instant next_{};    // the next comparison

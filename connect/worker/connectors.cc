@@ -3,9 +3,9 @@
 #include <fmt/ranges.h>
 
 #include "common/io/loop.h"
+#include "common/rdkafka/reader.h"
+#include "common/rdkafka/writer.h"
 #include "connect/adapters/http_webhook.h"
-#include "connect/adapters/kafka_reader.h"
-#include "connect/adapters/kafka_writer.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/postgres_store.h"
 #include "connect/adapters/postgres_table.h"
@@ -19,10 +19,11 @@
 namespace edgelog::connect {
 namespace {
 
-Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
-  auto writer = KafkaWriter::open(kafka);
+Status run_sink(const rdkafka::KafkaSettings& kafka, const SinkConfig& config, Report& report,
+                const std::atomic<bool>& stop) {
+  auto writer = rdkafka::KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
-  auto reader = KafkaReader::open(kafka, "connect-" + config.name, config.topics);
+  auto reader = rdkafka::KafkaReader::open(kafka, "connect-" + config.name, config.topics);
   if (!reader) return std::move(reader).error();
   DeadLetters dead_letters(**writer, config.name);
   if (!config.webhook.empty()) {
@@ -37,25 +38,25 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
   return Ok{};
 }
 
-Status run_changes(const KafkaSettings& kafka, const SourceConfig& config, Report& report,
+Status run_changes(const rdkafka::KafkaSettings& kafka, const SourceConfig& config, Report& report,
                    const std::atomic<bool>& stop) {
-  auto writer = KafkaWriter::open(kafka, true);
+  auto writer = rdkafka::KafkaWriter::open(kafka, {{"enable.gapless.guarantee", "true"}, {"message.timeout.ms", "0"}});
   if (!writer) return std::move(writer).error();
   TRY((*writer)->ensure_topic(config.topic, true));
-  auto reader = KafkaReader::open_alone(kafka);
+  auto reader = rdkafka::KafkaReader::open_alone(kafka);
   if (!reader) return std::move(reader).error();
   const auto table = make_table(config);
   PostgresChanges log({config.database.url, config.database.password_file}, config.name, config.table, config.key);
   return Changes(config.name, config.topic, **reader, **writer, log, *table, report).run(stop);
 }
 
-Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report& report,
+Status run_source(const rdkafka::KafkaSettings& kafka, const SourceConfig& config, Report& report,
                   const std::atomic<bool>& stop) {
   if (config.changes) return run_changes(kafka, config, report, stop);
-  auto writer = KafkaWriter::open(kafka);
+  auto writer = rdkafka::KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
   TRY((*writer)->ensure_topic(config.topic, true));
-  auto reader = KafkaReader::open(kafka, "connect-" + config.name, {config.topic});
+  auto reader = rdkafka::KafkaReader::open(kafka, "connect-" + config.name, {config.topic});
   if (!reader) return std::move(reader).error();
   const auto table = make_table(config);
   Source source({config.name, config.topic, config.every}, **reader, **writer, *table, report, io::boottime_now);
@@ -103,7 +104,7 @@ std::unique_ptr<TableStore> make_store(const SinkConfig& config) {
 }
 
 Connectors make_connectors(const ConnectConfig& config, io::Readiness& readiness) {
-  const KafkaSettings kafka{config.brokers, config.kafka};
+  const rdkafka::KafkaSettings kafka{config.brokers, config.kafka, "edgelog-connect"};
   Connectors connectors;
   for (const SinkConfig& sink : config.sinks) {
     connectors.push_back(std::make_unique<Connector>(

@@ -6,7 +6,9 @@
 #include <set>
 #include <string_view>
 
+#include "common/config/kafka.h"
 #include "common/config/settings.h"
+#include "common/rdkafka/client.h"
 
 namespace edgelog::connect {
 namespace {
@@ -120,35 +122,6 @@ SourceConfig read_source(const std::string& name, const config::Table& table) {
   return source;
 }
 
-// A key that ends in _file names a file with the value of the property without it.
-Status read_kafka(const config::Table& table, std::vector<std::pair<std::string, std::string>>& to) {
-  for (const std::string& key : table.keys()) {
-    const auto value = table.scalar(key);
-    if (!value) {
-      table.refuse(key, "a simple value");
-      continue;
-    }
-    const std::string text = std::visit(
-        [](const auto& simple) -> std::string {
-          if constexpr (std::is_same_v<std::decay_t<decltype(simple)>, bool>)
-            return simple ? "true" : "false";
-          else
-            return fmt::format("{}", simple);
-        },
-        *value);
-    if (key == "sasl.password" || key == "ssl.key.password" || key == "ssl.keystore.password") {
-      table.refuse(key + "_file", fmt::format("a file with the secret, instead of {}", key));
-    } else if (key.ends_with("_file")) {
-      auto secret = config::read_secret(text);
-      if (!secret) return Error{Code::invalid, fmt::format("kafka.{}: {}", key, secret.error().what)};
-      to.emplace_back(key.substr(0, key.size() - 5), std::move(*secret));
-    } else {
-      to.emplace_back(key, text);
-    }
-  }
-  return Ok{};
-}
-
 Status read_connectors(const config::Table& root, ConnectConfig& config) {
   const auto named = [](const std::string& name, const config::Table& table) {
     if (!valid_name(name)) table.refuse("", "a name of 1 to 100 characters of a-z, 0-9, _ and -");
@@ -170,7 +143,8 @@ Status read_connectors(const config::Table& root, ConnectConfig& config) {
                                "and _: it names a replication slot",
                                slot_name_max));
   }
-  return read_kafka(root.table("kafka"), config.kafka);
+  TRY(config::read_kafka(root.table("kafka"), config.kafka));
+  return rdkafka::check_properties(config.kafka);
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ std::string escaped(std::string_view text) {
 std::string status_html(const Connectors& connectors) {
   std::string out(head);
   for (const auto& connector : connectors) {
-    const ConnectorStatus status = connector->status();
+    const worker::JobStatus status = connector->status();
     const Report& report = connector->report();
     out += fmt::format(
         "<tr><td>{}<td>{}<td>{}<td class=\"{}\">{}<td>{}<td class=\"n\">{}<td class=\"n\">{}<td class=\"n\">{}<td "
@@ -54,7 +54,7 @@ std::string status_html(const Connectors& connectors) {
 std::string status_json(const Connectors& connectors) {
   std::string out = "{\"connectors\":[";
   for (const auto& connector : connectors) {
-    const ConnectorStatus status = connector->status();
+    const worker::JobStatus status = connector->status();
     const Report& report = connector->report();
     const auto text = [&](const char* name, std::string_view value) {
       out += fmt::format("\"{}\":", name);

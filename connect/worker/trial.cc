@@ -19,7 +19,7 @@ int say(const std::string& name, const Error& error) {
   return error.code == Code::invalid || error.code == Code::full ? 2 : 1;
 }
 
-Result<std::vector<Place>> places_of(KafkaReader& log, const std::vector<std::string>& topics) {
+Result<std::vector<Place>> places_of(rdkafka::KafkaReader& log, const std::vector<std::string>& topics) {
   std::vector<Place> all;
   for (const std::string& topic : topics) {
     const auto places = log.partitions(topic);
@@ -29,7 +29,7 @@ Result<std::vector<Place>> places_of(KafkaReader& log, const std::vector<std::st
   return all;
 }
 
-int try_sink(KafkaReader& log, const SinkConfig& config) {
+int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
   auto places = places_of(log, config.topics);
   if (!places) return say(config.name, places.error());
   if (!config.webhook.empty()) {
@@ -93,7 +93,7 @@ int try_source(const SourceConfig& config) {
 
 int try_config(const ConnectConfig& config) {
   log::start("edgelog-connect", log::Level::error);  // what is tried is not what happens
-  const auto log = KafkaReader::open_alone({config.brokers, config.kafka});
+  const auto log = rdkafka::KafkaReader::open_alone({config.brokers, config.kafka, "edgelog-connect"});
   if (!log) return say("kafka", log.error());
   int worst = 0;
   for (const SinkConfig& sink : config.sinks) worst = std::max(worst, try_sink(**log, sink));

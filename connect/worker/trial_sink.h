@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "connect/adapters/kafka_reader.h"
+#include "common/rdkafka/reader.h"
 #include "connect/port/log.h"
 #include "connect/port/table_store.h"
 
@@ -15,7 +15,7 @@ namespace edgelog::connect {
 // All partitions of the topics, from shortly before their end, whatever offsets are asked for.
 class TrialReader : public LogReader {
  public:
-  TrialReader(KafkaReader& log, std::vector<Place> places) : log_(log), places_(std::move(places)) {}
+  TrialReader(rdkafka::KafkaReader& log, std::vector<Place> places) : log_(log), places_(std::move(places)) {}
 
   void poll(std::size_t records_max, std::size_t bytes_max, Duration wait, std::vector<Record>& to) override {
     log_.poll(records_max, bytes_max, wait, to);
@@ -33,6 +33,8 @@ class TrialReader : public LogReader {
   }
   Result<Ends> ends(const Place& place) override { return log_.ends(place); }
   Result<std::vector<Place>> partitions(const std::string& topic) override { return log_.partitions(topic); }
+  const Positions& positions() const override { return log_.positions(); }
+  Result<Positions> high_watermarks() override { return log_.high_watermarks(); }
   Result<bool> at_end() override { return log_.at_end(); }
   Result<std::map<Place, std::int64_t>> committed() override { return log_.committed(); }
   void commit(const std::vector<std::pair<Place, std::int64_t>>&) override {}
@@ -44,7 +46,7 @@ class TrialReader : public LogReader {
   static constexpr std::int64_t records = 100;  // of each partition
 
  private:
-  KafkaReader& log_;
+  rdkafka::KafkaReader& log_;
   std::vector<Place> places_;
 };
 

@@ -18,6 +18,8 @@ class Log : public LogReader {
     return Ends{};
   }
   Result<std::vector<Place>> partitions(const std::string&) override { return places; }
+  const Positions& positions() const override { return next; }
+  Result<Positions> high_watermarks() override { return next; }
   Result<bool> at_end() override {
     if (const auto found = ends({}); !found) return found.error();
     return true;
@@ -35,6 +37,7 @@ class Log : public LogReader {
   }
 
   std::vector<Place> places;
+  Positions next;
   bool up = true;
   std::string reason;
 };

@@ -5,7 +5,7 @@
 
 #include "common/base/time.h"
 
-namespace edgelog::connect {
+namespace edgelog::worker {
 
 class Backoff {
  public:
@@ -20,4 +20,4 @@ class Backoff {
   Duration wait_ = seconds(1);
 };
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::worker

@@ -1,15 +1,19 @@
 #pragma once
-// A member of a consumer group that reads from offsets kept elsewhere. One thread.
+// A member of a consumer group that reads from offsets kept elsewhere. It returns committed records only, and
+// skips the fence records of agents. Every call has a time limit, the destructor too. One thread.
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "connect/adapters/kafka_client.h"
-#include "connect/port/log.h"
+#include "common/rdkafka/client.h"
+#include "common/rdkafka/log.h"
 
-namespace edgelog::connect {
+namespace edgelog::rdkafka {
+
+// KafkaReader::offsets_at() for any client.
+Result<Positions> list_offsets(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms, int wait_ms);
 
 class KafkaReader : public LogReader {
  public:
@@ -32,9 +36,22 @@ class KafkaReader : public LogReader {
   std::string trouble() const override { return trouble_; }
   Result<std::vector<Place>> partitions(const std::string& topic) override;
   Result<bool> at_end() override;
+  const Positions& positions() const override { return next_; }
+  Result<Positions> high_watermarks() override;
+  Status usable() const override;
+
+  std::vector<Header> headers(const Record& record) const;
+  // For each partition, the first offset at or after a time in milliseconds, or -1 if there is none. The times
+  // RD_KAFKA_OFFSET_BEGINNING and RD_KAFKA_OFFSET_END ask for its ends. One request per broker.
+  Result<Positions> offsets_at(const std::vector<Place>& places, std::int64_t time_ms);
+  // For calls that this class lacks. Avoid rd_kafka_query_watermark_offsets: before 2.3 it can ignore its timeout.
+  rd_kafka_t* handle() const { return client_.get(); }
 
  private:
-  KafkaReader() = default;
+  explicit KafkaReader(KafkaSettings settings) : settings_(std::move(settings)) {}
+  Status subscribe();
+  void verify_first_assignment();
+  Error with_cause(Error error);
   static void on_rebalance(rd_kafka_t*, rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*, void*);
   static void on_error(rd_kafka_t*, int, const char*, void*);
   void take(rd_kafka_message_t* message, std::vector<Record>& to);
@@ -42,7 +59,9 @@ class KafkaReader : public LogReader {
   std::size_t queue_length() const;
   void wake();
 
-  bool member_ = false;
+  KafkaSettings settings_;
+  std::vector<std::string> topics_;  // of the subscription
+  bool unverified_ = false;          // a static member that may have inherited an outdated assignment
   std::uint64_t generation_ = 1;
   std::vector<Place> assigned_;
   std::vector<Place> places_;                     // every partition that a record came from
@@ -50,8 +69,9 @@ class KafkaReader : public LogReader {
   std::pair<const void*, std::uint32_t> last_{};  // topic handle and place of the last record: mostly the next one's
   std::map<Place, std::int64_t> next_;            // to be read
   std::string trouble_;
-  std::size_t woken_ = 0;  // counts, so that each partition has its turn
-  KafkaClient client_;     // last: its callbacks use all of the above while it closes
+  std::size_t woken_ = 0;    // counts, so that each partition has its turn
+  KafkaClient uncommitted_;  // for high_watermarks(), opened on first use
+  KafkaClient client_;       // last: its callbacks use all of the above while it closes
 };
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::rdkafka

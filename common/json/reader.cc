@@ -1,4 +1,4 @@
-#include "connect/json/reader.h"
+#include "common/json/reader.h"
 
 #include <fmt/format.h>
 #include <simdjson.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
-namespace edgelog::connect {
+namespace edgelog::json {
 namespace {
 
 namespace od = simdjson::ondemand;
@@ -19,51 +19,6 @@ std::string_view trimmed(std::string_view token) {
 }
 
 bool is_literal(std::string_view token) { return token == "true" || token == "false" || token == "null"; }
-
-// On-demand parsing looks at what is asked for only; so everything within a nested value is asked for. The parser
-// itself limits the depth.
-simdjson::error_code walk(od::value value) {
-  od::json_type type{};
-  if (auto error = value.type().get(type)) return error;
-  switch (type) {
-    case od::json_type::object:
-      for (auto field : value.get_object()) {
-        if (field.error()) return field.error();
-        std::string_view name;
-        if (auto error = field.unescaped_key().get(name)) return error;
-        if (auto error = walk(field.value())) return error;
-      }
-      return simdjson::SUCCESS;
-    case od::json_type::array:
-      for (auto item : value.get_array()) {
-        if (item.error()) return item.error();
-        if (auto error = walk(item.value())) return error;
-      }
-      return simdjson::SUCCESS;
-    case od::json_type::string: return value.get_string().error();
-    case od::json_type::number: {
-      const auto error = value.get_double().error();
-      // A number beyond a double is still JSON.
-      return error == simdjson::NUMBER_ERROR ? simdjson::SUCCESS : error;
-    }
-    default: return is_literal(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::T_ATOM_ERROR;
-  }
-}
-
-simdjson::padded_string_view padded(std::string_view text) {
-  return simdjson::padded_string_view(text.data(), text.size(), text.size() + simdjson::SIMDJSON_PADDING);
-}
-
-simdjson::simdjson_result<std::string_view> whole(od::value value, od::json_type type) {
-  if (type == od::json_type::array) {
-    od::array array;
-    if (auto error = value.get_array().get(array)) return error;
-    return array.raw_json();
-  }
-  od::object object;
-  if (auto error = value.get_object().get(object)) return error;
-  return object.raw_json();
-}
 
 bool is_number(std::string_view text) {
   std::size_t at = !text.empty() && text[0] == '-' ? 1 : 0;
@@ -84,37 +39,80 @@ bool is_number(std::string_view text) {
   return at == text.size();
 }
 
+// On-demand parsing validates only what is read, and does not limit the depth.
+simdjson::error_code walk(od::value value, int depth) {
+  constexpr int nesting_max = 500;
+  if (depth > nesting_max) return simdjson::DEPTH_ERROR;
+  od::json_type type{};
+  if (auto error = value.type().get(type)) return error;
+  switch (type) {
+    case od::json_type::object:
+      for (auto field : value.get_object()) {
+        if (field.error()) return field.error();
+        std::string_view name;
+        if (auto error = field.unescaped_key().get(name)) return error;
+        if (auto error = walk(field.value(), depth + 1)) return error;
+      }
+      return simdjson::SUCCESS;
+    case od::json_type::array:
+      for (auto item : value.get_array()) {
+        if (item.error()) return item.error();
+        if (auto error = walk(item.value(), depth + 1)) return error;
+      }
+      return simdjson::SUCCESS;
+    case od::json_type::string: return value.get_string().error();
+    case od::json_type::number:  // a number beyond a double is still JSON
+      return is_number(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
+    default: return is_literal(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::T_ATOM_ERROR;
+  }
+}
+
+simdjson::padded_string_view padded(std::string_view text) {
+  return simdjson::padded_string_view(text.data(), text.size(), text.size() + simdjson::SIMDJSON_PADDING);
+}
+
+simdjson::simdjson_result<std::string_view> whole(od::value value, od::json_type type) {
+  if (type == od::json_type::array) {
+    od::array array;
+    if (auto error = value.get_array().get(array)) return error;
+    return array.raw_json();
+  }
+  od::object object;
+  if (auto error = value.get_object().get(object)) return error;
+  return object.raw_json();
+}
+
 }  // namespace
 
-struct JsonReader::Parsers {
+struct Reader::Parsers {
   od::parser outer, nested;
 
   simdjson::error_code read_nested(od::value value, od::json_type type, Value& to) {
     std::string_view raw;
     if (auto error = whole(value, type).get(raw)) return error;
     raw = trimmed(raw);
-    to = {Json::nested, raw, raw};
+    to = {Kind::nested, raw, raw};
     // Whatever follows within the block is readable: the rest of the text and its padding.
     od::document inner;
     if (auto error = nested.iterate(padded(raw)).get(inner)) return error;
     od::value all;
     if (auto error = inner.get_value().get(all)) return error;
-    return walk(all);
+    return walk(all, 1);
   }
 
   // A string loses quotes and escapes; all else stays as it is written.
   static simdjson::error_code read_simple(od::value value, od::json_type type, std::deque<std::string>& unescaped,
                                           Value& to) {
     const std::string_view token = trimmed(value.raw_json_token());
-    to = {Json::number, token, token};
+    to = {Kind::number, token, token};
     if (type == od::json_type::number) return is_number(token) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
     if (type != od::json_type::string) {
-      to.kind = token == "null" ? Json::null : Json::boolean;
+      to.kind = token == "null" ? Kind::null : Kind::boolean;
       return is_literal(token) ? simdjson::SUCCESS : simdjson::T_ATOM_ERROR;
     }
     std::string_view plain;
     if (auto error = value.get_string().get(plain)) return error;
-    to.kind = Json::string;
+    to.kind = Kind::string;
     to.text = token.substr(1, token.size() - 2);
     if (plain != to.text) to.text = unescaped.emplace_back(plain);
     return simdjson::SUCCESS;
@@ -131,17 +129,21 @@ struct JsonReader::Parsers {
     if (plain != to.name) to.name = unescaped.emplace_back(plain);
     od::value value;
     if (auto error = entry.value().get(value)) return error;
+    return read_value(value, unescaped, to.value);
+  }
+
+  simdjson::error_code read_value(od::value value, std::deque<std::string>& unescaped, Value& to) {
     od::json_type type{};
     if (auto error = value.type().get(type)) return error;
     const bool nests = type == od::json_type::object || type == od::json_type::array;
-    return nests ? read_nested(value, type, to.value) : read_simple(value, type, unescaped, to.value);
+    return nests ? read_nested(value, type, to) : read_simple(value, type, unescaped, to);
   }
 };
 
-JsonReader::JsonReader() : parsers_(std::make_unique<Parsers>()) {}
-JsonReader::~JsonReader() = default;
+Reader::Reader() : parsers_(std::make_unique<Parsers>()) {}
+Reader::~Reader() = default;
 
-void JsonReader::clear(std::size_t bytes, std::size_t records) {
+void Reader::clear(std::size_t bytes, std::size_t records) {
   more_.clear();
   unescaped_.clear();
   used_ = 0;
@@ -150,7 +152,7 @@ void JsonReader::clear(std::size_t bytes, std::size_t records) {
   if (block_.size() < wanted || block_.size() > 4 * wanted + (1 << 20)) block_ = std::vector<char>(wanted);
 }
 
-std::string_view JsonReader::keep(std::string_view text) {
+std::string_view Reader::keep(std::string_view text) {
   const std::size_t size = text.size() + simdjson::SIMDJSON_PADDING;
   char* to = nullptr;
   if (used_ + size <= block_.size()) {
@@ -163,7 +165,7 @@ std::string_view JsonReader::keep(std::string_view text) {
   return {to, text.size()};
 }
 
-Status JsonReader::read(std::string_view text, std::vector<Field>& fields) {
+Status Reader::read(std::string_view text, std::vector<Field>& fields) {
   const auto not_json = [](simdjson::error_code error) {
     return Error{Code::invalid, fmt::format("not a JSON object: {}", simdjson::error_message(error))};
   };
@@ -181,4 +183,20 @@ Status JsonReader::read(std::string_view text, std::vector<Field>& fields) {
   return Ok{};
 }
 
-}  // namespace edgelog::connect
+Status Reader::read_array(std::string_view text, std::vector<Value>& values) {
+  const auto not_json = [](simdjson::error_code error) {
+    return Error{Code::invalid, fmt::format("not a JSON array: {}", simdjson::error_message(error))};
+  };
+  od::document document;
+  if (auto error = parsers_->outer.iterate(padded(keep(text))).get(document)) return not_json(error);
+  od::array array;
+  if (auto error = document.get_array().get(array)) return not_json(error);
+  for (auto item : array) {
+    if (item.error()) return not_json(item.error());
+    if (auto error = parsers_->read_value(item.value(), unescaped_, values.emplace_back())) return not_json(error);
+  }
+  if (document.current_location().error() != simdjson::OUT_OF_BOUNDS) return not_json(simdjson::TRAILING_CONTENT);
+  return Ok{};
+}
+
+}  // namespace edgelog::json

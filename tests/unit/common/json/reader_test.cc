@@ -1,13 +1,13 @@
-#include "connect/json/reader.h"
+#include "common/json/reader.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-namespace edgelog::connect {
+namespace edgelog::json {
 namespace {
 
 std::string read(std::string_view text) {
-  JsonReader reader;
+  Reader reader;
   reader.clear(text.size(), 1);
   std::vector<Field> fields;
   const auto status = reader.read(text, fields);
@@ -36,5 +36,21 @@ TEST(JsonReader, RefusesWhatIsNotOneObject) {
   EXPECT_EQ(read("{}"), "");
 }
 
+TEST(JsonReader, ValidatesNestedValuesWithoutExhaustingTheStack) {
+  EXPECT_EQ(read(R"({"a":[01]})"), "refused");
+  EXPECT_EQ(read(R"({"a":[1e999,2]})"), "a=4:[1e999,2];");
+  EXPECT_EQ(read("{\"a\":" + std::string(400'000, '[') + std::string(400'000, ']') + "}"), "refused");
+}
+
+TEST(JsonReader, OpensAnArray) {
+  Reader reader;
+  std::vector<Value> values;
+  ASSERT_TRUE(reader.read_array(R"([1, "a\n", {"b":[]}])", values));
+  ASSERT_EQ(values.size(), 3U);
+  EXPECT_EQ(values[1].text, "a\n");
+  EXPECT_EQ(values[2].raw, R"({"b":[]})");
+  for (const char* bad : {"{}", "[1", "[1] 2", "[1,]"}) EXPECT_FALSE(reader.read_array(bad, values)) << bad;
+}
+
 }  // namespace
-}  // namespace edgelog::connect
+}  // namespace edgelog::json

@@ -1,14 +1,15 @@
-#include "connect/adapters/kafka_reader.h"
+#include "common/rdkafka/reader.h"
 
 #include <fmt/format.h>
 
-#include "common/base/assert.h"
-#include "common/base/log.h"
+#include <algorithm>
+#include <array>
+#include <set>
 
-namespace edgelog::connect {
+namespace edgelog::rdkafka {
 namespace {
 
-constexpr int request_ms = 10'000;
+constexpr int close_turn_ms = 10, close_turns = 200;
 constexpr int wake_ms = 100;
 constexpr std::size_t queued_min = 20'000;  // records; librdkafka fetches no more while it has these
 
@@ -35,11 +36,46 @@ Error failed(const std::string& what, rd_kafka_resp_err_t error) {
   return Error{late ? Code::timeout : Code::io, fmt::format("{}: {}", what, rd_kafka_err2str(error))};
 }
 
+std::vector<Place> places_in(const Positions& positions) {
+  std::vector<Place> places;
+  for (const auto& entry : positions) places.push_back(entry.first);
+  return places;
+}
+
+// librdkafka aborts if a partition is unassigned again while its fetcher is still stopping. Stopping takes two turns
+// of librdkafka's main thread, and each query of the assignment waits for one.
+rd_kafka_resp_err_t assign_and_settle(rd_kafka_t* client, const rd_kafka_topic_partition_list_t* list) {
+  const auto error = rd_kafka_assign(client, list);
+  for (int i = 0; i < 2; ++i) {
+    rd_kafka_topic_partition_list_t* current = nullptr;
+    if (!rd_kafka_assignment(client, &current)) rd_kafka_topic_partition_list_destroy(current);
+  }
+  return error;
+}
+
 }  // namespace
+
+Result<Positions> list_offsets(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms,
+                               int wait_ms) {
+  Positions offsets;
+  if (places.empty()) return offsets;
+  for (const Place& place : places) offsets[place] = time_ms;
+  const PartitionList list = list_of({offsets.begin(), offsets.end()});
+  if (const auto error = rd_kafka_offsets_for_times(client, list.get(), wait_ms))
+    return failed(fmt::format("look up offsets of topic {}", places.front().topic), error);
+  for (int i = 0; i < list->cnt; ++i) {
+    const auto& item = list->elems[i];
+    if (item.err || (time_ms < 0 && item.offset < 0))
+      return failed(fmt::format("look up offsets of {}-{}", item.topic, item.partition),
+                    item.err ? item.err : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE);
+    offsets[{item.topic, item.partition}] = item.offset;
+  }
+  return offsets;
+}
 
 Result<std::unique_ptr<KafkaReader>> KafkaReader::open(const KafkaSettings& settings, const std::string& group,
                                                        const std::vector<std::string>& topics) {
-  std::unique_ptr<KafkaReader> reader(new KafkaReader);
+  std::unique_ptr<KafkaReader> reader(new KafkaReader(settings));
   // Ten seconds until the partitions of a killed worker go to another one. A batch that takes long in the database must
   // not cost the membership: heartbeats go on meanwhile.
   auto client = make_client(RD_KAFKA_CONSUMER, settings,
@@ -57,18 +93,39 @@ Result<std::unique_ptr<KafkaReader>> KafkaReader::open(const KafkaSettings& sett
   if (!client) return std::move(client).error();
   reader->client_ = std::move(*client);
   rd_kafka_poll_set_consumer(reader->client_.get());
-  PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(topics.size())));
-  for (const std::string& topic : topics) rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), -1);
-  if (const auto error = rd_kafka_subscribe(reader->client_.get(), list.get())) return failed("subscribe", error);
-  reader->member_ = true;
+  reader->topics_ = topics;
+  reader->unverified_ = std::any_of(settings.properties.begin(), settings.properties.end(),
+                                    [](const auto& property) { return property.first == "group.instance.id"; });
+  TRY(reader->subscribe());
   return reader;
 }
 
+Status KafkaReader::subscribe() {
+  const PartitionList list(rd_kafka_topic_partition_list_new(static_cast<int>(topics_.size())));
+  for (const std::string& topic : topics_) rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), -1);
+  if (const auto error = rd_kafka_subscribe(client_.get(), list.get())) return failed("subscribe", error);
+  return Ok{};
+}
+
+// A restarted static member gets its old partitions back without a rebalance, even if topics or partitions were added
+// meanwhile (KIP-814). Unless it has exactly all of them, it joins once more.
+void KafkaReader::verify_first_assignment() {
+  unverified_ = false;
+  std::set<Place> all;
+  for (const std::string& topic : topics_)
+    if (const auto places = partitions(topic)) all.insert(places->begin(), places->end());
+  if (all == std::set<Place>(assigned_.begin(), assigned_.end())) return;
+  assigned_.clear();
+  rd_kafka_unsubscribe(client_.get());
+  if (const auto status = subscribe(); !status) trouble_ = status.error().what;
+}
+
 Result<std::unique_ptr<KafkaReader>> KafkaReader::open_alone(const KafkaSettings& settings) {
-  std::unique_ptr<KafkaReader> reader(new KafkaReader);
-  auto client = make_client(RD_KAFKA_CONSUMER, settings, {},
-                            {{"group.id", "edgelog-connect"},  // librdkafka wants one; it is never joined
-                             {"enable.auto.commit", "false"},
+  std::unique_ptr<KafkaReader> reader(new KafkaReader(settings));
+  auto client = make_client(RD_KAFKA_CONSUMER, settings,
+                            {{"group.id", settings.client_id},  // librdkafka wants one; it is never joined
+                             {"queued.min.messages", std::to_string(queued_min)}},
+                            {{"enable.auto.commit", "false"},
                              {"auto.offset.reset", "error"},
                              {"enable.partition.eof", "true"},
                              {"isolation.level", "read_committed"}},
@@ -79,8 +136,19 @@ Result<std::unique_ptr<KafkaReader>> KafkaReader::open_alone(const KafkaSettings
   return reader;
 }
 
+// rd_kafka_consumer_close() has no time limit. A static member leaves its group only if it unsubscribes first.
 KafkaReader::~KafkaReader() {
-  if (client_) rd_kafka_consumer_close(client_.get());
+  if (!client_) return;
+  static_cast<void>(KafkaReader::read_from({}));
+  if (!topics_.empty()) rd_kafka_unsubscribe(client_.get());
+  for (int i = 0; i < close_turns / 2 && !assigned_.empty(); ++i)
+    if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), close_turn_ms))
+      rd_kafka_message_destroy(message);
+  const Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client_.get()));
+  if (Owned<rd_kafka_error_t>(rd_kafka_consumer_close_queue(client_.get(), queue.get()))) return;
+  for (int i = 0; i < close_turns && rd_kafka_consumer_closed(client_.get()) == 0; ++i)
+    if (rd_kafka_message_t* message = rd_kafka_consume_queue(queue.get(), close_turn_ms))
+      rd_kafka_message_destroy(message);
 }
 
 // Called within poll(). What is assigned is read only after read_from(), when the stored offsets are known; until then
@@ -94,15 +162,30 @@ void KafkaReader::on_rebalance(rd_kafka_t* client, rd_kafka_resp_err_t error, rd
   if (error == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
     for (int i = 0; i < list->cnt; ++i) self.assigned_.push_back({list->elems[i].topic, list->elems[i].partition});
     const PartitionList none(rd_kafka_topic_partition_list_new(0));
-    rd_kafka_assign(client, none.get());
+    assign_and_settle(client, none.get());
   } else {
-    rd_kafka_assign(client, nullptr);
+    assign_and_settle(client, nullptr);
   }
 }
 
 void KafkaReader::on_error(rd_kafka_t*, int error, const char* reason, void* opaque) {
-  static_cast<KafkaReader*>(opaque)->trouble_ = reason;
-  LOG(debug, "kafka: {}: {}", rd_kafka_err2name(static_cast<rd_kafka_resp_err_t>(error)), reason);
+  note_error(error, reason, static_cast<KafkaReader*>(opaque)->trouble_);
+}
+
+// A request only times out; the cause, such as a refused login, arrives through the error callback.
+Error KafkaReader::with_cause(Error error) {
+  if (error.code != Code::timeout) return error;
+  if (topics_.empty() && next_.empty())  // otherwise polling could take a record
+    if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), 1)) rd_kafka_message_destroy(message);
+  if (!trouble_.empty()) error.what += fmt::format(" ({})", trouble_);
+  return error;
+}
+
+Status KafkaReader::usable() const {
+  std::array<char, 256> text{};
+  const auto error = rd_kafka_fatal_error(client_.get(), text.data(), text.size());
+  if (!error) return Ok{};
+  return Error{error == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID ? Code::locked : Code::io, text.data()};
 }
 
 std::uint32_t KafkaReader::index_of(const rd_kafka_message_t& message) {
@@ -155,13 +238,11 @@ void KafkaReader::poll(std::size_t records_max, std::size_t bytes_max, Duration 
     take(message, to);
   }
   if (queued >= queued_min && queue_length() < queued_min) wake();
+  if (unverified_ && generation_ > 1) verify_first_assignment();
 }
 
 std::size_t KafkaReader::queue_length() const {
-  struct Release {
-    void operator()(rd_kafka_queue_t* queue) const { rd_kafka_queue_destroy(queue); }
-  };
-  const std::unique_ptr<rd_kafka_queue_t, Release> queue(rd_kafka_queue_get_consumer(client_.get()));
+  const Owned<rd_kafka_queue_t> queue(rd_kafka_queue_get_consumer(client_.get()));
   return queue ? rd_kafka_queue_length(queue.get()) : 0;
 }
 
@@ -170,24 +251,41 @@ std::size_t KafkaReader::queue_length() const {
 void KafkaReader::wake() {
   if (next_.empty()) return;
   const Place& place = std::next(next_.begin(), static_cast<std::ptrdiff_t>(woken_++ % next_.size()))->first;
-  std::int64_t first = 0, end = 0;
-  rd_kafka_query_watermark_offsets(client_.get(), place.topic.c_str(), place.partition, &first, &end, wake_ms);
+  static_cast<void>(list_offsets(client_.get(), {place}, RD_KAFKA_OFFSET_END, wake_ms));
 }
 
 Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>& offsets) {
   const PartitionList list = list_of(offsets);
-  if (const auto error = rd_kafka_assign(client_.get(), list.get())) return failed("assign partitions", error);
+  if (const auto error = assign_and_settle(client_.get(), list.get())) return failed("assign partitions", error);
   next_.clear();
   for (const auto& [place, offset] : offsets) next_[place] = offset;
   return Ok{};
 }
 
-Result<Ends> KafkaReader::ends(const Place& place) {
-  Ends ends;
-  const auto error = rd_kafka_query_watermark_offsets(client_.get(), place.topic.c_str(), place.partition, &ends.first,
-                                                      &ends.end, request_ms);
-  if (error) return failed(fmt::format("ends of {}-{}", place.topic, place.partition), error);
+Result<Positions> KafkaReader::offsets_at(const std::vector<Place>& places, std::int64_t time_ms) {
+  auto offsets = list_offsets(client_.get(), places, time_ms, settings_.request_ms);
+  if (!offsets) return with_cause(std::move(offsets).error());
   trouble_.clear();
+  return offsets;
+}
+
+Result<Ends> KafkaReader::ends(const Place& place) {
+  const auto first = offsets_at({place}, RD_KAFKA_OFFSET_BEGINNING);
+  if (!first) return first.error();
+  const auto end = offsets_at({place}, RD_KAFKA_OFFSET_END);
+  if (!end) return end.error();
+  return Ends{first->at(place), end->at(place)};
+}
+
+Result<Positions> KafkaReader::high_watermarks() {
+  if (!uncommitted_) {
+    auto client = make_client(RD_KAFKA_CONSUMER, settings_, {}, {{"isolation.level", "read_uncommitted"}}, {});
+    if (!client) return std::move(client).error();
+    uncommitted_ = std::move(*client);
+  }
+  rd_kafka_poll(uncommitted_.get(), 0);
+  auto ends = list_offsets(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
+  if (!ends) return with_cause(std::move(ends).error());
   return ends;
 }
 
@@ -195,7 +293,7 @@ Result<std::map<Place, std::int64_t>> KafkaReader::committed() {
   std::vector<std::pair<Place, std::int64_t>> wanted;
   for (const Place& place : assigned_) wanted.emplace_back(place, RD_KAFKA_OFFSET_INVALID);
   const PartitionList list = list_of(wanted);
-  if (const auto error = rd_kafka_committed(client_.get(), list.get(), request_ms))
+  if (const auto error = rd_kafka_committed(client_.get(), list.get(), settings_.request_ms))
     return failed("read committed offsets", error);
   std::map<Place, std::int64_t> offsets;
   for (int i = 0; i < list->cnt; ++i)
@@ -213,9 +311,20 @@ std::string KafkaReader::header(const Record& record, const std::string& name) c
   const void* value = nullptr;
   std::size_t size = 0;
   if (rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(record.owner.get()), &headers) ||
-      rd_kafka_header_get_last(headers, name.c_str(), &value, &size))
+      rd_kafka_header_get_last(headers, name.c_str(), &value, &size) || value == nullptr)
     return {};
   return {static_cast<const char*>(value), size};
+}
+
+std::vector<Header> KafkaReader::headers(const Record& record) const {
+  std::vector<Header> all;
+  rd_kafka_headers_t* list = nullptr;
+  if (rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(record.owner.get()), &list)) return all;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  for (std::size_t size = 0; !rd_kafka_header_get_all(list, all.size(), &name, &value, &size);)
+    all.emplace_back(name, std::string_view(static_cast<const char*>(value), size));
+  return all;
 }
 
 std::int64_t KafkaReader::lag() const {
@@ -230,29 +339,26 @@ std::int64_t KafkaReader::lag() const {
 }
 
 Result<bool> KafkaReader::at_end() {
-  for (const auto& [place, next] : next_) {
-    const auto ends = this->ends(place);
-    if (!ends) return ends.error();
-    if (ends->end > next) return false;
-  }
-  return true;
+  const auto last = offsets_at(places_in(next_), RD_KAFKA_OFFSET_END);
+  if (!last) return last.error();
+  return std::all_of(next_.begin(), next_.end(), [&](const auto& next) { return next.second >= last->at(next.first); });
 }
 
 Result<std::vector<Place>> KafkaReader::partitions(const std::string& topic) {
-  struct Release {
-    void operator()(rd_kafka_topic_t* topic) const { rd_kafka_topic_destroy(topic); }
-  };
-  const std::unique_ptr<rd_kafka_topic_t, Release> handle(rd_kafka_topic_new(client_.get(), topic.c_str(), nullptr));
+  const Owned<rd_kafka_topic_t> named(rd_kafka_topic_new(client_.get(), topic.c_str(), nullptr));
+  if (!named) return Error{Code::invalid, fmt::format("{} is not a topic name", topic)};
   const rd_kafka_metadata_t* metadata = nullptr;
-  if (const auto error = rd_kafka_metadata(client_.get(), 0, handle.get(), &metadata, request_ms))
-    return failed(fmt::format("look up topic {}", topic), error);
+  if (const auto error = rd_kafka_metadata(client_.get(), 0, named.get(), &metadata, settings_.request_ms))
+    return with_cause(failed(fmt::format("look up topic {}", topic), error));
+  const Owned<const rd_kafka_metadata_t> owner(metadata);
+  if (metadata->topic_cnt == 1 && metadata->topics[0].err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+    return failed(fmt::format("look up topic {}", topic), metadata->topics[0].err);
   std::vector<Place> places;
   for (int i = 0; i < metadata->topic_cnt; ++i)
     for (int k = 0; k < metadata->topics[i].partition_cnt; ++k)
       places.push_back({topic, metadata->topics[i].partitions[k].id});
-  rd_kafka_metadata_destroy(metadata);
   if (places.empty()) return Error{Code::not_found, fmt::format("topic {} does not exist", topic)};
   return places;
 }
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::rdkafka

@@ -3,9 +3,9 @@
 
 #include "common/base/time.h"
 
-namespace edgelog::connect {
+namespace edgelog::worker {
 
 // Waits for `wait`, or until `stop` is set.
 void wait_for(Duration wait, const std::atomic<bool>& stop);
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::worker

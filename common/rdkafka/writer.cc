@@ -1,4 +1,4 @@
-#include "connect/adapters/kafka_writer.h"
+#include "common/rdkafka/writer.h"
 
 #include <fmt/format.h>
 
@@ -8,28 +8,28 @@
 
 #include "common/base/log.h"
 
-namespace edgelog::connect {
+namespace edgelog::rdkafka {
 namespace {
 
-constexpr int request_ms = 10'000, delivery_ms = 30'000;
+constexpr int delivery_ms = 30'000;
 
-void on_error(rd_kafka_t*, int error, const char* reason, void*) {
-  LOG(debug, "kafka: {}: {}", rd_kafka_err2name(static_cast<rd_kafka_resp_err_t>(error)), reason);
+rd_kafka_headers_t* make_headers(const Record* copied, const std::vector<Header>& headers) {
+  rd_kafka_headers_t* theirs = nullptr;
+  const bool copies = copied != nullptr && copied->owner &&
+                      !rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(copied->owner.get()), &theirs);
+  rd_kafka_headers_t* all = copies ? rd_kafka_headers_copy(theirs) : rd_kafka_headers_new(headers.size());
+  for (const auto& [name, text] : headers)
+    rd_kafka_header_add(all, name.c_str(), static_cast<ssize_t>(name.size()), text.data(),
+                        static_cast<ssize_t>(text.size()));
+  return all;
 }
-
-struct Release {
-  void operator()(rd_kafka_error_t* error) const { rd_kafka_error_destroy(error); }
-  void operator()(rd_kafka_queue_t* queue) const { rd_kafka_queue_destroy(queue); }
-  void operator()(rd_kafka_event_t* event) const { rd_kafka_event_destroy(event); }
-  void operator()(rd_kafka_NewTopic_t* topic) const { rd_kafka_NewTopic_destroy(topic); }
-  void operator()(rd_kafka_ConfigResource_t* resource) const { rd_kafka_ConfigResource_destroy(resource); }
-  void operator()(rd_kafka_AdminOptions_t* options) const { rd_kafka_AdminOptions_destroy(options); }
-};
 
 }  // namespace
 
-Result<std::unique_ptr<KafkaWriter>> KafkaWriter::open(const KafkaSettings& settings, bool gapless) {
-  std::unique_ptr<KafkaWriter> writer(new KafkaWriter(settings, gapless));
+Result<std::unique_ptr<KafkaWriter>> KafkaWriter::open(const KafkaSettings& settings, const KafkaProperties& fixed) {
+  KafkaProperties all{{"enable.idempotence", "true"}, {"message.timeout.ms", std::to_string(delivery_ms)}};
+  all.insert(all.end(), fixed.begin(), fixed.end());
+  std::unique_ptr<KafkaWriter> writer(new KafkaWriter(settings, std::move(all)));
   TRY(writer->start());
   return writer;
 }
@@ -41,11 +41,7 @@ Status KafkaWriter::start() {
                              {"compression.codec", "lz4"},
                              {"message.max.bytes", "10000000"},  // the broker decides
                              {"queue.buffering.max.kbytes", "16384"}},
-                            {{"enable.idempotence", "true"},
-                             {"enable.gapless.guarantee", gapless_ ? "true" : "false"},
-                             // A record that times out may be followed by others; flush() has its own limit.
-                             {"message.timeout.ms", std::to_string(gapless_ ? 0 : delivery_ms)}},
-                            {this, on_error, nullptr, on_delivery});
+                            fixed_, {this, on_error, nullptr, on_delivery});
   if (!client) return std::move(client).error();
   client_ = std::move(*client);
   return Ok{};
@@ -55,12 +51,25 @@ KafkaWriter::~KafkaWriter() {
   if (client_) rd_kafka_purge(client_.get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
 }
 
+void KafkaWriter::on_error(rd_kafka_t*, int error, const char* reason, void* opaque) {
+  note_error(error, reason, static_cast<KafkaWriter*>(opaque)->trouble_);
+}
+
+// Why requests time out, such as a refused login, in parentheses.
+std::string KafkaWriter::cause() {
+  rd_kafka_poll(client_.get(), 0);
+  return trouble_.empty() ? "" : fmt::format(" ({})", trouble_);
+}
+
 void KafkaWriter::on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
   auto& self = *static_cast<KafkaWriter*>(opaque);
-  if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR || !self.failure_.empty()) return;
+  if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) return self.trouble_.clear();
+  self.failing_.push_back(reinterpret_cast<std::size_t>(message->_private));
+  if (!self.failure_.empty()) return;
   self.failure_ =
       fmt::format("write to topic {}: {}", rd_kafka_topic_name(message->rkt), rd_kafka_err2str(message->err));
-  self.too_large_ = message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE;
+  self.too_large_ =
+      message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE || message->err == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE;
 }
 
 void KafkaWriter::drop() {
@@ -71,24 +80,26 @@ void KafkaWriter::drop() {
 Status KafkaWriter::send(const std::string& topic, std::optional<std::string_view> key,
                          std::optional<std::string_view> value, const std::vector<Header>& headers,
                          const Record* copied) {
-  // An idempotent producer never recovers from a fatal error. flush() fails if the old one had records left.
+  return send(topic, Outgoing{.key = key, .value = value, .copied = copied}, headers);
+}
+
+// An idempotent producer never recovers from a fatal error. flush() fails if the old one had records left.
+Status KafkaWriter::replace_if_broken() {
+  if (rd_kafka_fatal_error(client_.get(), nullptr, 0) == RD_KAFKA_RESP_ERR_NO_ERROR) return Ok{};
   std::array<char, 256> fatal{};
-  if (!gapless_ && rd_kafka_fatal_error(client_.get(), fatal.data(), fatal.size()) != RD_KAFKA_RESP_ERR_NO_ERROR) {
-    LOG(warning, "kafka: {}; opening another producer", fatal.data());
-    drop();
-    TRY(start());
-  }
-  rd_kafka_headers_t* all = nullptr;
-  if (copied != nullptr && copied->owner) {
-    rd_kafka_headers_t* theirs = nullptr;
-    const auto* message = static_cast<const rd_kafka_message_t*>(copied->owner.get());
-    if (rd_kafka_message_headers(message, &theirs) == RD_KAFKA_RESP_ERR_NO_ERROR) all = rd_kafka_headers_copy(theirs);
-  }
-  if (all == nullptr) all = rd_kafka_headers_new(headers.size());
-  for (const auto& [name, text] : headers)
-    rd_kafka_header_add(all, name.c_str(), static_cast<ssize_t>(name.size()), text.data(),
-                        static_cast<ssize_t>(text.size()));
-  std::array<rd_kafka_vu_t, 5> parts{};
+  rd_kafka_fatal_error(client_.get(), fatal.data(), fatal.size());
+  for (const auto& property : fixed_)
+    if (property.first == "transactional.id" || property.first == "enable.gapless.guarantee")
+      return Error{Code::closed, fmt::format("kafka: {}", fatal.data())};
+  LOG(warning, "kafka: {}; opening another producer", fatal.data());
+  drop();
+  return start();
+}
+
+Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const std::vector<Header>& headers) {
+  TRY(replace_if_broken());
+  rd_kafka_headers_t* all = make_headers(record.copied, headers);
+  std::array<rd_kafka_vu_t, 8> parts{};
   parts[0].vtype = RD_KAFKA_VTYPE_TOPIC;
   parts[0].u.cstr = topic.c_str();
   parts[1].vtype = RD_KAFKA_VTYPE_MSGFLAGS;
@@ -97,16 +108,22 @@ Status KafkaWriter::send(const std::string& topic, std::optional<std::string_vie
   parts[3].vtype = RD_KAFKA_VTYPE_VALUE;
   parts[4].vtype = RD_KAFKA_VTYPE_HEADERS;
   parts[4].u.headers = all;
+  parts[5].vtype = RD_KAFKA_VTYPE_PARTITION;
+  parts[5].u.i32 = record.partition;
+  parts[6].vtype = RD_KAFKA_VTYPE_TIMESTAMP;
+  parts[6].u.i64 = record.at_ms;
+  parts[7].vtype = RD_KAFKA_VTYPE_OPAQUE;
+  parts[7].u.ptr = reinterpret_cast<void*>(sent_);  // NOLINT(performance-no-int-to-ptr): a number, never dereferenced
   const auto refer = [](rd_kafka_vu_t& part, const std::optional<std::string_view>& text) {
     // A null pointer is a tombstone; an empty text is not.
     if (text) part.u.mem = {const_cast<char*>(text->empty() ? "" : text->data()), text->size()};
   };
-  refer(parts[2], key);
-  refer(parts[3], value);
+  refer(parts[2], record.key);
+  refer(parts[3], record.value);
   for (int tries = 0;; ++tries) {
-    const std::unique_ptr<rd_kafka_error_t, Release> failed(
+    const std::unique_ptr<rd_kafka_error_t, Release> refusal(
         rd_kafka_produceva(client_.get(), parts.data(), parts.size()));
-    const auto error = failed ? rd_kafka_error_code(failed.get()) : RD_KAFKA_RESP_ERR_NO_ERROR;
+    const auto error = refusal ? rd_kafka_error_code(refusal.get()) : RD_KAFKA_RESP_ERR_NO_ERROR;
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) break;  // the headers belong to the message now
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL || tries * 100 > delivery_ms) {
       rd_kafka_headers_destroy(all);
@@ -115,6 +132,7 @@ Status KafkaWriter::send(const std::string& topic, std::optional<std::string_vie
     }
     rd_kafka_poll(client_.get(), 100);
   }
+  ++sent_;
   rd_kafka_poll(client_.get(), 0);
   return Ok{};
 }
@@ -122,8 +140,11 @@ Status KafkaWriter::send(const std::string& topic, std::optional<std::string_vie
 Status KafkaWriter::flush() {
   const auto error = rd_kafka_flush(client_.get(), delivery_ms + 5'000);
   if (error && failure_.empty()) failure_ = fmt::format("write to the log: {}", rd_kafka_err2str(error));
+  if (!failure_.empty()) drop();
+  sent_ = 0;
+  undelivered_ = std::exchange(failing_, {});
   if (failure_.empty()) return Ok{};
-  drop();
+  if (!too_large_) failure_ += cause();
   return Error{std::exchange(too_large_, false) ? Code::full : Code::io, std::exchange(failure_, {})};
 }
 
@@ -137,14 +158,16 @@ Status KafkaWriter::ensure_topic(const std::string& topic, bool compacted) {
   const std::unique_ptr<rd_kafka_queue_t, Release> queue(rd_kafka_queue_new(client_.get()));
   const std::unique_ptr<rd_kafka_AdminOptions_t, Release> options(
       rd_kafka_AdminOptions_new(client_.get(), RD_KAFKA_ADMIN_OP_CREATETOPICS));
-  rd_kafka_AdminOptions_set_request_timeout(options.get(), request_ms, text.data(), text.size());
-  rd_kafka_AdminOptions_set_operation_timeout(options.get(), request_ms, text.data(), text.size());
+  rd_kafka_AdminOptions_set_request_timeout(options.get(), settings_.request_ms, text.data(), text.size());
+  rd_kafka_AdminOptions_set_operation_timeout(options.get(), settings_.request_ms, text.data(), text.size());
   std::array<rd_kafka_NewTopic_t*, 1> topics{wanted.get()};
   rd_kafka_CreateTopics(client_.get(), topics.data(), topics.size(), options.get(), queue.get());
-  const std::unique_ptr<rd_kafka_event_t, Release> event(rd_kafka_queue_poll(queue.get(), request_ms + 5'000));
+  const std::unique_ptr<rd_kafka_event_t, Release> event(
+      rd_kafka_queue_poll(queue.get(), settings_.request_ms + 5'000));
   if (!event) return Error{Code::timeout, fmt::format("create topic {}: no answer", topic)};
-  if (const auto error = rd_kafka_event_error(event.get()))
-    return Error{Code::io, fmt::format("create topic {}: {}", topic, rd_kafka_event_error_string(event.get()))};
+  if (rd_kafka_event_error(event.get()))
+    return Error{Code::io,
+                 fmt::format("create topic {}: {}{}", topic, rd_kafka_event_error_string(event.get()), cause())};
   std::size_t count = 0;
   const auto* const* results =
       rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event.get()), &count);
@@ -166,7 +189,8 @@ Status KafkaWriter::check_retention(const std::string& topic) {
   const std::unique_ptr<rd_kafka_queue_t, Release> queue(rd_kafka_queue_new(client_.get()));
   std::array<rd_kafka_ConfigResource_t*, 1> topics{wanted.get()};
   rd_kafka_DescribeConfigs(client_.get(), topics.data(), topics.size(), nullptr, queue.get());
-  const std::unique_ptr<rd_kafka_event_t, Release> event(rd_kafka_queue_poll(queue.get(), request_ms + 5'000));
+  const std::unique_ptr<rd_kafka_event_t, Release> event(
+      rd_kafka_queue_poll(queue.get(), settings_.request_ms + 5'000));
   if (!event) return Error{Code::timeout, fmt::format("look up settings of topic {}: no answer", topic)};
   if (rd_kafka_event_error(event.get()))
     return Error{Code::io,
@@ -187,4 +211,4 @@ Status KafkaWriter::check_retention(const std::string& topic) {
   return Ok{};
 }
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::rdkafka

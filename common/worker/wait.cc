@@ -1,4 +1,4 @@
-#include "connect/adapters/wait.h"
+#include "common/worker/wait.h"
 
 #include <poll.h>
 
@@ -6,7 +6,7 @@
 
 #include "common/io/loop.h"
 
-namespace edgelog::connect {
+namespace edgelog::worker {
 
 void wait_for(Duration wait, const std::atomic<bool>& stop) {
   const Instant end = io::boottime_now() + wait;
@@ -17,4 +17,4 @@ void wait_for(Duration wait, const std::atomic<bool>& stop) {
   }
 }
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::worker

@@ -1,5 +1,5 @@
 #pragma once
-// Takes a record's JSON object apart into a Row's fields. What it finds are views into memory of this reader, good
+// Takes a record's JSON object apart into fields. What it finds are views into memory of this reader, good
 // until clear(). simdjson stands behind it; it is included in reader.cc only. One thread.
 #include <cstddef>
 #include <deque>
@@ -9,19 +9,34 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "connect/core/row.h"
 
-namespace edgelog::connect {
+namespace edgelog::json {
 
-class JsonReader {
+enum class Kind : unsigned char { null, boolean, number, string, nested };
+
+struct Value {
+  Kind kind = Kind::null;
+  std::string_view text;  // a string without quotes and escapes; everything else as it stands in the record
+  std::string_view raw;   // as it stands in the record
+};
+
+struct Field {
+  std::string_view name;
+  Value value;
+};
+
+class Reader {
  public:
-  JsonReader();
-  ~JsonReader();
+  Reader();
+  ~Reader();
 
   // Forgets what was read, and makes room for `bytes` of `records` in one piece.
   void clear(std::size_t bytes, std::size_t records);
-  // Appends to `fields`. Code::invalid with the reason where `text` is not one JSON object in UTF-8.
+  // Appends to `fields`. Code::invalid with the reason where `text` is not one JSON object in UTF-8, or is
+  // nested more than 500 deep. A name that occurs twice is appended twice. To open a nested object, read its `raw`.
   Status read(std::string_view text, std::vector<Field>& fields);
+  // The same for one JSON array.
+  Status read_array(std::string_view text, std::vector<Value>& values);
 
  private:
   struct Parsers;  // simdjson's, and what takes their values apart
@@ -34,4 +49,4 @@ class JsonReader {
   std::deque<std::string> unescaped_;   // strings that were written with escapes
 };
 
-}  // namespace edgelog::connect
+}  // namespace edgelog::json

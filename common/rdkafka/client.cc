@@ -1,0 +1,82 @@
+#include "common/rdkafka/client.h"
+
+#include <fmt/ranges.h>
+
+#include <array>
+#include <future>
+#include <thread>
+
+#include "common/base/log.h"
+
+namespace edgelog::rdkafka {
+namespace {
+
+void write_log(const rd_kafka_t*, int, const char* facility, const char* text) {
+  LOG(debug, "librdkafka {}: {}", facility, text);
+}
+
+}  // namespace
+
+void DestroyClient::operator()(rd_kafka_t* client) const {
+  std::promise<void> destroyed;
+  const std::future<void> done = destroyed.get_future();
+  std::thread thread([client, promise = std::move(destroyed)]() mutable {
+    rd_kafka_destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+    promise.set_value();
+  });
+  done.wait_for(std::chrono::seconds(1)) == std::future_status::ready ? thread.join() : thread.detach();
+}
+
+Status check_properties(const KafkaProperties& properties) {
+  const std::unique_ptr<rd_kafka_conf_t, void (*)(rd_kafka_conf_t*)> conf(rd_kafka_conf_new(), rd_kafka_conf_destroy);
+  std::array<char, 512> error{};
+  for (const auto& [key, value] : properties) {
+    if (key == "partition.assignment.strategy" && value.find("cooperative") != std::string::npos)
+      return Error{Code::invalid, fmt::format("kafka.{}: expected range or roundrobin, got {}", key, value)};
+    if (key == "group.protocol" && value != "classic")
+      return Error{Code::invalid, fmt::format("kafka.{}: expected classic, got {}", key, value)};
+    if (key == "transactional.id")
+      return Error{Code::invalid, "kafka.transactional.id: remove it; several producers cannot share one"};
+    if (rd_kafka_conf_set(conf.get(), key.c_str(), value.c_str(), error.data(), error.size()) != RD_KAFKA_CONF_OK)
+      return Error{Code::invalid, fmt::format("kafka.{}: {}", key, error.data())};
+  }
+  return Ok{};
+}
+
+void note_error(int error, const char* reason, std::string& trouble) {
+  LOG(debug, "kafka: {}: {}", rd_kafka_err2name(static_cast<rd_kafka_resp_err_t>(error)), reason);
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !trouble.empty()) return;
+  trouble = reason;
+  if (error == RD_KAFKA_RESP_ERR__AUTHENTICATION && trouble.find("SCRAM") != std::string::npos &&
+      rd_kafka_version() < 0x020601ff)
+    trouble +=
+        fmt::format("; SCRAM with Apache Kafka 4 needs librdkafka 2.6.1, and this is {}", rd_kafka_version_str());
+}
+
+Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& settings, const KafkaProperties& defaults,
+                                const KafkaProperties& fixed, const KafkaCallbacks& callbacks) {
+  rd_kafka_conf_t* conf = rd_kafka_conf_new();
+  std::array<char, 512> error{};
+  const auto set = [&](const std::string& key, const std::string& value) {
+    return rd_kafka_conf_set(conf, key.c_str(), value.c_str(), error.data(), error.size()) == RD_KAFKA_CONF_OK;
+  };
+  bool good = set("client.id", settings.client_id) &&
+              set("bootstrap.servers", fmt::format("{}", fmt::join(settings.brokers, ",")));
+  for (const auto* properties : {&defaults, &settings.properties, &fixed})
+    for (const auto& [key, value] : *properties) good = good && set(key, value);
+  if (!good) {
+    rd_kafka_conf_destroy(conf);
+    return Error{Code::invalid, fmt::format("kafka: {}", error.data())};
+  }
+  rd_kafka_conf_set_opaque(conf, callbacks.opaque);
+  rd_kafka_conf_set_log_cb(conf, write_log);
+  if (callbacks.error != nullptr) rd_kafka_conf_set_error_cb(conf, callbacks.error);
+  if (callbacks.rebalance != nullptr) rd_kafka_conf_set_rebalance_cb(conf, callbacks.rebalance);
+  if (callbacks.delivery != nullptr) rd_kafka_conf_set_dr_msg_cb(conf, callbacks.delivery);
+  KafkaClient client(rd_kafka_new(type, conf, error.data(), error.size()));
+  if (client) return client;
+  rd_kafka_conf_destroy(conf);
+  return Error{Code::invalid, fmt::format("kafka: {}", error.data())};
+}
+
+}  // namespace edgelog::rdkafka
