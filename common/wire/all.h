@@ -33,6 +33,17 @@
 #include "common/wire/sasl_authenticate.h"
 #include "common/wire/sasl_handshake.h"
 #include "common/wire/sync_group.h"
+#include "common/wire/add_partitions_to_txn.h"
+#include "common/wire/add_offsets_to_txn.h"
+#include "common/wire/end_txn.h"
+#include "common/wire/write_txn_markers.h"
+#include "common/wire/txn_offset_commit.h"
+#include "common/wire/describe_acls.h"
+#include "common/wire/describe_client_quotas.h"
+#include "common/wire/describe_quorum.h"
+#include "common/wire/describe_producers.h"
+#include "common/wire/describe_transactions.h"
+#include "common/wire/list_transactions.h"
 
 namespace edgelog::wire {
 
@@ -69,6 +80,17 @@ void for_each_api(Visit&& visit) {
   visit.template operator()<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>();
   visit.template operator()<DescribeClusterRequest, DescribeClusterResponse>();
   visit.template operator()<DeleteRecordsRequest, DeleteRecordsResponse>();
+  visit.template operator()<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>();
+  visit.template operator()<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>();
+  visit.template operator()<EndTxnRequest, EndTxnResponse>();
+  visit.template operator()<WriteTxnMarkersRequest, WriteTxnMarkersResponse>();
+  visit.template operator()<TxnOffsetCommitRequest, TxnOffsetCommitResponse>();
+  visit.template operator()<DescribeAclsRequest, DescribeAclsResponse>();
+  visit.template operator()<DescribeClientQuotasRequest, DescribeClientQuotasResponse>();
+  visit.template operator()<DescribeQuorumRequest, DescribeQuorumResponse>();
+  visit.template operator()<DescribeProducersRequest, DescribeProducersResponse>();
+  visit.template operator()<DescribeTransactionsRequest, DescribeTransactionsResponse>();
+  visit.template operator()<ListTransactionsRequest, ListTransactionsResponse>();
   visit.template operator()<SaslHandshakeRequest, SaslHandshakeResponse>();
   visit.template operator()<SaslAuthenticateRequest, SaslAuthenticateResponse>();
 }

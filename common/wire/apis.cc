@@ -41,6 +41,17 @@ constexpr std::array table{
     list_partition_reassignments_api,
     offset_delete_api,
     describe_cluster_api,
+    add_partitions_to_txn_api,
+    add_offsets_to_txn_api,
+    end_txn_api,
+    write_txn_markers_api,
+    txn_offset_commit_api,
+    describe_acls_api,
+    describe_client_quotas_api,
+    describe_quorum_api,
+    describe_producers_api,
+    describe_transactions_api,
+    list_transactions_api,
 };
 
 }  // namespace

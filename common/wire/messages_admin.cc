@@ -13,6 +13,9 @@
 #include "common/wire/list_partition_reassignments.h"
 #include "common/wire/sasl_authenticate.h"
 #include "common/wire/sasl_handshake.h"
+#include "common/wire/describe_acls.h"
+#include "common/wire/describe_client_quotas.h"
+#include "common/wire/describe_quorum.h"
 
 namespace edgelog::wire {
 
@@ -72,5 +75,20 @@ template bool decode(Bytes, Version, SaslAuthenticateRequest&);
 template void encode(const SaslAuthenticateRequest&, Version, Buffer&);
 template bool decode(Bytes, Version, SaslAuthenticateResponse&);
 template void encode(const SaslAuthenticateResponse&, Version, Buffer&);
+
+template bool decode(Bytes, Version, DescribeAclsRequest&);
+template void encode(const DescribeAclsRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, DescribeAclsResponse&);
+template void encode(const DescribeAclsResponse&, Version, Buffer&);
+
+template bool decode(Bytes, Version, DescribeClientQuotasRequest&);
+template void encode(const DescribeClientQuotasRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, DescribeClientQuotasResponse&);
+template void encode(const DescribeClientQuotasResponse&, Version, Buffer&);
+
+template bool decode(Bytes, Version, DescribeQuorumRequest&);
+template void encode(const DescribeQuorumRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, DescribeQuorumResponse&);
+template void encode(const DescribeQuorumResponse&, Version, Buffer&);
 
 }  // namespace edgelog::wire

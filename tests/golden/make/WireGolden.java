@@ -59,6 +59,7 @@ public class WireGolden {
       case "INT16": { short v = (short) random.nextInt(); text.append(v); return v; }
       case "INT32": { int v = random.nextInt(); text.append(v); return v; }
       case "INT64": { long v = random.nextLong(); text.append(v); return v; }
+      case "FLOAT64": { int v = random.nextInt(1000); text.append(v + ".000000"); return (double) v; }
       case "UUID": {
         Uuid u = new Uuid(random.nextLong(), random.nextLong());
         text.append("0x").append(String.format("%016x%016x", u.getMostSignificantBits(), u.getLeastSignificantBits()));

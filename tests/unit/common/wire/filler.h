@@ -26,7 +26,7 @@ class Filler {
   void fill(T& f, bool null) {
     if constexpr (std::is_same_v<T, bool>)
       f = random_.chance(1, 2);
-    else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>)
+    else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>)
       f = static_cast<T>(random_.next());
     else if constexpr (detail::is_strong<T>)
       f = T{static_cast<typename T::rep>(random_.next())};

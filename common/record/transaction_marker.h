@@ -1,0 +1,24 @@
+#pragma once
+// The control batch that commits or aborts a producer's transaction in one partition (KIP-98).
+#include <optional>
+
+#include "common/record/batch.h"
+
+namespace edgelog::record {
+
+struct TransactionMarker {
+  ProducerId producer;
+  ProducerEpoch epoch;
+  bool commit = false;
+  LeaderEpoch coordinator_epoch{-1};
+  // Offset of the coordinator's Prepare record, stored in the record header `edgelog.decision`. It grows with each
+  // transaction of a producer, so a partition recognises a repeated marker. -1: an operator's abort.
+  Offset decision{-1};
+  bool operator==(const TransactionMarker&) const = default;
+};
+
+Buffer marker_batch(const TransactionMarker& marker, std::int64_t timestamp_ms, Compressor& compressor);
+// Nothing if `batch` is damaged or is no transaction marker.
+std::optional<TransactionMarker> parse_marker(Bytes batch);
+
+}  // namespace edgelog::record

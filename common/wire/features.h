@@ -1,0 +1,17 @@
+#pragma once
+// Features whose data an older broker would misread. Brokers name them to each other, in the cluster's metadata and
+// in their data directories. A cluster enables one only when all of its brokers support it.
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+namespace edgelog::wire {
+
+inline constexpr std::string_view transactions_feature = "transactions";
+inline constexpr std::array supported_features{transactions_feature};
+
+constexpr bool supports_feature(std::string_view name) {
+  return std::find(supported_features.begin(), supported_features.end(), name) != supported_features.end();
+}
+
+}  // namespace edgelog::wire
