@@ -35,11 +35,20 @@ struct Config {
   Duration idle_max = seconds(600);
   Duration rebalance_delay = milliseconds(500), session_timeout_min = seconds(6), session_timeout_max = seconds(1800);
   Duration offsets_retention = seconds(7 * 86'400);
+  broker::transaction::Settings transactions;
   std::vector<std::string> cluster;
   std::string cluster_secret;
 };
 
 using Cluster = std::optional<broker::ClusterConfig>;
+
+void describe_transactions(config::Settings& settings, Config& config) {
+  settings.add("transaction.timeout_max", config.transactions.timeout_max,
+               "longest transaction timeout that a producer may ask for",
+               "Flink's default timeout; Kafka allows 15 minutes");
+  settings.add("transaction.id_retention", config.transactions.id_retention,
+               "time that an unused transactional id is kept", "as Kafka");
+}
 
 void describe_cluster(config::Settings& settings, Config& config) {
   settings.add("cluster", config.cluster,
@@ -146,6 +155,7 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   made.groups.session_timeout_min = config.session_timeout_min;
   made.groups.session_timeout_max = config.session_timeout_max;
   made.groups.offsets_retention = config.offsets_retention;
+  made.transactions = config.transactions;
   return made;
 }
 
@@ -193,6 +203,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   const Status recovered = node.recover(
       **disk, broker_settings(config, where, cluster), store, broker::handler_table(), random_seed(),
       [](const Error& error) {
+        if (error.code == Code::unsupported) _exit(fail("stopping; this broker needs an upgrade", error));
         LOG(error, "disk failure; stopping: {}", error.what);
         _exit(exit_sync_failed);
       },
@@ -245,6 +256,7 @@ int main(int argc, char** argv) {
        "Stores topics as durable logs and serves them to Kafka clients.",
        {"edgelog-broker --data /var/lib/edgelog --listen 0.0.0.0:9092 --advertised log.example:9092"}});
   describe(settings, config);
+  describe_transactions(settings, config);
   describe_cluster(settings, config);
   settings.check([&config]() -> Status {
     auto checked = endpoints(config);

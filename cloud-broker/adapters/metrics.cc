@@ -42,6 +42,25 @@ void list_requests(MetricList& list, const BrokerMetrics& m) {
   list.add("edgelog_broker_offset_commits_total", "offsets committed by groups", m.offset_commits);
 }
 
+void list_transactions(MetricList& list, const BrokerMetrics& m) {
+  const std::string ended = "edgelog_broker_transactions_total", help = "transactions completed by this coordinator";
+  list.add(ended, help, m.transactions_committed, {{"result", "commit"}});
+  list.add(ended, help, m.transactions_aborted, {{"result", "abort"}});
+  list.add("edgelog_broker_transaction_timeouts_total", "transactions aborted after their timeout",
+           m.transactions_timed_out);
+  list.add("edgelog_broker_transactional_ids", "transactional ids that this broker coordinates", m.transactional_ids);
+  list.add("edgelog_broker_open_transactions", "transactions that are ongoing or lack markers", m.open_transactions);
+  const auto age = [&m] {
+    const std::int64_t start = m.oldest_transaction_start_ms.value();
+    return start == 0 ? 0.0 : static_cast<double>(std::max<std::int64_t>(0, io::wall_now().value() - start)) / 1000;
+  };
+  list.add({"edgelog_broker_oldest_transaction_seconds",
+            "age of the oldest open transaction; read_committed consumers wait for it",
+            {},
+            false,
+            age});
+}
+
 void list_store(MetricList& list, const StoreMetrics& m) {
   list.add("edgelog_broker_rounds_total", "commit rounds: one sync for what a turn appended", m.rounds);
   list.add("edgelog_broker_journal_bytes_total", "bytes written to the journal", m.journal_bytes);
@@ -70,6 +89,7 @@ void list_store(MetricList& list, const StoreMetrics& m) {
 void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
   list_connections(list, node.connections());
   list_requests(list, node.shard().metrics());
+  list_transactions(list, node.shard().metrics());
   list_store(list, node.shard().store().metrics());
   const std::string times = "edgelog_broker_request_seconds";
   const std::string help = "from the last byte of a request to its answer; a Fetch may wait for data";
@@ -79,6 +99,7 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 }
 
 void watch_readiness(Shard& shard, io::Readiness& readiness) {
+  readiness.note("transactions", shard.notes());
   const StoreMetrics& metrics = shard.store().metrics();
   if (shard.store().full()) {
     readiness.set("disk", "full: appends are refused until space returns");

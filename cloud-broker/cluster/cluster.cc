@@ -82,7 +82,8 @@ Listener::Events Cluster::listener_events() {
                          [&](const ProducersResponse& response) { state_->listener.answer(asked, response); });
       },
       [this](NodeId from, const LagRequest& request) { state_->health.reported(ports_.timer.now(), from, request); },
-      [this](ConnectionId connection) { state_->followers.closed(connection); }};
+      [this](ConnectionId connection) { state_->followers.closed(connection); },
+      [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); }};
 }
 
 Replicas::Events Cluster::replica_events() {
@@ -96,6 +97,10 @@ Replicas::Events Cluster::replica_events() {
 }
 
 ProveResponse Cluster::admit(const Introduction& peer) {
+  for (const std::string& feature : state_->store.identity().features)
+    if (std::ranges::count(peer.features, feature) == 0)
+      return {fmt::format("The cluster uses {}, which broker {} lacks. Upgrade it.", feature, peer.node.value()),
+              false};
   if (std::string twin = state_->listener.twin_of(peer); !twin.empty()) return {std::move(twin), false};
   // A broker whose own data is old does not know who was replaced since.
   if (!self_.observes && state_->known.outdated(peer)) return {"Its data is older than what it had before.", true};
@@ -325,6 +330,13 @@ void Cluster::forward(const std::string& client_host, Bytes frame, Answer answer
         if (response == nullptr || !response->answered) return answer(std::nullopt);
         answer(Buffer(response->frame.begin(), response->frame.end()));
       });
+}
+
+// On the control connection, where nothing waits for a disk.
+void Cluster::send(NodeId to, const TransactionMail& mail) {
+  if (!state_->peers.heard(to)) return;
+  state_->peers.at(to).control->call<TransactionsRequest, TransactionsResponse>(
+      {mail}, ports_.timer.now() + forward_timeout, [](const TransactionsResponse*) {});
 }
 
 void Cluster::leave(std::function<void()> done) {

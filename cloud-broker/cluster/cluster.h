@@ -40,6 +40,8 @@ class Cluster final : public Replication, public Service {
   bool start_committed(const PartitionId& partition, Offset start) const override;
   void end_of_turn() override;
   void forward(const std::string& client_host, Bytes frame, Answer answer) override;
+  void send(NodeId to, const TransactionMail& mail) override;
+  bool supports(NodeId peer, std::string_view feature) const override;
   void leave(std::function<void()> done) override;
   void prefer(const std::vector<PartitionId>& partitions) override;
   void stop() override;
@@ -68,6 +70,7 @@ class Cluster final : public Replication, public Service {
   Leading leading(const PartitionId& partition) const override;
   Leader leader(const PartitionId& partition) const override;
   bool in_sync(const PartitionId& partition, NodeId replica) const override;
+  Offset follower_end(const PartitionId& partition, NodeId follower) const override;
 
   void opened(ConnectionId connection, const std::string& peer_host) override;
   void request(ConnectionId connection, Ticket ticket, MutableBytes request) override;

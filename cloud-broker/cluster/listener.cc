@@ -9,8 +9,8 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::array apis{&hello_api,     &prove_api,   &ping_api,      &votes_api,
-                          &replicate_api, &forward_api, &producers_api, &lag_api};
+constexpr std::array apis{&hello_api,   &prove_api,     &ping_api, &votes_api, &replicate_api,
+                          &forward_api, &producers_api, &lag_api,  &about_api, &transactions_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
 }  // namespace
 
@@ -52,6 +52,14 @@ void Listener::request(ConnectionId id, Ticket ticket, MutableBytes request) {
   asked.correlation_id = header.correlation_id;
   if (header.key == wire::api_versions_api.key) return offer_versions(asked);
   Connection& connection = connections_.at(id);
+  if (header.key == about_api.key) {
+    return take<About>(asked, body, [&](const About& said) {
+      connection.features = About::ours().features;
+      std::erase_if(connection.features,
+                    [&](const auto& name) { return std::ranges::count(said.features, name) == 0; });
+      answer(asked, About::ours());
+    });
+  }
   if (header.key == hello_api.key) {
     return take<HelloRequest>(asked, body, [&](const HelloRequest& said) { hello(asked, connection, said); });
   }
@@ -82,6 +90,7 @@ void Listener::offer_versions(const Asked& asked) {
 void Listener::hello(const Asked& asked, Connection& connection, const HelloRequest& request) {
   connection.proved = false;
   connection.theirs = request.from;
+  connection.theirs->features = connection.features;
   connection.mine = self_.introduction();
   const Proof proof = prove(self_.secret, Side::server, *connection.theirs, *connection.mine);
   answer(asked, HelloResponse{*connection.mine, proof});
@@ -126,6 +135,11 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
       return take<LagRequest>(asked, body, [&](const LagRequest& lags) {
         answer(asked, LagResponse{});
         events_.lags(asked.peer, lags);
+      });
+    case transactions_api.key:
+      return take<TransactionsRequest>(asked, body, [&](const TransactionsRequest& request) {
+        answer(asked, TransactionsResponse{});
+        events_.transactions(asked.peer, request.mail);
       });
     default: return refuse(asked, "unknown request");
   }

@@ -32,6 +32,7 @@ class Listener final : public Service {
     std::function<void(const Asked&, const ProducersRequest&)> producers;
     std::function<void(NodeId, const LagRequest&)> lags;
     std::function<void(ConnectionId)> closed;
+    std::function<void(NodeId, const TransactionMail&)> transactions = {};
   };
   // All outlive it.
   Listener(const Self& self, Clients& clients, const Timer& timer, Events events);
@@ -52,6 +53,7 @@ class Listener final : public Service {
   struct Connection {
     std::string host;
     std::optional<Introduction> theirs, mine;  // once it has said hello
+    std::vector<std::string> features;
     bool proved = false;
     Instant pinged{};
   };

@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "cloud-broker/log/manifest.h"
+#include "cloud-broker/server/transaction_mail.h"
 #include "common/raft/core.h"
+#include "common/wire/features.h"
 #include "common/wire/message.h"
 
 namespace edgelog::broker::cluster {
@@ -20,6 +22,8 @@ inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .firs
 inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 0};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
 inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
+inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 0};
+inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -36,6 +40,7 @@ struct Introduction {
   std::int32_t client_port = 0;
   Stage stage{};
   Uuid nonce{};
+  std::vector<std::string> features = {};  // from About; not part of Hello
   static void describe(auto& v, auto& m) {
     v.field(m.cluster_id);
     v.field(m.node);
@@ -260,6 +265,25 @@ struct ForwardResponse {
     v.field(m.answered);
     v.field(m.frame);
   }
+};
+
+// Request and response: the features that the sender supports. It precedes Hello; older brokers do not know it.
+struct About {
+  static constexpr const wire::Api& api = about_api;
+  std::vector<std::string> features;
+  static About ours() { return {{wire::supported_features.begin(), wire::supported_features.end()}}; }
+  static void describe(auto& v, auto& m) { v.field(m.features); }
+};
+
+struct TransactionsRequest {
+  static constexpr const wire::Api& api = transactions_api;
+  TransactionMail mail;
+  static void describe(auto& v, auto& m) { v.field(m.mail); }
+};
+
+struct TransactionsResponse {
+  static constexpr const wire::Api& api = transactions_api;
+  static void describe(auto&, auto&) {}
 };
 
 }  // namespace edgelog::broker::cluster

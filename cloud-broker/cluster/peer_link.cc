@@ -31,6 +31,10 @@ PeerLink::PeerLink(const Self& self, NodeId peer, Links& links, Timer& timer, st
 }
 
 void PeerLink::link_ready(client::BrokerLink&) {
+  features_.clear();
+  ask<About, About>(About::ours(), timer_.now() + hello_timeout, [this](const About* answer) {
+    if (answer != nullptr) features_ = answer->features;
+  });
   const Introduction mine = self_.introduction();
   ask<HelloRequest, HelloResponse>({mine}, timer_.now() + hello_timeout, [this, mine](const HelloResponse* answer) {
     if (answer != nullptr) judge(mine, *answer);
@@ -38,7 +42,8 @@ void PeerLink::link_ready(client::BrokerLink&) {
 }
 
 void PeerLink::judge(const Introduction& mine, const HelloResponse& answer) {
-  const Introduction& peer = answer.from;
+  Introduction peer = answer.from;
+  peer.features = features_;
   if (!proves(answer.proof, prove(self_.secret, Side::server, mine, peer)))
     return refuse("it has another cluster_secret");
   // A broker that is empty takes over the id of the cluster that it finds.

@@ -52,8 +52,9 @@ class PeerLink final : public client::LinkOwner {
   const NodeId peer_id_;
   Timer& timer_;
   Events events_;
-  std::optional<Introduction> peer_;  // once it has proved itself
-  std::string complaint_;             // the last one that was logged
+  std::optional<Introduction> peer_;   // once it has proved itself
+  std::string complaint_;              // the last one that was logged
+  std::vector<std::string> features_;  // of the peer on this connection
   client::BrokerLink link_;
 };
 

@@ -85,6 +85,17 @@ Cluster::Metrics Cluster::metrics() const {
   return {state_->health.metrics(), state_->fetcher.metrics(), state_->replicas.elections()};
 }
 
+bool Cluster::supports(NodeId peer, std::string_view feature) const {
+  const auto found = state_->peers.all().find(peer);
+  return found != state_->peers.all().end() && std::ranges::count(found->second.known.features, feature) > 0;
+}
+
+Offset Cluster::follower_end(const PartitionId& partition, NodeId follower) const {
+  const Replica* const replica = state_->replicas.find(partition);
+  if (replica == nullptr || !replica->progress.contains(follower)) return Offset{-1};
+  return replica->progress.at(follower).end.value_or(Offset{-1});
+}
+
 bool Cluster::in_sync(const PartitionId& partition, NodeId replica) const {
   return state_->health.in_sync(partition, leader(partition).node, replica);
 }

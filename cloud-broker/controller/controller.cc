@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/bytes.h"
+#include "common/wire/reserved_topics.h"
 
 namespace edgelog::broker {
 
@@ -149,6 +150,22 @@ MetadataDecision Controller::create_offsets_topic(const Uuid& fresh) const {
           TopicRecord{offsets_topic, TopicRecord::Value{fresh, count, config, place(fresh, 0, count, -1)}}};
 }
 
+MetadataDecision Controller::create_transaction_topic() const {
+  if (find(transaction_topic) != nullptr) return refuse(ErrorCode::topic_already_exists, {});
+  // Small segments, since a new coordinator reads all that is not compacted.
+  const TopicConfig config{{"cleanup.policy", "compact"}, {"segment.bytes", "16777216"}};
+  const Uuid& id = wire::transaction_topic_id;
+  const TopicRecord::Value topic{id, transaction_partitions, config, place(id, 0, transaction_partitions, -1)};
+  return {ErrorCode::none, {}, TopicRecord{transaction_topic, topic}};
+}
+
+bool Controller::is_internal(const std::string& topic) const {
+  if (topic != transaction_topic) return topic == offsets_topic || topic == metadata_topic;
+  // Earlier versions let clients create a topic of this name. It stays theirs.
+  const Topic* const existing = find(topic);
+  return existing == nullptr || existing->id == wire::transaction_topic_id;
+}
+
 MetadataDecision Controller::remove(const std::string& name) const {
   if (find(name) == nullptr)
     return refuse(ErrorCode::unknown_topic_or_partition, "This server does not host this topic.");
@@ -260,6 +277,7 @@ MetadataRecord Controller::claim_producer_ids() const {
 }
 
 void Controller::replay(const MetadataRecord& record) {
+  if (const auto* feature = std::get_if<FeatureRecord>(&record)) return void(features_.insert(feature->name));
   if (const auto* ids = std::get_if<ProducerIdsRecord>(&record)) {
     next_id_ = std::max(next_id_, claimed_);
     claimed_ = ids->next;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,8 @@ inline constexpr Uuid metadata_topic_id{
     std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0},
     std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{0}, std::byte{1}};
 
-inline bool is_internal(const std::string& topic) { return topic == offsets_topic || topic == metadata_topic; }
+inline constexpr const char* transaction_topic = "__transaction_state";
+inline constexpr std::int32_t transaction_partitions = 8;  // fixed: it decides which one holds an id
 
 struct ControllerSettings {
   std::int32_t default_partitions = 1;  // Kafka's num.partitions
@@ -68,6 +70,7 @@ class Controller {
   MetadataDecision create(const NewTopic& wanted, const Uuid& fresh) const;
   // __consumer_offsets, which clients may not create.
   MetadataDecision create_offsets_topic(const Uuid& fresh) const;
+  MetadataDecision create_transaction_topic() const;  // likewise
   MetadataDecision remove(const std::string& topic) const;
   // `chosen`: replicas for each of those that are added; none: any.
   MetadataDecision add_partitions(const std::string& topic, std::int32_t count, const Replicas& chosen = {}) const;
@@ -92,6 +95,9 @@ class Controller {
 
   const Topic* find(const std::string& name) const;
   const Topic* find(const Uuid& id) const;
+  // Whether only brokers may create, write and delete it.
+  bool is_internal(const std::string& topic) const;
+  const std::set<std::string, std::less<>>& features() const { return features_; }
   const std::map<std::string, Topic>& topics() const { return topics_; }
   const ControllerSettings& settings() const { return settings_; }
 
@@ -104,6 +110,7 @@ class Controller {
   ControllerSettings settings_;
   std::map<std::string, Topic> topics_;
   std::map<Uuid, std::string> names_;
+  std::set<std::string, std::less<>> features_;
   std::map<std::string, std::string> collisions_;  // what a topic's name may not collide with, to the name
   std::int64_t partitions_ = 0;
   ProducerId next_id_{0}, claimed_{0};  // [next_id_, claimed_) is ours to hand out

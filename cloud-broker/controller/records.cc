@@ -3,12 +3,13 @@
 #include <vector>
 
 #include "common/wire/codec.h"
+#include "common/wire/features.h"
 
 namespace edgelog::broker {
 
 namespace {
 
-enum class Kind : std::uint8_t { topic = 1, producer_ids = 2 };
+enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3 };
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
 constexpr std::uint8_t assigned_version = 3;    // and got them later
@@ -130,6 +131,8 @@ EncodedMetadata encode(const MetadataRecord& record) {
     out.value = bytes_of(message);
     return out;
   }
+  if (const auto* feature = std::get_if<FeatureRecord>(&record))
+    return {bytes_of(KeyMessage{format_version, Kind::feature, feature->name}), Buffer(1, std::byte{format_version})};
   const auto& ids = std::get<ProducerIdsRecord>(record);
   return {bytes_of(KeyMessage{format_version, Kind::producer_ids, {}}),
           bytes_of(ProducerIdsMessage{format_version, ids.next})};
@@ -140,6 +143,10 @@ std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> va
   if (!parse(key, parsed)) return std::nullopt;
   switch (parsed.kind) {
     case Kind::topic: return decode_topic(std::move(parsed.name), value);
+    case Kind::feature:
+      if (!value || value->size() != 1 || (*value)[0] != std::byte{format_version}) return std::nullopt;
+      if (!wire::supports_feature(parsed.name)) return std::nullopt;
+      return FeatureRecord{std::move(parsed.name)};
     case Kind::producer_ids: {
       ProducerIdsMessage message;
       if (!value || !parse(*value, message)) return std::nullopt;

@@ -49,7 +49,13 @@ struct ProducerIdsRecord {
   bool operator==(const ProducerIdsRecord&) const = default;
 };
 
-using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord>;
+// The feature (common/wire/features.h) is enabled, for good.
+struct FeatureRecord {
+  std::string name;
+  bool operator==(const FeatureRecord&) const = default;
+};
+
+using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord>;
 
 struct EncodedMetadata {
   Buffer key;

@@ -106,21 +106,34 @@ void Coordinator::phase_expired(At at, Group& group, Effects& effects) {
   member_gone(at, group, effects);
 }
 
-void Coordinator::replay(const Record& record) {
+void Coordinator::replay(const Record& record, ProducerId producer) {
   tombstones_ += std::visit([](const auto& each) { return each.value ? 0U : 1U; }, record);
-  if (const auto* offset = std::get_if<OffsetRecord>(&record)) return replay_offset(*offset);
+  if (const auto* offset = std::get_if<OffsetRecord>(&record)) return replay_offset(*offset, producer);
   replay_group(std::get<GroupRecord>(record));
 }
 
-void Coordinator::replay_offset(const OffsetRecord& record) {
+void Coordinator::replay_offset(const OffsetRecord& record, ProducerId producer) {
+  if (producer == no_producer) pending_.supersede(record.key);
   const auto& [name, topic, partition] = record.key;
   if (!record.value) {
     if (Group* group = find(name)) group->offsets.erase({topic, partition});
     return;
   }
-  Group& group = groups_[name];  // what is in the log is taken, beyond the limit too
-  group.id = name;
+  Group& group = replayed_group(name);
+  if (producer != no_producer) return pending_.add(producer, record.key, *record.value);
   group.offsets[{topic, partition}] = *record.value;
+}
+
+void Coordinator::end_transaction(ProducerId producer, bool commit) {
+  for (auto& [key, offset] : pending_.end(producer, commit))
+    replayed_group(key.group).offsets[{key.topic, key.partition}] = std::move(offset);
+}
+
+// Ignores groups_max: the log already has the group.
+Group& Coordinator::replayed_group(const std::string& id) {
+  Group& group = groups_[id];
+  group.id = id;
+  return group;
 }
 
 // Sets the group to what the record says, and keeps of its members what lives in memory only.
@@ -199,7 +212,13 @@ ErrorCode Coordinator::remove(At, const std::string& id, Effects& effects) {
   const Group* group = find(id);
   if (group == nullptr) return ErrorCode::group_id_not_found;
   if (!group->members.empty() || !group->is<Empty>()) return ErrorCode::non_empty_group;
+  std::vector<OffsetKey> keys = pending_.keys_of(id);
   std::size_t bytes = 0;
+  for (OffsetKey& key : keys) {
+    bytes += offset_record_bytes(id, key.topic);
+    if (bytes > settings_.step_bytes_max) return ErrorCode::coordinator_not_available;
+    effects.records.push_back(OffsetRecord{std::move(key), std::nullopt});
+  }
   for (const auto& [key, offset] : group->offsets) {
     bytes += offset_record_bytes(id, key.first);
     if (bytes > settings_.step_bytes_max) return ErrorCode::coordinator_not_available;

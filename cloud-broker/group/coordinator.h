@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cloud-broker/group/group.h"
+#include "cloud-broker/group/pending_offsets.h"
 #include "cloud-broker/group/timers.h"
 #include "cloud-broker/group/types.h"
 #include "common/base/prng.h"
@@ -36,6 +37,8 @@ class Coordinator {
   // Nothing where nothing is committed. Valid until the next step.
   const CommittedOffset* committed(const std::string& group, const std::string& topic, PartitionIndex partition) const;
   const Offsets* committed(const std::string& group) const;
+  // Whether an open transaction may still change it.
+  bool pending(const OffsetKey& key) const { return pending_.contains(key); }
 
   std::vector<Listed> list() const;
   Described describe(const std::string& group) const;
@@ -49,8 +52,9 @@ class Coordinator {
   // A topic is gone: so are all offsets committed for it.
   void topic_removed(const std::string& topic, Effects& effects);
 
-  // The only function that changes what outlives a restart.
-  void replay(const Record& record);
+  // Only these two change what outlives a restart. The offsets of a `producer` are pending until its marker.
+  void replay(const Record& record, ProducerId producer = no_producer);
+  void end_transaction(ProducerId producer, bool commit);
   // After the last record of a restart.
   void loaded(At at);
   // Time has passed: sessions, rebalances, pending ids, old offsets.
@@ -99,6 +103,7 @@ class Coordinator {
 
   // offsets.cc
   ErrorCode check_commit(At at, Group* group, const CommitRequest& request);
+  ErrorCode check_transactional_commit(const Group* group, const Who& who) const;
   void expire_offsets(At at, Effects& effects);
   bool expire_offsets_of(At at, const Group& group, std::size_t& bytes, Effects& effects) const;
   bool offset_expired(const Group& group, const std::string& topic, const CommittedOffset& offset, WallMillis wall,
@@ -108,7 +113,8 @@ class Coordinator {
   void fire(At at, const Timers::About& about, Effects& effects);
   void session_expired(At at, Group& group, Member& member, Effects& effects);
   void phase_expired(At at, Group& group, Effects& effects);
-  void replay_offset(const OffsetRecord& record);
+  void replay_offset(const OffsetRecord& record, ProducerId producer);
+  Group& replayed_group(const std::string& id);
   void replay_group(const GroupRecord& record);
 
   Settings settings_;
@@ -116,6 +122,7 @@ class Coordinator {
   Timers timers_;
   Timers::Handle offsets_timer_;
   std::map<std::string, Group> groups_;
+  PendingOffsets pending_;
   std::size_t held_bytes_ = 0;  // of members, at least what they hold
   // Where the expiry of offsets goes on; and of the tombstones that were replayed, how many there are if the log took
   // the last ones.

@@ -16,8 +16,19 @@ void refuse_too_large(std::vector<ErrorCode>& errors) {
 
 }  // namespace
 
+// KIP-447. Producers need not name a member, and cannot handle REBALANCE_IN_PROGRESS.
+ErrorCode Coordinator::check_transactional_commit(const Group* group, const Who& who) const {
+  if (pending_.size() >= settings_.offsets_max) return ErrorCode::coordinator_not_available;
+  if (group == nullptr) return who.generation < 0 ? ErrorCode::none : ErrorCode::illegal_generation;
+  const bool anonymous = who.member_id.empty() && !who.instance_id;
+  if (who.generation < 0 && (anonymous || group->is<Empty>())) return ErrorCode::none;
+  if (const ErrorCode error = check_member(*group, who); error != ErrorCode::none) return error;
+  return who.generation == group->generation ? ErrorCode::none : ErrorCode::illegal_generation;
+}
+
 ErrorCode Coordinator::check_commit(At at, Group* group, const CommitRequest& request) {
   const Who& who = request.who;
+  if (request.producer != no_producer) return check_transactional_commit(group, who);
   if (group == nullptr) return who.generation < 0 ? ErrorCode::none : ErrorCode::group_id_not_found;
   // A consumer that assigns its own partitions, or an administrator: only where no member could be overruled.
   const bool simple = who.generation < 0 && who.member_id.empty() && !who.instance_id;
@@ -59,6 +70,8 @@ std::vector<ErrorCode> Coordinator::commit(At at, const CommitRequest& request, 
   }
   for (const auto& [place, offset] : last)
     effects.records.push_back(OffsetRecord{{request.group, std::string(place.first), place.second}, *offset});
+  effects.producer = request.producer;
+  effects.producer_epoch = request.producer_epoch;
   return errors;
 }
 
@@ -87,7 +100,7 @@ std::vector<ErrorCode> Coordinator::remove_offsets(
   for (const auto& [topic, partition] : partitions) {
     const bool in_use = !group->members.empty() && (!subscribed || subscribed->contains(topic));
     errors.push_back(in_use ? ErrorCode::group_subscribed_to_topic : ErrorCode::none);
-    if (in_use || !group->offsets.contains({topic, partition})) continue;
+    if (in_use || !(group->offsets.contains({topic, partition}) || pending({id, topic, partition}))) continue;
     if (removed.emplace(topic, partition).second) bytes += offset_record_bytes(id, topic);
   }
   if (bytes > settings_.step_bytes_max) {
@@ -103,10 +116,13 @@ std::set<std::string> Coordinator::topics() const {
   std::set<std::string> out;
   for (const auto& [id, group] : groups_)
     for (const auto& [key, offset] : group.offsets) out.insert(key.first);
+  for (const OffsetKey& key : pending_.keys()) out.insert(key.topic);
   return out;
 }
 
 void Coordinator::topic_removed(const std::string& topic, Effects& effects) {
+  for (const OffsetKey& key : pending_.keys())
+    if (key.topic == topic) effects.records.push_back(OffsetRecord{key, std::nullopt});
   for (const auto& [id, group] : groups_) {
     for (auto at = group.offsets.lower_bound({topic, PartitionIndex{INT32_MIN}});
          at != group.offsets.end() && at->first.first == topic; ++at) {
@@ -142,7 +158,7 @@ void Coordinator::expire_offsets(At at, Effects& effects) {
 // False: there is no room for the rest.
 bool Coordinator::expire_offsets_of(At at, const Group& group, std::size_t& bytes, Effects& effects) const {
   const auto subscribed = group.subscribed_topics();
-  std::size_t left = group.offsets.size();
+  std::size_t left = group.offsets.size() + pending_.keys_of(group.id).size();
   const auto forget = [&](Record record, std::size_t size) {
     if (bytes > 0 && bytes + size > settings_.expiry_bytes_max) return false;
     bytes += size;
@@ -151,6 +167,7 @@ bool Coordinator::expire_offsets_of(At at, const Group& group, std::size_t& byte
   };
   for (const auto& [key, offset] : group.offsets) {
     if (!offset_expired(group, key.first, offset, at.wall, subscribed)) continue;
+    if (pending({group.id, key.first, key.second})) continue;
     const std::size_t size = offset_record_bytes(group.id, key.first);
     if (!forget(OffsetRecord{{group.id, key.first, key.second}, std::nullopt}, size)) return false;
     --left;

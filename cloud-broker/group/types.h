@@ -110,6 +110,8 @@ struct CommitRequest {
   std::string group;
   Who who;
   std::vector<CommitPartition> partitions;
+  ProducerId producer{no_producer};  // set inside a transaction
+  ProducerEpoch producer_epoch{-1};
 };
 
 struct DescribedMember {
@@ -140,6 +142,8 @@ struct Answer {
 struct Effects {
   std::vector<Record> records;
   std::vector<Answer> answers;
+  ProducerId producer{no_producer};  // set if the records belong to its transaction
+  ProducerEpoch producer_epoch{-1};
 };
 
 }  // namespace edgelog::broker::group

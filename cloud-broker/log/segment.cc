@@ -50,6 +50,12 @@ bool reaches_beyond(const record::BatchHeader& header, Offset end) {
 }
 
 Result<WalkResult> walk(port::Disk& disk, port::FileId file, const WalkPlan& plan, const WalkVisitor& visit) {
+  return walk(disk, file, plan, [&](const record::BatchHeader& header, std::uint64_t position, Bytes) {
+    return visit(header, position);
+  });
+}
+
+Result<WalkResult> walk(port::Disk& disk, port::FileId file, const WalkPlan& plan, const ControlVisitor& visit) {
   Window window(disk, file, plan.to);
   WalkResult at{WalkStop::end, plan.from, plan.next, {}};
   const auto bad = [&](std::string why) {
@@ -64,13 +70,13 @@ Result<WalkResult> walk(port::Disk& disk, port::FileId file, const WalkPlan& pla
     if (!header) return bad("cut short in a header");
     if (auto why = misfit(*header, at.next, plan.holes); !why.empty()) return bad(std::move(why));
     if (header->total_bytes() > plan.to - at.position) return bad("cut short in a batch");
-    if (at.position >= plan.check_from || header->base_offset >= plan.check_at) {
+    if (at.position >= plan.check_from || header->base_offset >= plan.check_at || header->control()) {
       bytes = window.see(at.position, header->total_bytes());
       if (!bytes) return std::move(bytes).error();
       if (bytes->size() < header->total_bytes()) return bad("cut short in a batch");
       if (record::compute_crc(*bytes) != header->crc) return bad("checksum does not match");
     }
-    if (!visit(*header, at.position)) {
+    if (!visit(*header, at.position, header->control() ? *bytes : Bytes{})) {
       at.stop = WalkStop::enough;
       return at;
     }

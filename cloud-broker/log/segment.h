@@ -65,6 +65,9 @@ using WalkVisitor = std::function<bool(const record::BatchHeader& header, std::u
 
 // Goes over the headers of batches. Errors: the disk's only.
 Result<WalkResult> walk(port::Disk& disk, port::FileId file, const WalkPlan& plan, const WalkVisitor& visit);
+// Likewise, with the bytes of each control batch; `control` is empty for other batches.
+using ControlVisitor = std::function<bool(const record::BatchHeader& header, std::uint64_t position, Bytes control)>;
+Result<WalkResult> walk(port::Disk& disk, port::FileId file, const WalkPlan& plan, const ControlVisitor& visit);
 
 // Whether the batch has offsets at or after `end`. Of a batch that is not checked they may be any.
 bool reaches_beyond(const record::BatchHeader& header, Offset end);

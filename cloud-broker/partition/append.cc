@@ -16,10 +16,6 @@ constexpr std::uint64_t reserve_min = 64 << 10, reserve_max = 4 << 20;
 constexpr std::size_t piece_bytes = 1 << 20;
 constexpr std::int64_t mark_interval_ms = 3'600'000;
 
-ProducerBatch producer_batch(const record::BatchHeader& header, Offset base) {
-  return {header.producer_id, header.producer_epoch, header.base_sequence, header.last_offset_delta + 1, base};
-}
-
 }  // namespace
 
 AppendResult PartitionLog::append(MutableBytes batch, Appender appender, WallMillis wall) {
@@ -30,9 +26,10 @@ AppendResult PartitionLog::append(MutableBytes batch, Appender appender, WallMil
     return {.error = corrupt_message};
   if (appender == Appender::client && batch.size() > static_cast<std::size_t>(settings_.max_message_bytes))
     return {.error = message_too_large};
-  if (batch.size() > static_cast<std::size_t>(settings_.segment_bytes)) return {.error = record_list_too_large};
+  if (batch.size() > static_cast<std::size_t>(settings_.segment_bytes) && !header->control())
+    return {.error = record_list_too_large};
   if (header->producer_id != no_producer) {
-    const ProducerVerdict verdict = producers_.check(producer_batch(*header, end_));
+    const ProducerVerdict verdict = check_producer(*header, batch);
     if (verdict.error != 0) return {.error = verdict.error};
     if (verdict.duplicate) {
       context_.metrics.duplicates.add();
@@ -42,7 +39,7 @@ AppendResult PartitionLog::append(MutableBytes batch, Appender appender, WallMil
   if (context_.pending_bytes + batch.size() > context_.config.pending_bytes_max) return {.error = request_timed_out};
   // Never back: time marks and segments are in the order of appending.
   const std::int64_t append_ms = std::max(wall.value(), active().info.last_append_ms);
-  if (const std::int16_t error = make_room(batch.size(), end_, append_ms); error != 0) return {.error = error};
+  if (const std::int16_t error = make_room(*header, end_, append_ms); error != 0) return {.error = error};
   record::BatchHeader stamped = *header;
   stamped.base_offset = end_;
   stamped.leader_epoch = last_epoch();
@@ -62,7 +59,7 @@ std::int16_t PartitionLog::append_replicated(Bytes batches, std::int64_t append_
     const bool follows = header && header->last_offset_delta >= 0 && header->base_offset >= end_ &&
                          header->leader_epoch == last_epoch() && record::compute_crc(*batch) == header->crc;
     if (!follows) return corrupt_message;
-    if (const std::int16_t error = make_room(batch->size(), header->base_offset, append_ms); error != 0) return error;
+    if (const std::int16_t error = make_room(*header, header->base_offset, append_ms); error != 0) return error;
     if (header->base_offset > end_ && !active().info.holes) {
       active().info.holes = true;
       save_manifest();
@@ -80,8 +77,11 @@ bool PartitionLog::must_roll(std::uint64_t bytes, Offset last, std::int64_t appe
          append_ms - info.first_append_ms >= settings_.segment_ms;
 }
 
-std::int16_t PartitionLog::make_room(std::uint64_t bytes, Offset at, std::int64_t append_ms) {
-  if (must_roll(bytes, at, append_ms)) {
+std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms) {
+  if (auto noted = require_features(header); !noted) return failed(noted.error());
+  const std::uint64_t bytes = header.total_bytes();
+  const bool urgent = may_use_reserve(header);
+  if (must_roll(bytes, at, append_ms) && (!urgent || context_.has_room(reserve_min))) {
     if (auto rolled = roll(append_ms); !rolled) return failed(rolled.error());
   }
   if (auto made = make_files(); !made) return failed(made.error());
@@ -93,13 +93,14 @@ std::int16_t PartitionLog::make_room(std::uint64_t bytes, Offset at, std::int64_
       std::max<std::uint64_t>(static_cast<std::uint64_t>(settings_.segment_bytes), to.info.size + bytes);
   for (const std::uint64_t extra : {ahead, std::uint64_t{0}}) {
     const std::uint64_t until = std::min(to.info.size + bytes + extra, most);
-    if (!context_.has_room(until - to.reserved)) continue;
+    const bool room = context_.has_room(until - to.reserved);
+    if (!room && !(urgent && extra == 0 && context_.has_reserve(bytes))) continue;
     auto opened = file(to);
     if (!opened) return failed(opened.error());
     const auto reserved = context_.disk.reserve(*opened, to.reserved, until - to.reserved);
     if (reserved) {
       to.reserved = until;
-      context_.set_full(false);
+      context_.set_full(!room);
       return 0;
     }
     if (reserved.error().code != Code::full) return failed(reserved.error());
@@ -134,7 +135,8 @@ void PartitionLog::take(Bytes batch, const record::BatchHeader& header, std::int
   if (to.info.first_append_ms < 0) to.info.first_append_ms = append_ms;
   to.info.last_append_ms = append_ms;
   mark_time(append_ms);
-  note_batch(to, header, to.info.size, true);
+  note_batch(to, header, to.info.size);
+  apply_producer(header, batch);
   save_segments();
   touched_ = true;
 }
@@ -155,21 +157,15 @@ void PartitionLog::mark_time(std::int64_t append_ms) {
   change(disklog::Mark{end_, append_ms});
 }
 
-void PartitionLog::note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position,
-                              bool with_producers) {
+void PartitionLog::note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position) {
   if (epochs_.empty() || epochs_.back().epoch < header.leader_epoch)
     epochs_.push_back({header.leader_epoch, header.base_offset});
   if (segment.index) segment.index->add(header, position);
   segment.info.max_timestamp = std::max(segment.info.max_timestamp, header.max_timestamp);
-  if (with_producers) apply_producer(header);
   bytes_since_snapshot_ += header.total_bytes();
   segment.info.size = position + header.total_bytes();
   segment.info.end = header.next_offset();
   end_ = header.next_offset();
-}
-
-void PartitionLog::apply_producer(const record::BatchHeader& header) {
-  if (header.producer_id != no_producer) producers_.apply(producer_batch(header, header.base_offset));
 }
 
 Result<port::FileId> PartitionLog::file(const Segment& segment, port::OpenMode mode) {

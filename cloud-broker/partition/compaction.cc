@@ -20,9 +20,9 @@ constexpr std::size_t write_bytes = 1u << 20;
 // Copies what stays of some segments into one new file.
 class Rewriter {
  public:
-  Rewriter(StoreContext& context, const PartitionLog& log, const LatestOffsets& latest, WallMillis wall,
-           port::FileId to, Offset base)
-      : context_(context), log_(log), latest_(latest), wall_(wall), to_(to), index(base) {}
+  Rewriter(StoreContext& context, const PartitionLog& log, const LatestOffsets& latest,
+           CompactedTransactions& transactions, WallMillis wall, port::FileId to, Offset base)
+      : context_(context), log_(log), latest_(latest), transactions_(transactions), wall_(wall), to_(to), index(base) {}
 
   Status copy(Segment& from, port::FileId file) {
     Status failed = Ok{};
@@ -58,6 +58,7 @@ class Rewriter {
   StoreContext& context_;
   const PartitionLog& log_;
   const LatestOffsets& latest_;
+  CompactedTransactions& transactions_;
   WallMillis wall_;
   port::FileId to_;
   record::BatchBuilder builder_;
@@ -77,7 +78,9 @@ class Rewriter {
   }
 
   Status take(const record::BatchHeader& header, const Buffer& batch) {
-    if (header.control() || header.count == 0) return keep_if_needed(header, batch);
+    if (header.control()) return take_marker(header, batch);
+    if (header.count > 0) transactions_.saw_records(header);
+    if (header.count == 0 || transactions_.aborted(header)) return keep_if_needed(header, batch);
     auto reader = record::open_records(batch, header, context_.scratch, plain_bytes_max);
     if (!reader) return put(batch);  // a client's own nonsense stays what it is
     const bool has_horizon = header.has(record::attribute::delete_horizon);
@@ -100,10 +103,28 @@ class Rewriter {
     return rewrite(header, *reader, past, tombstones);
   }
 
+  // S10. A marker outlives its transaction's records by delete.retention.ms, for consumers that have read those.
+  Status take_marker(const record::BatchHeader& header, const Buffer& batch) {
+    if (transactions_.ends_records(header)) return put(batch);
+    if (header.has(record::attribute::delete_horizon))
+      return header.base_timestamp <= wall_.value() && log_.may_drop_marker(header) ? Ok{} : put(batch);
+    record::RecordView marker;
+    if (!record::RecordReader(Bytes(batch).subspan(record::header_bytes), header.count).next(marker)) return put(batch);
+    auto how = as_before(header);
+    how.control = true;
+    how.delete_horizon_ms = delete_horizon();
+    builder_.reset(how.delete_horizon_ms);
+    builder_.append_record(marker, header.max_timestamp);
+    return put(builder_.finish(how, compressor_));
+  }
+
+  std::int64_t delete_horizon() const {
+    return wall_.value() + std::min(log_.settings().delete_retention_ms, INT64_MAX - wall_.value());
+  }
+
   // Without records a batch stays only to remember its producer, or where an epoch ends: copies of the log must reach
-  // the offsets of its markers. A control batch stays as it is.
+  // the offsets of its markers.
   Status keep_if_needed(const record::BatchHeader& header, const Buffer& batch) {
-    if (header.control()) return put(batch);
     const Producers& producers = log_.producers();
     const bool forgotten =
         !producers.recalls(header.producer_id, header.last_offset()) &&
@@ -121,9 +142,8 @@ class Rewriter {
   Status rewrite(const record::BatchHeader& header, record::RecordReader reader, bool past, bool tombstones) {
     auto how = as_before(header);
     const bool append_time = header.has(record::attribute::log_append_time);
-    const std::int64_t horizon = header.has(record::attribute::delete_horizon)
-                                     ? header.base_timestamp
-                                     : wall_.value() + log_.settings().delete_retention_ms;
+    const std::int64_t horizon =
+        header.has(record::attribute::delete_horizon) ? header.base_timestamp : delete_horizon();
     if (tombstones) {
       how.delete_horizon_ms = horizon;
       builder_.reset(horizon);
@@ -164,22 +184,45 @@ class Rewriter {
 
 }  // namespace
 
-// The latest offset of every key in closed segments from `from` on. Gives the offset up to which that holds.
-Result<Offset> PartitionLog::collect_keys(Offset from, LatestOffsets& latest) {
+// S10. Recovery from any snapshot, and every replica, must see the end of a transaction whose records it has seen.
+bool PartitionLog::may_drop_marker(const record::BatchHeader& marker) const {
+  const Offset next = marker.next_offset();
+  if (next > durable_compacted_ || (!snapshots_.empty() && next > snapshots_.front())) return false;
+  if (next > kept_by_all() || may_end_epoch(next)) return false;
+  return producers_.transactions().last_marker(marker.producer_id).offset != marker.base_offset;
+}
+
+// The end of the closed segments that hold no undecided transaction (S8) and are older than min.compaction.lag.ms.
+Offset PartitionLog::compactable_end(WallMillis wall) {
+  const Offset decided = std::min(settled(), last_stable());
+  const std::int64_t lag_ms = settings_.min_compaction_lag_ms;
+  Offset end = segments_.front().info.base;
+  for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
+    const auto& info = segments_[i].info;
+    if (info.end > decided || (lag_ms > 0 && wall.value() - info.last_append_ms < lag_ms)) break;
+    end = info.end;
+  }
+  return end;
+}
+
+// The latest offset of every key in the uncompacted segments below `end`. Returns the offset up to which that holds.
+Result<Offset> PartitionLog::collect_keys(Offset end, const CompactedTransactions& transactions,
+                                          LatestOffsets& latest) {
+  const Offset from = compacted_through_;
   Offset through = from;
   std::size_t bytes = 0;
   Buffer batch;
   for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
     Segment& segment = segments_[i];
     if (segment.info.end <= from) continue;
-    if (segment.info.end > settled() || bytes > key_bytes_max) break;
+    if (segment.info.end > end || bytes > key_bytes_max) break;
     auto file = this->file(segment);
     if (!file) return std::move(file).error();
     const disklog::WalkPlan plan{0, segment.info.size, segment.info.base, segment.info.jumps(), 0};
     Status failed = Ok{};
     auto walked =
         disklog::walk(context_.disk, *file, plan, [&](const record::BatchHeader& header, std::uint64_t position) {
-          if (header.control()) return true;
+          if (header.control() || transactions.aborted(header)) return true;
           batch.resize(header.total_bytes());
           auto got = context_.disk.read(*file, position, batch);
           if (!got) {
@@ -206,11 +249,11 @@ Result<Offset> PartitionLog::collect_keys(Offset from, LatestOffsets& latest) {
   return through;
 }
 
-bool PartitionLog::worth_compacting() const {
+bool PartitionLog::worth_compacting(Offset end) const {
   std::uint64_t clean = 0, dirty = 0;
   for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
     const auto& info = segments_[i].info;
-    if (info.end > settled()) break;
+    if (info.end > end) break;
     (info.end <= compacted_through_ ? clean : dirty) += info.size;
   }
   return dirty > 0 &&
@@ -218,9 +261,12 @@ bool PartitionLog::worth_compacting() const {
 }
 
 Status PartitionLog::compact(WallMillis wall) {
-  if (!why_damaged_.empty() || !settings_.cleanup_compact || compacting_ > 0 || !worth_compacting()) return Ok{};
+  if (!why_damaged_.empty() || !settings_.cleanup_compact || compacting_ > 0) return Ok{};
+  const Offset end = compactable_end(wall);
+  if (!worth_compacting(end)) return Ok{};
+  CompactedTransactions transactions(aborted(Offset{0}, end));
   LatestOffsets latest;
-  auto through = collect_keys(compacted_through_, latest);
+  auto through = collect_keys(end, transactions, latest);
   if (!through) return broken(through.error());
   std::vector<std::pair<Offset, Offset>> groups;  // [base, end) of neighbours that fit into one segment
   std::uint64_t size = 0;
@@ -236,7 +282,8 @@ Status PartitionLog::compact(WallMillis wall) {
   }
   pass_ = {*through, kept_by_all()};
   for (const auto& [base, end_offset] : groups) {
-    if (auto rewritten = rewrite_group(base, end_offset, wall, latest); !rewritten) return broken(rewritten.error());
+    if (auto rewritten = rewrite_group(base, end_offset, wall, latest, transactions); !rewritten)
+      return broken(rewritten.error());
   }
   pass_.begun = true;
   end_pass();
@@ -251,7 +298,8 @@ void PartitionLog::end_pass() {
   save_manifest();
 }
 
-Status PartitionLog::rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest) {
+Status PartitionLog::rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest,
+                                   CompactedTransactions& transactions) {
   std::uint64_t input = 0;
   for (const auto& segment : segments_)
     if (segment.info.base >= base && segment.info.end <= group_end) input += segment.info.size;
@@ -265,7 +313,7 @@ Status PartitionLog::rewrite_group(Offset base, Offset group_end, WallMillis wal
   const std::string new_path = segment_path(made.info);
   auto to = context_.disk.open(new_path, port::OpenMode::fresh);
   if (!to) return std::move(to).error();
-  Rewriter rewriter(context_, *this, latest, wall, *to, base);
+  Rewriter rewriter(context_, *this, latest, transactions, wall, *to, base);
   Status copied = Ok{};
   std::vector<std::uint32_t> versions;
   for (auto& segment : segments_) {

@@ -52,7 +52,8 @@ struct StoreContext {
   std::uint64_t last_change = 0;  // number of the latest MetaEntry
   std::uint64_t appends = 0;      // counts pending chunks
   bool full = false;
-  std::function<void(Error)> fail;  // the disk failed: the end
+  std::function<Status(std::string_view)> require_feature;  // Store::require_feature
+  std::function<void(Error)> fail;                          // the disk failed: the end
 
   template <class Change>
   void change(const PartitionId& partition, const Change& what) {
@@ -64,6 +65,10 @@ struct StoreContext {
     if (!free) return false;
     metrics.free_bytes.set(static_cast<std::int64_t>(*free));
     return *free >= bytes + config.free_bytes_min;
+  }
+  // After has_room(bytes) was false: whether they fit into the first half of the reserve.
+  bool has_reserve(std::uint64_t bytes) const {
+    return static_cast<std::uint64_t>(metrics.free_bytes.value()) >= bytes + config.free_bytes_min / 2;
   }
   // The error where has_room(bytes) is false.
   Error no_room(std::string_view what, std::uint64_t bytes) const {

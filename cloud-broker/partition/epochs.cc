@@ -36,7 +36,10 @@ void PartitionLog::add_marker(disklog::EpochStart marker) {
   epochs_.push_back(std::move(marker));
 }
 
-void PartitionLog::commit(Offset offset) { committed_ = std::max(committed_, std::min(offset, written())); }
+void PartitionLog::commit(Offset offset) {
+  committed_ = std::max(committed_, std::min(offset, written()));
+  producers_.transactions().stabilize(committed_);
+}
 
 EpochEnd PartitionLog::end_offset_for_epoch(LeaderEpoch epoch) const {
   if (epoch.value() < 0 || epoch > term_) return {};

@@ -9,11 +9,12 @@
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/log.h"
+#include "common/wire/features.h"
 
 namespace edgelog::broker {
 namespace {
 
-constexpr int meta_format = 1;
+constexpr int meta_format = 1, meta_format_with_features = 2;
 constexpr std::string_view first_line = "edgelog broker data";
 
 // 22 characters of base64url, as Kafka writes its ids.
@@ -31,8 +32,23 @@ std::string base64url(const Uuid& id) {
 }
 
 std::string meta_text(const StoreIdentity& identity) {
-  return fmt::format("{}\nformat={}\ncluster={}\nnode={}\ndirectory={}\n", first_line, meta_format, identity.cluster_id,
-                     identity.node.value(), disklog::hex(identity.directory));
+  std::string features;
+  for (const std::string& name : identity.features) features += (features.empty() ? "features=" : ",") + name;
+  return fmt::format("{}\nformat={}\ncluster={}\nnode={}\ndirectory={}\n{}", first_line,
+                     features.empty() ? meta_format : meta_format_with_features, identity.cluster_id,
+                     identity.node.value(), disklog::hex(identity.directory), features.empty() ? "" : features + "\n");
+}
+
+Status parse_features(std::string_view list, StoreIdentity& identity) {
+  while (!list.empty()) {
+    const std::string_view name = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), name.size() + 1));
+    if (!wire::supports_feature(name))
+      return Error{Code::unsupported, fmt::format("{}: this data needs the feature '{}'; run a version that has it",
+                                                  disklog::meta_file, name)};
+    identity.features.emplace(name);
+  }
+  return Ok{};
 }
 
 Result<StoreIdentity> parse_meta(std::string_view text) {
@@ -45,11 +61,11 @@ Result<StoreIdentity> parse_meta(std::string_view text) {
     if (const auto sign = line.find('='); sign != std::string_view::npos)
       values[std::string(line.substr(0, sign))] = line.substr(sign + 1);
   }
-  if (values["format"] != std::to_string(meta_format))
+  if (values["format"] != std::to_string(meta_format) && values["format"] != std::to_string(meta_format_with_features))
     return Error{
         Code::unsupported,
         fmt::format("{}: data format '{}' is not known here (this version knows {}): written by a newer version?",
-                    disklog::meta_file, values["format"], meta_format)};
+                    disklog::meta_file, values["format"], meta_format_with_features)};
   StoreIdentity identity;
   const auto directory = disklog::parse_hex(values["directory"]);
   char* end = nullptr;
@@ -59,6 +75,7 @@ Result<StoreIdentity> parse_meta(std::string_view text) {
   identity.cluster_id = values["cluster"];
   identity.node = NodeId{static_cast<std::int32_t>(node)};
   identity.directory = *directory;
+  TRY(parse_features(values["features"], identity));
   return identity;
 }
 
@@ -93,6 +110,17 @@ Status StoreState::adopt_cluster(const std::string& id) {
   context.identity.cluster_id = id;
   TRY(write_identity());
   return disk_.sync_directory("");
+}
+
+Status StoreState::require_feature(std::string_view feature) {
+  if (context.identity.features.contains(feature)) return Ok{};
+  const auto added = context.identity.features.emplace(feature).first;
+  Status written = write_identity();
+  if (written) written = disk_.sync_directory("");
+  if (written) return written;
+  context.identity.features.erase(added);
+  trouble(written.error());
+  return written;
 }
 
 Status StoreState::write_identity() {

@@ -14,6 +14,7 @@
 
 #include "cloud-broker/log/manifest.h"
 #include "cloud-broker/partition/settings.h"
+#include "cloud-broker/producers/producers.h"
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/time.h"
@@ -93,7 +94,10 @@ class Partition {
   Offset written() const;
   Offset flushed() const;
   Offset committed() const;    // high watermark
-  Offset last_stable() const;  // == committed() until there are transactions
+  Offset last_stable() const;  // committed(), or the start of the oldest transaction without a committed marker
+  // The aborted transactions that overlap [from, to), by first offset.
+  std::vector<AbortedRange> aborted(Offset from, Offset to) const;
+  const Producers& producers() const;
 
   // Goes up with every election, and so with every start of a node that is alone; never back.
   LeaderEpoch leader_epoch() const;

@@ -14,6 +14,7 @@
 #include "cloud-broker/log/manifest.h"
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/log/segment_index.h"
+#include "cloud-broker/partition/compaction_transactions.h"
 #include "cloud-broker/partition/context.h"
 #include "cloud-broker/partition/partition.h"
 #include "cloud-broker/producers/producers.h"
@@ -46,6 +47,8 @@ class PartitionLog {
   ReadResult read_kept(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit);
   Offset kept_from() const;
   Offset copy_start();
+  Offset last_stable();
+  std::vector<AbortedRange> aborted(Offset from, Offset to);
   EpochEnd end_offset_for_epoch(LeaderEpoch epoch) const;
   LeaderEpoch epoch_at(Offset offset) const;
   bool may_end_epoch(Offset end) const;  // one did, or still could, after a truncation too
@@ -87,6 +90,7 @@ class PartitionLog {
   LogPosition flushed_position() const { return {flushed_epoch_, flushed_}; }
   Offset settled() const { return std::min(committed_, flushed_); }  // neither truncated nor lost any more
   Offset compacted_through() const { return compacted_through_; }
+  bool may_drop_marker(const record::BatchHeader& marker) const;
   Offset kept_by_all() const { return context_.config.replicated ? kept_by_all_ : end_; }
   std::span<const disklog::EpochStart> epochs() const { return epochs_; }
   std::span<const disklog::ProducerHorizon> horizons() const { return horizons_; }
@@ -198,15 +202,19 @@ class PartitionLog {
   Status add_segment(Offset base, std::uint32_t version);
   void damage(std::string why);
 
-  std::int16_t make_room(std::uint64_t bytes, Offset at, std::int64_t append_ms);
+  std::int16_t make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms);
   bool must_roll(std::uint64_t bytes, Offset last, std::int64_t append_ms);
   void take(Bytes batch, const record::BatchHeader& header, std::int64_t append_ms);
   void keep(PendingChunk& chunk, Bytes batch);
   void note_synced(Segment& segment, std::uint64_t bytes);
   void keep_recent(PendingChunk& chunk);
   // The batch stands in the log.
-  void note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position, bool with_producers);
-  void apply_producer(const record::BatchHeader& header);
+  void note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position);
+  ProducerVerdict check_producer(const record::BatchHeader& header, Bytes batch) const;
+  void apply_producer(const record::BatchHeader& header, Bytes control);  // `control`: the batch, if it is a marker
+  void forget_aborted();
+  Status require_features(const record::BatchHeader& header);
+  bool may_use_reserve(const record::BatchHeader& header) const;
   void mark_time(std::int64_t append_ms);
 
   void set_log_start(Offset offset);
@@ -237,9 +245,11 @@ class PartitionLog {
   void load_snapshot();
   Status rebuild_producers();
 
-  bool worth_compacting() const;
-  Result<Offset> collect_keys(Offset from, LatestOffsets& latest);
-  Status rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest);
+  Offset compactable_end(WallMillis wall);
+  bool worth_compacting(Offset end) const;
+  Result<Offset> collect_keys(Offset end, const CompactedTransactions& transactions, LatestOffsets& latest);
+  Status rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest,
+                       CompactedTransactions& transactions);
   void swap_in(const disklog::SegmentInfo& info, const std::vector<std::uint32_t>& versions);
   Status broken(const Error& error);
   void end_pass();
@@ -278,7 +288,8 @@ class PartitionLog {
   bool truncation_waits_ = false;
 
   Offset compacted_through_, kept_by_all_;
-  int compacting_ = 0;  // new files that are being synced
+  Offset sealed_compacted_, durable_compacted_;  // compacted_through_ in the newest manifest, and in a durable one
+  int compacting_ = 0;                           // new files that are being synced
   Pass pass_;
 
   std::vector<PendingChunk> pending_;

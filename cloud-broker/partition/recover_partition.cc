@@ -479,8 +479,8 @@ Status PartitionRecovery::walk_segment(std::size_t number) {
   const bool in_part = covered(segment) > 0;
   const std::uint64_t unchecked_to = in_part ? covered(segment) : told.size;
   const Offset unchecked_end = in_part ? from->end : told.end;
-  auto walked =
-      disklog::walk(context_.disk, *file, plan, [&](const record::BatchHeader& header, std::uint64_t position) {
+  auto walked = disklog::walk(
+      context_.disk, *file, plan, [&](const record::BatchHeader& header, std::uint64_t position, Bytes control) {
         // Not checked, so a flipped bit may tell of more than there is: of offsets that others have, or of their bytes.
         if (position < check_from &&
             (header.next_offset() > unchecked_end || position + header.total_bytes() > unchecked_to))
@@ -490,7 +490,8 @@ Status PartitionRecovery::walk_segment(std::size_t number) {
         if (position >= check_from && lacks_marker(header)) return false;
         if (!tail_ && header.next_offset() > durable_) tail_ = {number, position};
         log_.apply_horizons(header.base_offset);
-        log_.note_batch(segment, header, position, header.base_offset >= snapshot);
+        log_.note_batch(segment, header, position);
+        if (header.base_offset >= snapshot) log_.apply_producer(header, control);
         if (position >= check_from) context_.metrics.recovered_batches.add();
         return true;
       });

@@ -41,7 +41,7 @@ void PartitionLog::forget_all(const disklog::Restarted& change) {
   horizons_applied_ = 0;
   snapshots_.clear();
   durable_snapshot_ = confirmed_snapshot_ = Offset{-1};
-  log_start_ = flushed_start_ = compacted_through_ = change.base;
+  log_start_ = flushed_start_ = compacted_through_ = sealed_compacted_ = durable_compacted_ = change.base;
 }
 
 Status PartitionLog::restart(const disklog::Restarted& change) {

@@ -55,6 +55,7 @@ void PartitionLog::retain(WallMillis wall) {
       const bool too_much =
           settings_.retention_bytes >= 0 && bytes - info.size >= static_cast<std::uint64_t>(settings_.retention_bytes);
       if ((!expired && !too_much) || info.end > settled()) break;
+      if (info.end > last_stable()) break;  // S8
       bytes -= info.size;
       start = std::max(start, info.end);
     }
@@ -122,7 +123,7 @@ void PartitionLog::forget_producers(ProducerKind kind, Offset before) {
 
 void PartitionLog::expire_producers(WallMillis wall) {
   if (!why_damaged_.empty() || truncating()) return;
-  if (producers_.size() > 0 && leading_) {
+  if ((producers_.size() > 0 || !producers_.transactions().empty()) && leading_) {
     forget_producers(ProducerKind::handed_out, expiry_horizon(context_.config.producer_memory, wall));
     forget_producers(ProducerKind::agent, expiry_horizon(context_.config.agent_producer_memory, wall));
   }

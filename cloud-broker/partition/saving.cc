@@ -54,13 +54,14 @@ void PartitionLog::restore(disklog::Manifest from) {
   durable_snapshot_ = confirmed_snapshot_ = newest_snapshot();
   named_ = true;
   next_version_ = from.next_version;
-  compacted_through_ = from.compacted_through;
+  durable_compacted_ = sealed_compacted_ = compacted_through_ = from.compacted_through;
   why_damaged_ = std::move(from.damage);
 }
 
 Buffer PartitionLog::seal_manifest() {
   // A snapshot that was written meanwhile is not in it: it counts once it is synced.
   manifest_dirty_ = newest_snapshot() > durable_snapshot_;
+  sealed_compacted_ = compacted_through_;
   manifest_epoch_ = last_epoch();
   return disklog::seal(disklog::SealedKind::manifest, ++manifest_sequence_, disklog::encode(manifest()));
 }
@@ -123,6 +124,7 @@ void PartitionLog::snapshots_synced(Offset newest, std::uint64_t truncations) {
 void PartitionLog::snapshot_confirmed(Offset snapshot, std::uint64_t truncations) {
   if (truncations != truncations_) return;
   confirmed_snapshot_ = snapshot;
+  durable_compacted_ = sealed_compacted_;
   while (snapshots_.size() > 2 && snapshots_[2] <= confirmed_snapshot_ && snapshots_[1] <= settled()) {
     if (auto removed = context_.disk.remove(snapshot_path(snapshots_[0])); !removed)
       LOG(warning, "{}", removed.error().what);

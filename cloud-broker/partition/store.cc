@@ -16,6 +16,7 @@ constexpr std::uint64_t room_again = (1 << 20) + (256 << 10);
 StoreState::StoreState(port::Disk& disk, StoreConfig config, StoreEvents events)
     : context(disk, std::move(config)), disk_(disk), events_(std::move(events)) {
   ASSERT(context.config.open_files_max >= 64);
+  context.require_feature = [this](std::string_view feature) { return require_feature(feature); };
   context.fail = [this](Error error) { fail(std::move(error)); };
 }
 
@@ -146,6 +147,7 @@ Result<std::unique_ptr<Store>> Store::open(port::Disk& disk, StoreConfig config,
 }
 
 const StoreIdentity& Store::identity() const { return state_->context.identity; }
+Status Store::require_feature(std::string_view feature) { return state_->require_feature(feature); }
 Status Store::adopt_cluster(const std::string& id) { return state_->adopt_cluster(id); }
 Result<Partition*> Store::create(const PartitionId& id, const TopicSettings& settings) {
   return state_->create(id, settings);

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -48,7 +49,8 @@ struct StoreIdentity {
   std::string cluster_id;
   NodeId node;
   Uuid directory{};
-  LeaderEpoch epoch;  // number of this start, above every leader epoch in the directory
+  LeaderEpoch epoch;                                 // number of this start, above every leader epoch in the directory
+  std::set<std::string, std::less<>> features = {};  // whose data it may hold (common/wire/features.h)
 };
 
 struct StoreEvents {
@@ -83,6 +85,8 @@ class Store {
   const StoreIdentity& identity() const;
   // Of a directory that holds nothing yet: it belongs to this cluster from now on. Waits for the disk.
   Status adopt_cluster(const std::string& id);
+  // Makes versions without this feature refuse the directory. The first call waits for the disk.
+  Status require_feature(std::string_view feature);
 
   // The partition must not exist. Durable with the next round, before anything that is appended to it.
   // Code::full: refused for space. Code::exists; also for a moment after one of that id was removed: until a

@@ -23,6 +23,7 @@ class StoreState {
 
   Status open(Instant now);
   Status adopt_cluster(const std::string& id);
+  Status require_feature(std::string_view feature);
   Result<Partition*> create(const PartitionId& id, const TopicSettings& settings);
   Partition* find(const PartitionId& id);
   void remove(const PartitionId& id);

@@ -140,12 +140,13 @@ Status PartitionLog::rebuild_producers() {
     auto opened = file(segment);
     if (!opened) return std::move(opened).error();
     const disklog::WalkPlan plan{0, segment.info.size, segment.info.base, segment.info.jumps(), segment.info.size};
-    auto walked = disklog::walk(context_.disk, *opened, plan, [&](const record::BatchHeader& header, std::uint64_t) {
-      if (header.base_offset < from) return true;
-      apply_horizons(header.base_offset);
-      apply_producer(header);
-      return true;
-    });
+    auto walked = disklog::walk(context_.disk, *opened, plan,
+                                [&](const record::BatchHeader& header, std::uint64_t, Bytes control) {
+                                  if (header.base_offset < from) return true;
+                                  apply_horizons(header.base_offset);
+                                  apply_producer(header, control);
+                                  return true;
+                                });
     if (!walked) return std::move(walked).error();
     if (walked->stop == disklog::WalkStop::bad) damage(segment_path(segment.info) + ": " + walked->why);
   }

@@ -11,7 +11,8 @@ namespace {
 constexpr std::int16_t out_of_order = 45, invalid_epoch = 47;
 constexpr std::uint64_t distance_bits = 40, count_max = 1u << 24;
 constexpr std::size_t entries_per_block = 16;
-constexpr std::int8_t snapshot_version = 1;
+constexpr std::int8_t snapshot_version = 1, transactional_snapshot_version = 2;
+constexpr ProducerId above_all_ids{INT64_MAX};
 
 // splitmix64's finisher: ids of agents differ in their low bits only, handed-out ids count up.
 std::uint64_t mixed(std::uint64_t x) {
@@ -135,20 +136,25 @@ void Producers::apply(const ProducerBatch& batch) {
 }
 
 std::size_t Producers::forget(ProducerKind kind, Offset before) {
+  const auto idle = [&](ProducerId id) {
+    return kind_of(id) == kind && transactions_.open(id) == nullptr && transactions_.last_marker(id).offset < before;
+  };
+  const std::size_t markers =
+      transactions_.forget_markers([&](ProducerId id) { return idle(id) && last_offset(id) < before; });
   const std::size_t had = size_;
   for (std::size_t i = size_; i > 0; --i) {
     Entry& entry = at(static_cast<std::uint32_t>(i - 1));
-    if (kind_of(ProducerId{entry.id}) != kind || entry.last_offset >= before.value()) continue;
+    if (entry.last_offset >= before.value() || !idle(ProducerId{entry.id})) continue;
     entry = at(static_cast<std::uint32_t>(size_ - 1));
     --size_;
   }
-  if (size_ == had) return 0;
+  if (size_ == had) return markers;
   blocks_.resize((size_ + entries_per_block - 1) / entries_per_block);
   std::size_t slots = 8;
   while (size_ * 8 > slots * 7) slots *= 2;
   slots_.shrink_to_fit();
   rehash(slots);
-  return had - size_;
+  return std::max(markers, had - size_);
 }
 
 Offset Producers::horizon_forgetting(std::size_t count) const {
@@ -178,7 +184,18 @@ bool Producers::recalls(ProducerId id, Offset last) const {
   return found;
 }
 
+std::map<ProducerId, Producers::Position> Producers::handed_out() const {
+  std::map<ProducerId, Position> all;
+  for (const ProducerId id : transactions_.producers()) all[id] = {};
+  for (std::uint32_t i = 0; i < size_; ++i) {
+    const ProducerId id{at(i).id};
+    if (kind_of(id) == ProducerKind::handed_out) all[id] = {ProducerEpoch{at(i).epoch}, Sequence{at(i).last_sequence}};
+  }
+  return all;
+}
+
 void Producers::take_over(const Producers& page, Offset end) {
+  transactions_.take_over(page.transactions_, end);
   for (std::uint32_t i = 0; i < page.size_; ++i) {
     Entry theirs = page.at(i);
     // Batches that follow are applied when they come. Without them the one before is the last.
@@ -197,11 +214,21 @@ void Producers::take_over(const Producers& page, Offset end) {
 }
 
 Buffer Producers::snapshot() const {
-  ProducerId last;
-  return page(ProducerId{INT64_MIN}, size_, last);
+  ProducerId through;
+  return encode(sorted(ProducerId{INT64_MIN}, size_, through), transactions_);
 }
 
 Buffer Producers::page(ProducerId after, std::size_t count, ProducerId& last) const {
+  ProducerId through;
+  std::vector<std::uint32_t> order = sorted(after, count, through);
+  const Transactions markers = transactions_.page(after, count, through);
+  std::erase_if(order, [&](std::uint32_t number) { return at(number).id > through.value(); });
+  last = through == above_all_ids ? no_producer : through;
+  return encode(order, markers);
+}
+
+// The entries of the first `count` ids above `after`. They are all that there are in (after, through].
+std::vector<std::uint32_t> Producers::sorted(ProducerId after, std::size_t count, ProducerId& through) const {
   std::vector<std::uint32_t> order;
   for (std::uint32_t i = 0; i < size_; ++i)
     if (at(i).id > after.value()) order.push_back(i);
@@ -210,13 +237,13 @@ Buffer Producers::page(ProducerId after, std::size_t count, ProducerId& last) co
   std::partial_sort(order.begin(), until, order.end(),
                     [this](std::uint32_t a, std::uint32_t b) { return at(a).id < at(b).id; });
   order.erase(until, order.end());
-  last = more ? ProducerId{at(order.back()).id} : no_producer;
-  return encode(order);
+  through = more ? ProducerId{at(order.back()).id} : above_all_ids;
+  return order;
 }
 
-Buffer Producers::encode(const std::vector<std::uint32_t>& order) const {
+Buffer Producers::encode(const std::vector<std::uint32_t>& order, const Transactions& transactions) const {
   Buffer out(9);
-  out[0] = std::byte{snapshot_version};
+  out[0] = transactions.empty() ? std::byte{snapshot_version} : std::byte{transactional_snapshot_version};
   store_big<std::uint64_t>(out.data() + 1, order.size());
   for (const auto number : order) {
     const Entry& entry = at(number);
@@ -230,12 +257,15 @@ Buffer Producers::encode(const std::vector<std::uint32_t>& order) const {
     to[22] = std::byte{entry.batches};
     for (std::size_t i = 0; i < entry.batches; ++i) store_big(to + 23 + i * 8, entry.recent[i]);
   }
+  if (!transactions.empty()) transactions.encode(out);
   return out;
 }
 
 Result<Producers> Producers::restore(Bytes in) {
   const Error bad{Code::corrupt, "producer snapshot is not well-formed"};
-  if (in.size() < 9 || in[0] != std::byte{snapshot_version}) return bad;
+  if (in.size() < 9) return bad;
+  const bool transactional = in[0] == std::byte{transactional_snapshot_version};
+  if (!transactional && in[0] != std::byte{snapshot_version}) return bad;
   const auto count = load_big<std::uint64_t>(in.data() + 1);
   if (count > in.size() / 23) return bad;
   in = in.subspan(9);
@@ -253,7 +283,13 @@ Result<Producers> Producers::restore(Bytes in) {
     for (std::size_t i = 0; i < batches; ++i) entry.recent[i] = load_big<std::uint64_t>(in.data() + 23 + i * 8);
     in = in.subspan(23 + batches * 8u);
   }
-  if (!in.empty()) return bad;
+  if (transactional) {
+    auto transactions = Transactions::decode(in);
+    if (!transactions) return bad;
+    made.transactions_ = std::move(*transactions);
+  } else if (!in.empty()) {
+    return bad;
+  }
   return made;
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "cloud-broker/producers/transactions.h"
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/result.h"
@@ -55,6 +56,15 @@ class Producers {
   // A horizon that forgets at least `count` ids, the longest idle ones (count <= size()).
   Offset horizon_forgetting(std::size_t count) const;
 
+  Transactions& transactions() { return transactions_; }
+  const Transactions& transactions() const { return transactions_; }
+  struct Position {
+    ProducerEpoch epoch{-1};
+    Sequence last_sequence{-1};
+  };
+  // Every known id that is not an agent's.
+  std::map<ProducerId, Position> handed_out() const;
+
   std::size_t size() const { return size_; }
   std::size_t memory_bytes() const;
   // Offset after the last batch of the id; -1: unknown id. For tests and compaction.
@@ -79,11 +89,13 @@ class Producers {
   const Entry* find(ProducerId id) const;
   Entry& insert(ProducerId id);
   void rehash(std::size_t slots);
-  Buffer encode(const std::vector<std::uint32_t>& order) const;
+  std::vector<std::uint32_t> sorted(ProducerId after, std::size_t count, ProducerId& through) const;
+  Buffer encode(const std::vector<std::uint32_t>& order, const Transactions& transactions) const;
 
   std::vector<std::unique_ptr<Block>> blocks_;
   std::vector<std::uint32_t> slots_;  // number + 1 of an entry, 0: empty; a power of two of them
   std::size_t size_ = 0;
+  Transactions transactions_;
 };
 
 }  // namespace edgelog::broker

@@ -37,6 +37,8 @@ class ClusterView {
   virtual Leader leader(const PartitionId& partition) const = 0;
   // False where the leader reports that this replica is behind.
   virtual bool in_sync(const PartitionId& partition, NodeId replica) const = 0;
+  // Where a follower's log ends, which only the leader knows; otherwise -1.
+  virtual Offset follower_end(const PartitionId& partition, NodeId follower) const = 0;
 };
 
 class LoneBroker final : public ClusterView {
@@ -48,6 +50,7 @@ class LoneBroker final : public ClusterView {
   Leading leading(const PartitionId& partition) const override;
   Leader leader(const PartitionId& partition) const override;
   bool in_sync(const PartitionId&, NodeId) const override { return true; }
+  Offset follower_end(const PartitionId&, NodeId) const override { return Offset{-1}; }
 
  private:
   const BrokerSettings& settings_;

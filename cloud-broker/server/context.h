@@ -35,7 +35,7 @@ struct Context {
 };
 
 enum class Operation : std::uint8_t { read, write, create, remove, alter, describe, describe_configs, alter_configs };
-enum class Resource : std::uint8_t { topic, group, cluster };
+enum class Resource : std::uint8_t { topic, group, cluster, transactional_id };
 
 // Asked by every handler before it does or shows anything.
 class Authorizer {

@@ -37,7 +37,7 @@ void CoordinatorHost::lead(std::size_t index, Partition* partition, std::optiona
 }
 
 void CoordinatorHost::damaged(std::size_t index, const std::string& why) {
-  LOG(error, "{}-{}: cannot be read, so the groups in it are unavailable: {}", topic_, index, why);
+  LOG(error, "{}-{}: cannot be read, so its coordinator is unavailable: {}", topic_, index, why);
   places_[index].state = State::damaged;
 }
 
@@ -45,9 +45,8 @@ bool CoordinatorHost::load_some() {
   if (loading_.empty()) return false;
   const std::size_t index = loading_.front();
   Place& place = places_[index];
-  const auto next =
-      log_.replay_some(*place.partition, place.next, place.partition->end(),
-                       [&](Bytes key, std::optional<Bytes> value) { return events_.replay(index, key, value); });
+  const auto next = log_.replay_some(*place.partition, place.next, place.partition->end(),
+                                     [&](const ReplayedRecord& record) { return events_.replay(index, record); });
   if (next && *next < place.partition->end()) {
     place.next = *next;
     return true;

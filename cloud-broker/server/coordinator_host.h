@@ -1,7 +1,7 @@
 #pragma once
 // Which partitions of an internal topic have their coordinators here. The broker that leads such a partition
 // coordinates for it: the host loads the coordinator's state from the partition, a piece at a time so that clients of
-// other partitions need not wait, and drops it when another broker leads. Groups use it. Shard thread only.
+// other partitions need not wait, and drops it when another broker leads. Shard thread only.
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -18,7 +18,7 @@ class CoordinatorHost {
   // What the owner does with the coordinator of partition `index`.
   struct Events {
     std::function<void(std::size_t index)> begin;  // one without state
-    std::function<Status(std::size_t index, Bytes key, std::optional<Bytes> value)> replay;
+    std::function<Status(std::size_t index, const ReplayedRecord&)> replay;
     std::function<void(std::size_t index)> loaded;  // it may serve
     std::function<void(std::size_t index)> unload;  // whatever it had begun
   };

@@ -18,8 +18,8 @@ void Fetches::park(ConnectionId connection, std::vector<const Partition*> watche
     const bool settled = partition->committed() == partition->end();
     parked.sizes[partition->id()] = settled ? partition->size_bytes() : 0;
     watchers_[partition->id()].insert(number);
-    // What is appended and not committed yet is not among the bytes seen, and counts in the size already.
-    if (partition->end() > partition->committed()) parked.wanted_bytes = 0;
+    // Uncommitted records and open transactions already count in the size, and become readable without growth.
+    if (partition->end() > partition->last_stable()) parked.wanted_bytes = 0;
   }
   deadlines_.emplace(deadline, number);
   watched_ += parked.watched.size();

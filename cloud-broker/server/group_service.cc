@@ -50,7 +50,7 @@ CoordinatorHost::Events GroupService::host_events() {
   return {[this](std::size_t index) {
             shards_[index].loading = std::make_unique<group::Coordinator>(settings_, prng_.next());
           },
-          [this](std::size_t index, Bytes key, std::optional<Bytes> value) { return replay(index, key, value); },
+          [this](std::size_t index, const ReplayedRecord& record) { return replay(index, record); },
           [this](std::size_t index) { loaded(index); }, [this](std::size_t index) { unload(index); }};
 }
 
@@ -82,11 +82,15 @@ bool GroupService::load_some(At at) {
   return host_.load_some();
 }
 
-Status GroupService::replay(std::size_t index, Bytes key, std::optional<Bytes> value) {
+Status GroupService::replay(std::size_t index, const ReplayedRecord& replayed) {
+  if (replayed.marker) {
+    shards_[index].loading->end_transaction(replayed.producer, replayed.marker->commit);
+    return Ok{};
+  }
   const char* why = "";
   // Like Kafka, skip records that only a newer coordinator understands.
-  if (const auto record = group::decode(key, value, why))
-    shards_[index].loading->replay(*record);
+  if (const auto record = group::decode(replayed.key, replayed.value, why))
+    shards_[index].loading->replay(*record, replayed.producer);
   else
     LOG(warning, "{}-{}: skipping a record: {}", offsets_topic, index, why);
   return Ok{};
@@ -177,7 +181,7 @@ void GroupService::carry_out(At at, Shard& shard, group::Effects effects, std::f
     // again. But that nobody is in a group any more is seen by all of them.
     const auto* const about = std::get_if<group::GroupRecord>(&record);
     const bool empties = about != nullptr && about->value && about->value->members.empty();
-    if (error == ErrorCode::none || empties) shard.coordinator->replay(record);
+    if (error == ErrorCode::none || empties) shard.coordinator->replay(record, effects.producer);
   }
   auto answers = std::make_shared<std::vector<group::Answer>>(std::move(effects.answers));
   const auto finish = [this, answers, refused = error, done = std::move(done)](CommitResult result) {
@@ -196,7 +200,7 @@ ErrorCode GroupService::append(At at, Shard& shard, const group::Effects& effect
     group::EncodedRecord encoded = group::encode(record);
     records.push_back({std::move(encoded.key), std::move(encoded.value)});
   }
-  const AppendResult result = log_.append(*shard.partition, records, at.wall);
+  const AppendResult result = log_.append(*shard.partition, records, at.wall, effects.producer, effects.producer_epoch);
   commit_at = result.commit_at;
   return result.error == 0 ? ErrorCode::none : ErrorCode::coordinator_not_available;
 }
@@ -222,6 +226,11 @@ void GroupService::read(const std::string& group, const std::function<void(const
   look(*shard.coordinator);
   waits_.when(*shard.partition, shard.partition->end(),
               [done = std::move(done)](CommitResult result) { done(coordinator_error(result)); });
+}
+
+group::Coordinator* GroupService::coordinator(PartitionIndex index) {
+  const auto number = static_cast<std::size_t>(index.value());
+  return number < shards_.size() ? shards_[number].coordinator.get() : nullptr;
 }
 
 std::vector<const group::Coordinator*> GroupService::coordinators() const {

@@ -66,6 +66,8 @@ class GroupService {
   // comes while that is awaited is not seen. An error: what was shown is void.
   void read(const std::string& group, const std::function<void(const group::Coordinator&)>& look,
             std::function<void(wire::ErrorCode)> done);
+  // Of that partition, to apply a transaction marker that was just appended. Null unless it serves here.
+  group::Coordinator* coordinator(PartitionIndex index);
   // Every coordinator that works here, in order: lists and counts.
   std::vector<const group::Coordinator*> coordinators() const;
   std::vector<const Partition*> partitions() const;  // theirs
@@ -100,7 +102,7 @@ class GroupService {
 
   CoordinatorHost::Events host_events();
   void open(const Topic& topic);
-  Status replay(std::size_t index, Bytes key, std::optional<Bytes> value);
+  Status replay(std::size_t index, const ReplayedRecord& replayed);
   void loaded(std::size_t index);
   void unload(std::size_t index);
   std::size_t number_of(const std::string& group) const;

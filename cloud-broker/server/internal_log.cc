@@ -15,7 +15,8 @@ std::optional<Bytes> view(const std::optional<Buffer>& value) {
 }
 }  // namespace
 
-AppendResult InternalLog::append(Partition& partition, std::span<const LogRecord> records, WallMillis wall) {
+AppendResult InternalLog::append(Partition& partition, std::span<const LogRecord> records, WallMillis wall,
+                                 ProducerId producer, ProducerEpoch epoch) {
   ASSERT(!records.empty());
   // Asked before the batch is there: it may be more than a batch can be at all.
   std::size_t bytes = record::header_bytes;
@@ -23,7 +24,8 @@ AppendResult InternalLog::append(Partition& partition, std::span<const LogRecord
   if (bytes > static_cast<std::size_t>(partition.settings().segment_bytes)) return {.error = record_list_too_large};
   builder_.reset();
   for (const LogRecord& each : records) builder_.append(wall.value(), Bytes(each.key), view(each.value));
-  Buffer batch = builder_.finish({}, compressor_);
+  Buffer batch = builder_.finish(
+      {.producer_id = producer, .producer_epoch = epoch, .transactional = producer != no_producer}, compressor_);
   return partition.append(batch, Appender::coordinator, wall);
 }
 
@@ -48,12 +50,14 @@ Status InternalLog::replay_batches(Bytes run, const Take& take) {
   while (const auto batch = record::next_batch(run)) {
     const auto header = record::parse_header(*batch);
     if (!header) return Error{Code::corrupt, "internal log: batch without a header"};
+    if (const auto marker = record::parse_marker(*batch))
+      TRY(take({{}, {}, header->base_offset, marker->producer, marker}));
     if (header->control() || header->count == 0) continue;
     auto reader = record::open_records(*batch, *header, scratch_, plain_bytes_max);
     if (!reader) return std::move(reader).error();
     record::RecordView each;
     while (reader->next(each)) {
-      if (each.key) TRY(take(*each.key, each.value));
+      if (each.key) TRY(take({*each.key, each.value, header->base_offset + each.offset_delta, header->producer_id}));
     }
     if (!reader->ok()) return Error{Code::corrupt, "internal log: malformed records"};
   }

@@ -7,6 +7,7 @@
 #include "cloud-broker/partition/partition.h"
 #include "common/base/result.h"
 #include "common/record/builder.h"
+#include "common/record/transaction_marker.h"
 
 namespace edgelog::broker {
 
@@ -15,12 +16,21 @@ struct LogRecord {
   std::optional<Buffer> value;  // none: a tombstone
 };
 
+struct ReplayedRecord {
+  Bytes key;
+  std::optional<Bytes> value;
+  Offset offset;
+  ProducerId producer{no_producer};                      // set inside a transaction
+  std::optional<record::TransactionMarker> marker = {};  // instead of key and value
+};
+
 class InternalLog {
  public:
-  // All of them or none, in one batch. At least one.
-  AppendResult append(Partition& partition, std::span<const LogRecord> records, WallMillis wall);
+  // All of them or none, in one batch. At least one. With a producer, they belong to its transaction.
+  AppendResult append(Partition& partition, std::span<const LogRecord> records, WallMillis wall,
+                      ProducerId producer = no_producer, ProducerEpoch epoch = ProducerEpoch{-1});
   // Every record from the log's start to its end, in order; `take` may end it with an error.
-  using Take = std::function<Status(Bytes key, std::optional<Bytes> value)>;
+  using Take = std::function<Status(const ReplayedRecord&)>;
   Status replay(Partition& partition, const Take& take);
   // A piece of what lies in [from, to); gives the offset where the next piece begins.
   Result<Offset> replay_some(Partition& partition, Offset from, Offset to, const Take& take);

@@ -58,12 +58,13 @@ Status MetadataLog::start(WallMillis) {
   if (replicas_) {
     applied_ = partition_->log_start();
     catch_up();
+    if (unsupported_) return *unsupported_;
     return Ok{};
   }
   // Compaction leaves the beginning where it is: what begins later has lost topics, and their data would be removed.
   if (partition_->log_start() > Offset{0}) return Error{Code::corrupt, "cluster metadata: its beginning is missing"};
-  TRY(log_.replay(*partition_, [this](Bytes key, std::optional<Bytes> value) -> Status {
-    const auto record = decode_metadata(key, value);
+  TRY(log_.replay(*partition_, [this](const ReplayedRecord& each) -> Status {
+    const auto record = decode_metadata(each.key, each.value);
     if (!record) return Error{Code::unsupported, "cluster metadata: a record of an unknown kind or version"};
     controller_.replay(*record);
     return Ok{};
@@ -88,10 +89,10 @@ Status MetadataLog::take(Bytes key, std::optional<Bytes> value, std::set<std::st
 void MetadataLog::catch_up() {
   std::set<std::string> changed;
   while (applied_ < partition_->committed()) {
-    const auto next =
-        log_.replay_some(*partition_, applied_, partition_->committed(),
-                         [&](Bytes key, std::optional<Bytes> value) { return take(key, value, changed); });
+    const auto next = log_.replay_some(*partition_, applied_, partition_->committed(),
+                                       [&](const ReplayedRecord& each) { return take(each.key, each.value, changed); });
     if (!next) {
+      if (next.error().code == Code::unsupported) unsupported_ = next.error();
       LOG(error, "{}; changes of topics have no effect on this broker", next.error().what);
       break;
     }
@@ -337,6 +338,15 @@ void MetadataLog::apply_settings(const Topic& topic) {
 Offset MetadataLog::told_from(const std::string& topic) const {
   const auto found = uncommitted_.find(topic);
   return found != uncommitted_.end() ? found->second : Offset{0};
+}
+
+Status MetadataLog::enable(std::string_view feature, WallMillis wall) {
+  const FeatureRecord record{std::string(feature)};
+  Offset commit_at;
+  if ((replicas_ && !leading_) || append(record, wall, commit_at) != ErrorCode::none)
+    return Error{Code::io, "the cluster metadata cannot be written"};
+  controller_.replay(record);
+  return Ok{};
 }
 
 void MetadataLog::producer_id(WallMillis wall, std::function<void(ErrorCode, ProducerId)> done) {

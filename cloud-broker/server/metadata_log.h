@@ -64,6 +64,10 @@ class MetadataLog {
   // whose predecessor of the same name is being deleted is made after that, and after it is durable that what belonged
   // to that one went: a start would give it to the successor.
   void perform(MetadataDecision decision, WallMillis wall, Done done);
+  // On the controller: appends the record that enables a feature.
+  Status enable(std::string_view feature, WallMillis wall);
+  // Set once the committed metadata holds a record that only a newer version understands.
+  const std::optional<Error>& unsupported() const { return unsupported_; }
   // A producer id, once it is certain never to be given out again.
   void producer_id(WallMillis wall, std::function<void(wire::ErrorCode, ProducerId)> done);
 
@@ -120,6 +124,7 @@ class MetadataLog {
   std::map<std::string, Offset> uncommitted_;  // the end of the latest record of each topic
   std::vector<Topic> to_remove_;               // of these, whose record is committed
   std::vector<Postponed> postponed_;
+  std::optional<Error> unsupported_;
 };
 
 }  // namespace edgelog::broker

@@ -14,6 +14,9 @@ struct BrokerMetrics {
   Counter produced_batches, produced_records, produced_bytes, produce_errors, fetched_bytes, fetch_errors;
   Counter group_steps, offset_commits, rebalances;
   Gauge topics, groups, members, parked_fetches, waiting_produces;
+  Counter transactions_committed, transactions_aborted, transactions_timed_out;
+  Gauge transactional_ids, open_transactions;
+  Gauge oldest_transaction_start_ms;  // 0: none is open
 };
 
 }  // namespace edgelog::broker

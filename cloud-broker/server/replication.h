@@ -9,6 +9,7 @@
 
 #include "cloud-broker/controller/reassignment.h"
 #include "cloud-broker/server/cluster_view.h"
+#include "cloud-broker/server/transaction_mail.h"
 
 namespace edgelog::broker {
 
@@ -25,6 +26,7 @@ class Replication : public ClusterView {
     std::function<void(const std::vector<Settled>&)> settled;
     // This broker's copy is of no use: others have compacted what it missed. It is to be deleted and made again.
     std::function<void(const PartitionId&)> old_copy;
+    std::function<void(NodeId from, const TransactionMail&)> transactions;
     std::function<void()> turn_soon;
   };
 
@@ -49,6 +51,10 @@ class Replication : public ClusterView {
   virtual void end_of_turn() = 0;  // before the store's
   // Has the controller answer a client's request.
   virtual void forward(const std::string& client_host, Bytes frame, Answer answer) = 0;
+  // Lost if that broker is unreachable.
+  virtual void send(NodeId to, const TransactionMail& mail) = 0;
+  // Whether another broker had the feature (common/wire/features.h) when it was last reached.
+  virtual bool supports(NodeId peer, std::string_view feature) const = 0;
   // Hands leadership to others before this broker stops, then calls `done`: within two seconds.
   virtual void leave(std::function<void()> done) = 0;
   // Asks the leaders of these partitions to hand over to the first of their replicas.

@@ -16,7 +16,7 @@ class Replies {
 
   template <class Response>
   void send(const Context& to, Response& response) {
-    response.throttle_time_ms = throttle(to);
+    if constexpr (requires { response.throttle_time_ms; }) response.throttle_time_ms = throttle(to);
     Buffer out = header(to);
     wire::encode(response, to.version, out);
     Reply reply;

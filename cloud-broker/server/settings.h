@@ -5,6 +5,7 @@
 
 #include "cloud-broker/controller/controller.h"
 #include "cloud-broker/group/types.h"
+#include "cloud-broker/transaction/settings.h"
 #include "common/base/ids.h"
 
 namespace edgelog::broker {
@@ -22,6 +23,7 @@ struct BrokerSettings {
   std::int64_t agent_producer_memory_ms = 7'776'000'000;  // how long the store remembers an agent's id: 90 days
   ControllerSettings controller;
   group::Settings groups;
+  transaction::Settings transactions;
 };
 
 }  // namespace edgelog::broker

@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/transaction_service.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/wire/alter_configs.h"
@@ -17,7 +18,6 @@
 #include "common/wire/find_coordinator.h"
 #include "common/wire/header.h"
 #include "common/wire/incremental_alter_configs.h"
-#include "common/wire/init_producer_id.h"
 #include "common/wire/list_partition_reassignments.h"
 #include "common/wire/metadata.h"
 
@@ -36,8 +36,7 @@ bool decided_by_controller(std::int16_t api) {
                             wire::alter_configs_api.key,
                             wire::incremental_alter_configs_api.key,
                             wire::alter_partition_reassignments_api.key,
-                            wire::list_partition_reassignments_api.key,
-                            wire::init_producer_id_api.key};
+                            wire::list_partition_reassignments_api.key};
   return std::find(keys.begin(), keys.end(), api) != keys.end();
 }
 
@@ -126,6 +125,7 @@ struct Shard::State {
   std::optional<GroupService> groups;
   std::optional<LoneBroker> lone;
   std::optional<World> world;
+  std::optional<TransactionService> transactions;
   // Requests that came while this broker could not know whether it still leads: a process that was stopped, or cut off,
   // would refuse what the new leader has, or tell old offsets.
   struct Held {
@@ -166,9 +166,14 @@ Result<std::unique_ptr<Shard>> Shard::start(ShardPorts ports, BrokerSettings set
   if (!store) return std::move(store).error();
   state.store = std::move(*store);
   state.assemble();
+  const auto resume = [raw = shard.get()](ConnectionId connection, Ticket ticket, MutableBytes frame) {
+    raw->serve(raw->state_->at, connection, ticket, frame);
+  };
+  state.world->transactions = &state.transactions.emplace(*state.world, state.log, cluster, seed, resume);
   TRY(state.metadata->start(at.wall));
   if (cluster != nullptr) TRY(shard->join_cluster());
   state.groups->start(at);
+  state.transactions->start(at);
   state.metrics.topics.set(static_cast<std::int64_t>(state.controller.topics().size()));
   state.ports.turn_soon();
   return shard;
@@ -184,6 +189,10 @@ Status Shard::join_cluster() {
   };
   events.settled = [&state](const std::vector<Settled>& reports) { state.metadata->settled(reports, state.at.wall); };
   events.old_copy = [&state](const PartitionId& partition) { state.metadata->renew_copy(partition); };
+  events.transactions = [&state](NodeId from, const TransactionMail& mail) {
+    state.transactions->receive(from, mail);
+    state.ports.turn_soon();
+  };
   events.turn_soon = [&state] { state.ports.turn_soon(); };
   const PartitionId metadata = state.metadata->partition().id();
   state.forwarding.start(*state.ports.cluster, metadata,
@@ -220,6 +229,7 @@ void Shard::closed(ConnectionId connection) {
   state_->hosts.erase(connection);
   std::erase_if(state_->held, [&](const auto& each) { return each.connection == connection; });
   state_->fetches.closed(connection);
+  state_->transactions->verifier().closed(connection);
 }
 
 void Shard::refuse(const Context& context, const char* why) {
@@ -251,6 +261,7 @@ void Shard::serve_held(At at) {
 void Shard::serve(At at, ConnectionId connection, Ticket ticket, MutableBytes frame) {
   State& state = *state_;
   state.at = at;
+  if (state.transactions->verifier().holds_back(connection, ticket, frame)) return;
   Context context;
   context.connection = connection;
   context.ticket = ticket;
@@ -313,8 +324,10 @@ void Shard::end_of_turn(At at) {
   State& state = *state_;
   state.at = at;
   serve_held(at);
+  if (const auto& unsupported = state.metadata->unsupported()) return state.ports.fatal(*unsupported);
   state.metadata->end_of_turn(at.wall);
   if (state.groups->load_some(at)) state.ports.turn_soon();
+  if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.elections.end_of_turn(at.now);
   state.deletions.end_of_turn(at.now);
   if (state.ports.cluster != nullptr) {
@@ -342,7 +355,8 @@ Instant Shard::deadline() const {
   const State& state = *state_;
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
-                   state.deletions.deadline(), state.held.empty() ? never : state.held_until});
+                   state.deletions.deadline(), state.transactions->deadline(),
+                   state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port) {
@@ -354,14 +368,21 @@ void Shard::leave(std::function<void()> done) {
   state_->ports.cluster->leave(std::move(done));
 }
 void Shard::drain() {
+  state_->transactions->stop();
   for (const State::Held& each : std::exchange(state_->held, {})) state_->forwarding.close(each.connection);
   state_->fetches.answer_all();
 }
 bool Shard::idle() const { return state_->waits.waiting() == 0; }
 void Shard::close(std::function<void(Status)> done) {
+  state_->transactions->stop();
   if (state_->ports.cluster != nullptr) state_->ports.cluster->stop();
   state_->store->close(std::move(done));
 }
+std::vector<std::string> Shard::notes() const {
+  const std::string& obstacle = state_->transactions->obstacle();
+  return obstacle.empty() ? std::vector<std::string>{} : std::vector{obstacle};
+}
+
 Store& Shard::store() { return *state_->store; }
 const BrokerMetrics& Shard::metrics() const { return state_->metrics; }
 

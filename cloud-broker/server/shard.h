@@ -50,6 +50,8 @@ class Shard {
   // Makes everything durable, so that the next start has nothing to recover. No request may follow.
   void close(std::function<void(Status)> done);
 
+  // What operators should know although clients are served.
+  std::vector<std::string> notes() const;
   Store& store();
   const BrokerMetrics& metrics() const;
 

@@ -17,6 +17,7 @@
 
 namespace edgelog::broker {
 
+class TransactionService;
 struct World;
 
 // An API that is served: its versions, and what takes a decoded request apart. `body` is behind the header.
@@ -44,6 +45,8 @@ struct World {
   Forwarding& forwarding;
   Elections& elections;
   Deletions& deletions;
+
+  TransactionService* transactions = nullptr;  // set before the first request; it refers to this World
 
   Partition* find(const Topic& topic, PartitionIndex index) const { return store.find({topic.id, index}); }
   Partition* find(const std::string& topic, PartitionIndex index) const {

@@ -1,6 +1,8 @@
 #pragma once
 // Every message at once, for what goes over all of them: tests, fuzzers, tools. Others include the one
 // header they need.
+#include "common/wire/add_offsets_to_txn.h"
+#include "common/wire/add_partitions_to_txn.h"
 #include "common/wire/alter_configs.h"
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/api_versions.h"
@@ -9,11 +11,17 @@
 #include "common/wire/delete_groups.h"
 #include "common/wire/delete_records.h"
 #include "common/wire/delete_topics.h"
+#include "common/wire/describe_acls.h"
+#include "common/wire/describe_client_quotas.h"
 #include "common/wire/describe_cluster.h"
 #include "common/wire/describe_configs.h"
 #include "common/wire/describe_groups.h"
 #include "common/wire/describe_log_dirs.h"
+#include "common/wire/describe_producers.h"
+#include "common/wire/describe_quorum.h"
+#include "common/wire/describe_transactions.h"
 #include "common/wire/elect_leaders.h"
+#include "common/wire/end_txn.h"
 #include "common/wire/fetch.h"
 #include "common/wire/find_coordinator.h"
 #include "common/wire/heartbeat.h"
@@ -24,6 +32,7 @@
 #include "common/wire/list_groups.h"
 #include "common/wire/list_offsets.h"
 #include "common/wire/list_partition_reassignments.h"
+#include "common/wire/list_transactions.h"
 #include "common/wire/metadata.h"
 #include "common/wire/offset_commit.h"
 #include "common/wire/offset_delete.h"
@@ -33,17 +42,8 @@
 #include "common/wire/sasl_authenticate.h"
 #include "common/wire/sasl_handshake.h"
 #include "common/wire/sync_group.h"
-#include "common/wire/add_partitions_to_txn.h"
-#include "common/wire/add_offsets_to_txn.h"
-#include "common/wire/end_txn.h"
-#include "common/wire/write_txn_markers.h"
 #include "common/wire/txn_offset_commit.h"
-#include "common/wire/describe_acls.h"
-#include "common/wire/describe_client_quotas.h"
-#include "common/wire/describe_quorum.h"
-#include "common/wire/describe_producers.h"
-#include "common/wire/describe_transactions.h"
-#include "common/wire/list_transactions.h"
+#include "common/wire/write_txn_markers.h"
 
 namespace edgelog::wire {
 

@@ -5,17 +5,17 @@
 #include "common/wire/create_topics.h"
 #include "common/wire/delete_records.h"
 #include "common/wire/delete_topics.h"
+#include "common/wire/describe_acls.h"
+#include "common/wire/describe_client_quotas.h"
 #include "common/wire/describe_cluster.h"
 #include "common/wire/describe_configs.h"
 #include "common/wire/describe_log_dirs.h"
+#include "common/wire/describe_quorum.h"
 #include "common/wire/elect_leaders.h"
 #include "common/wire/incremental_alter_configs.h"
 #include "common/wire/list_partition_reassignments.h"
 #include "common/wire/sasl_authenticate.h"
 #include "common/wire/sasl_handshake.h"
-#include "common/wire/describe_acls.h"
-#include "common/wire/describe_client_quotas.h"
-#include "common/wire/describe_quorum.h"
 
 namespace edgelog::wire {
 

@@ -1,12 +1,12 @@
 // Compiles the codecs of the transaction messages, once.
-#include "common/wire/end_txn.h"
-#include "common/wire/add_partitions_to_txn.h"
 #include "common/wire/add_offsets_to_txn.h"
-#include "common/wire/write_txn_markers.h"
-#include "common/wire/txn_offset_commit.h"
+#include "common/wire/add_partitions_to_txn.h"
 #include "common/wire/describe_producers.h"
 #include "common/wire/describe_transactions.h"
+#include "common/wire/end_txn.h"
 #include "common/wire/list_transactions.h"
+#include "common/wire/txn_offset_commit.h"
+#include "common/wire/write_txn_markers.h"
 
 namespace edgelog::wire {
 

@@ -76,7 +76,7 @@ class ApacheKafka:
             'transaction.state.log.replication.factor': 1, 'transaction.state.log.min.isr': 1,
             'transaction.state.log.num.partitions': 5, 'group.initial.rebalance.delay.ms': 0,
             'num.partitions': 1, 'log.message.timestamp.after.max.ms': 9223372036854775807,
-            'group.min.session.timeout.ms': 1000, **extra}
+            'group.min.session.timeout.ms': 1000, 'transaction.abort.timed.out.transaction.cleanup.interval.ms': 500, **extra}
         self.properties = os.path.join(data, 'server.properties')
         with open(self.properties, 'w') as f: f.writelines(f'{k}={v}\n' for k, v in settings.items())
 

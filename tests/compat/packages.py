@@ -66,6 +66,18 @@ def franz_go():
     return made(f'{FRANZ_GO}-{zlib.crc32(source.read_bytes()):08x}', build)
 
 
+def kafka_streams():
+    """The class path of Kafka Streams with its system tests."""
+    def install(folder):
+        folder.mkdir()
+        tests = ''.join(f'<dependency><groupId>org.apache.kafka</groupId><artifactId>{name}</artifactId>'
+                        f'<version>{kafka.VERSION}</version><classifier>{classifier}</classifier></dependency>'
+                        for name, classifier in (('kafka-streams', ''), ('kafka-streams', 'test'), ('kafka-clients', 'test')))
+        (folder / 'pom.xml').write_text(kafka.POM.replace('</dependencies>', tests + '</dependencies>'))
+        run('Kafka Streams', 'mvn', '-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib', cwd=folder)
+    return made(f'kafka-streams-{kafka.VERSION}', install) / 'lib/*'
+
+
 def confluent_kafka():
     """A folder from which this Python imports it, with a librdkafka of its own."""
     def install(folder):
@@ -78,7 +90,7 @@ def confluent_kafka():
 
 if __name__ == '__main__':
     try:
-        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars):
+        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams):
             print(get())
     except kafka.Unavailable as why:
         sys.exit(str(why))

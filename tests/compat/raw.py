@@ -99,6 +99,39 @@ AlterPartitionReassignments 45 0
 ListPartitionReassignments 46 0
   timeout_ms:i32 topics:[name:str partitions:[i32]]?0
   throttle:i32 error:i16 message:str?0 topics:[name:str partitions:[index:i32 replicas:[i32] adding:[i32] removing:[i32]]]
+AddPartitionsToTxn 24 3
+  transactional_id:str producer_id:i64 epoch:i16 topics:[name:str partitions:[i32]]
+  throttle:i32 topics:[name:str partitions:[index:i32 error:i16]]
+AddOffsetsToTxn 25 3
+  transactional_id:str producer_id:i64 epoch:i16 group:str
+  throttle:i32 error:i16
+EndTxn 26 3
+  transactional_id:str producer_id:i64 epoch:i16 commit:bool
+  throttle:i32 error:i16
+WriteTxnMarkers 27 1
+  markers:[producer_id:i64 epoch:i16 commit:bool topics:[name:str partitions:[i32]] coordinator_epoch:i32]
+  markers:[producer_id:i64 topics:[name:str partitions:[index:i32 error:i16]]]
+TxnOffsetCommit 28 3
+  transactional_id:str group:str producer_id:i64 epoch:i16 generation:i32@3 member:str@3 instance:str@3?3 topics:[name:str partitions:[index:i32 offset:i64 epoch:i32@2 metadata:str?0]]
+  throttle:i32 topics:[name:str partitions:[index:i32 error:i16]]
+DescribeAcls 29 2
+  type:i8 name:str?0 pattern:i8@1 principal:str?0 host:str?0 operation:i8 permission:i8
+  throttle:i32 error:i16 message:str?0 resources:[type:i8 name:str pattern:i8@1 acls:[principal:str host:str operation:i8 permission:i8]]
+DescribeClientQuotas 48 1
+  components:[type:str match_type:i8 match:str?0] strict:bool
+  throttle:i32 error:i16 message:str?0 entries:[entity:[type:str name:str?0] values:[key:str bits:i64]]?0
+DescribeQuorum 55 0
+  topics:[name:str partitions:[index:i32]]
+  error:i16 topics:[name:str partitions:[index:i32 error:i16 leader:i32 epoch:i32 high_watermark:i64 voters:[id:i32 end:i64 fetched_at:i64@1 caught_up_at:i64@1] observers:[id:i32 end:i64 fetched_at:i64@1 caught_up_at:i64@1]]]
+DescribeProducers 61 0
+  topics:[name:str partitions:[i32]]
+  throttle:i32 topics:[name:str partitions:[index:i32 error:i16 message:str?0 producers:[producer_id:i64 epoch:i32 sequence:i32 timestamp:i64 coordinator_epoch:i32 start:i64]]]
+DescribeTransactions 65 0
+  ids:[str]
+  throttle:i32 transactions:[error:i16 id:str state:str timeout_ms:i32 started:i64 producer_id:i64 epoch:i16 topics:[name:str partitions:[i32]]]
+ListTransactions 66 0
+  states:[str] producers:[i64] duration:i64@1
+  throttle:i32 error:i16 unknown_states:[str] transactions:[id:str producer_id:i64 state:str]
 '''
 DEFAULTS = {'replica_id': -1, 'acks': -1, 'epoch': -1, 'current': -1, 'last_epoch': -1, 'log_start': -1, 'max_bytes': 1 << 20,
             'session_epoch': -1, 'timeout_ms': 5000, 'retention': -1, 'producer_id': -1, 'partitions': -1, 'replication': -1,

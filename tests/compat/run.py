@@ -5,6 +5,7 @@ the same expectations; then kill -9, and all of it again on the same data.
     run.py --bin build/dev/bin                      cloud-broker
     run.py --bin build/dev/bin --target both        and Apache Kafka 4.3.0 (from Maven Central, kept in .cache)
     run.py --bin build/dev/bin --nodes 3            clients of a cluster whose brokers are killed; --full: more of them
+    run.py ... --transactions [--nodes 3] [--full]  transactional clients while brokers are killed
     run.py ... -k groups                            only tests whose name has "groups" in it
     run.py --target apache --record                 write tests/compat/expected anew from what Apache Kafka answers
 
@@ -96,6 +97,18 @@ def run_cluster(args, totals):
         target.clean()
 
 
+def run_transactions(args, totals):
+    import suite_transactions
+    target = targets.Cluster(args.bin) if args.nodes == 3 else targets.Edgelog(args.bin)
+    try:
+        target.start()
+        suite = suite_transactions.AllTransactions if args.full else suite_transactions.Transactions
+        run_round(target, 'transactions', [suite], args, totals)
+    finally:
+        if totals['failed']: print('---- logs of the brokers\n' + target.tail(), flush=True)
+        target.clean()
+
+
 def run_round(target, round_name, classes, args, totals):
     label = f'{target.name}/{round_name.replace(" ", "-")}'
     result = Result(label)
@@ -142,14 +155,17 @@ def main():
     parser.add_argument('--java', action='store_true', help="Kafka's own Java tools too: minutes; always so with Apache Kafka")
     parser.add_argument('-k', action='append', help='only tests with this in their name; may be repeated')
     parser.add_argument('--nodes', type=int, choices=[1, 3], default=1, help='3: a cluster whose brokers are killed while clients work')
-    parser.add_argument('--full', action='store_true', help='with --nodes 3: longer, and all clients')
+    parser.add_argument('--transactions', action='store_true', help='transactional clients while brokers are killed')
+    parser.add_argument('--full', action='store_true', help='with --nodes 3 or --transactions: longer, and all clients')
     args = parser.parse_args()
     if args.record and args.target != 'apache': parser.error('--record is for --target apache')
     suite_raw.RECORD = args.record
     totals = {'passed': 0, 'failed': 0, 'skipped': 0}
-    if args.nodes == 3: run_cluster(args, totals)
+    if args.transactions: run_transactions(args, totals)
+    elif args.nodes == 3: run_cluster(args, totals)
     elif args.target != 'edgelog': run_target(targets.Apache, 'apache', args, totals)
-    if args.nodes == 1 and args.target != 'apache': run_target(lambda: targets.Edgelog(args.bin), 'edgelog', args, totals)
+    if args.nodes == 1 and args.target != 'apache' and not args.transactions:
+        run_target(lambda: targets.Edgelog(args.bin), 'edgelog', args, totals)
     print('{passed} passed, {failed} failed, {skipped} skipped'.format(**totals))
     sys.exit(1 if totals['failed'] or not totals['passed'] and not totals['skipped'] else 0)
 

@@ -1,6 +1,6 @@
 """What the suites run against: a log that speaks Kafka, which can be started, killed with -9, and started again
 on the same data."""
-import os, shutil, socket, subprocess, sys, tempfile, threading, time
+import os, shutil, socket, subprocess, sys, tempfile, threading, time, urllib.request
 from pathlib import Path
 import kafka
 
@@ -29,11 +29,28 @@ def free_ports(count):
 
 
 class Target:
+    nodes = 1
+
     def __init__(self):
         self.data = tempfile.mkdtemp(prefix='edgelog-compat-')
         self.port = free_ports(3)
         self.bootstrap = f'127.0.0.1:{self.port}'
         self.remembered = {}  # what a suite has left for after the kill
+
+    def crash(self, index):
+        """Kills that broker with -9 and starts it again."""
+        self.kill()
+        self.start()
+
+    def admins(self): return [f'http://127.0.0.1:{self.port + 1}']
+
+    def metric(self, name):
+        """Summed over labels and brokers."""
+        total = 0.0
+        for admin in self.admins():
+            with urllib.request.urlopen(admin + '/metrics', timeout=60) as page:
+                total += sum(float(line.split()[-1]) for line in page.read().decode().splitlines() if line.startswith(name))
+        return total
 
     def clean(self):
         self.stop()
@@ -91,6 +108,7 @@ class Cluster(Target):
     """Three brokers of ours; one after the other is killed with -9 and started again between begin_kills() and
     end_kills()."""
     name = 'edgelog'
+    nodes = 3
 
     def __init__(self, bin_dir):
         super().__init__()
@@ -107,6 +125,13 @@ class Cluster(Target):
 
     def kill(self):
         for process in self.brokers.processes: process.kill()
+
+    def admins(self): return self.brokers.admins()
+
+    def crash(self, index):
+        self.brokers.processes[index].kill()
+        self.brokers.processes[index].start()
+        self.brokers.await_ready(index)
 
     def begin_kills(self):
         self.enough, self.all_alive, self.over = threading.Event(), threading.Event(), threading.Event()

@@ -1,5 +1,6 @@
 // DescribeConfigs (32), versions 0-4. A topic's whole configuration, what was set (source 1) and the defaults
 // (5), by Kafka's names; of this broker what tools read of one. Keys null or none: all, else those named.
+// Groups, loggers and client metrics have no settings here, so their lists are empty.
 // Refuses per resource: 29, 3 (unknown topic), 17 (impossible name), 42 (other broker, other resource
 // type, too many resources).
 #include "common/wire/describe_configs.h"
@@ -19,7 +20,13 @@ using Request = wire::DescribeConfigsRequest;
 using Response = wire::DescribeConfigsResponse;
 using Entry = Response::Resource::Config;
 
-enum ResourceType : std::int8_t { topic_resource = 2, broker_resource = 4 };
+enum ResourceType : std::int8_t {
+  topic_resource = 2,
+  broker_resource = 4,
+  logger_resource = 8,
+  client_metrics_resource = 16,
+  group_resource = 32
+};
 enum Source : std::int8_t { topic_source = 1, static_broker_source = 4, default_source = 5 };
 
 bool asked_for(const Request::Resource& resource, std::string_view name) {
@@ -86,6 +93,9 @@ std::vector<BrokerEntry> broker_entries(const World& world) {
       {"group.max.session.timeout.ms", millis(settings.groups.session_timeout_max), ConfigType::int32},
       {"group.min.session.timeout.ms", millis(settings.groups.session_timeout_min), ConfigType::int32},
       {"node.id", node, ConfigType::int32},
+      {"transaction.max.timeout.ms", millis(settings.transactions.timeout_max), ConfigType::int32},
+      {"transaction.state.log.num.partitions", std::to_string(transaction_partitions), ConfigType::int32},
+      {"transactional.id.expiration.ms", millis(settings.transactions.id_retention), ConfigType::int64},
       {"producer.id.expiration.ms", "86400000", ConfigType::int32},
       {"edgelog.producer.memory.ms", std::to_string(world.settings.agent_producer_memory_ms), ConfigType::int64},
       {"num.partitions", std::to_string(settings.controller.default_partitions), ConfigType::int32},
@@ -139,6 +149,11 @@ void handle_describe_configs(World& world, const Context& context, const wire::D
       describe_topic(world, context, wanted, request.include_synonyms, out);
     } else if (wanted.resource_type == broker_resource) {
       describe_broker(world, wanted, request.include_synonyms, out);
+    } else if (wanted.resource_type == logger_resource) {
+      if (wanted.resource_name != std::to_string(world.settings.node.value()))
+        out.error_code = ErrorCode::invalid_request;
+    } else if (wanted.resource_type == group_resource || wanted.resource_type == client_metrics_resource) {
+      if (wanted.resource_name.empty()) out.error_code = ErrorCode::invalid_request;
     } else {
       out.error_code = ErrorCode::invalid_request;
       out.error_message = "Unsupported resource type: " + std::to_string(wanted.resource_type);

@@ -59,6 +59,13 @@ bool diverges(const Partition& partition, const Request::Topic::Partition& wante
   return true;
 }
 
+// The client skips their records; the broker never filters batches.
+std::vector<Answer::Aborted> aborted_between(const Partition& partition, Offset from, Offset to) {
+  std::vector<Answer::Aborted> listed;
+  for (const AbortedRange& range : partition.aborted(from, to)) listed.push_back({range.producer, range.first});
+  return listed;
+}
+
 Answer fetch_one(World& world, const Context& context, const Request& request, const Topic* topic,
                  const Request::Topic::Partition& wanted, Gathered& gathered, Buffer& into) {
   Answer answer;
@@ -76,6 +83,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
     const bool committed_only = request.isolation_level == 1;
     const Offset limit = committed_only ? partition->last_stable() : partition->committed();
     const auto bytes_max = std::min(static_cast<std::size_t>(std::max(0, wanted.partition_max_bytes)), gathered.left);
+    Offset read_to = wanted.fetch_offset;
     if (diverges(*partition, wanted, answer)) {
       gathered.urgent = true;
     } else if (world.cluster.leading(partition->id()) == Leading::yes) {
@@ -83,12 +91,13 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
       ReadResult read = partition->read(wanted.fetch_offset, bytes_max, gathered.bytes == 0, limit);
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);
+      read_to = read.next;
     }
     if (answer.error_code == ErrorCode::none) {
       answer.high_watermark = partition->committed();
       answer.last_stable_offset = partition->last_stable();
       answer.log_start_offset = partition->log_start();
-      if (committed_only) answer.aborted_transactions.emplace();
+      if (committed_only) answer.aborted_transactions = aborted_between(*partition, wanted.fetch_offset, read_to);
     }
   }
   if (answer.error_code != ErrorCode::none) {

@@ -1,11 +1,11 @@
-// FindCoordinator (10), versions 0-6; several keys from 4. The leader of the group's partition of
-// `__consumer_offsets` coordinates it. The topic is created when a group is first asked for.
-// Refuses: 30, 15 (the topic cannot be made now), 42 (unknown kind of key), and for a
-// transactional id 53, which clients take as final: there are no transactions yet.
+// FindCoordinator (10), versions 0-6; several keys from 4. The coordinator is the leader of the key's partition of
+// `__consumer_offsets` or `__transaction_state`. The first request for a kind of key creates its topic.
+// Refuses: 30, 53, 42 (unknown kind of key), 15 (no leader, or transactions cannot be enabled yet).
 #include "common/wire/find_coordinator.h"
 
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/transaction_service.h"
 
 namespace edgelog::broker {
 
@@ -21,19 +21,22 @@ Coordinator find_one(const World& world, const Context& context, const std::stri
   out.key = key;
   out.node_id = NodeId{-1};
   out.port = -1;
-  if (type == transaction_key) {
-    out.error_code = ErrorCode::transactional_id_authorization_failed;
-    out.error_message = "This broker has no transactions.";
-  } else if (type != group_key) {
+  const bool of_group = type == group_key;
+  if (!of_group && type != transaction_key) {
     out.error_code = ErrorCode::invalid_request;
     out.error_message = "Unknown key type.";
-  } else if (!world.authorizer.allows(context, Operation::describe, Resource::group, key)) {
-    out.error_code = ErrorCode::group_authorization_failed;
+  } else if (!world.authorizer.allows(context, Operation::describe,
+                                      of_group ? Resource::group : Resource::transactional_id, key)) {
+    out.error_code =
+        of_group ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
   } else if (!ready) {
+    if (!of_group) out.error_message = text_or_null(world.transactions->obstacle());
     out.error_code = ErrorCode::coordinator_not_available;
   } else {
-    const auto member = world.cluster.member(world.cluster.leader(world.groups.partition_of(key)).node);
-    if (!member || world.groups.refusal(key) == ErrorCode::coordinator_not_available) {
+    const PartitionId partition = of_group ? world.groups.partition_of(key) : TransactionService::partition_of(key);
+    const ErrorCode refusal = of_group ? world.groups.refusal(key) : world.transactions->find(key).error;
+    const auto member = world.cluster.member(world.cluster.leader(partition).node);
+    if (!member || refusal == ErrorCode::coordinator_not_available) {
       out.error_code = ErrorCode::coordinator_not_available;
       return out;
     }
@@ -64,6 +67,15 @@ void handle_find_coordinator(World& world, const Context& context, const wire::F
     }
     world.replies.send(context, response);
   };
+  if (request.key_type == transaction_key && !world.transactions->enabled()) {
+    // An older controller would answer with an error that clients take as final.
+    if (!controls(world))
+      return world.transactions->controller_is_current(context.at) ? world.forwarding.pass_on(context) : answer(false);
+    world.groups.when_ready(context.at, [&](bool ready) {  // AddOffsetsToTxn needs that topic
+      if (ready) world.transactions->enable(context.at);
+    });
+    return answer(world.transactions->enabled());
+  }
   if (request.key_type != group_key) return answer(true);
   if (world.controller.find(offsets_topic) == nullptr && !controls(world)) return world.forwarding.pass_on(context);
   world.groups.when_ready(context.at, answer);

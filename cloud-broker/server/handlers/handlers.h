@@ -33,6 +33,17 @@ struct ListPartitionReassignmentsRequest;
 struct ListGroupsRequest;
 struct DescribeGroupsRequest;
 struct DeleteGroupsRequest;
+struct AddPartitionsToTxnRequest;
+struct AddOffsetsToTxnRequest;
+struct EndTxnRequest;
+struct WriteTxnMarkersRequest;
+struct TxnOffsetCommitRequest;
+struct DescribeAclsRequest;
+struct DescribeClientQuotasRequest;
+struct DescribeQuorumRequest;
+struct DescribeProducersRequest;
+struct DescribeTransactionsRequest;
+struct ListTransactionsRequest;
 }  // namespace edgelog::wire
 
 namespace edgelog::broker {
@@ -71,5 +82,18 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
 void handle_list_groups(World& world, const Context& context, const wire::ListGroupsRequest& request);
 void handle_describe_groups(World& world, const Context& context, const wire::DescribeGroupsRequest& request);
 void handle_delete_groups(World& world, const Context& context, const wire::DeleteGroupsRequest& request);
+void handle_add_partitions_to_txn(World& world, const Context& context, const wire::AddPartitionsToTxnRequest& request);
+void handle_add_offsets_to_txn(World& world, const Context& context, const wire::AddOffsetsToTxnRequest& request);
+void handle_end_txn(World& world, const Context& context, const wire::EndTxnRequest& request);
+void handle_write_txn_markers(World& world, const Context& context, const wire::WriteTxnMarkersRequest& request);
+void handle_txn_offset_commit(World& world, const Context& context, const wire::TxnOffsetCommitRequest& request);
+void handle_describe_acls(World& world, const Context& context, const wire::DescribeAclsRequest& request);
+void handle_describe_client_quotas(World& world, const Context& context,
+                                   const wire::DescribeClientQuotasRequest& request);
+void handle_describe_quorum(World& world, const Context& context, const wire::DescribeQuorumRequest& request);
+void handle_describe_producers(World& world, const Context& context, const wire::DescribeProducersRequest& request);
+void handle_describe_transactions(World& world, const Context& context,
+                                  const wire::DescribeTransactionsRequest& request);
+void handle_list_transactions(World& world, const Context& context, const wire::ListTransactionsRequest& request);
 
 }  // namespace edgelog::broker

@@ -24,7 +24,7 @@ Response::Topic describe(const World& world, const Topic& topic, bool with_opera
   Response::Topic out;
   out.name = topic.name;
   out.topic_id = topic.id;
-  out.is_internal = is_internal(topic.name);
+  out.is_internal = world.controller.is_internal(topic.name);
   if (with_operations) out.topic_authorized_operations = topic_operations;
   const std::vector<Member> members = world.cluster.members();
   const auto reachable = [&](NodeId node) {
@@ -70,7 +70,7 @@ Response::Topic answer(const World& world, const Context& context, const Wanted&
   Response::Topic out;
   out.name = wanted.name;
   if (by_id) out.topic_id = wanted.id;
-  if (!by_id) out.is_internal = is_internal(*wanted.name);
+  if (!by_id) out.is_internal = world.controller.is_internal(*wanted.name);
   if (!allowed) {
     out.error_code = ErrorCode::topic_authorization_failed;
   } else if (wanted.refused != ErrorCode::none) {

@@ -1,6 +1,6 @@
 // OffsetFetch (9), versions 1-9; several groups from 8. Topics null: all that the group committed. What was
 // never committed is offset -1 without an error, for unknown groups and partitions too. An answer waits until
-// what it shows is durable. require_stable has nothing to wait for without transactions.
+// what it shows is durable. With require_stable, an offset that an open transaction may change gets 88.
 // Refuses: 30, 16 (no coordinator here: "no offset" would make the consumer start over), 15 for what would make the
 // answer too large; per partition 29.
 #include "common/wire/offset_fetch.h"
@@ -103,6 +103,18 @@ Response::Group answer_group(const World& world, const Context& context, const R
   return out;
 }
 
+void hide_unstable(const group::Coordinator& coordinator, wire::OffsetFetchResponse::Group& group) {
+  for (auto& topic : group.topics) {
+    for (auto& each : topic.partitions) {
+      if (each.error_code != ErrorCode::none ||
+          !coordinator.pending({group.group_id, topic.name, each.partition_index}))
+        continue;
+      each = answer_one(each.partition_index, nullptr);
+      each.error_code = ErrorCode::unstable_offset_commit;
+    }
+  }
+}
+
 // Before 8 there is one group, and its shape is its own.
 std::vector<Request::Group> wanted_groups(const Request& request, wire::Version version) {
   if (version >= 8) return request.groups;
@@ -141,6 +153,7 @@ void handle_offset_fetch(World& world, const Context& context, const wire::Offse
     Response::Group& out = collected->response.groups[i];
     const auto look = [&](const group::Coordinator* coordinator) {
       out = answer_group(world, collected->context(), wanted[i], coordinator, room);
+      if (request.require_stable && coordinator != nullptr) hide_unstable(*coordinator, out);
     };
     if (const ErrorCode refusal = world.groups.refusal(wanted[i].group_id); refusal != ErrorCode::none) {
       look(nullptr);

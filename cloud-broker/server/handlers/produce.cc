@@ -3,9 +3,9 @@
 // committed: acks=1 waits as acks=-1 does, since an answer means durable here. acks=0 gets no answer; an
 // error closes its connection.
 // Refuses per partition, in this order: 29 not authorized, 3 unknown, 6 led by another broker, 87 no batch or more than
-// one, 21 acks, 17 internal topic; then the batch itself: 87, 2, 10, 76, 32, 53 (transactional); then the log: 45, 47,
-// 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7, and the
-// batch may be committed later.
+// one, 21 acks, 17 internal topic; its transaction: 53, 47, 48, 49; the batch itself: 87, 2, 10, 76, 32; then the log:
+// 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7, and
+// the batch may be committed later.
 #include "common/wire/produce.h"
 
 #include <algorithm>
@@ -15,6 +15,7 @@
 #include "cloud-broker/server/handlers/lz4_frame.h"
 #include "cloud-broker/server/handlers/recompress.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/transaction_service.h"
 #include "common/record/check.h"
 
 namespace edgelog::broker {
@@ -85,9 +86,6 @@ Refusal check_shape(const Context& context, Bytes records, Bytes& batch) {
   if (header->codec() == record::Codec::zstd && context.version < 7) {
     return {ErrorCode::unsupported_compression_type, "Produce requests with version below 7 may not use zstd", {}};
   }
-  if (header->transactional()) {
-    return {ErrorCode::transactional_id_authorization_failed, "This broker has no transactions.", {}};
-  }
   return {};
 }
 
@@ -140,19 +138,51 @@ Refusal check_partition(const World& world, const Context& context, const std::s
   if (Refusal refusal = check_shape(context, records, batch); refusal.error != ErrorCode::none) return refusal;
   if (acks < -1 || acks > 1) return {ErrorCode::invalid_required_acks, {}, {}};
   if (const ErrorCode error = check_leading(world, *partition, false); error != ErrorCode::none) return {error, {}, {}};
-  if (is_internal(topic)) return {ErrorCode::invalid_topic, "An internal topic is written by the broker only.", {}};
+  if (world.controller.is_internal(topic))
+    return {ErrorCode::invalid_topic, "An internal topic is written by the broker only.", {}};
   return {};  // min.insync.replicas counts for no more than a partition has replicas, and that is one
 }
 
+// Nothing: the request is held until the transaction's coordinator has answered.
+std::optional<TransactionVerifier::Verdicts> verify_batches(World& world, const Context& context,
+                                                            const wire::ProduceRequest& request) {
+  const auto& id = request.transactional_id;
+  if (!id || !world.authorizer.allows(context, Operation::write, Resource::transactional_id, *id))
+    return TransactionVerifier::Verdicts{};
+  std::vector<TransactionVerifier::Write> writes;
+  for (const auto& topic : request.topics) {
+    for (const auto& each : topic.partitions) {
+      const Partition* const partition = world.find(topic.name, each.index);
+      const auto header = record::parse_header(each.records.value_or(Bytes{}));
+      if (partition == nullptr || world.cluster.leading(partition->id()) == Leading::no) continue;
+      if (header && header->transactional())
+        writes.push_back({partition->id(), {header->producer_id, header->producer_epoch}});
+    }
+  }
+  return world.transactions->verifier().verify(context, *id, writes);
+}
+
+Refusal check_transaction(const TransactionVerifier::Verdicts& verdicts, const Partition& partition, Bytes records) {
+  const auto header = record::parse_header(records);
+  if (!header || !header->transactional()) return {};
+  const auto verdict = verdicts.find({partition.id(), {header->producer_id, header->producer_epoch}});
+  if (verdict == verdicts.end())
+    return {ErrorCode::transactional_id_authorization_failed, "A transactional batch needs a transactional id.", {}};
+  const bool outside = verdict->second == ErrorCode::invalid_txn_state;
+  return {verdict->second, outside ? "The partition is not part of an ongoing transaction." : "", {}};
+}
+
 Answer produce_one(World& world, const Context& context, const std::string& topic,
-                   const wire::ProduceRequest::Topic::Partition& wanted, std::int16_t acks, Partition*& partition,
-                   Offset& commit_at) {
+                   const wire::ProduceRequest::Topic::Partition& wanted, std::int16_t acks,
+                   const TransactionVerifier::Verdicts& verdicts, Partition*& partition, Offset& commit_at) {
   Answer answer;
   answer.index = wanted.index;
   answer.base_offset = Offset{-1};
   partition = world.find(topic, wanted.index);
   Refusal refusal =
       check_partition(world, context, topic, wanted.index, partition, wanted.records.value_or(Bytes{}), acks);
+  if (refusal.error == ErrorCode::none)
+    refusal = check_transaction(verdicts, *partition, wanted.records.value_or(Bytes{}));
   Checked checked;
   if (refusal.error == ErrorCode::none) {
     refusal = check_batch(world, context, wanted.records.value_or(Bytes{}), partition->settings(), checked);
@@ -197,6 +227,8 @@ void name_leader(const World& world, const Context& context, const std::string& 
 }  // namespace
 
 void handle_produce(World& world, const Context& context, const wire::ProduceRequest& request) {
+  const auto verdicts = verify_batches(world, context, request);
+  if (!verdicts) return;
   wire::ProduceResponse response;
   std::vector<Produces::Await> awaited;
   bool failed = false;
@@ -213,7 +245,7 @@ void handle_produce(World& world, const Context& context, const wire::ProduceReq
         answer.base_offset = Offset{-1};
         answer.error_code = ErrorCode::request_timed_out;
       } else {
-        answer = produce_one(world, context, topic.name, wanted, request.acks, partition, commit_at);
+        answer = produce_one(world, context, topic.name, wanted, request.acks, *verdicts, partition, commit_at);
       }
       if (answer.error_code == ErrorCode::not_leader_or_follower)
         name_leader(world, context, topic.name, answer, response.node_endpoints);

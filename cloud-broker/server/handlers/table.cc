@@ -57,6 +57,17 @@ constexpr std::array table{
     route<wire::ListPartitionReassignmentsRequest, handle_list_partition_reassignments>(),
     route<wire::OffsetDeleteRequest, handle_offset_delete>(),
     route<wire::DescribeClusterRequest, handle_describe_cluster>(),
+    route<wire::AddPartitionsToTxnRequest, handle_add_partitions_to_txn>(),
+    route<wire::AddOffsetsToTxnRequest, handle_add_offsets_to_txn>(),
+    route<wire::EndTxnRequest, handle_end_txn>(),
+    route<wire::WriteTxnMarkersRequest, handle_write_txn_markers>(),
+    route<wire::TxnOffsetCommitRequest, handle_txn_offset_commit>(),
+    route<wire::DescribeAclsRequest, handle_describe_acls>(),
+    route<wire::DescribeClientQuotasRequest, handle_describe_client_quotas>(),
+    route<wire::DescribeQuorumRequest, handle_describe_quorum>(),
+    route<wire::DescribeProducersRequest, handle_describe_producers>(),
+    route<wire::DescribeTransactionsRequest, handle_describe_transactions>(),
+    route<wire::ListTransactionsRequest, handle_list_transactions>(),
 };
 
 }  // namespace

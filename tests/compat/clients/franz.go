@@ -1,4 +1,5 @@
 // franz write|read BROKERS TOPIC COUNT PER_SECOND: as kafkajs.js, with franz-go.
+// franz copy BROKERS INPUT OUTPUT: copies exactly once, and aborts every fourth transaction on purpose.
 package main
 
 import (
@@ -62,12 +63,35 @@ func read(client *kgo.Client) {
 	}
 }
 
+func copyRecords(options []kgo.Opt, output string) {
+	session, err := kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(output), kgo.FetchMaxWait(50*time.Millisecond))...)
+	if err != nil {
+		fail(err)
+	}
+	ctx := context.Background()
+	for turn := 0; ; turn++ {
+		fetches := session.PollRecords(ctx, 10)
+		if err := session.Begin(); err != nil {
+			fail(err)
+		}
+		var copies []*kgo.Record
+		fetches.EachRecord(func(r *kgo.Record) { copies = append(copies, &kgo.Record{Topic: output, Key: r.Key, Value: r.Value}) })
+		written := session.ProduceSync(ctx, copies...).FirstErr() == nil
+		if _, err := session.End(ctx, kgo.TransactionEndTry(written && turn%4 != 2)); err != nil {
+			fail(err)
+		}
+	}
+}
+
 func main() {
 	topic := os.Args[3]
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(os.Args[2], ",")...), kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil))}
-	if os.Args[1] == "read" {
+	if os.Args[1] != "write" {
 		options = append(options, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.SessionTimeout(10*time.Second),
-			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if os.Args[1] == "copy" {
+		copyRecords(options, os.Args[4])
 	}
 	client, err := kgo.NewClient(options...)
 	if err != nil {

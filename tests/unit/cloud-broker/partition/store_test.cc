@@ -148,7 +148,7 @@ TEST(Store, AnotherNodesOrANewerDirectoryIsRefused) {
   world.disk.kill();
   world.config.node = NodeId{1};
   const auto file = *world.disk.open("meta", port::OpenMode::existing);
-  const Bytes text = as_bytes("edgelog broker data\nformat=2\ncluster=x\nnode=1\ndirectory=00\n");
+  const Bytes text = as_bytes("edgelog broker data\nformat=9\ncluster=x\nnode=1\ndirectory=00\n");
   ASSERT_TRUE(world.disk.write(file, 0, {&text, 1}));
   const auto refused = Store::open(world.disk, world.config, {}, Instant{0});
   EXPECT_EQ(refused.error().code, Code::unsupported);

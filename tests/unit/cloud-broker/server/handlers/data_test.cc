@@ -464,8 +464,7 @@ TEST_F(Data, ProducerIdsAreNeverGivenOutTwice) {
   }
   wire::InitProducerIdRequest transactional;
   transactional.transactional_id = "t";
-  EXPECT_EQ(ask<wire::InitProducerIdResponse>(transactional).error_code,
-            ErrorCode::transactional_id_authorization_failed);
+  EXPECT_EQ(ask<wire::InitProducerIdResponse>(transactional).error_code, ErrorCode::invalid_transaction_timeout);
 }
 
 TEST_F(Data, AnIdempotentProducersRepeatGetsTheOldOffsetAlsoAfterARestart) {

@@ -130,8 +130,7 @@ TEST_F(Groups, FindCoordinatorMakesTheOffsetsTopicAndNamesThisBroker) {
   EXPECT_EQ(all.topics[0].name, "__consumer_offsets");
   EXPECT_TRUE(all.topics[0].is_internal);
   wire::FindCoordinatorRequest transaction{"t", 1, {"t"}};
-  EXPECT_EQ(ask<wire::FindCoordinatorResponse>(transaction).coordinators.at(0).error_code,
-            ErrorCode::transactional_id_authorization_failed);
+  EXPECT_EQ(ask<wire::FindCoordinatorResponse>(transaction).coordinators.at(0).error_code, ErrorCode::none);
 }
 
 TEST_F(Groups, AMemberWithItsWholeLife) {

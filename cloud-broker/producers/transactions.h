@@ -1,0 +1,74 @@
+#pragma once
+// What a partition knows about transactions: which are open, which were aborted, and each producer's last marker.
+// It is derived from the log, like Producers, which owns it. Shard thread only.
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "common/record/transaction_marker.h"
+
+namespace edgelog::broker {
+
+struct OpenTransaction {
+  Offset first;
+  ProducerEpoch epoch;
+  std::int64_t timestamp = -1;  // of its latest batch
+};
+
+struct AbortedRange {
+  ProducerId producer;
+  Offset first, marker;
+  Offset oldest_open;  // no transaction that ends later begins below it, which bounds searches
+};
+
+struct LastMarker {
+  Offset offset{-1};    // -1: there is none
+  Offset decision{-1};  // the highest so far, as is the epoch
+  ProducerEpoch epoch{-1};
+  LeaderEpoch coordinator_epoch{-1};
+  std::int64_t timestamp = -1;
+};
+
+class Transactions {
+ public:
+  static constexpr std::size_t aborted_max = 1'000'000;
+
+  // Kafka's error code for a data batch that must not be appended: 47 (fenced), 48 (it does not belong to its
+  // producer's open transaction), 44 (too many aborted ranges); otherwise 0.
+  std::int16_t check(const record::BatchHeader& batch) const;
+  // A transactional data batch, or a marker, was appended.
+  void apply(const record::BatchHeader& batch);
+  void apply(const record::BatchHeader& batch, const record::TransactionMarker& marker);
+
+  // The last stable offset. Forgets the transactions whose markers are below the high watermark.
+  Offset stabilize(Offset high_watermark);
+  // The ranges that overlap [from, to), sorted by first offset.
+  std::vector<AbortedRange> aborted(Offset from, Offset to) const;
+  const OpenTransaction* open(ProducerId producer) const;
+  LastMarker last_marker(ProducerId producer) const;
+  std::set<ProducerId> producers() const;
+  bool empty() const { return open_.empty() && ending_.empty() && aborted_.empty() && markers_.empty(); }
+
+  // No aborted record below `offset` can be read any more.
+  void forget_aborted(Offset offset);
+  // Drops the last markers of expired producers, and returns their number.
+  std::size_t forget_markers(const std::function<bool(ProducerId)>& expired);
+  // The last markers of at most `count` producers in (after, through]; lowers `through` if there are more. A replica
+  // derives everything else from its own log.
+  Transactions page(ProducerId after, std::size_t count, ProducerId& through) const;
+  void take_over(const Transactions& page, Offset end);
+
+  void encode(Buffer& out) const;  // appends
+  static std::optional<Transactions> decode(Bytes bytes);
+
+ private:
+  std::map<ProducerId, OpenTransaction> open_;
+  std::set<Offset> open_firsts_;
+  std::map<Offset, Offset> ending_;    // marker to first offset, until the marker is committed
+  std::vector<AbortedRange> aborted_;  // by marker
+  std::map<ProducerId, LastMarker> markers_;
+};
+
+}  // namespace edgelog::broker

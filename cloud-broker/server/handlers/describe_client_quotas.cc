@@ -1,0 +1,19 @@
+// DescribeClientQuotas (48), versions 0-1. No client has a quota, so no filter matches. Refuses: 31.
+#include "common/wire/describe_client_quotas.h"
+
+#include "cloud-broker/server/handlers/handlers.h"
+
+namespace edgelog::broker {
+
+using wire::ErrorCode;
+
+void handle_describe_client_quotas(World& world, const Context& context, const wire::DescribeClientQuotasRequest&) {
+  wire::DescribeClientQuotasResponse response;
+  if (world.authorizer.allows(context, Operation::describe_configs, Resource::cluster, {}))
+    response.entries.emplace();
+  else
+    response.error_code = ErrorCode::cluster_authorization_failed;
+  world.replies.send(context, response);
+}
+
+}  // namespace edgelog::broker
