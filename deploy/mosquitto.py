@@ -73,6 +73,7 @@ log_type error
 log_type warning
 connection_messages false
 """
+PACKET_SIZE = re.compile(r'^max_packet_size (\d+)$', re.M)
 
 # The cloud's keeps nothing: the agents' logs are the only queues, and what was not answered is sent again. For each
 # gateway it queues as much as ten thousand agents send at once.
@@ -228,6 +229,17 @@ def write_site(directory: str | Path, port: int, host: str = '127.0.0.1', users:
     return {'conf': str(conf), 'passwords': passwords}
 
 
+def set_packet_size(conf: str | Path, size: int) -> None:
+    conf = Path(conf)
+    _write(conf, PACKET_SIZE.sub(f'max_packet_size {size}', conf.read_text()))
+
+
+def _packet_size(text: str) -> int:
+    if not text.isdecimal() or not 1024 <= int(text) < 1 << 28:
+        raise argparse.ArgumentTypeError(f'expected 1024 to {(1 << 28) - 1} bytes, such as 16777216')
+    return int(text)
+
+
 def _names(text: str) -> list[str]:
     return [name for name in text.split(',') if name]
 
@@ -241,6 +253,8 @@ def _arguments() -> argparse.Namespace:
         sub.add_argument('--port', type=int, required=True)
         sub.add_argument('--host', default='127.0.0.1', help='address to listen on')
         sub.add_argument('--remove', type=_names, default=[], help='users to lock out, separated by commas')
+        sub.add_argument('--max-packet-size', type=_packet_size, metavar='BYTES',
+                         help='the largest MQTT packet (default: as before, at first 1048576)')
         if kind == 'cloud':
             sub.add_argument('--agents', type=_names, default=[], help='ids to add, separated by commas')
             sub.add_argument('--tls-port', type=int, help='a listener with TLS on this port, such as 8883')
@@ -256,14 +270,17 @@ def _arguments() -> argparse.Namespace:
 def main() -> int:
     args = _arguments()
     try:
+        before = PACKET_SIZE.search(_read(Path(args.dir) / 'mosquitto.conf'))
         if args.remove:
             remove(args.dir, args.remove)
         if args.kind == 'cloud':
             made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names)
-            if args.export:
-                export(args.dir, args.export)
         else:
             made = write_site(args.dir, args.port, args.host, args.users)
+        if size := args.max_packet_size or (int(before[1]) if before else 0):
+            set_packet_size(made['conf'], size)
+        if args.kind == 'cloud' and args.export:
+            export(args.dir, args.export)
     except (ValueError, OSError, subprocess.CalledProcessError) as error:
         print(f'mosquitto.py: {error}', file=sys.stderr)
         return 2

@@ -224,6 +224,15 @@ class Site(Case):
         with Server(mosquitto.write_site(self.dir, port)['conf'], port) as server:
             self.assertEqual(self.heard(server, None, ['site/#'], [(None, 'site/d/event', 'x')]), ['site/d/event x'])
 
+    def test_a_packet_size_stays_until_another_is_named(self):
+        port = free_port()
+        command = [sys.executable, ROOT / 'deploy/mosquitto.py', 'site', '--dir', self.dir, '--port', str(port)]
+        for flags in ['--max-packet-size', '2000'], []:
+            subprocess.run([*command, *flags], check=True, capture_output=True)
+        with Server(f'{self.dir}/mosquitto.conf', port) as server:
+            self.assertEqual(self.publish(server, None, 'site/d', 'x').returncode, 0)
+        self.assertIn('max_packet_size 2000\n', Path(self.dir, 'mosquitto.conf').read_text())
+
     def test_with_users_they_do(self):
         port = free_port()
         made = mosquitto.write_site(self.dir, port, users=['devices', 'agent'])
