@@ -1,6 +1,6 @@
 edgelog_library(cloud-broker/log DEPENDS common_record common_port common_wire)
 edgelog_library(cloud-broker/producers DEPENDS common_record common_wire)
-edgelog_library(cloud-broker/partition DEPENDS cloud-broker_log cloud-broker_producers)
+edgelog_library(cloud-broker/partition DEPENDS common_text cloud-broker_log cloud-broker_producers)
 edgelog_library(cloud-broker/controller DEPENDS common_wire common_record)
 edgelog_library(cloud-broker/group DEPENDS common_wire common_record)
 edgelog_library(cloud-broker/transaction DEPENDS common_wire)

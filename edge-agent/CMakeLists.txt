@@ -1,6 +1,6 @@
 edgelog_library(edge-agent/core DEPENDS common_window common_record common_uplink)
 edgelog_library(edge-agent/port DEPENDS edge-agent_core)
-edgelog_library(edge-agent/agent HOT DEPENDS edge-agent_port edge-agent_core common_config ${CCTZ_LIBRARY})
+edgelog_library(edge-agent/agent HOT DEPENDS common_json edge-agent_port edge-agent_core common_config ${CCTZ_LIBRARY})
 
 # The mapping files as one source file: see mappings/shipped.h.
 file(GLOB mapping_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mappings/*.toml)
@@ -21,6 +21,6 @@ add_library(edge-agent_mappings STATIC ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc)
 target_link_libraries(edge-agent_mappings PUBLIC edgelog_flags)
 
 edgelog_library(edge-agent/proxy DEPENDS common_mqtt)
-edgelog_library(edge-agent/adapters DEPENDS edge-agent_agent edge-agent_mappings edge-agent_proxy common_mqtt_io
+edgelog_library(edge-agent/adapters DEPENDS common_sqlite edge-agent_agent edge-agent_mappings edge-agent_proxy common_mqtt_io
   PkgConfig::SQLITE simdjson::simdjson nlohmann_json::nlohmann_json)
 edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_adapters)

@@ -9,6 +9,7 @@
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/log.h"
+#include "common/text/base64.h"
 #include "common/wire/features.h"
 
 namespace edgelog::broker {
@@ -16,20 +17,6 @@ namespace {
 
 constexpr int meta_format = 1, meta_format_with_features = 2;
 constexpr std::string_view first_line = "edgelog broker data";
-
-// 22 characters of base64url, as Kafka writes its ids.
-std::string base64url(const Uuid& id) {
-  static constexpr char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string out;
-  std::uint32_t bits = 0;
-  int count = 0;
-  for (const auto byte : id) {
-    bits = bits << 8 | std::to_integer<std::uint32_t>(byte);
-    for (count += 8; count >= 6; count -= 6) out += digits[bits >> (count - 6) & 63];
-  }
-  if (count > 0) out += digits[bits << (6 - count) & 63];
-  return out;
-}
 
 std::string meta_text(const StoreIdentity& identity) {
   std::string features;
@@ -96,7 +83,7 @@ Status StoreState::open_identity() {
   if (auto names = disk_.list(disklog::partitions_directory); names && !names->empty())
     return Error{Code::corrupt, fmt::format("{} is missing, but there are partitions", disklog::meta_file)};
   context.identity.cluster_id =
-      context.config.cluster_id.empty() ? base64url(context.config.fresh) : context.config.cluster_id;
+      context.config.cluster_id.empty() ? text::base64url(context.config.fresh) : context.config.cluster_id;
   context.identity.node = context.config.node;
   context.identity.directory = context.config.fresh;
   TRY(write_identity());

@@ -8,6 +8,7 @@ namespace edgelog::text {
 
 // How many bytes from the start are valid UTF-8: text.size() if all of them are.
 std::size_t valid_utf8(std::string_view text);
+inline bool is_utf8(std::string_view text) { return valid_utf8(text) == text.size(); }
 std::size_t count_characters(std::string_view utf8);
 // Takes the first character off text that is valid UTF-8 and not empty.
 char32_t take_character(std::string_view& utf8);

@@ -33,7 +33,7 @@ Result<Database> open_damaged(const std::string& path, const std::string& vfs) {
     return failed.code == Code::corrupt ? failed
                                         : Error{failed.code == Code::full ? Code::full : Code::io, failed.what};
   };
-  auto damaged = Database::open(path, false, vfs);
+  auto damaged = open_log_database(path, false, vfs);
   if (!damaged) return no_damage(std::move(damaged).error());
   if (auto mode = damaged->execute("PRAGMA locking_mode = EXCLUSIVE"); !mode) return no_damage(std::move(mode).error());
   if (auto state = damaged->prepare("SELECT row FROM state"); !state) return no_damage(std::move(state).error());

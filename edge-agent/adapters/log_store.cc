@@ -78,7 +78,7 @@ EventIndex index_of_key(std::int64_t key) { return EventIndex{key & (index_limit
 Result<std::unique_ptr<LogStore>> LogStore::open(const LogOptions& options) {
   std::unique_ptr<LogStore> store(new LogStore(options));
   if (options.vfs.empty()) keep_private(options.path);
-  auto database = Database::open(options.path, true, options.vfs);
+  auto database = open_log_database(options.path, true, options.vfs);
   if (!database) return std::move(database).error();
   store->database_ = std::move(*database);
   TRY(store->initialise());

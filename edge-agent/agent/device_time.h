@@ -33,7 +33,5 @@ DeviceTime read_device_time(std::string_view text, TimeFormat format, WallMillis
                             const TimeZone* zone = nullptr);
 std::string_view name_of(ClockTrust trust);
 
-// Days from 1970-01-01 of a date in the proleptic Gregorian calendar.
-std::int64_t days_of(std::int64_t year, std::int64_t month, std::int64_t day);
 
 }  // namespace edgelog::agent

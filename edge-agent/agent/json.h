@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/json/writer.h"
+#include "common/text/base64.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::agent {
 
@@ -38,11 +41,9 @@ bool is_json_number(std::string_view text);
 // What a payload has where a value should be, and is none: nan, Infinity, or nothing at all, as printf and sketches
 // write what a sensor could not measure. True if there was any; `out` is then the payload with null in their places.
 bool replace_missing_values(std::string_view json, std::string& out);
-// Appends `text` as a JSON string with its quotes. `text` is valid UTF-8.
-void append_json_string(std::string& out, std::string_view text);
-// RFC 4648, with padding.
-std::string base64(Bytes bytes);
-// Whether all of `text` is well-formed UTF-8 (RFC 3629).
-bool is_utf8(std::string_view text);
+
+inline constexpr auto& append_json_string = json::append_string;
+using text::base64;
+using text::is_utf8;
 
 }  // namespace edgelog::agent

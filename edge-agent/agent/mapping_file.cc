@@ -6,6 +6,7 @@
 #include <array>
 
 #include "common/uplink/names.h"
+#include "common/text/iso8601.h"
 
 namespace edgelog::agent {
 namespace {
@@ -150,7 +151,7 @@ TimeRule read_time(const Table& table) {
   const auto at = std::find(names.begin(), names.end(), format) - names.begin();
   if (static_cast<std::size_t>(at) < formats.size()) rule.format = formats[static_cast<std::size_t>(at)];
   const std::int64_t year = table.integer("earliest_year", 2015, {1, 9999});
-  rule.earliest = WallMillis{days_of(year, 1, 1) * 86'400'000};
+  rule.earliest = WallMillis{text::days_of({year, 1, 1}) * 86'400'000};
   if (const std::string zone = table.text("zone", ""); !zone.empty()) {
     rule.zone = TimeZone::load(zone);
     if (!rule.zone) table.refuse("zone", fmt::format("a time zone such as \"Europe/Amsterdam\", not '{}'", zone));

@@ -1,8 +1,7 @@
 #include "firmware-sim/core/text.h"
 
-#include <fmt/format.h>
-
 #include "common/text/utf8.h"
+#include "common/json/writer.h"
 
 namespace edgelog::firmware {
 namespace {
@@ -16,31 +15,16 @@ bool may_be_in_topic(char32_t c) {
 
 }  // namespace
 
-void append_json_text(std::string& to, std::string_view text) {
-  to += '"';
-  for (const char c : text) {
-    if (c == '"' || c == '\\') {
-      to += '\\';
-      to += c;
-    } else if (static_cast<unsigned char>(c) < 0x20) {
-      fmt::format_to(std::back_inserter(to), "\\u{:04x}", static_cast<unsigned>(c));
-    } else {
-      to += c;
-    }
-  }
-  to += '"';
-}
-
 void append_literal(std::string& to, std::string_view name, std::string_view literal) {
   if (!to.empty()) to += ',';
-  append_json_text(to, name);
+  json::append_string(to, name);
   to += ':';
   to += literal;
 }
 
 void append_field(std::string& to, std::string_view name, std::string_view text) {
   append_literal(to, name, {});
-  append_json_text(to, text);
+  json::append_string(to, text);
 }
 
 std::string topic_level(std::string_view name) {

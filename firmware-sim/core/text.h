@@ -6,7 +6,6 @@
 
 namespace edgelog::firmware {
 
-void append_json_text(std::string& to, std::string_view text);  // quoted and escaped
 // ,"name":"text" (without the comma in an empty string)
 void append_field(std::string& to, std::string_view name, std::string_view text);
 // `literal` as it is: a number, true, an object.

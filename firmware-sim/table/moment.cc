@@ -6,37 +6,16 @@
 #include <array>
 #include <charconv>
 
+#include "common/text/iso8601.h"
+
 namespace edgelog::firmware {
 namespace {
 
 constexpr std::int64_t day_seconds = 86'400, last_second = 253'402'300'799;  // of the year 9999
 
-struct Date {
-  std::int64_t year, month, day;
-};
+using text::Date;
 
-// Howard Hinnant's days_from_civil and civil_from_days, with a year that begins in March.
-std::int64_t days_of(Date d) {
-  d.year -= d.month <= 2 ? 1 : 0;
-  const std::int64_t era = (d.year >= 0 ? d.year : d.year - 399) / 400, of_era = d.year - era * 400;
-  const std::int64_t of_year = (153 * (d.month + (d.month > 2 ? -3 : 9)) + 2) / 5 + d.day - 1;
-  return era * 146'097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719'468;
-}
-
-Date date_of(std::int64_t days) {
-  days += 719'468;
-  const std::int64_t era = (days >= 0 ? days : days - 146'096) / 146'097, of_era = days - era * 146'097;
-  const std::int64_t year = (of_era - of_era / 1'460 + of_era / 36'524 - of_era / 146'096) / 365;
-  const std::int64_t of_year = of_era - (365 * year + year / 4 - year / 100), month = (5 * of_year + 2) / 153;
-  const std::int64_t civil_month = month + (month < 10 ? 3 : -9);
-  return {year + era * 400 + (civil_month <= 2 ? 1 : 0), civil_month, of_year - (153 * month + 2) / 5 + 1};
-}
-
-bool exists(Date d) {
-  if (d.year < 1 || d.year > 9999 || d.month < 1 || d.month > 12 || d.day < 1 || d.day > 31) return false;
-  const Date same = date_of(days_of(d));
-  return same.month == d.month && same.day == d.day;
-}
+bool is_date(Date date) { return date.year >= 1 && text::exists(date); }
 
 bool skip(std::string_view& text, char c) {
   if (!text.starts_with(c)) return false;
@@ -57,7 +36,7 @@ std::size_t take_number(std::string_view& text, std::size_t most, std::int64_t& 
 bool order_of(std::int64_t first, std::int64_t second, std::int64_t year, char separator, DayOrder order, Date& date,
               DayOrder& proof) {
   const Date day_first{year, second, first}, month_first{year, first, second};
-  const bool may_be_day = exists(day_first), may_be_month = exists(month_first) && separator != '.';
+  const bool may_be_day = is_date(day_first), may_be_month = is_date(month_first) && separator != '.';
   if (!may_be_day && !may_be_month) return false;
   if (may_be_day != may_be_month) proof = may_be_day ? DayOrder::day_first : DayOrder::month_first;
   if (separator == '.') proof = DayOrder::day_first;
@@ -82,7 +61,7 @@ bool take_date(std::string_view& text, DayOrder order, Spelled& out) {
   const std::size_t last_digits = take_number(text, 4, third);
   Date date{first, second, third};
   if (digits == 4) {
-    if (last_digits == 0 || last_digits > 2 || !exists(date)) return false;
+    if (last_digits == 0 || last_digits > 2 || !is_date(date)) return false;
   } else {
     const bool short_year = last_digits == 2;
     if (last_digits != 4 && !(short_year && (separator == '.' || order != DayOrder::unknown))) return false;
@@ -228,7 +207,7 @@ std::string write_moment(const Moment& moment, TimeFormat format) {
     day = since >= 0 ? since / day_seconds : (since + 1) / day_seconds - 1;
     second = since - day * day_seconds;
   }
-  const Date date = date_of(day);
+  const Date date = text::date_of(day);
   const bool us = format == TimeFormat::us_date_time;
   std::string text;
   if (moment.day)

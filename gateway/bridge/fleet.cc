@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "common/uplink/names.h"
+#include "common/json/writer.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -23,28 +24,13 @@ std::string_view waits_for(std::int8_t state) {
   }
 }
 
-// A JSON string; whatever is no printable ASCII comes as \u00XX of its bytes' values.
-std::string quoted(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\')
-      out.append(1, '\\').append(1, c);
-    else if (byte < 0x20 || byte > 0x7e)
-      out += fmt::format("\\u{:04x}", byte);
-    else
-      out += c;
-  }
-  return out + '"';
-}
-
 std::string stream_json(const uplink::StreamState& stream) {
   const auto known = static_cast<std::size_t>(stream.state);
   const char* const state = stream.state >= 0 && known < stream_states.size() ? stream_states[known] : "unknown";
   const std::string_view reason = waits_for(stream.state);
   return fmt::format(
       R"({{"topic":{},"oldest":{},"newest":{},"acknowledged":{},"backlog":{},"bytes":{},"oldest_ms":{},"state":"{}"{}}})",
-      quoted(stream.topic), stream.oldest.value(), stream.newest.value(), stream.acknowledged.value(),
+      json::quoted(stream.topic), stream.oldest.value(), stream.newest.value(), stream.acknowledged.value(),
       stream.newest - stream.acknowledged, stream.bytes, stream.oldest_ms, state,
       reason.empty() ? "" : fmt::format(R"(,"waits_for":"{}")", reason));
 }
@@ -60,10 +46,10 @@ void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max) {
 
 std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway) {
   std::string out = fmt::format(R"({{"v":1,"agent":{},"online":{},"since_ms":{},"seen_ms":{},"gateway":{})",
-                                quoted(agent), state.online, state.since.value(), state.seen.value(), quoted(gateway));
+                                json::quoted(agent), state.online, state.since.value(), state.seen.value(), json::quoted(gateway));
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
-                       quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
+                       json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
                        beat->disk_free_bytes);
     for (std::size_t i = 0; i < beat->streams.size(); ++i) out += (i > 0 ? "," : "") + stream_json(beat->streams[i]);
     out += ']';

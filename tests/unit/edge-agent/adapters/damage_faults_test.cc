@@ -247,7 +247,7 @@ TEST(AgentLogFaults, ATableOfWhatIsSetAsideThatIsAnotherOneIsDamage) {
   const LogOptions options = options_in(folder);
   write_everything(options);
   {
-    auto database = Database::open(options.path, false);
+    auto database = open_log_database(options.path, false);
     ASSERT_TRUE(database->execute("ALTER TABLE set_aside RENAME COLUMN error TO errer"));
   }
   const Life life(options);

@@ -149,7 +149,7 @@ TEST(AgentLogDamage, OneContradictoryRowCostsNoOther) {
     const LogOptions options = options_in(folder);
     write_everything(options);
     {
-      auto database = Database::open(options.path, false);
+      auto database = open_log_database(options.path, false);
       ASSERT_TRUE(database->execute(one.sql.c_str()));
       check_as_written(*database);
     }
@@ -192,7 +192,7 @@ TEST(AgentLogDamage, ARowThatIsNotAsItWasIsNotBelieved) {
     const LogOptions options = options_in(folder);
     write_everything(options);
     {
-      auto database = Database::open(options.path, false);
+      auto database = open_log_database(options.path, false);
       ASSERT_TRUE(database->execute(one.sql.c_str())) << one.name;
       ASSERT_GT(database->changes(), 0) << one.name;
     }

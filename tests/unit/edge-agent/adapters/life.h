@@ -55,7 +55,7 @@ struct Life {
 
 // A byte in the middle of a batch's bytes is another one.
 inline void rot_batch(const LogOptions& options, std::int64_t first) {
-  auto database = Database::open(options.path, false);
+  auto database = open_log_database(options.path, false);
   ASSERT_TRUE(database);
   auto select = database->prepare("SELECT data FROM batches WHERE k = ?1");
   ASSERT_TRUE(*select->bind(1, key_of(stream, EventIndex{first})).step());

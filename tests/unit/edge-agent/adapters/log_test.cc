@@ -199,7 +199,7 @@ TEST(AgentLog, RefusesByNameWhatIsNotItsOwn) {
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::unsupported);
   {
-    auto database = Database::open(options_in(folder).path, false);
+    auto database = open_log_database(options_in(folder).path, false);
     ASSERT_TRUE(database->execute("PRAGMA user_version = 99"));
   }
   refused = LogStore::open(options_in(folder));
@@ -325,7 +325,7 @@ Status read_log(const LogOptions& options, Persisted& out) {
 }
 
 std::string rows_of(const LogOptions& options) {
-  auto database = Database::open(options.path, false, options.vfs);
+  auto database = open_log_database(options.path, false, options.vfs);
   EXPECT_TRUE(database && database->execute("PRAGMA locking_mode = EXCLUSIVE"));  // then its WAL needs no shared memory
   return dump_rows(*database);
 }
@@ -380,7 +380,7 @@ TEST(AgentLog, ASchemaThatIsAnotherOneIsDamage) {
     const LogOptions options = options_in(folder);
     write_everything(options);
     {
-      auto database = Database::open(options.path, false);
+      auto database = open_log_database(options.path, false);
       ASSERT_TRUE(database->execute(wrong)) << wrong;
     }
     Persisted rows;
