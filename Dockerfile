@@ -7,19 +7,19 @@ WORKDIR /src
 COPY run ./
 RUN ./run packages base
 COPY . .
-RUN ./run build release programs \
- && strip --strip-debug build/release/bin/* \
- && tools/runtime_packages.sh build/release/bin/* > build/release/packages.txt
+RUN ./run build package programs \
+ && strip --strip-debug build/package/bin/* \
+ && tools/runtime_packages.sh build/package/bin/* > build/package/packages.txt
 
 FROM debian:${DEBIAN}
-COPY --from=build /src/build/release/packages.txt /tmp/packages.txt
+COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat /tmp/packages.txt) \
       mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat \
  && rm -rf /var/lib/apt/lists/* /tmp/packages.txt \
  && useradd --system --uid 900 --home-dir /data edgelog \
  && install -d -o edgelog -g edgelog /data /secrets /site
-COPY --from=build /src/build/release/bin/ /usr/local/bin/
+COPY --from=build /src/build/package/bin/ /usr/local/bin/
 COPY deploy/ /opt/edgelog/deploy/
 COPY examples/ /opt/edgelog/examples/
 COPY firmware-sim/profiles/ /opt/edgelog/profiles/

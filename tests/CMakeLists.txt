@@ -1,4 +1,4 @@
-# ctest is the one registry of tests; ./run picks them by label: unit, decoders, lint, sim, compat, e2e; fuzz
+# ctest is the one registry of tests; ./run picks them by label: unit, decoders, lint, sim, seeds, compat, e2e; fuzz
 # and full take long.
 edgelog_library(tests/support DEPENDS common_port cloud-broker_partition)  # what tests and simulators share: the simulated disk
 if(EDGELOG_FUZZ)
@@ -42,6 +42,7 @@ edgelog_script(e2e.acknowledged.long LABEL full TIMEOUT 3600
 edgelog_script(e2e.subscribing LABEL e2e TIMEOUT 300
   COMMAND ${PYTHON3} tests/e2e/subscribing.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.released LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/released.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.released.cluster LABEL e2e COMMAND ${PYTHON3} tests/e2e/released_cluster.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.faults LABEL e2e TIMEOUT 900
   COMMAND ${PYTHON3} tests/e2e/faults.py --bin ${CMAKE_BINARY_DIR}/bin bad_config bad_input few_descriptors garbage second_process)
 edgelog_script(e2e.cluster LABEL e2e TIMEOUT 600

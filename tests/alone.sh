@@ -1,6 +1,15 @@
 #!/bin/sh
 # Runs a command in a network of its own, where this user may make one: tests that run side by side use the same ports.
-if [ "$(id -u)" = 0 ] && unshare --net true 2>/dev/null; then
-  exec unshare --net sh -c 'ip link set lo up; exec "$@"' sh "$@"
+# With --possible it only tells, by its exit code, whether this user may.
+PATH=$PATH:/usr/sbin
+if [ "$(id -u)" = 0 ]; then
+  enter="unshare --net" drop=""
+else
+  enter="unshare --net --map-current-user --keep-caps" drop="setpriv --inh-caps=-all --ambient-caps=-all"
 fi
-exec "$@"
+if ! $enter ip link set lo up 2>/dev/null; then
+  [ "$1" != --possible ] || exit 1
+  exec "$@"
+fi
+[ "$1" != --possible ] || exit 0
+exec $enter sh -c 'ip link set lo up; exec "$@"' sh $drop "$@"

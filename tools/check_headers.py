@@ -1,58 +1,78 @@
 #!/usr/bin/env python3
-"""Each header of ours compiles alone. A header that its own .cc includes first is compiled alone by the build itself;
-the others are compiled here, with $CXX (g++) and ccache where that is installed."""
-import os
+"""Each header of ours compiles alone, which a unity build does not show.
+
+Most of that time would go to the standard library. So a few sets of its headers are precompiled, and each of our headers
+gets the largest set that it includes anyway, directly or not. A missing include still fails."""
+import functools
 import re
-import shutil
 import subprocess
+import tempfile
 from pathlib import Path
 
 import sources
 
-FLAGS = ['-std=c++20', '-O0', '-Wall', '-Wextra', '-Werror', '-Wno-unused-const-variable', '-I.',
-         '-isystem', '/usr/include/postgresql']
-FIRST_INCLUDE = re.compile(r'^\s*#\s*include\s+(\S+)', re.M)
+FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', '/usr/include/postgresql', '-x', 'c++-header']
+INCLUDE = re.compile(r'^#include ([<"])(.+?)[>"]', re.M)
+HEADERS_PER_SET = 30
+Includes = frozenset[str]
 
 
-def built_alone(root: Path, header: Path) -> bool:
-    source = root / header.with_suffix('.cc')
-    first = FIRST_INCLUDE.search(source.read_text()) if source.exists() else None
-    return first is not None and first[1] == f'"{header}"'
+@functools.cache
+def system_includes(root: Path, header: Path) -> Includes:
+    found: set[str] = set()
+    for mark, name in INCLUDE.findall((root / header).read_text()):
+        if mark == '<':
+            found.add(name)
+        elif (root / name).exists():
+            found |= system_includes(root, Path(name))
+    return frozenset(found)
+
+
+def largest_within(wanted: Includes, sets: list[Includes]) -> Includes:
+    return max((each for each in sets if each <= wanted), key=len)
+
+
+def sets_to_precompile(wanted: list[Includes]) -> list[Includes]:
+    """Takes, one after the other, the set that saves the most includes."""
+    chosen: list[Includes] = [frozenset()]
+    for _ in range(1 + len(wanted) // HEADERS_PER_SET):
+        saved = [(each, len(largest_within(each, chosen))) for each in wanted]
+        gains = {one: sum(max(0, len(one) - before) for each, before in saved if one <= each) for one in set(wanted)}
+        chosen.append(max(gains, key=gains.__getitem__))
+    return chosen
 
 
 def check(root: Path) -> list[str]:
-    compiler = (['ccache'] if shutil.which('ccache') else []) + [sources.tool(os.environ.get('CXX', 'g++'))]
-    environment = dict(os.environ, CCACHE_BASEDIR=str(root), CCACHE_NOHASHDIR='1')
-    out = root / 'build/headers'
+    compiler = [sources.tool('clang++-19', 'clang++'), *FLAGS]
+    headers = sources.cpp_files(root, endings=('.h',))
+    sets = sets_to_precompile([system_includes(root, header) for header in headers])
+
+    def precompile(number: int) -> None:
+        text = Path(folder, f'{number}.h')
+        text.write_text(''.join(f'#include <{name}>\n' for name in sorted(sets[number])))
+        subprocess.run([*compiler, '-fpch-instantiate-templates', text, '-o', text.with_suffix('.pch')], check=True)
 
     def complaint(header: Path) -> str | None:
         if '#pragma once' not in (root / header).read_text():
             return f'{header}:1: #pragma once is missing'
-        if built_alone(root, header):
-            return None
-        unit = out / f'{header}.cc'
-        unit.parent.mkdir(parents=True, exist_ok=True)
-        text = f'#include "{header}"\n'
-        if not unit.exists() or unit.read_text() != text:
-            unit.write_text(text)
-        run = subprocess.run([*compiler, *FLAGS, '-c', str(unit.relative_to(root)), '-o', f'{unit}.o'], cwd=root,
-                             env=environment, capture_output=True, text=True)
-        Path(f'{unit}.o').unlink(missing_ok=True)
+        number = sets.index(largest_within(system_includes(root, header), sets))
+        run = subprocess.run([*compiler, '-fsyntax-only', '-include-pch', f'{folder}/{number}.pch', header], cwd=root,
+                             capture_output=True, text=True)
         if run.returncode == 0:
             return None
         lines = run.stderr.splitlines()
         return f'{header}:1: does not compile alone: ' + next((line for line in lines if 'error' in line), run.stderr[:200])
 
-    return [bad for bad in sources.parallel(complaint, sources.cpp_files(root, endings=('.h',))) if bad]
+    with tempfile.TemporaryDirectory() as folder:
+        sources.parallel(precompile, range(len(sets)))
+        return [bad for bad in sources.parallel(complaint, headers) if bad]
 
 
 GOOD = '#pragma once\n#include <string>\nstruct A { std::string s; };\n'
 BAD = '#pragma once\nstruct A { std::string s; };\n'
 EXAMPLES = [
     ({'common/base/a.h': GOOD}, None),
-    ({'common/base/a.h': BAD}, 'does not compile alone'),
-    ({'common/base/a.h': BAD, 'common/base/a.cc': '#include <string>\n#include "common/base/a.h"\n'}, 'does not compile alone'),
-    ({'common/base/a.h': GOOD, 'common/base/a.cc': '#include "common/base/a.h"\n'}, None),
+    ({'common/base/a.h': GOOD, 'common/base/b.h': BAD}, 'b.h:1: does not compile alone'),
     ({'common/base/a.h': 'struct A {};\n'}, '#pragma once is missing'),
 ]
 

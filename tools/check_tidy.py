@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""clang-tidy over the C++ files that are newer than the release in new_files.py, with the checks of .clang-tidy. A file
-whose preprocessed text passed before is not looked at again: the names of such texts are kept in ~/.cache/edgelog/tidy."""
+"""clang-tidy over the C++ files that are newer than the release in new_files.py, with the checks of .clang-tidy. It reads
+them in the units of a configured build/release, and skips a unit whose preprocessed text passed before: the hashes of
+such texts are kept in ~/.cache/edgelog/tidy."""
 import hashlib
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -10,11 +12,26 @@ from pathlib import Path
 import new_files
 import sources
 
-FLAGS = ['-std=c++20', '-I.', '-isystem', '/usr/include/postgresql', '-w']
+FLAGS = ['-std=c++20', '-I.', '-isystem', '/usr/include/postgresql', '-w', '-DEDGELOG_VERSION=""']
+SOURCE = re.compile(r'^#include "(.+\.cc)"\n', re.M)
 
 
 def complaints_in(output: str) -> list[str]:
     return [line.replace(f'{Path.cwd()}/', '') for line in output.splitlines() if ': error: ' in line or ': warning: ' in line]
+
+
+def units_of(root: Path, files: list[Path]) -> list[Path]:
+    """Copies of the build's units with only these files, each file once; and the files that no unit includes."""
+    left = set(map(str, files))
+    (root / 'build/tidy').mkdir(parents=True, exist_ok=True)
+    units = []
+    for unit in sorted((root / 'build/release/units').glob('*.cc'), key=lambda path: (-path.stat().st_size, path)):
+        text = SOURCE.sub(lambda line: line[0] if line[1] in left else '', unit.read_text())
+        if included := SOURCE.findall(text):
+            left -= set(included)
+            units.append(Path('build/tidy', unit.name))
+            (root / units[-1]).write_text(text)
+    return units + sorted(map(Path, left))
 
 
 def check(root: Path) -> list[str]:
@@ -32,13 +49,14 @@ def check(root: Path) -> list[str]:
         mark = passed / hashlib.sha256(rules + text.stdout).hexdigest()
         if text.returncode == 0 and mark.exists():
             return []
-        run = subprocess.run([tidy, '--quiet', str(path), '--', *FLAGS], cwd=root, capture_output=True, text=True, check=False)
+        run = subprocess.run([tidy, '--quiet', r'--header-filter=\.cc$', str(path), '--', *FLAGS], cwd=root,
+                             capture_output=True, text=True, check=False)
         if run.returncode == 0:
             mark.touch()
             return []
         return complaints_in(run.stdout) or [f'{path}:1: clang-tidy failed: {run.stderr[-300:]}']
 
-    return [line for lines in sources.parallel(look, files) for line in lines]
+    return [line for lines in sources.parallel(look, units_of(root, files)) for line in lines]
 
 
 EXAMPLES: list[tuple[dict[str, str], str | None]] = []  # its own tests are clang-tidy's

@@ -1,9 +1,15 @@
 #!/usr/bin/env python3
 """count_tests.py REPORT.xml: "passed failed skipped" of a ctest JUnit report. A test that is a GoogleTest or unittest
-program, or ends with a line "N passed, N failed, N skipped", counts by its cases; any other counts as one."""
+program, or ends with a line "N passed, N failed, N skipped", counts by its cases; any other counts as one. With CI=true a
+skip counts as a failure, unless tests/skips.toml lists its reason."""
+import os
 import re
 import sys
+import tomllib
 import xml.etree.ElementTree as xml
+from pathlib import Path
+
+ALLOWED_SKIPS = tomllib.loads((Path(__file__).parents[1] / 'tests/skips.toml').read_text())
 
 
 def counts(status, output):
@@ -30,10 +36,17 @@ def main():
     total = [0, 0, 0]
     for case in xml.parse(sys.argv[1]).getroot().iter('testcase'):
         output = ''.join(part.text or '' for part in case.iter('system-out'))
-        one = counts(case.get('status'), output)
-        total = [a + b for a, b in zip(total, one)]
-        if one[2] and (why := re.search(r'^.*SKIPPED.*$', output, re.M)):
-            print(f'  {case.get("name")}: {why[0].strip()}', file=sys.stderr)
+        name = case.get('name')
+        passed, failed, skipped = counts(case.get('status'), output)
+        reasons = re.findall(r'^.*(?:SKIP|skipped:).*$', output, re.M)
+        skipped = skipped or len(reasons)  # a script that left out one of its parts
+        for reason in reasons:
+            print(f'  {name}: {reason.strip()}', file=sys.stderr)
+        unlisted = skipped - sum(output.count(reason) for reason in ALLOWED_SKIPS.get(name, []))
+        if os.environ.get('CI') == 'true' and unlisted > 0:
+            print(f'  {name}: FAILED: {unlisted} skipped for a reason that tests/skips.toml does not list', file=sys.stderr)
+            failed, skipped = failed + unlisted, skipped - unlisted
+        total = [a + b for a, b in zip(total, (passed, failed, skipped))]
     print(*total)
 
 

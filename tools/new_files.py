@@ -14,4 +14,6 @@ def new_files(root: Path, *endings: str) -> list[Path] | None:
     old, now = git('ls-tree', '-rz', '--name-only', RELEASE), git('ls-files', '-z', '--cached', '--others', '--exclude-standard')
     if old is None or now is None:
         return None
+    # A file that was only moved is as old as before.
+    old |= git('diff', '-z', '--name-only', '--diff-filter=R', '--find-renames=60%', '-l0', RELEASE) or set()
     return sorted(Path(name) for name in now - old if name.endswith(endings) and (root / name).is_file())

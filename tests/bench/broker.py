@@ -30,6 +30,7 @@ import kafka  # noqa: E402
 from batches import batch  # noqa: E402
 from procs import Process, Trouble, json_line, metrics, port_answers, programs, say, wait_until  # noqa: E402
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
+from rounds import measure  # noqa: E402
 
 PARTS = ('partitions', 'producer')
 PARTITIONS = (100, 10_000)
@@ -174,40 +175,38 @@ class Bench:
         run = subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True)
         return json.loads(run.stdout)['mb_per_s']
 
-    def ours(self, turn):
-        with Broker(self.args, f'producer-{turn}') as broker:
-            self.produce(broker.port, 'warm')
-            before = broker.cpu()
-            rate = self.produce(broker.port, 'bench')
-            return rate, (broker.cpu() - before) * 1e6 / self.args.records
+    def rates(self, port, **configs):
+        """MB/s of each round, once the running broker is warm."""
+        def rate():
+            topic = f'bench-{time.monotonic_ns()}'
+            return self.produce(port, topic, **configs)
+        return measure(rate, 1 if self.args.quick else 3)
 
-    def apache(self, turn, **configs):
-        data = Path(self.args.dir) / f'kafka-{turn}'
+    def ours(self):
+        with Broker(self.args, 'producer') as broker:
+            rates = self.rates(broker.port)
+            before = broker.cpu()
+            self.produce(broker.port, 'cpu')
+            return rates, (broker.cpu() - before) * 1e6 / self.args.records
+
+    def apache(self):
+        data = Path(self.args.dir) / 'kafka'
         broker = kafka.ApacheKafka(self.args.base_port, str(data))
         broker.jvm = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC']  # as Kafka's own start script
         try:
             broker.start()
-            self.produce(broker.port, 'warm', **configs)  # the JVM compiles meanwhile
-            return self.produce(broker.port, 'bench', **configs)
+            return {'kafka': self.rates(broker.port), 'kafka_flush': self.rates(broker.port, flush_messages=1)}
         finally:
             broker.stop()
             shutil.rmtree(data, ignore_errors=True)
 
     def producer(self):
-        rounds = 1 if self.args.quick else 3
-        say(f'producer: {self.args.records} records of 1 KiB, {rounds} times')
-        found = {'edgelog': [], 'cpu': [], 'kafka': [], 'kafka_flush': []}
-        for turn in range(rounds):
-            rate, cpu = self.ours(turn)
-            found['edgelog'].append(rate)
-            found['cpu'].append(cpu)
-            if self.args.kafka:
-                found['kafka'].append(self.apache(turn))
-                found['kafka_flush'].append(self.apache(turn, flush_messages=1))
-        middle = {name: sorted(rates)[len(rates) // 2] for name, rates in found.items() if rates}
-        self.note('producer', edgelog_mb_per_s=middle['edgelog'], cpu_us_per_record=round(middle['cpu'], 2),
-                  **{f'{name}_mb_per_s': middle[name] for name in ('kafka', 'kafka_flush') if name in middle},
-                  all={name: rates for name, rates in found.items() if rates and name != 'cpu'})
+        say(f'producer: rounds of {self.args.records} records of 1 KiB')
+        rates, cpu = self.ours()
+        found = {'edgelog': rates, **(self.apache() if self.args.kafka else {})}
+        self.note('producer', cpu_us_per_record=round(cpu, 2),
+                  **{f'{name}_mb_per_s': figure.median for name, figure in found.items()},
+                  all={name: figure.values for name, figure in found.items()})
 
 
 def main(words):
@@ -219,7 +218,7 @@ def main(words):
     parser.add_argument('--only', choices=PARTS, action='append')
     parser.add_argument('--kafka', action='store_true', help='measure Apache Kafka too')
     parser.add_argument('--partitions', type=int, action='append', help='instead of 100 and 10,000; may be repeated')
-    parser.add_argument('--records', type=int, default=1_000_000, help='of the producer')
+    parser.add_argument('--records', type=int, default=500_000, help='of the producer')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
     args.bin = programs(args.bin, 'edgelog-load')

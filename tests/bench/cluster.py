@@ -1,6 +1,6 @@
 """Three brokers of ours beside three of other logs: throughput, latency and memory, with a client in C or Go.
 
-  ./run bench cluster                    every log, in turn, three rounds: an hour
+  ./run bench cluster                    every log, in turn, three rounds: half an hour
   ./run bench cluster --quick            one round, shorter runs
   ./run bench cluster --only ours --only kafka-synced --rounds 5
 
@@ -13,11 +13,12 @@ nats-synced   the same with sync_interval: always
 Each log runs alone, with its three brokers and the client on this machine, once the disk has digested what was written and
 deleted before. The client writes records of 1 KiB and of 100 bytes into 1 and into 100 partitions, then 5,000 records a
 second, whose age counts from when they were due to their acknowledgement. Memory is that of the largest broker, once idle
-and at most. Figures are medians of the rounds; behind those of others stands ours divided by theirs. Apache Kafka needs a
+and at most. Each load is repeated on the running brokers until it stops improving; the figures are the median and range
+of the rounds after that. "x1.50" behind a peer's figure is ours divided by theirs. Apache Kafka needs a
 JRE, and mvn once; NATS needs Go once.
 
 All three replicas share one disk. After each of our loads, three writers append the same amount to plain files and sync every
-4 MiB: the bare disk. A third of its speed is the limit for a log that syncs three copies.
+4 MiB. That is a baseline for the state of the disk, not its limit.
 
 Nothing here asserts: it prints figures, and the last line as JSON.
 """
@@ -42,15 +43,16 @@ from clusters import NODES, Apache, ApacheSynced, Load, Ours, cpu_seconds, idle_
 from disk import Activity, activity, await_quiet, bare_mb_per_s  # noqa: E402
 from natscluster import Nats, NatsSynced  # noqa: E402
 from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
+from rounds import Figure, warm_up  # noqa: E402
 
 LOGS = {'ours': Ours, 'kafka': Apache, 'kafka-synced': ApacheSynced, 'nats': Nats, 'nats-synced': NatsSynced}
 LOADS = {
-    '1 KiB, 1 partition': Load(1, 1024, 300_000),
-    '1 KiB, 100 partitions': Load(100, 1024, 300_000),
-    '100 B, 1 partition': Load(1, 100, 2_000_000),
-    '100 B, 100 partitions': Load(100, 100, 2_000_000),
+    '1 KiB, 1 partition': Load(1, 1024, 150_000),
+    '1 KiB, 100 partitions': Load(100, 1024, 150_000),
+    '100 B, 1 partition': Load(1, 100, 1_000_000),
+    '100 B, 100 partitions': Load(100, 100, 1_000_000),
 }
-STEADY = Load(1, 1024, 100_000, rate=5_000)
+STEADY = Load(1, 1024, 20_000, rate=5_000)
 
 
 class Bench:
@@ -88,24 +90,30 @@ class Bench:
                 continue
             load = self.shorter(whole)
             log.create(f'load{number}', load.partitions)
-            log.produce(f'load{number}', replace(load, count=load.count // 3))  # connections, and what a JVM compiles
-            before, disk_before = sum(map(cpu_seconds, log.pids())), activity(self.directory)
-            began, idle_before = time.monotonic(), idle_seconds()
-            rate = log.produce(f'load{number}', load)['mb_per_s']
-            idle = (idle_seconds() - idle_before) / (time.monotonic() - began)
-            used = sum(map(cpu_seconds, log.pids())) - before
-            self.note(name, f'MB/s, {what}', rate)
-            self.note(name, f'us of the brokers for a record, {what}', used * 1e6 / load.count)
-            self.note(name, f'% of the time cores busy, {what}', 100 * (1 - idle))
-            say(f'  {name}: {what}: {rate} MB/s, {used * 1e6 / load.count:.2f} us of the brokers for a record')
-            if name == 'ours':
-                self.disk_limit(what, load, rate, disk_before)
+            warm = warm_up(lambda topic=f'load{number}', load=load: log.produce(topic, load)['mb_per_s'])
+            say(f'  {name}: {what}: warmed up with {warm} MB/s')
+            for _ in range(self.args.rounds):
+                self.one_round(name, log, what, f'load{number}')
 
-    def disk_limit(self, what: str, load: Load, rate: float, before: Activity | None) -> None:
+    def one_round(self, name, log, what: str, topic: str) -> None:
+        load = self.shorter(LOADS[what])
+        before, disk_before = sum(map(cpu_seconds, log.pids())), activity(self.directory)
+        began, idle_before = time.monotonic(), idle_seconds()
+        rate = log.produce(topic, load)['mb_per_s']
+        idle = (idle_seconds() - idle_before) / (time.monotonic() - began)
+        used = sum(map(cpu_seconds, log.pids())) - before
+        self.note(name, f'MB/s, {what}', rate)
+        self.note(name, f'us of the brokers for a record, {what}', used * 1e6 / load.count)
+        self.note(name, f'% of the time cores busy, {what}', 100 * (1 - idle))
+        say(f'  {name}: {what}: {rate} MB/s, {used * 1e6 / load.count:.2f} us of the brokers for a record')
+        if name == 'ours':
+            self.disk_baseline(what, load, rate, disk_before)
+
+    def disk_baseline(self, what: str, load: Load, rate: float, before: Activity | None) -> None:
         """Right after the load, since a virtual disk changes its speed from minute to minute."""
         after, payload = activity(self.directory), load.count * load.bytes
-        bare = bare_mb_per_s(self.directory / 'ours' / what, NODES, payload)
-        self.note('ours', f'MB/s of the bare disk, {what}', bare)
+        bare = bare_mb_per_s(self.directory / 'ours' / f'plain-{time.monotonic_ns()}', NODES, payload)
+        self.note('ours', f'MB/s of plain files, {what}', bare)
         if before is None or after is None:
             return
         seconds, written = payload / 1e6 / rate, after.written_bytes - before.written_bytes
@@ -116,25 +124,26 @@ class Bench:
     def latency(self, name, log) -> None:
         load = self.shorter(STEADY)
         log.create('steady', load.partitions)
-        log.produce('steady', replace(load, count=load.count // 2))
+        warm_up(lambda: 1 / log.produce('steady', load)['p99_ms'])
         await_quiet(self.directory)
-        told = log.produce('steady', load)
-        self.note(name, 'p50, ms', told['p50_ms'])
-        self.note(name, 'p99, ms', told['p99_ms'])
-        say(f'  {name}: {load.rate} records/s: p50 {told["p50_ms"]} ms, p99 {told["p99_ms"]} ms')
+        for _ in range(self.args.rounds):
+            told = log.produce('steady', load)
+            self.note(name, 'p50, ms', told['p50_ms'])
+            self.note(name, 'p99, ms', told['p99_ms'])
+            say(f'  {name}: {load.rate} records/s: p50 {told["p50_ms"]} ms, p99 {told["p99_ms"]} ms')
 
     def table(self) -> None:
         figures = {log: {what: median(values) for what, values in whats.items()} for log, whats in self.found.items()}
-        say(f'{"":56}' + ''.join(f'{log:>22}' for log in figures))
+        say(f'{"":56}' + ''.join(f'{log:>32}' for log in figures))
         for what in max(figures.values(), key=len):
             row = f'{what:56}'
             for log, values in figures.items():
                 if what not in values:
-                    row += ' ' * 22
+                    row += ' ' * 32
                     continue
                 mine = figures.get('ours', {}).get(what)
-                ratio = f' ({mine / values[what]:.2f})' if mine and log != 'ours' and values[what] else ''
-                row += f'{values[what]:.4g}{ratio}'.rjust(22)
+                ratio = f' x{mine / values[what]:.2f}' if mine and log != 'ours' and values[what] else ''
+                row += f'{Figure(self.found[log][what]):.4g}{ratio}'.rjust(32)
             say(row.rstrip())
         json_line({'medians': figures, 'all': self.found})
 
@@ -150,6 +159,7 @@ def main(words: list[str]) -> int:
     parser.add_argument('--rounds', type=int, help='default: 3, with --quick 1')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
+    args.rounds = args.rounds or (1 if args.quick else 3)
     args.only = args.only or list(LOGS)
     args.bin = programs(args.bin, 'edgelog-load')
     directory = Path(args.dir or tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')))
@@ -158,11 +168,8 @@ def main(words: list[str]) -> int:
     try:
         for name in args.only:
             LOGS[name].fetch()
-        rounds = args.rounds or (1 if args.quick else 3)
-        for turn in range(rounds):
-            say(f'round {turn + 1} of {rounds}')
-            for name in args.only:
-                bench.measure(name)
+        for name in args.only:
+            bench.measure(name)
         bench.table()
         return 0
     except (Trouble, kafka.Unavailable, subprocess.SubprocessError, RuntimeError, OSError) as trouble:

@@ -13,4 +13,6 @@ edgelog_compile(compat_gateway tests ${sources})
 target_link_libraries(compat_gateway PRIVATE edgelog_flags common_mqtt_io common_record common_uplink common_client GTest::gmock)
 set_target_properties(compat_gateway PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 edgelog_script(compat.gateway LABEL compat TIMEOUT 600
-  COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin)
+  COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=-*SleepersHands*)
+edgelog_script(compat.gateway.sleeper LABEL full TIMEOUT 600
+  COMMAND ${CMAKE_BINARY_DIR}/tests/compat_gateway --bin ${CMAKE_BINARY_DIR}/bin --gtest_filter=*SleepersHands*)

@@ -166,9 +166,12 @@ class Messages(unittest.TestCase):
                       'connect to a name that it has, or issue one for this name', self.own / 'ca.pem')
 
     def test_an_expired_certificate(self):
-        port = self.server_with(['127.0.0.1'], days=-1)
-        yesterday = time.strftime('%Y-%m-%d', time.gmtime(time.time() - 86400))
-        self.both_say(port, f"mqtts://127.0.0.1:{port}: the server's certificate expired on {yesterday}: renew it, or check "
+        port = self.server_with(['127.0.0.1'], days=0)  # valid for the second in which it is made
+        ends = subprocess.check_output(['openssl', 'x509', '-noout', '-enddate', '-dateopt', 'iso_8601', '-in',
+                                        self.own / 'server.pem'], text=True)
+        day = ends.removeprefix('notAfter=').split()[0]
+        time.sleep(1)
+        self.both_say(port, f"mqtts://127.0.0.1:{port}: the server's certificate expired on {day}: renew it, or check "
                       "this machine's clock", self.own / 'ca.pem')
 
     def test_a_server_without_tls(self):

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-COMMANDS = ('demo', 'up', 'build', 'test', 'sim', 'e2e', 'bench', 'lint', 'fmt')
+COMMANDS = ('demo', 'up', 'build', 'test', 'check', 'sim', 'e2e', 'bench', 'lint', 'fmt')
 
 
 def run(*args, script=ROOT / 'run', **environment):
@@ -39,7 +39,7 @@ class Arguments(unittest.TestCase):
                             (['up', '--base-port', '70000'], '"70000": expected 1 to 64000'),
                             (['up', '--base-prt', '1'], 'unrecognized arguments: --base-prt'),
                             (['up', '--brokers', 'here'], '"here": expected HOST:PORT'),
-                            (['up', '--nodes', '2'], 'invalid choice: 2'),
+                            (['up', '--nodes', '2'], '--nodes: invalid choice'),
                             (['up', '--nodes', '3', '--brokers', 'log:9092'], 'expected one of them'),
                             (['up', '--topics', 'a/b'], '"a/b": expected NAME'), (['up', '--agents', 'gateway'], '"gateway"'),
                             (['demo', '--data', '/nowhere'], 'no *.tsv.gz in /nowhere'), (['demo', 'now'], 'now')):
@@ -89,6 +89,10 @@ class Faked(unittest.TestCase):
             self.assertEqual((built.returncode, built.stdout), (0, ''), built.stderr)
             self.assertEqual('configuring' in built.stderr, configured)
             self.assertRegex(built.stderr, r'== building release: done in \d+\.\d s\n$')
+
+    def test_a_build_shows_progress_in_a_pipe(self):
+        self.fake('ninja', 'echo "[1/9] Building CXX object units/common_base.cc.o"')
+        self.assertIn('[1/9]', run('build', script=self.script, **self.environment()).stderr)
 
     def test_a_build_that_fails_fails(self):
         self.fake('ninja', 'echo "a.cc:1: error: expected bread"; exit 1')

@@ -14,13 +14,14 @@ set_target_properties(edgelog-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BI
 if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
-add_test(NAME sim.edge COMMAND edgelog-sim edge --seeds 1..300 --jobs 2)
-add_test(NAME sim.edge.twice COMMAND edgelog-sim edge --twice 1..10)
-add_test(NAME sim.broker COMMAND edgelog-sim broker --seeds 1..300 --jobs 2)
-add_test(NAME sim.broker.twice COMMAND edgelog-sim broker --twice 1..10)
-add_test(NAME sim.cluster COMMAND edgelog-sim cluster --seeds 1..300 --jobs 2)
-add_test(NAME sim.cluster.twice COMMAND edgelog-sim cluster --twice 1..5)
-set_tests_properties(sim.edge sim.edge.twice sim.broker sim.broker.twice sim.cluster sim.cluster.twice PROPERTIES LABELS sim TIMEOUT 1800)
+# ./run test runs the label `sim`; ./run check adds `seeds`.
+foreach(kind edge broker cluster)
+  add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..30 --jobs 1)
+  add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 31..300 --jobs 2)
+  add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)
+  set_tests_properties(sim.${kind} PROPERTIES LABELS sim TIMEOUT 1800)
+  set_tests_properties(sim.${kind}.more sim.${kind}.twice PROPERTIES LABELS seeds TIMEOUT 1800)
+endforeach()
 
 # What the simulator found, told by hand: fast, so they run with the unit tests.
 file(GLOB scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.cc)

@@ -348,9 +348,8 @@ TEST_F(GatewayTest, AnAgentSaysThatASubscriptionIsRefused) {
   EXPECT_EQ(agent.stop(), 0);
 }
 
-// A minute and more: only with EDGELOG_SLOW=1.
+// Takes more than a minute, so it runs under --full.
 TEST_F(GatewayTest, WhatLayInASleepersHandsIsDiscarded) {
-  if (!std::getenv("EDGELOG_SLOW")) GTEST_SKIP() << "EDGELOG_SLOW is not set";
   auto sleeper = start_gateway(topic_ + ":1");
   ASSERT_TRUE(await_metric(sleeper, "edgelog_gateway_shards", 64, 30));
   Probe probe(mqtt_port_, fresh("agent"));

@@ -44,8 +44,7 @@ void load(const fs::path& from, testing::SimDisk& disk) {
 }
 
 TEST(Released, ADirectoryOfFormat1OpensWholeAndGoesOn) {
-  const fs::path archive = "../shared/data/released/0231f3b.tar.zst";
-  if (!fs::exists(archive)) GTEST_SKIP() << archive << " is not there";
+  const fs::path archive = "tests/released/0231f3b.tar.zst";
   const fs::path to = fs::temp_directory_path() / ("edgelog-released-" + std::to_string(::getpid()));
   fs::create_directories(to);
   const std::string unpack = "tar --zstd -xf " + archive.string() + " -C " + to.string() + " broker-crash";
