@@ -3,6 +3,7 @@
 # Files that compile on their own.
 set(EDGELOG_COMPILED_ALONE
   common/config/flags.cc
+  common/json/writer.cc  # so that a program that only writes JSON does not load simdjson
   tests/unit/edge-agent/adapters/power_cut_vfs.cc)
 
 # FILE:NAME, for each file-local name that another file of the same folder also has.

@@ -28,7 +28,7 @@ def units_of(root: Path, files: list[Path]) -> list[Path]:
     for unit in sorted((root / 'build/release/units').glob('*.cc'), key=lambda path: (-path.stat().st_size, path)):
         text = SOURCE.sub(lambda line: line[0] if line[1] in left else '', unit.read_text())
         if included := SOURCE.findall(text):
-            left -= set(included)
+            left.difference_update(included)
             units.append(Path('build/tidy', unit.name))
             (root / units[-1]).write_text(text)
     return units + sorted(map(Path, left))

@@ -101,10 +101,12 @@ void configure_sqlite() {
 
 Result<Database> open_log_database(const std::string& path, bool create, const std::string& vfs) {
   auto database = Database::open(path, {.access = create ? sqlite::Access::create : sqlite::Access::write,
-                                        .vfs = vfs, .manual_checkpoints = true, .describe = error_of});
+                                        .vfs = vfs,
+                                        .manual_checkpoints = true,
+                                        .describe = error_of});
   if (!database) return database;
-  const int result = sqlite3_create_function_v2(database->handle(), "row_crc", -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, nullptr,
-                                                row_crc, nullptr, nullptr, nullptr);
+  const int result = sqlite3_create_function_v2(database->handle(), "row_crc", -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
+                                                nullptr, row_crc, nullptr, nullptr, nullptr);
   if (result != SQLITE_OK) return error_of(database->handle(), result, "open");
   return database;
 }

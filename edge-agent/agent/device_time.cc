@@ -30,7 +30,8 @@ bool iso8601(std::string_view written, std::int64_t& ms, bool& local) {
 
 // "07/24/05 13:30:00". As in POSIX, the years 69 to 99 belong to the last century.
 bool us_local(std::string_view written, std::int64_t& ms) {
-  if (written.size() != 17 || written[2] != '/' || written[5] != '/' || written[8] != ' ' || written[14] != ':') return false;
+  if (written.size() != 17 || written[2] != '/' || written[5] != '/' || written[8] != ' ' || written[14] != ':')
+    return false;
   const std::string_view month = written.substr(0, 2), day = written.substr(3, 2), year = written.substr(6, 2);
   bool local = true;
   return iso8601(fmt::format("{}{}-{}-{}{}", year >= "69" ? 19 : 20, year, month, day, written.substr(8)), ms, local);

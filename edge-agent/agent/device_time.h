@@ -33,5 +33,4 @@ DeviceTime read_device_time(std::string_view text, TimeFormat format, WallMillis
                             const TimeZone* zone = nullptr);
 std::string_view name_of(ClockTrust trust);
 
-
 }  // namespace edgelog::agent

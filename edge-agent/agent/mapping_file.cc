@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "common/uplink/names.h"
 #include "common/text/iso8601.h"
+#include "common/uplink/names.h"
 
 namespace edgelog::agent {
 namespace {

@@ -1,7 +1,7 @@
 #include "firmware-sim/core/text.h"
 
-#include "common/text/utf8.h"
 #include "common/json/writer.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::firmware {
 namespace {

@@ -6,8 +6,8 @@
 #include <array>
 #include <iterator>
 
-#include "common/uplink/names.h"
 #include "common/json/writer.h"
+#include "common/uplink/names.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -45,8 +45,9 @@ void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max) {
 }
 
 std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway) {
-  std::string out = fmt::format(R"({{"v":1,"agent":{},"online":{},"since_ms":{},"seen_ms":{},"gateway":{})",
-                                json::quoted(agent), state.online, state.since.value(), state.seen.value(), json::quoted(gateway));
+  std::string out =
+      fmt::format(R"({{"v":1,"agent":{},"online":{},"since_ms":{},"seen_ms":{},"gateway":{})", json::quoted(agent),
+                  state.online, state.since.value(), state.seen.value(), json::quoted(gateway));
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
                        json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
