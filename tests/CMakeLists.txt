@@ -26,6 +26,7 @@ edgelog_script(deploy.compose LABEL full TIMEOUT 600 COMMAND ${PYTHON3} tests/de
 edgelog_script(deploy.compose.apache_kafka LABEL full TIMEOUT 600
   COMMAND ${PYTHON3} tests/deploy/compose_test.py --bin ${CMAKE_BINARY_DIR}/bin --profile kafka)
 edgelog_script(compat LABEL compat TIMEOUT 1800 COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(compat.placement LABEL compat TIMEOUT 300 COMMAND ${PYTHON3} tests/compat/placement.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(compat.cluster LABEL compat TIMEOUT 300
   COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --nodes 3)
 edgelog_script(compat.cluster.all LABEL full TIMEOUT 1800

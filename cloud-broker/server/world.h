@@ -48,6 +48,12 @@ struct World {
 
   TransactionService* transactions = nullptr;  // set before the first request; it refers to this World
 
+  // Whether the cluster has this partition, on any broker.
+  bool exists(const std::string& topic, PartitionIndex index) const {
+    const Topic* known = controller.find(topic);
+    return known != nullptr && index.value() >= 0 && index.value() < known->partitions;
+  }
+  // This broker's replica. Null does not mean that the partition is unknown: ask exists().
   Partition* find(const Topic& topic, PartitionIndex index) const { return store.find({topic.id, index}); }
   Partition* find(const std::string& topic, PartitionIndex index) const {
     const Topic* known = controller.find(topic);

@@ -21,7 +21,7 @@ using Errors = std::vector<ErrorCode>;
 ErrorCode check_partition(const World& world, const Context& context, const std::string& topic, PartitionIndex index) {
   if (!world.authorizer.allows(context, Operation::read, Resource::topic, topic))
     return ErrorCode::topic_authorization_failed;
-  return world.find(topic, index) == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::none;
+  return world.exists(topic, index) ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
 group::CommittedOffset to_core(const Request& request, const Request::Topic::Partition& from, const Context& context) {

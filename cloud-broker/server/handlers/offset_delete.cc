@@ -38,7 +38,7 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
       out.partitions.push_back(
           {each.partition_index, allowed ? ErrorCode::none : ErrorCode::topic_authorization_failed});
       if (!allowed) continue;
-      if (world.find(topic.name, each.partition_index) == nullptr) {
+      if (!world.exists(topic.name, each.partition_index)) {
         out.partitions.back().error_code = ErrorCode::unknown_topic_or_partition;
         continue;
       }
