@@ -15,7 +15,7 @@
 #include "cloud-broker/server/handlers/table.h"
 #include "common/base/log.h"
 #include "common/config/settings.h"
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "common/io/posix_disk.h"
 
 using namespace edgelog;
@@ -213,11 +213,11 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
     return (*disk)->sync_failed() ? exit_sync_failed : code;
   }
 
-  io::Readiness readiness;
+  http::Readiness readiness;
   MetricList metrics;
   broker::list_metrics(metrics, node, (*disk)->syncs());
   if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
-  io::AdminHttp admin(metrics, readiness);
+  http::Admin admin(metrics, readiness);
   node.on_turn([&] {
     broker::watch_readiness(node.shard(), readiness);
     if (peers) broker::watch_cluster(peers->cluster(), readiness);

@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "common/base/log.h"
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "common/io/loop.h"
 #include "connect/worker/connectors.h"
 #include "connect/worker/settings.h"
@@ -18,13 +18,17 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   if (config.checks) return connect::try_config(config);
 
-  io::Readiness readiness;
+  http::Readiness readiness;
   const connect::Connectors connectors = connect::make_connectors(config, readiness);
   MetricList metrics;
   for (const auto& connector : connectors) connector->list_metrics(metrics);
-  io::AdminHttp admin(metrics, readiness);
-  admin.get("/", [&] { return io::HttpAnswer{200, "text/html; charset=utf-8", connect::status_html(connectors)}; });
-  admin.get("/status", [&] { return io::HttpAnswer{200, "application/json", connect::status_json(connectors)}; });
+  http::Admin admin(metrics, readiness);
+  admin.get("/", [&](const http::Request&) {
+    return http::Answer{200, "text/html; charset=utf-8", connect::status_html(connectors)};
+  });
+  admin.get("/status", [&](const http::Request&) {
+    return http::Answer{200, "application/json", connect::status_json(connectors)};
+  });
   if (const auto status = admin.start(config.admin_endpoint.host, config.admin_endpoint.port); !status) {
     LOG(error, "{}", status.error().what);
     return EXIT_FAILURE;

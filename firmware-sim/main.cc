@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "firmware-sim/adapters/profile.h"
 
 namespace edgelog::firmware {
@@ -132,8 +132,8 @@ class Run {
   const Replay* replay_ = nullptr;
   std::optional<Bus> bus_;
   MetricList metrics_;
-  io::Readiness readiness_;
-  std::optional<io::AdminHttp> http_;
+  http::Readiness readiness_;
+  std::optional<http::Admin> http_;
   io::Alarm drained_;
   io::Alarm progress_{loop_, [this] { tell_progress(); }};
   std::uint64_t confirmed_before_ = 0;

@@ -5,7 +5,7 @@
 #include <random>
 
 #include "common/base/log.h"
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "common/net/tcp_client.h"
 #include "gateway/adapters/metrics.h"
 #include "gateway/adapters/mqtt_uplink.h"
@@ -20,7 +20,7 @@ std::uint64_t fresh_seed() {
   return static_cast<std::uint64_t>(device()) << 32 | device();
 }
 
-gateway::Bridge::Events to_readiness(io::Readiness& readiness) {
+gateway::Bridge::Events to_readiness(http::Readiness& readiness) {
   gateway::Bridge::Events events;
   events.state = [&readiness](const std::string& subject, const std::string& reason) {
     if (reason.empty())
@@ -47,7 +47,7 @@ int main(int argc, char** argv) {
   config.bridge.group = config.group;
 
   io::Loop loop;
-  io::Readiness readiness;
+  http::Readiness readiness;
   io::TcpClient links(loop);
   client::ClientOptions options;
   options.bootstrap = config.bootstrap;
@@ -65,7 +65,7 @@ int main(int argc, char** argv) {
 
   MetricList metrics;
   gateway::list_metrics(bridge, client, metrics);
-  io::AdminHttp admin(metrics, readiness);
+  http::Admin admin(metrics, readiness);
   if (const auto status = admin.start(config.admin_endpoint.host, config.admin_endpoint.port); !status) {
     LOG(error, "{}", status.error().what);
     return EXIT_FAILURE;

@@ -122,7 +122,7 @@ std::vector<NodeId> ClusterConfig::nodes() const {
   return out;
 }
 
-void watch_cluster(cluster::Cluster& cluster, io::Readiness& readiness) {
+void watch_cluster(cluster::Cluster& cluster, http::Readiness& readiness) {
   if (const std::string trouble = cluster.trouble(); !trouble.empty())
     readiness.set("cluster", trouble);
   else

@@ -7,7 +7,7 @@
 
 #include "cloud-broker/cluster/cluster.h"
 #include "common/config/quantity.h"
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "common/io/loop.h"
 #include "common/net/tcp_client.h"
 #include "common/net/tcp_server.h"
@@ -30,7 +30,7 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
                                           const std::string& secret_file);
 
 // What /readyz says of the cluster.
-void watch_cluster(cluster::Cluster& cluster, io::Readiness& readiness);
+void watch_cluster(cluster::Cluster& cluster, http::Readiness& readiness);
 
 class ClusterLoop {
  public:

@@ -98,7 +98,7 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
   list_durations(list, "edgelog_broker_sync_seconds", "one fdatasync", syncs);
 }
 
-void watch_readiness(Shard& shard, io::Readiness& readiness) {
+void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
   const StoreMetrics& metrics = shard.store().metrics();
   if (shard.store().full()) {

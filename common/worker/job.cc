@@ -9,7 +9,7 @@
 
 namespace edgelog::worker {
 
-Job::Job(std::string kind, std::string name, Run run, io::Readiness& readiness, Gauge* waiting)
+Job::Job(std::string kind, std::string name, Run run, http::Readiness& readiness, Gauge* waiting)
     : kind_(std::move(kind)), name_(std::move(name)), run_(std::move(run)), readiness_(readiness), waiting_(waiting) {}
 
 Job::~Job() {

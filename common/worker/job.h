@@ -10,7 +10,7 @@
 #include "common/base/metrics.h"
 #include "common/base/result.h"
 #include "common/base/time.h"
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 
 namespace edgelog::worker {
 
@@ -25,7 +25,7 @@ class Job {
   // pauses.
   using Run = std::function<Status(Job& job, const std::atomic<bool>& stop)>;
   // `waiting`, if given, counts the seconds since `run` began to fail; `run` sets it to 0 when it works.
-  Job(std::string kind, std::string name, Run run, io::Readiness& readiness, Gauge* waiting = nullptr);
+  Job(std::string kind, std::string name, Run run, http::Readiness& readiness, Gauge* waiting = nullptr);
   ~Job();  // stops and joins
 
   void start();
@@ -45,9 +45,9 @@ class Job {
 
   std::string kind_, name_;
   Run run_;
-  io::Readiness& readiness_;
+  http::Readiness& readiness_;
   Gauge* waiting_;
-  io::Shared<JobStatus> status_;
+  http::Shared<JobStatus> status_;
   JobStatus last_;  // of this job's thread
   std::atomic<bool> stop_{false}, ended_{false};
   std::thread thread_;

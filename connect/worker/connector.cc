@@ -5,7 +5,7 @@
 namespace edgelog::connect {
 
 Connector::Connector(std::string kind, std::string name, std::string from, std::string to, Run run,
-                     io::Readiness& readiness)
+                     http::Readiness& readiness)
     : from_(std::move(from)),
       to_(std::move(to)),
       job_(

@@ -12,7 +12,7 @@ namespace edgelog::connect {
 class Connector {
  public:
   using Run = std::function<Status(Report& report, const std::atomic<bool>& stop)>;
-  Connector(std::string kind, std::string name, std::string from, std::string to, Run run, io::Readiness& readiness);
+  Connector(std::string kind, std::string name, std::string from, std::string to, Run run, http::Readiness& readiness);
 
   worker::Job& job() { return job_; }
   const std::string& kind() const { return job_.kind(); }

@@ -103,7 +103,7 @@ std::unique_ptr<TableStore> make_store(const SinkConfig& config) {
                                          store_settings<PostgresStore::Settings>(config));
 }
 
-Connectors make_connectors(const ConnectConfig& config, io::Readiness& readiness) {
+Connectors make_connectors(const ConnectConfig& config, http::Readiness& readiness) {
   const rdkafka::KafkaSettings kafka{config.brokers, config.kafka, "edgelog-connect"};
   Connectors connectors;
   for (const SinkConfig& sink : config.sinks) {

@@ -13,7 +13,7 @@ namespace edgelog::connect {
 
 using Connectors = std::vector<std::unique_ptr<Connector>>;
 
-Connectors make_connectors(const ConnectConfig& config, io::Readiness& readiness);
+Connectors make_connectors(const ConnectConfig& config, http::Readiness& readiness);
 
 SinkSettings sink_settings(const SinkConfig& config);
 // The database of a sink, and the table of a source.

@@ -19,21 +19,6 @@ td.n{text-align:right;font-variant-numeric:tabular-nums}.running{color:#116329}.
 <th>Misfits<th>Dead letters<th>Reason</tr>
 )";
 
-std::string escaped(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c == '<')
-      out += "&lt;";
-    else if (c == '&')
-      out += "&amp;";
-    else if (c == '"')
-      out += "&quot;";
-    else
-      out += c;
-  }
-  return out;
-}
-
 }  // namespace
 
 std::string status_html(const Connectors& connectors) {
@@ -44,9 +29,10 @@ std::string status_html(const Connectors& connectors) {
     out += fmt::format(
         "<tr><td>{}<td>{}<td>{}<td class=\"{}\">{}<td>{}<td class=\"n\">{}<td class=\"n\">{}<td class=\"n\">{}<td "
         "class=\"n\">{}<td class=\"why\">{}</tr>\n",
-        escaped(connector->name()), escaped(connector->from()), escaped(connector->to()), status.state, status.state,
+        http::escape_html(connector->name()), http::escape_html(connector->from()), http::escape_html(connector->to()),
+        status.state, status.state,
         status.since.value() == 0 ? "" : write_time(status.since.value(), false).substr(0, 19), report.records.value(),
-        report.lag.value(), report.misfits.value(), report.dead_letters.value(), escaped(status.reason));
+        report.lag.value(), report.misfits.value(), report.dead_letters.value(), http::escape_html(status.reason));
   }
   return out + "</table><p><a href=\"/status\">JSON</a> · <a href=\"/metrics\">metrics</a></p></html>\n";
 }

@@ -10,19 +10,6 @@
 namespace edgelog::agent {
 namespace {
 
-std::string escaped(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c == '<')
-      out += "&lt;";
-    else if (c == '&')
-      out += "&amp;";
-    else
-      out += c;
-  }
-  return out;
-}
-
 constexpr const char* state_names[] = {"flowing", "fencing", "looking", "refused", "full", "waiting", "waiting"};
 
 std::string_view state_name(std::int8_t state) {
@@ -137,8 +124,8 @@ void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
 }
 
 Status StatusBoard::start(const std::string& host, std::uint16_t port) {
-  http_ = std::make_unique<io::AdminHttp>(metrics_, ready_);
-  http_->get("/", [this] { return io::HttpAnswer{200, "text/html; charset=utf-8", page_.load()}; });
+  http_ = std::make_unique<http::Admin>(metrics_, ready_);
+  http_->get("/", [this](const http::Request&) { return http::Answer{200, "text/html; charset=utf-8", page_.load()}; });
   refresh();
   return http_->start(host, port);
 }
@@ -181,22 +168,22 @@ std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {
       "#ddd;text-align:right}}td:first-child,th:first-child{{text-align:left}}"
       "</style></head><body><h1>edgelog agent {0}</h1><p>Version {1}. Uplink: {2}. Log: {3} KiB on disk, {4} MiB of "
       "the disk free{5}.</p>",
-      escaped(agent_), escaped(version_), uplink_.trouble().empty() ? "connected" : escaped(uplink_.trouble()),
-      log_.usage().log_bytes >> 10, log_.usage().disk_free_bytes >> 20,
-      driver_.disk_full() ? ", <b>disk full</b>" : "");
+      http::escape_html(agent_), http::escape_html(version_),
+      uplink_.trouble().empty() ? "connected" : http::escape_html(uplink_.trouble()), log_.usage().log_bytes >> 10,
+      log_.usage().disk_free_bytes >> 20, driver_.disk_full() ? ", <b>disk full</b>" : "");
   out += "<table><tr><th>stream<th>backlog<th>bytes<th>acknowledged<th>taken<th>in flight<th>state</tr>";
   for (const auto& s : streams)
     fmt::format_to(std::back_inserter(out), "<tr><td>{}<td>{}<td>{}<td>{}<td>{}<td>{}<td>{}</tr>",
-                   escaped(s.state.topic), s.state.newest - s.state.oldest, s.state.bytes, s.state.acknowledged.value(),
-                   s.state.newest.value(), s.in_flight,
-                   s.waits_for.empty() ? state_name(s.state.state) : escaped(s.waits_for));
+                   http::escape_html(s.state.topic), s.state.newest - s.state.oldest, s.state.bytes,
+                   s.state.acknowledged.value(), s.state.newest.value(), s.in_flight,
+                   s.waits_for.empty() ? state_name(s.state.state) : http::escape_html(s.waits_for));
   out += "</table><table><tr><th>input<th>messages<th>refused<th>snapshots<th>ignored<th>state</tr>";
   for (const auto& input : inputs_) {
     const auto& counts = input.intake->counts();
     fmt::format_to(std::back_inserter(out), "<tr><td>{}<td>{}<td>{}<td>{}<td>{}<td>{}</tr>",
-                   escaped(input.intake->options().input), counts.messages.value(), counts.refused.value(),
+                   http::escape_html(input.intake->options().input), counts.messages.value(), counts.refused.value(),
                    counts.snapshots.value(), counts.ignored.value(),
-                   input.trouble == nullptr || input.trouble->empty() ? "open" : escaped(*input.trouble));
+                   input.trouble == nullptr || input.trouble->empty() ? "open" : http::escape_html(*input.trouble));
   }
   return out + "</table></body></html>\n";
 }

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/io/admin_http.h"
+#include "common/http/admin.h"
 #include "edge-agent/adapters/mqtt_input.h"
 #include "edge-agent/adapters/mqtt_proxy.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
@@ -49,9 +49,9 @@ class StatusBoard {
   std::deque<Figure> figures_;
   std::vector<Shown> inputs_;
   MetricList metrics_;
-  io::Readiness ready_;
-  io::Shared<std::string> page_;
-  std::unique_ptr<io::AdminHttp> http_;
+  http::Readiness ready_;
+  http::Shared<std::string> page_;
+  std::unique_ptr<http::Admin> http_;
 };
 
 }  // namespace edgelog::agent

@@ -1,20 +1,16 @@
 #pragma once
-// The HTTP side door of a process: GET /healthz, /readyz, /metrics and what the program adds. cpp-httplib
-// stands behind it with a listener thread and a few workers of its own; everything that is called from there
-// (metrics, readiness, handlers) must be safe on a foreign thread: give it atomics, a Readiness, a Shared.
-#include <cstdint>
-#include <functional>
+// The admin port of a process: GET /healthz, /readyz, /metrics and what the program adds. Metrics, readiness and
+// handlers are called on the server's threads: give them atomics, a Readiness, a Shared.
 #include <map>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/base/metrics.h"
-#include "common/base/result.h"
+#include "common/http/server.h"
 
-namespace edgelog::io {
+namespace edgelog::http {
 
 // Why a process is not ready, by subject: {"disk": "No space left on /data"}. Empty means ready. Any thread.
 class Readiness {
@@ -50,35 +46,18 @@ class Shared {
   T value_{};
 };
 
-struct HttpAnswer {
-  int status = 200;
-  std::string content_type = "application/json";
-  std::string body;
-};
-
-class AdminHttp {
+class Admin : public Server {
  public:
-  using Handler = std::function<HttpAnswer()>;
   // `metrics` and `readiness` outlive this object; the list does not change while it serves.
-  AdminHttp(const MetricList& metrics, const Readiness& readiness);
-  ~AdminHttp();  // stops
-  AdminHttp(const AdminHttp&) = delete;
-  AdminHttp& operator=(const AdminHttp&) = delete;
-
-  // An additional GET path; before start().
-  void get(const std::string& path, Handler handler);
-  // Binds and serves on a thread of its own. Code::exists if the port is taken. Port 0: any.
-  Status start(const std::string& host, std::uint16_t port);
-  std::uint16_t port() const;
-  // Ends the threads; requests in progress are answered, at most 5 s are waited for a slow client.
-  void stop();
-
- private:
-  struct State;
-  std::unique_ptr<State> state_;
+  Admin(const MetricList& metrics, const Readiness& readiness, ServerOptions options = {.purpose = "admin HTTP"});
 };
+
+// Adds /healthz and /readyz. `readiness` outlives the server.
+void serve_health(Server& server, const Readiness& readiness);
+
+inline constexpr const char* prometheus_content_type = "text/plain; version=0.0.4; charset=utf-8";
 
 // Prometheus text exposition (version 0.0.4) of the list; rows of one name form a family.
 std::string prometheus_text(const MetricList& metrics);
 
-}  // namespace edgelog::io
+}  // namespace edgelog::http

@@ -1,0 +1,104 @@
+#include "common/http/connection.h"
+
+#include <fcntl.h>
+#include <netdb.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+
+namespace edgelog::http {
+
+Connection::Connection(int socket, io::TlsSession tls) : socket_(socket), tls_(std::move(tls)) {
+  ::fcntl(socket_, F_SETFL, O_NONBLOCK);
+}
+
+Connection::~Connection() {
+  if (tls_ && SSL_is_init_finished(tls_.get())) SSL_shutdown(tls_.get());
+  ::close(socket_);
+}
+
+void Connection::allow_time(Duration time) {
+  deadline_ = std::chrono::steady_clock::now() + std::chrono::nanoseconds(time.value());
+}
+
+bool Connection::wait(short event) const {
+  for (pollfd watched{socket_, event, 0};;) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+    if (left.count() <= 0) return false;
+    const int ready = ::poll(&watched, 1, static_cast<int>(left.count()));
+    if (ready >= 0 || errno != EINTR) return ready > 0;
+  }
+}
+
+bool Connection::has_input(Duration time) {
+  allow_time(time);
+  return !unread_.empty() || (tls_ && SSL_has_pending(tls_.get())) || wait(POLLIN);
+}
+
+template <class Transfer>
+ssize_t Connection::retry(short event, Transfer transfer) {
+  do {
+    if (tls_) ERR_clear_error();
+    const ssize_t moved = transfer();
+    if (moved > 0) return moved;
+    if (tls_) {
+      const int reason = SSL_get_error(tls_.get(), static_cast<int>(moved));
+      if (reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE) return -1;
+      event = reason == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
+    } else if (moved == 0 || (errno != EAGAIN && errno != EINTR)) {
+      return -1;
+    }
+  } while (wait(event));
+  return -1;
+}
+
+ssize_t Connection::read(char* to, std::size_t size) {
+  failed_ = failed_ || bytes_left_ == 0;
+  if (failed_) return -1;
+  if (unread_.empty()) {
+    const ssize_t received = retry(POLLIN, [this] {
+      return tls_ ? SSL_read(tls_.get(), buffer_.data(), static_cast<int>(buffer_.size()))
+                  : ::recv(socket_, buffer_.data(), buffer_.size(), 0);
+    });
+    failed_ = received < 0;
+    if (failed_) return -1;
+    unread_ = {buffer_.data(), static_cast<std::size_t>(received)};
+  }
+  const std::size_t taken = unread_.copy(to, std::min(size, bytes_left_));
+  unread_.remove_prefix(taken);
+  bytes_left_ -= taken;
+  return static_cast<ssize_t>(taken);
+}
+
+ssize_t Connection::write(const char* from, std::size_t size) {
+  size = std::min<std::size_t>(size, 1 << 20);
+  return retry(POLLOUT, [&] {
+    return tls_ ? SSL_write(tls_.get(), from, static_cast<int>(size)) : ::send(socket_, from, size, MSG_NOSIGNAL);
+  });
+}
+
+void Connection::discard_input() {
+  if (tls_ && SSL_is_init_finished(tls_.get())) SSL_shutdown(tls_.get());
+  ::shutdown(socket_, SHUT_WR);
+  allow_time(seconds(2));
+  while (wait(POLLIN) && ::recv(socket_, buffer_.data(), buffer_.size(), 0) > 0) {
+  }
+}
+
+std::string Connection::peer() const {
+  sockaddr_storage storage{};
+  socklen_t size = sizeof storage;
+  auto* address = reinterpret_cast<sockaddr*>(&storage);
+  char host[NI_MAXHOST] = "";
+  if (::getpeername(socket_, address, &size) == 0)
+    ::getnameinfo(address, size, host, sizeof host, nullptr, 0, NI_NUMERICHOST);
+  constexpr std::string_view mapped_v4 = "::ffff:";
+  return std::string_view(host).starts_with(mapped_v4) ? host + mapped_v4.size() : host;
+}
+
+}  // namespace edgelog::http

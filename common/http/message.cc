@@ -1,0 +1,54 @@
+#include "common/http/message.h"
+
+#include <arpa/inet.h>
+
+#include "common/json/writer.h"
+
+namespace edgelog::http {
+namespace {
+
+std::string_view field_or_empty(const Request::Fields& fields, std::string_view name) {
+  const auto found = fields.find(name);
+  return found == fields.end() ? std::string_view() : found->second;
+}
+
+std::string_view without_port(std::string_view host) {
+  if (host.starts_with('[')) return host.substr(1, host.find(']') - 1);
+  return host.find(':') == host.rfind(':') ? host.substr(0, host.find(':')) : host;
+}
+
+}  // namespace
+
+std::string_view Request::parameter(std::string_view name) const { return field_or_empty(query, name); }
+
+std::string_view Request::header(std::string_view lower_case_name) const {
+  return field_or_empty(headers, lower_case_name);
+}
+
+Answer error(int status, std::string_view message) {
+  std::string body = "{\"error\":";
+  json::append_string(body, message);
+  return {status, "application/json", body + "}\n"};
+}
+
+std::string escape_html(std::string_view text) {
+  constexpr std::string_view special = "<>&\"'";
+  constexpr std::string_view entities[] = {"&lt;", "&gt;", "&amp;", "&quot;", "&#39;"};
+  std::string out;
+  for (const char c : text) {
+    if (const std::size_t index = special.find(c); index != std::string_view::npos)
+      out += entities[index];
+    else
+      out += c;
+  }
+  return out;
+}
+
+bool is_loopback(std::string_view host) {
+  const std::string name(without_port(host));
+  if (unsigned char v4[4]; ::inet_pton(AF_INET, name.c_str(), v4) == 1) return v4[0] == 127;
+  if (in6_addr v6{}; ::inet_pton(AF_INET6, name.c_str(), &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
+  return name == "localhost";
+}
+
+}  // namespace edgelog::http

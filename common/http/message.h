@@ -1,0 +1,46 @@
+#pragma once
+// An HTTP request and its answer, as handlers see them.
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace edgelog::http {
+
+using Headers = std::vector<std::pair<std::string, std::string>>;
+
+struct Request {
+  using Fields = std::map<std::string, std::string, std::less<>>;  // of a repeated name, the first value
+
+  std::string method;
+  std::string path;  // percent-decoded, without the query
+  std::string rest;  // the part of the path that the route's final * matched
+  std::string peer;  // the client's IP address
+  Fields query;      // percent-decoded
+  Fields headers;    // names in lower case
+  std::string body;  // after Content-Encoding was undone; forms are not taken apart
+
+  // Empty if absent.
+  std::string_view parameter(std::string_view name) const;
+  std::string_view header(std::string_view lower_case_name) const;
+};
+
+struct Answer {
+  int status = 200;
+  std::string content_type = "application/json";
+  std::string body;
+  Headers headers = {};
+};
+
+// {"error": message}
+Answer error(int status, std::string_view message);
+
+// Safe as the text of an element and inside a quoted attribute.
+std::string escape_html(std::string_view text);
+
+// Whether `host` is localhost, in 127.0.0.0/8 or ::1. It may have a port, as in a Host header.
+bool is_loopback(std::string_view host);
+
+}  // namespace edgelog::http

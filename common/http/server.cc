@@ -1,0 +1,328 @@
+#include "common/http/server.h"
+
+#include <fmt/core.h>
+#include <httplib.h>
+
+#include <atomic>
+#include <cerrno>
+#include <cstring>
+#include <optional>
+
+#include "common/http/connection.h"
+#include "common/http/pool.h"
+
+namespace edgelog::http {
+namespace {
+
+constexpr std::size_t head_bytes_max = 32 << 10;
+constexpr Duration idle_step = milliseconds(50);
+constexpr int idle_seconds_max = 5, idle_steps_per_second = 20;
+
+struct Route {
+  std::string method, path;
+  Server::Handler handler;
+  Login login;
+
+  bool matches(std::string_view asked) const {
+    return path.ends_with('*') ? asked.starts_with(std::string_view(path).substr(0, path.size() - 1)) : asked == path;
+  }
+};
+
+// cpp-httplib 0.11 returns void from enqueue, 0.18 bool.
+struct PoolQueue final : httplib::TaskQueue {
+  using Enqueued = decltype(std::declval<httplib::TaskQueue&>().enqueue(std::function<void()>{}));
+  explicit PoolQueue(Pool& threads) : pool(threads) {}
+  Enqueued enqueue(std::function<void()> task) override {
+    pool.add(std::move(task));
+    return static_cast<Enqueued>(true);
+  }
+  void shutdown() override { pool.finish(); }
+  Pool& pool;
+};
+
+// One request on its way through cpp-httplib.
+struct Exchange final : httplib::Stream {
+  explicit Exchange(Connection& client) : connection(client) {}
+  bool is_readable() const override { return true; }
+  bool is_writable() const override { return true; }
+  ssize_t read(char* to, std::size_t size) override { return connection.read(to, size); }
+  ssize_t write(const char* from, std::size_t size) override { return connection.write(from, size); }
+  void get_remote_ip_and_port(std::string&, int&) const override {}
+  void get_local_ip_and_port(std::string&, int&) const override {}
+  socket_t socket() const override { return 0; }  // only compared with FD_SETSIZE
+
+  Connection& connection;
+  Request request;
+  const Route* route = nullptr;
+  bool read_whole = false;  // otherwise nobody knows where the next request begins
+  bool last = false;
+};
+
+thread_local Exchange* current_exchange = nullptr;  // cpp-httplib's callbacks have no argument for it
+
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+bool same_secret(std::string_view given, std::string_view secret) {
+  std::size_t difference = given.size() ^ secret.size();
+  for (std::size_t i = 0; i < given.size(); ++i)
+    difference |= static_cast<unsigned char>(given[i] ^ secret[i % secret.size()]);
+  return difference == 0;
+}
+
+// Copies the head, and turns off what cpp-httplib would do by itself: routing by std::regex, ranges, multipart forms,
+// and compression, for which it prefers Brotli at the slowest level.
+void take_head(httplib::Request& parsed) {
+  Request& request = current_exchange->request;
+  request.method = parsed.method;
+  request.path = parsed.path;
+  request.peer = current_exchange->connection.peer();
+  request.query.insert(parsed.params.begin(), parsed.params.end());
+  for (const auto& [name, value] : parsed.headers) request.headers.emplace(lower_case(name), value);
+  const std::string_view length = request.header("content-length");
+  current_exchange->read_whole = (length.empty() || length == "0") && request.header("transfer-encoding").empty();
+  parsed.path = "/";
+  parsed.ranges.clear();
+  parsed.headers.erase("Accept-Encoding");
+  parsed.headers.erase("Content-Type");
+}
+
+std::string content_type_of(std::string_view name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+  return name.ends_with(".svg") ? "image/svg+xml" : "application/octet-stream";
+}
+
+}  // namespace
+
+bool Login::admits(const Request& request) const {
+  const bool basic = !user.empty() || !password.empty();
+  if (!basic && token.empty()) return true;
+  const std::string_view header = request.header("authorization");
+  const std::string scheme = lower_case(header.substr(0, header.find(' ')));
+  const std::string_view given = header.substr(std::min(header.find_first_not_of(' ', scheme.size()), header.size()));
+  if (scheme == "bearer") return !token.empty() && same_secret(given, token);
+  return basic && scheme == "basic" &&
+         same_secret(fmt::format("Basic {}", given), httplib::make_basic_authentication_header(user, password).second);
+}
+
+Answer Login::challenge() const {
+  Answer answer = error(401, "the Authorization header is missing or wrong");
+  if (!user.empty() || !password.empty()) answer.headers.emplace_back("WWW-Authenticate", "Basic realm=\"edgelog\"");
+  if (!token.empty()) answer.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"edgelog\"");
+  return answer;
+}
+
+class Server::Engine final : private httplib::Server {
+ public:
+  explicit Engine(ServerOptions options);
+  Status start(const std::string& host, std::uint16_t wanted_port);
+  void finish();
+
+  std::vector<Route> routes;
+  std::uint16_t port = 0;
+
+ private:
+  bool process_and_close_socket(socket_t socket) override;
+  Result<io::TlsSession> begin_tls(socket_t socket);
+  bool await_request(Connection& connection, bool first) const;
+  std::optional<Answer> answer_head(Exchange& exchange) const;
+  Answer answer_body(Exchange& exchange, const httplib::ContentReader& read) const;
+  void respond(Answer answer, httplib::Response& response) const;
+
+  // cpp-httplib 0.18 wants the addresses as arguments.
+  template <class Self>
+  static bool process(Self& self, Exchange& exchange) {
+    if constexpr (requires { self.process_request(exchange, false, exchange.last, take_head); })
+      return self.process_request(exchange, false, exchange.last, take_head);
+    else
+      return self.process_request(exchange, "", 0, "", 0, false, exchange.last, take_head);
+  }
+
+  const ServerOptions options_;
+  std::mutex tls_mutex_;
+  std::optional<io::TlsContext> tls_;
+  Pool pool_{options_.threads};
+  std::thread listener_;
+  std::atomic<bool> ended_{false};
+};
+
+Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
+  if (!options_.certificate_file.empty() || !options_.key_file.empty())
+    tls_.emplace(io::TlsOptions{true, "", options_.certificate_file, options_.key_file}, io::TlsSide::server);
+  new_task_queue = [this] { return new PoolQueue(pool_); };
+  set_tcp_nodelay(true);
+  // Without this cpp-httplib sets SO_REUSEPORT, and two processes would silently share the port.
+  set_socket_options([](socket_t socket) {
+    const int on = 1;
+    ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  });
+  set_pre_routing_handler([this](const httplib::Request&, httplib::Response& response) {
+    auto answer = answer_head(*current_exchange);
+    if (!answer) return HandlerResponse::Unhandled;
+    respond(std::move(*answer), response);
+    return HandlerResponse::Handled;
+  });
+  const HandlerWithContentReader with_body = [this](const auto&, auto& response, const auto& read) {
+    respond(answer_body(*current_exchange, read), response);
+  };
+  Post("/", with_body).Put("/", with_body);
+  set_post_routing_handler([this](const httplib::Request&, httplib::Response& response) {
+    Exchange& exchange = *current_exchange;
+    exchange.connection.allow_time(options_.client_timeout);
+    exchange.last = exchange.last || !exchange.read_whole || pool_.crowded();
+    response.headers.erase("Keep-Alive");
+    response.headers.erase("Connection");
+    response.set_header("Connection", exchange.last ? "close" : "keep-alive");
+  });
+}
+
+// The first read performs the handshake.
+Result<io::TlsSession> Server::Engine::begin_tls(socket_t socket) {
+  if (!tls_) return io::TlsSession();
+  const std::lock_guard lock(tls_mutex_);
+  return tls_->begin(socket, io::TlsSide::server, "");
+}
+
+bool Server::Engine::process_and_close_socket(socket_t socket) {
+  auto tls = begin_tls(socket);
+  Connection connection(socket, tls ? std::move(*tls) : nullptr);
+  if (!tls) return false;
+  for (bool first = true; await_request(connection, first); first = false) {
+    connection.allow_time(options_.client_timeout);
+    connection.allow_bytes(head_bytes_max);
+    Exchange exchange(connection);
+    current_exchange = &exchange;
+    const bool answered = process(*this, exchange);
+    current_exchange = nullptr;
+    if (answered && !exchange.read_whole) connection.discard_input();
+    if (!answered || exchange.last) break;
+  }
+  return true;
+}
+
+// An idle connection gives its thread to one that waits; a new one has a second to begin.
+bool Server::Engine::await_request(Connection& connection, bool first) const {
+  for (int step = 0; step < idle_seconds_max * idle_steps_per_second && svr_sock_ != INVALID_SOCKET; ++step) {
+    if (connection.has_input(idle_step)) return true;
+    if (pool_.crowded() && (!first || step >= idle_steps_per_second)) break;
+  }
+  return false;
+}
+
+// Returns nothing if the body must be read first.
+std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
+  Request& request = exchange.request;
+  std::string allowed;
+  for (const Route& route : routes) {
+    if (!route.matches(request.path)) continue;
+    if (route.method != (request.method == "HEAD" ? "GET" : request.method)) {
+      allowed += (allowed.empty() ? "" : ", ") + route.method;
+      continue;
+    }
+    if (!route.login.admits(request)) return route.login.challenge();
+    if (route.path.ends_with('*')) request.rest = request.path.substr(route.path.size() - 1);
+    if (exchange.read_whole || (route.method != "POST" && route.method != "PUT")) return route.handler(request);
+    exchange.route = &route;
+    return std::nullopt;
+  }
+  if (allowed.empty()) return error(404, "no such path");
+  Answer answer = error(405, fmt::format("this path takes {}, not {}", allowed, request.method));
+  answer.headers.emplace_back("Allow", allowed);
+  return answer;
+}
+
+Answer Server::Engine::answer_body(Exchange& exchange, const httplib::ContentReader& read) const {
+  const std::string length(exchange.request.header("content-length"));
+  if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
+  bool too_large = std::strtoull(length.c_str(), nullptr, 10) > options_.body_bytes_max;
+  std::string& body = exchange.request.body;
+  exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
+  exchange.read_whole = !too_large && read([&](const char* data, std::size_t size) {
+    too_large = body.size() + size > options_.body_bytes_max;
+    if (!too_large) body.append(data, size);
+    return !too_large;
+  });
+  if (too_large) {
+    const std::string size = body.empty() && exchange.request.header("content-encoding").empty() ? length : "";
+    return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
+                                  size.empty() ? "more" : size));
+  }
+  if (!exchange.read_whole || exchange.connection.failed())
+    return error(400, "the body is incomplete, late, or not encoded as the headers say");
+  return exchange.route->handler(exchange.request);
+}
+
+void Server::Engine::respond(Answer answer, httplib::Response& response) const {
+  response.status = answer.status;
+  response.body = std::move(answer.body);
+  if (!answer.content_type.empty()) response.set_header("Content-Type", answer.content_type);
+  response.set_header("X-Content-Type-Options", "nosniff");
+  for (const auto& [name, value] : options_.headers) response.set_header(name, value);
+  for (const auto& [name, value] : answer.headers) response.set_header(name, value);
+}
+
+Status Server::Engine::start(const std::string& host, std::uint16_t wanted_port) {
+  ASSERT(!listener_.joinable());
+  if (tls_ && !tls_->reload().empty()) return Error{Code::invalid, tls_->reload()};
+  errno = 0;
+  const int bound = wanted_port == 0 ? bind_to_any_port(host) : (bind_to_port(host, wanted_port) ? wanted_port : -1);
+  if (bound <= 0) {
+    const char* reason = errno == 0 ? "unknown host" : std::strerror(errno);
+    const std::string shown = host.find(':') == std::string::npos ? host : "[" + host + "]";
+    return Error{Code::exists, fmt::format("listen on {}:{} ({}): {}", shown, wanted_port, options_.purpose, reason)};
+  }
+  ::listen(svr_sock_, SOMAXCONN);  // cpp-httplib's backlog is 5
+  port = static_cast<std::uint16_t>(bound);
+  listener_ = std::thread([this] {
+    listen_after_bind();
+    ended_ = true;
+  });
+  return Ok{};
+}
+
+void Server::Engine::finish() {
+  if (!listener_.joinable()) return;
+  // stop() has no effect until the listener runs; allow: sleep, because cpp-httplib 0.11 has nothing to wait on.
+  while (!is_running() && !ended_) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  stop();
+  listener_.join();
+}
+
+Server::Server(ServerOptions options) : engine_(std::make_unique<Engine>(std::move(options))) {}
+
+Server::~Server() { stop(); }
+
+void Server::route(std::string method, std::string path, Handler handler, Login login) {
+  engine_->routes.push_back({std::move(method), std::move(path), std::move(handler), std::move(login)});
+}
+
+void Server::get(std::string path, Handler handler, Login login) {
+  route("GET", std::move(path), std::move(handler), std::move(login));
+}
+
+void Server::post(std::string path, Handler handler, Login login) {
+  route("POST", std::move(path), std::move(handler), std::move(login));
+}
+
+void Server::assets(std::span<const Asset> files) {
+  for (const Asset& file : files) {
+    const auto serve = [file](const Request&) {
+      return Answer{200, content_type_of(file.name), std::string(file.content)};
+    };
+    get(fmt::format("/{}", file.name), serve);
+    if (file.name == "index.html") get("/", serve);
+  }
+}
+
+Status Server::start(const std::string& host, std::uint16_t port) { return engine_->start(host, port); }
+
+std::uint16_t Server::port() const { return engine_->port; }
+
+void Server::stop() { engine_->finish(); }
+
+}  // namespace edgelog::http

@@ -1,0 +1,179 @@
+#include "common/http/admin.h"
+
+#include <arpa/inet.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <string>
+
+namespace edgelog::http {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+// One request by a plain socket: what a client that knows nothing of cpp-httplib sees.
+std::string ask(std::uint16_t port, const std::string& request, bool read = true) {
+  const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  std::string answer;
+  if (::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
+      ::send(fd, request.data(), request.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(request.size())) {
+    char part[4096];
+    for (ssize_t n = 0; read && (n = ::recv(fd, part, sizeof part, 0)) > 0;)
+      answer.append(part, static_cast<std::size_t>(n));
+  }
+  ::close(fd);
+  return answer;
+}
+std::string get(std::uint16_t port, const std::string& path) {
+  return ask(port, "GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+}
+
+TEST(AdminHttp, ServesHealthReadinessMetricsAndOwnPages) {
+  Counter taken;
+  Gauge bytes;
+  taken.add(3);
+  bytes.set(-7);
+  MetricList metrics;
+  metrics.add("edgelog_taken_total", "Events taken.", taken, {{"stream", "a\"b"}});
+  metrics.add("edgelog_taken_total", "Events taken.", taken, {{"stream", "c"}});
+  metrics.add("edgelog_log_bytes", "Bytes.", bytes);
+  Readiness readiness;
+  Admin http(metrics, readiness);
+  http.get("/status", [](const Request&) { return Answer{200, "text/html", "<p>page</p>"}; });
+  ASSERT_TRUE(http.start("127.0.0.1", 0));
+
+  EXPECT_THAT(get(http.port(), "/healthz"), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(get(http.port(), "/readyz"), HasSubstr("{\"ready\":true,\"reasons\":{}}"));
+  EXPECT_THAT(get(http.port(), "/status"), HasSubstr("<p>page</p>"));
+  EXPECT_THAT(get(http.port(), "/absent"), StartsWith("HTTP/1.1 404"));
+  const auto text = get(http.port(), "/metrics");
+  EXPECT_THAT(text, HasSubstr("# TYPE edgelog_taken_total counter\nedgelog_taken_total{stream=\"a\\\"b\"} 3"));
+  EXPECT_THAT(text, HasSubstr("edgelog_taken_total{stream=\"c\"} 3"));
+  EXPECT_THAT(text, HasSubstr("edgelog_log_bytes -7"));
+
+  readiness.set("disk", "No space left on \xff");
+  const auto waiting = get(http.port(), "/readyz");
+  EXPECT_THAT(waiting, StartsWith("HTTP/1.1 503"));
+  EXPECT_THAT(waiting, HasSubstr("\"disk\":\"No space left on"));
+  readiness.clear("disk");
+  readiness.note("clock", {"a", "b"});
+  EXPECT_THAT(get(http.port(), "/readyz"), HasSubstr(R"("reasons":{},"notes":{"clock":["a","b"]}})"));
+  EXPECT_THAT(get(http.port(), "/readyz"), StartsWith("HTTP/1.1 200"));
+}
+
+TEST(AdminHttp, ATakenPortIsAnError) {
+  MetricList metrics;
+  Readiness readiness;
+  Admin first(metrics, readiness), second(metrics, readiness);
+  ASSERT_TRUE(first.start("127.0.0.1", 0));
+  auto status = second.start("127.0.0.1", first.port());
+  ASSERT_FALSE(status);
+  EXPECT_EQ(status.error().code, Code::exists);
+}
+
+TEST(AdminHttp, StopsAtOnceAndTwice) {
+  MetricList metrics;
+  Readiness readiness;
+  for (int i = 0; i < 20; ++i) {
+    Admin http(metrics, readiness);
+    ASSERT_TRUE(http.start("127.0.0.1", 0));
+    http.stop();
+    http.stop();
+  }
+}
+
+TEST(AdminHttp, GarbageHurtsNobody) {
+  MetricList metrics;
+  Readiness readiness;
+  Admin http(metrics, readiness);
+  ASSERT_TRUE(http.start("127.0.0.1", 0));
+  ask(http.port(), std::string("\0\xff\x01\r\n\r\n", 7), false);
+  ask(http.port(), "POST /healthz HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n", false);
+  EXPECT_THAT(get(http.port(), "/healthz"), StartsWith("HTTP/1.1 200"));
+}
+
+Answer echo(const Request& request) {
+  return {200, "text/plain",
+          request.rest + "|" + std::string(request.parameter("q")) + "|" + request.peer + "|" + request.body};
+}
+
+std::string post(const Server& server, const std::string& headers, const std::string& body) {
+  return ask(server.port(), "POST /in/a%20b?q=1%2B1 HTTP/1.1\r\nConnection: close\r\n" + headers + "\r\n" + body);
+}
+
+TEST(HttpServer, HandlersSeeTheRequest) {
+  Server server;
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(post(server, "Content-Length: 2\r\n", "{}"), EndsWith("a b|1+1|127.0.0.1|{}"));
+  EXPECT_THAT(post(server, "Transfer-Encoding: chunked\r\n", "1\r\n{\r\n1\r\n}\r\n0\r\n\r\n"), EndsWith("|{}"));
+  EXPECT_THAT(post(server, "Content-Type: multipart/form-data\r\nContent-Length: 1\r\n", "x"), EndsWith("|x"));
+  EXPECT_THAT(post(server, "", ""), EndsWith("127.0.0.1|"));
+  EXPECT_THAT(get(server.port(), "/in/a"), AllOf(StartsWith("HTTP/1.1 405"), HasSubstr("Allow: POST")));
+}
+
+TEST(HttpServer, LimitsHeadAndBody) {
+  Server server({.body_bytes_max = 4});
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(post(server, "Content-Length: 4\r\n", "1234"), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(post(server, "Content-Length: 5\r\n", "12345"), StartsWith("HTTP/1.1 413"));
+  EXPECT_THAT(post(server, "Transfer-Encoding: chunked\r\n", "5\r\n12345\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 413"));
+  std::string headers;
+  while (headers.size() < 40'000) headers += "A: b\r\n";
+  EXPECT_THAT(post(server, headers, ""), StartsWith("HTTP/1.1 400"));
+}
+
+TEST(HttpServer, AnIncompleteBodyNeverReachesTheHandler) {
+  Server server({.client_timeout = milliseconds(50)});
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(post(server, "Content-Length: 4\r\n", "12"), StartsWith("HTTP/1.1 400"));
+  EXPECT_THAT(post(server, "Transfer-Encoding: chunked\r\n", "2\r\n12\r\n"), StartsWith("HTTP/1.1 400"));
+}
+
+TEST(HttpServer, ALoginTakesItsTokenOrItsPassword) {
+  Server server;
+  server.post("/in/*", echo, {"Aladdin", "open sesame", "secret"});
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  for (const std::string right : {"Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==", "Bearer secret", "bearer  secret"})
+    EXPECT_THAT(post(server, "Authorization: " + right + "\r\n", ""), StartsWith("HTTP/1.1 200"));
+  for (const std::string wrong : {"Basic secret", "Bearer secre", "Bearer secretsecret", "Bearer", "secret"})
+    EXPECT_THAT(post(server, "Authorization: " + wrong + "\r\n", ""), StartsWith("HTTP/1.1 401"));
+  EXPECT_THAT(post(server, "", ""), HasSubstr("WWW-Authenticate: Basic"));
+}
+
+TEST(HttpServer, ServesPipelinedRequestsButNeverAnUnreadBody) {
+  constexpr Asset files[] = {{"index.html", "<p>page"}};
+  Server server;
+  server.assets(files);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  const std::string next = "GET / HTTP/1.1\r\nConnection: close\r\n\r\n";
+  EXPECT_THAT(ask(server.port(), "GET /absent HTTP/1.1\r\n\r\n" + next), EndsWith("<p>page"));
+  EXPECT_THAT(ask(server.port(), "POST /absent HTTP/1.1\r\nContent-Length: 37\r\n\r\n" + next), EndsWith("path\"}\n"));
+}
+
+TEST(HttpServer, AMissingCertificateIsNamed) {
+  const Status started = Server({.certificate_file = "absent.pem", .key_file = "absent.key"}).start("127.0.0.1", 0);
+  ASSERT_FALSE(started);
+  EXPECT_THAT(started.error().what, HasSubstr("absent.pem"));
+}
+
+TEST(HttpMessage, KnowsLoopbackAndEscapesHtml) {
+  for (const char* host : {"localhost:80", "127.1.2.3", "::1", "[::1]:8090"}) EXPECT_TRUE(is_loopback(host)) << host;
+  for (const char* host : {"", "0.0.0.0", "::", "127.0.0.1.example.org"}) EXPECT_FALSE(is_loopback(host)) << host;
+  EXPECT_EQ(escape_html("<a b='\"'>&"), "&lt;a b=&#39;&quot;&#39;&gt;&amp;");
+}
+
+}  // namespace
+}  // namespace edgelog::http
