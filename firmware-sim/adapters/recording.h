@@ -9,12 +9,14 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "firmware-sim/adapters/table_file.h"
+#include "common/csv/table_file.h"
 #include "firmware-sim/core/source.h"
 #include "firmware-sim/table/moment.h"
-#include "firmware-sim/table/number.h"
+#include "common/csv/number.h"
 
 namespace edgelog::firmware {
+
+using csv::Form, csv::Source, csv::TableFile, csv::find_column, csv::read_members;
 
 struct ReplayField {
   std::string name;  // in the payload

@@ -7,9 +7,11 @@
 #include <string_view>
 
 #include "common/base/time.h"
-#include "firmware-sim/table/number.h"
+#include "common/csv/number.h"
 
 namespace edgelog::firmware {
+
+using csv::Decimal, csv::NumberColumn, csv::Reading, csv::decimal_sign;
 
 enum class TimeFormat : unsigned char {
   none,

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "firmware-sim/table/moment.h"
-#include "firmware-sim/table/number.h"
+#include "common/csv/number.h"
 
 namespace edgelog::firmware {
 namespace {

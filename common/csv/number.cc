@@ -1,11 +1,11 @@
-#include "firmware-sim/table/number.h"
+#include "common/csv/number.h"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <utility>
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 using Pair = std::pair<std::string_view, char>;
@@ -206,4 +206,4 @@ Decimal decimal_sign(std::string_view cell) {
   return cell.find_first_of(".,") == std::string_view::npos ? Decimal::unknown : parse(cell).sign;
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

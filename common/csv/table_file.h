@@ -1,5 +1,5 @@
 #pragma once
-// One delimited file, row by row: finds its table (table/layout.h), joins quoted cells with line breaks, and refuses
+// One delimited file, row by row: finds its table (layout.h), joins quoted cells with line breaks, and refuses
 // rows that do not fit. Blank rows and repeated headers are skipped.
 #include <deque>
 #include <memory>
@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "firmware-sim/adapters/lines.h"
-#include "firmware-sim/table/cells.h"
-#include "firmware-sim/table/layout.h"
+#include "common/csv/lines.h"
+#include "common/csv/cells.h"
+#include "common/csv/layout.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 // Where a file's bytes are: on disk, or in memory (a member of an archive).
 struct Source {
@@ -60,4 +60,4 @@ class TableFile {
   std::unique_ptr<Row> row_ = std::make_unique<Row>();
 };
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

@@ -1,7 +1,7 @@
 #pragma once
 #include <cstddef>
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 // How many blank cells a row has behind `columns`: some programs end each row with a separator.
 template <class Texts>
@@ -11,4 +11,4 @@ std::size_t blank_tail(const Texts& cells, std::size_t columns) {
   return tail;
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

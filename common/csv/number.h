@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 enum class Decimal : unsigned char { unknown, point, comma };
 
@@ -33,4 +33,4 @@ class NumberColumn {
 // What the cell alone proves about its column's decimal sign.
 Decimal decimal_sign(std::string_view cell);
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

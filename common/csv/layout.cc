@@ -1,4 +1,4 @@
-#include "firmware-sim/table/layout.h"
+#include "common/csv/layout.h"
 
 #include <fmt/format.h>
 
@@ -6,9 +6,9 @@
 #include <cstdint>
 
 #include "common/text/utf8.h"
-#include "firmware-sim/table/blank_tail.h"
+#include "common/csv/blank_tail.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 // Commas last: they also stand in numbers and texts.
@@ -198,4 +198,4 @@ Layout find_layout(std::span<const std::string> lines, const Form& form, bool sp
   return layout;
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

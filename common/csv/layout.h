@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "firmware-sim/table/cells.h"
+#include "common/csv/cells.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 inline constexpr std::size_t sample_lines = 64, sample_bytes = 1 << 20;
 
@@ -37,4 +37,4 @@ Layout find_layout(std::span<const std::string> lines, const Form& form, bool sp
 // The place of a column: its exact name, or the only one that differs in letter case and spaces alone.
 std::optional<std::size_t> find_column(std::span<const std::string> columns, std::string_view name);
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 struct Dialect {
   char delimiter = '\t';
@@ -22,4 +22,4 @@ struct Cells {
 bool quote_is_open(std::string_view line, Dialect dialect, bool open = false);
 void split(std::string_view row, Dialect dialect, Cells& cells);
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

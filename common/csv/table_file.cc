@@ -1,13 +1,13 @@
-#include "firmware-sim/adapters/table_file.h"
+#include "common/csv/table_file.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "common/text/utf8.h"
-#include "firmware-sim/table/blank_tail.h"
+#include "common/csv/blank_tail.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 TableFile::TableFile(Source source, LineReader reader) : source_(std::move(source)), reader_(std::move(reader)) {}
 
@@ -121,4 +121,4 @@ Status TableFile::check_row(std::string_view row) const {
   return Ok{};
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

@@ -7,14 +7,14 @@
 #include "common/base/result.h"
 #include "common/text/lines.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 
 inline constexpr std::size_t line_bytes_max = 1u << 20;
 inline constexpr std::size_t archive_bytes_max = 1u << 30;
 
 class LineReader {
  public:
-  // `encoding`: as text::Lines has it; it outlives this object.
+  // `encoding`: as text::Lines has it; it outlives this object. The path "-" is standard input.
   static Result<LineReader> open(const std::string& path, text::Encoding* encoding = nullptr);
   // Of bytes that are in memory already.
   static LineReader over(std::shared_ptr<const std::string> data, text::Encoding* encoding = nullptr);
@@ -39,4 +39,4 @@ struct Member {
 // The regular files of a directory or of a tar archive (plain, gzip, zstd), by name.
 Result<std::vector<Member>> read_members(const std::string& path);
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

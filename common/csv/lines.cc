@@ -1,4 +1,4 @@
-#include "firmware-sim/adapters/lines.h"
+#include "common/csv/lines.h"
 
 #include <zlib.h>
 #include <zstd.h>
@@ -9,7 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 constexpr std::string_view zstd_magic = "\x28\xb5\x2f\xfd";
@@ -24,7 +24,7 @@ using GzFile = std::unique_ptr<gzFile_s, GzClose>;
 
 // zlib reads what is not gzip as it is.
 Result<GzFile> open_gz(const std::string& path) {
-  GzFile file(gzopen(path.c_str(), "rb"));
+  GzFile file(path == "-" ? gzdopen(0, "rb") : gzopen(path.c_str(), "rb"));
   if (!file) return Error{Code::io, "open " + path + ": " + std::strerror(errno)};
   gzbuffer(file.get(), 1u << 17);
   return file;
@@ -186,4 +186,4 @@ Result<std::vector<Member>> read_members(const std::string& path) {
   return members;
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv

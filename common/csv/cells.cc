@@ -1,11 +1,11 @@
-#include "firmware-sim/table/cells.h"
+#include "common/csv/cells.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "common/text/utf8.h"
 
-namespace edgelog::firmware {
+namespace edgelog::csv {
 namespace {
 
 // Reads a row's cells in turn. A quote opens a quoted part only where a cell begins: in 5" pipe it is a letter.
@@ -81,4 +81,4 @@ void split(std::string_view row, Dialect dialect, Cells& cells) {
   }
 }
 
-}  // namespace edgelog::firmware
+}  // namespace edgelog::csv
