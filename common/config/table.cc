@@ -120,6 +120,14 @@ std::vector<std::string> Table::keys() const {
 
 bool Table::has(std::string_view key) const { return node_ && node_of(node_).as_table()->contains(key); }
 
+bool Table::is_table(std::string_view key) const { return has(key) && node_of(find(key)).is_table(); }
+
+std::pair<std::size_t, std::size_t> Table::lines(std::string_view key) const {
+  if (!has(key)) return {};
+  const toml::source_region& region = node_of(find(key)).source();
+  return {region.begin.line, region.end.line};
+}
+
 std::string Table::text(std::string_view key, std::string fallback) const {
   const void* node = find(key);
   if (!node) return fallback;

@@ -36,6 +36,9 @@ class Table {
   // In the order of the file.
   std::vector<std::string> keys() const;
   bool has(std::string_view key) const;
+  bool is_table(std::string_view key) const;
+  // The first and the last line of a value; zeros if it is absent.
+  std::pair<std::size_t, std::size_t> lines(std::string_view key) const;
   // True if the file has this table; one that is absent gives defaults everywhere.
   bool present() const { return node_ != nullptr; }
   // "input[1].port": how messages name a key of this table.

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "common/text/utf8.h"
 #include "common/csv/blank_tail.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::csv {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "common/text/utf8.h"
 #include "common/csv/blank_tail.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::csv {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/csv/lines.h"
 #include "common/csv/cells.h"
 #include "common/csv/layout.h"
+#include "common/csv/lines.h"
 
 namespace edgelog::csv {
 

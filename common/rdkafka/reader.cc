@@ -159,7 +159,8 @@ void KafkaReader::on_rebalance(rd_kafka_t* client, rd_kafka_resp_err_t error, rd
   self.assigned_.clear();
   self.next_.clear();
   ++self.generation_;
-  if (error == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
+  self.has_assignment_ = error == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+  if (self.has_assignment_) {
     for (int i = 0; i < list->cnt; ++i) self.assigned_.push_back({list->elems[i].topic, list->elems[i].partition});
     const PartitionList none(rd_kafka_topic_partition_list_new(0));
     assign_and_settle(client, none.get());

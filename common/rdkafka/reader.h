@@ -40,6 +40,8 @@ class KafkaReader : public LogReader {
   Result<Positions> high_watermarks() override;
   Status usable() const override;
 
+  // False during a rebalance, when an empty assigned() does not yet mean that other members have the partitions.
+  bool has_assignment() const { return has_assignment_; }
   std::vector<Header> headers(const Record& record) const;
   // For each partition, the first offset at or after a time in milliseconds, or -1 if there is none. The times
   // RD_KAFKA_OFFSET_BEGINNING and RD_KAFKA_OFFSET_END ask for its ends. One request per broker.
@@ -63,6 +65,7 @@ class KafkaReader : public LogReader {
   std::vector<std::string> topics_;  // of the subscription
   bool unverified_ = false;          // a static member that may have inherited an outdated assignment
   std::uint64_t generation_ = 1;
+  bool has_assignment_ = false;
   std::vector<Place> assigned_;
   std::vector<Place> places_;                     // every partition that a record came from
   std::map<Place, std::uint32_t> index_;          // in places_

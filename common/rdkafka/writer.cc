@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/log.h"
+#include "common/rdkafka/topics.h"
 
 namespace edgelog::rdkafka {
 namespace {
@@ -149,66 +150,22 @@ Status KafkaWriter::flush() {
 }
 
 Status KafkaWriter::ensure_topic(const std::string& topic, bool compacted) {
-  std::array<char, 256> text{};
-  // -1: the cluster's defaults.
-  const std::unique_ptr<rd_kafka_NewTopic_t, Release> wanted(
-      rd_kafka_NewTopic_new(topic.c_str(), 1, -1, text.data(), text.size()));
-  if (!wanted) return Error{Code::invalid, fmt::format("topic {}: {}", topic, text.data())};
-  if (compacted) rd_kafka_NewTopic_set_config(wanted.get(), "cleanup.policy", "compact");
-  const std::unique_ptr<rd_kafka_queue_t, Release> queue(rd_kafka_queue_new(client_.get()));
-  const std::unique_ptr<rd_kafka_AdminOptions_t, Release> options(
-      rd_kafka_AdminOptions_new(client_.get(), RD_KAFKA_ADMIN_OP_CREATETOPICS));
-  rd_kafka_AdminOptions_set_request_timeout(options.get(), settings_.request_ms, text.data(), text.size());
-  rd_kafka_AdminOptions_set_operation_timeout(options.get(), settings_.request_ms, text.data(), text.size());
-  std::array<rd_kafka_NewTopic_t*, 1> topics{wanted.get()};
-  rd_kafka_CreateTopics(client_.get(), topics.data(), topics.size(), options.get(), queue.get());
-  const std::unique_ptr<rd_kafka_event_t, Release> event(
-      rd_kafka_queue_poll(queue.get(), settings_.request_ms + 5'000));
-  if (!event) return Error{Code::timeout, fmt::format("create topic {}: no answer", topic)};
-  if (rd_kafka_event_error(event.get()))
-    return Error{Code::io,
-                 fmt::format("create topic {}: {}{}", topic, rd_kafka_event_error_string(event.get()), cause())};
-  std::size_t count = 0;
-  const auto* const* results =
-      rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event.get()), &count);
-  for (std::size_t i = 0; i < count; ++i) {
-    const auto error = rd_kafka_topic_result_error(results[i]);
-    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) continue;
-    if (error == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) {
-      if (compacted) TRY(check_retention(topic));
-      continue;
-    }
-    return Error{Code::io, fmt::format("create topic {}: {}", topic, rd_kafka_topic_result_error_string(results[i]))};
-  }
-  return Ok{};
+  KafkaProperties wanted;
+  if (compacted) wanted.emplace_back("cleanup.policy", "compact");
+  const auto created = create_topic(client_.get(), topic, 1, wanted, settings_.request_ms);
+  if (!created) return Error{created.error().code, created.error().what + cause()};
+  return compacted && !*created ? check_retention(topic) : Ok{};
 }
 
 Status KafkaWriter::check_retention(const std::string& topic) {
-  const std::unique_ptr<rd_kafka_ConfigResource_t, Release> wanted(
-      rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str()));
-  const std::unique_ptr<rd_kafka_queue_t, Release> queue(rd_kafka_queue_new(client_.get()));
-  std::array<rd_kafka_ConfigResource_t*, 1> topics{wanted.get()};
-  rd_kafka_DescribeConfigs(client_.get(), topics.data(), topics.size(), nullptr, queue.get());
-  const std::unique_ptr<rd_kafka_event_t, Release> event(
-      rd_kafka_queue_poll(queue.get(), settings_.request_ms + 5'000));
-  if (!event) return Error{Code::timeout, fmt::format("look up settings of topic {}: no answer", topic)};
-  if (rd_kafka_event_error(event.get()))
-    return Error{Code::io,
-                 fmt::format("look up settings of topic {}: {}", topic, rd_kafka_event_error_string(event.get()))};
-  std::size_t count = 0, entries = 0;
-  const auto* const* found =
-      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event.get()), &count);
+  auto found = topic_settings(client_.get(), topic, settings_.request_ms);
+  if (!found) return found.error();
   // A user who may not read the settings has none here, and is trusted.
-  const auto* const* settings = count == 0 ? nullptr : rd_kafka_ConfigResource_configs(found[0], &entries);
-  for (std::size_t i = 0; i < entries; ++i) {
-    const char* value = rd_kafka_ConfigEntry_value(settings[i]);
-    if (std::string_view(rd_kafka_ConfigEntry_name(settings[i])) != "cleanup.policy" || value == nullptr) continue;
-    if (std::string_view(value).find("delete") != std::string_view::npos)
-      return Error{Code::invalid, fmt::format("topic {} has cleanup.policy={}, which removes rows that the table still "
-                                              "has: set it to compact, or name another topic",
-                                              topic, value)};
-  }
-  return Ok{};
+  const std::string& policy = (*found)["cleanup.policy"];
+  if (policy.find("delete") == std::string::npos) return Ok{};
+  return Error{Code::invalid, fmt::format("topic {} has cleanup.policy={}, which removes rows that the table still "
+                                          "has: set it to compact, or name another topic",
+                                          topic, policy)};
 }
 
 }  // namespace edgelog::rdkafka

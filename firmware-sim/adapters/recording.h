@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/csv/number.h"
 #include "common/csv/table_file.h"
 #include "firmware-sim/core/source.h"
 #include "firmware-sim/table/moment.h"
-#include "common/csv/number.h"
 
 namespace edgelog::firmware {
 

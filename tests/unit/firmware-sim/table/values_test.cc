@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "firmware-sim/table/moment.h"
 #include "common/csv/number.h"
+#include "firmware-sim/table/moment.h"
 
 namespace edgelog::firmware {
 namespace {

@@ -1,0 +1,65 @@
+#include "common/rdkafka/topics.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+namespace edgelog::rdkafka {
+namespace {
+
+template <class Send>
+Result<Owned<rd_kafka_event_t>> admin_request(rd_kafka_t* client, const std::string& what, int wait_ms, Send send) {
+  std::array<char, 256> ignored{};
+  const Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client));
+  const Owned<rd_kafka_AdminOptions_t> options(rd_kafka_AdminOptions_new(client, RD_KAFKA_ADMIN_OP_ANY));
+  rd_kafka_AdminOptions_set_request_timeout(options.get(), wait_ms, ignored.data(), ignored.size());
+  rd_kafka_AdminOptions_set_operation_timeout(options.get(), wait_ms, ignored.data(), ignored.size());
+  send(options.get(), queue.get());
+  Owned<rd_kafka_event_t> event(rd_kafka_queue_poll(queue.get(), wait_ms + 5'000));
+  if (!event) return Error{Code::timeout, what + ": no answer"};
+  if (rd_kafka_event_error(event.get())) return Error{Code::io, what + ": " + rd_kafka_event_error_string(event.get())};
+  return event;
+}
+
+}  // namespace
+
+Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
+                          int wait_ms) {
+  std::array<char, 256> text{};
+  const Owned<rd_kafka_NewTopic_t> wanted(
+      rd_kafka_NewTopic_new(topic.c_str(), partitions, -1, text.data(), text.size()));
+  if (!wanted) return Error{Code::invalid, fmt::format("topic {}: {}", topic, text.data())};
+  for (const auto& [name, value] : settings) rd_kafka_NewTopic_set_config(wanted.get(), name.c_str(), value.c_str());
+  const auto event = admin_request(client, "create topic " + topic, wait_ms, [&](auto* options, auto* queue) {
+    rd_kafka_NewTopic_t* one = wanted.get();
+    rd_kafka_CreateTopics(client, &one, 1, options, queue);
+  });
+  if (!event) return event.error();
+  std::size_t count = 0;
+  const auto* const* results =
+      rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event->get()), &count);
+  if (count == 0 || !rd_kafka_topic_result_error(results[0])) return true;
+  if (rd_kafka_topic_result_error(results[0]) == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) return false;
+  return Error{Code::io, fmt::format("create topic {}: {}", topic, rd_kafka_topic_result_error_string(results[0]))};
+}
+
+Result<std::map<std::string, std::string>> topic_settings(rd_kafka_t* client, const std::string& topic, int wait_ms) {
+  const Owned<rd_kafka_ConfigResource_t> wanted(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.c_str()));
+  const auto event =
+      admin_request(client, "look up settings of topic " + topic, wait_ms, [&](auto* options, auto* queue) {
+        rd_kafka_ConfigResource_t* one = wanted.get();
+        rd_kafka_DescribeConfigs(client, &one, 1, options, queue);
+      });
+  if (!event) return event.error();
+  std::size_t resources = 0, count = 0;
+  const auto* const* found =
+      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event->get()), &resources);
+  const auto* const* entries = resources == 0 ? nullptr : rd_kafka_ConfigResource_configs(found[0], &count);
+  std::map<std::string, std::string> settings;
+  for (std::size_t i = 0; i < count; ++i)
+    if (const char* value = rd_kafka_ConfigEntry_value(entries[i]))
+      settings[rd_kafka_ConfigEntry_name(entries[i])] = value;
+  return settings;
+}
+
+}  // namespace edgelog::rdkafka
