@@ -104,12 +104,10 @@ class AgentProcess {
       return named;
     }
     io::MqttOptions uplink;
-    uplink.host = config_.uplink_host;
-    uplink.port = static_cast<std::uint16_t>(config_.uplink_port);
     uplink.user = config_.uplink_user;
     uplink.password = config_.uplink_password;
     uplink.tls = config_.uplink_tls;
-    uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.id);
+    uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     driver_ =
         std::make_unique<Driver>(config_.core, std::move(opened->persisted), system_seed(), opened->lost, version,

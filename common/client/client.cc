@@ -59,11 +59,13 @@ void Client::on_alarm() {
   // What is called may add links and lanes (a std::map's iterators stand that) but removes none.
   for (auto& [key, link] : by_key_) link->tick();
   for (auto& [key, lane] : lanes_) lane->tick();
+  check_silence();
   schedule();
 }
 
 void Client::schedule() {
   Instant at = later_.empty() ? never : timer_.now();
+  at = std::min(at, watch_links());
   for (const auto& [key, link] : by_key_) at = std::min(at, link->deadline());
   for (const auto& [key, lane] : lanes_) at = std::min(at, lane->deadline());
   if (started_ && !metadata_asked_)
@@ -82,7 +84,7 @@ void Client::later(std::function<void()> work) {
   schedule();
 }
 
-void Client::link_ready(BrokerLink&) { schedule(); }
+void Client::link_ready(BrokerLink& link) { link_moved(link); }
 
 void Client::link_lost(BrokerLink& link, const std::string& reason) {
   metrics_.links_lost.add();
@@ -98,7 +100,10 @@ void Client::link_lost(BrokerLink& link, const std::string& reason) {
   }
 }
 
-void Client::link_moved(BrokerLink&) { schedule(); }
+void Client::link_moved(BrokerLink& link) {
+  waits_.erase(&link);
+  schedule();
+}
 
 BrokerLink* Client::link_to(NodeId node, std::uint32_t way) {
   const LinkKey key{node, way};
@@ -115,12 +120,16 @@ BrokerLink* Client::link_to(NodeId node, std::uint32_t way) {
   return by_key_.emplace(key, std::move(link)).first->second.get();
 }
 
-// The brokers that are known, then the addresses to begin with; another one after each failure.
+// The known brokers, then the bootstrap addresses. Moves on after a failure, and past those that are silent.
 NodeId Client::any_node() {
   const auto& brokers = metadata_.brokers();
-  const std::uint64_t turn = any_turn_ % (brokers.size() + options_.bootstrap.size());
-  if (turn < brokers.size()) return std::next(brokers.begin(), static_cast<std::ptrdiff_t>(turn))->first;
-  return NodeId{-1 - static_cast<std::int32_t>(turn - brokers.size())};
+  const std::size_t count = brokers.size() + options_.bootstrap.size();
+  for (std::size_t skipped = 0;; ++skipped, ++any_turn_) {
+    const std::uint64_t turn = any_turn_ % count;
+    const NodeId node = turn < brokers.size() ? std::next(brokers.begin(), static_cast<std::ptrdiff_t>(turn))->first
+                                              : NodeId{-1 - static_cast<std::int32_t>(turn - brokers.size())};
+    if (skipped == count || !is_silent(node)) return node;
+  }
 }
 
 void Client::call(std::optional<NodeId> node, Way way, Call&& call) {
@@ -140,18 +149,22 @@ void Client::ask_metadata() {
   metadata_wanted_ = false;
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
+  metadata_node_ = any_node();
   ask<wire::MetadataResponse>(
-      std::nullopt, Way::control, std::move(request), options_.request_timeout,
+      metadata_node_, Way::control, std::move(request), options_.request_timeout,
       [this](ErrorCode error, wire::MetadataResponse& response) { took_metadata(error, response); });
 }
 
 void Client::took_metadata(ErrorCode error, const wire::MetadataResponse& response) {
   metadata_asked_ = false;
   const Instant now = timer_.now();
+  if (error == ErrorCode::none) note_replaced_leaders(response);
   if (error == ErrorCode::none && metadata_.take(response, now)) {
     metadata_failures_ = 0;
     metadata_next_ = now + options_.metadata_pause_min;
     metrics_.metadata_answers.add();
+    // A broker that is cut off from the others knows no controller: ask another one next time.
+    if (response.controller_id.value() < 0 && options_.bootstrap.size() > response.brokers.size()) ++any_turn_;
     move_links();
     if (metadata_handler_) metadata_handler_();
   } else {
@@ -206,7 +219,8 @@ ProduceToken Client::produce(const TopicPartitionName& to, std::uint32_t lane, s
   metrics_.requests.add();
   if (!owned->add(to.topic, to.partition, {token, leader->epoch, std::move(batch), not_after, done}))
     later([done = std::move(done)] { done({ErrorCode::throttling_quota_exceeded}); });
-  if (const Instant at = owned->deadline(); at < wake_) wake_at(at);
+  if (const Instant at = std::min(owned->deadline(), timer_.now() + options_.metadata_pause_min); at < wake_)
+    wake_at(at);
   return token;
 }
 

@@ -38,6 +38,7 @@ struct ClientOptions {
   Duration metadata_pause_min = milliseconds(100);  // between two refreshes
   Duration metadata_pause_max = seconds(1);         // after failures
   Duration metadata_age_max = seconds(30);
+  Duration silence_max = seconds(1);  // a broker that owes an answer for longer is silent: another is asked who leads
   std::int32_t fetch_bytes_max = 2 << 20;
 };
 
@@ -136,6 +137,14 @@ class Client final : public LinkOwner {
   void schedule();
   void wake_at(Instant at);
 
+  // Silent brokers (silence.cc).
+  bool awaits_answer(const LinkKey& key, const BrokerLink& link) const;
+  Instant watch_links();  // returns when check_silence() is due
+  bool is_silent(NodeId node) const;
+  void check_silence();
+  void note_replaced_leaders(const wire::MetadataResponse& response);
+  void drop_replaced_links();
+
   ClientOptions options_;
   Links& links_;
   Timer& timer_;
@@ -146,6 +155,13 @@ class Client final : public LinkOwner {
   std::map<LinkKey, std::unique_ptr<BrokerLink>> by_key_;
   std::map<LinkKey, std::unique_ptr<ProduceLane>> lanes_;
   std::vector<std::function<void()>> later_;  // told at the next alarm
+  struct Wait {
+    Instant since;          // of the last answer, or of the first request after it
+    bool replaced = false;  // meanwhile another broker has taken over a partition of this one
+  };
+  std::map<const BrokerLink*, Wait> waits_;  // of links that owe an answer
+  Instant next_silence_check_{};
+  NodeId metadata_node_{-1};  // which was asked last
   std::uint64_t any_turn_ = 0;
   std::uint64_t last_token_ = 0;
   Instant wake_ = never;      // what the alarm is set to

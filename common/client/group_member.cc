@@ -44,7 +44,7 @@ void GroupMember::tick() {
   if (now < next_) return;
   next_ = never;
   if (state_ == State::pausing) return look();
-  if (state_ == State::member) beat();
+  if (state_ == State::member) return metadata_changed_ ? join() : beat();
 }
 
 void GroupMember::session_ends() {
@@ -72,6 +72,7 @@ void GroupMember::look() {
 
 void GroupMember::join() {
   state_ = State::joining;
+  metadata_changed_ = false;
   next_ = never;
   wire::JoinGroupRequest request;
   request.group_id = options_.group;

@@ -45,6 +45,8 @@ class GroupMember {
   void start();
   // Says good-bye, so that the others need not wait for the session to end; `done` in any case, soon.
   void leave(std::function<void()> done);
+  // Joins again, so that the leader assigns by the new Events::metadata.
+  void metadata_changed() { metadata_changed_ = true; }
   void tick();
   Instant deadline() const;
   bool member() const { return state_ == State::member; }
@@ -79,6 +81,7 @@ class GroupMember {
   Instant next_ = never;         // pause's end, next heartbeat
   Instant session_end_ = never;  // `never`: nothing is assigned
   std::uint32_t failures_ = 0;
+  bool metadata_changed_ = false;  // since the last join
 };
 
 }  // namespace edgelog::client

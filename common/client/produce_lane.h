@@ -56,6 +56,7 @@ class ProduceLane {
   // The connection is gone: what waited for it fails.
   void fail_waiting(wire::ErrorCode error);
   Instant deadline() const;
+  bool waits() const { return waiting_ > 0; }
 
  private:
   // A queue stays when it is empty: there are as many as partitions.

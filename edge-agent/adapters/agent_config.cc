@@ -176,6 +176,10 @@ Status check(AgentConfig& config) {
     if (!secret) return std::move(secret).error();
     config.uplink_password = *secret;
   }
+  auto servers =
+      parse_servers(config.uplink_servers, config.uplink_host, static_cast<std::uint16_t>(config.uplink_port));
+  if (!servers) return std::move(servers).error();
+  config.servers = std::move(*servers);
   io::TlsOptions& tls = config.uplink_tls;
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
@@ -240,8 +244,11 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
   settings.add("data", config.data, "folder of the durable log", "beside where it was started");
   settings.add("admin", config.admin, "host:port of /healthz, /readyz, /metrics and the page of status",
                "loopback; port 0: any free one, which the log names");
-  settings.add("uplink.host", config.uplink_host, "host of the cloud's MQTT server", "loopback: safe by default");
+  settings.add("uplink.host", config.uplink_host, "the cloud's MQTT server; each address of a name counts as one",
+               "loopback: safe by default");
   settings.add("uplink.port", config.uplink_port, "its port", "MQTT's own").range = {1, 65535};
+  settings.add("uplink.servers", config.uplink_servers, "several servers, as HOST or HOST:PORT, instead of uplink.host",
+               "the agent uses one, and takes the next when that one fails");
   settings.add("uplink.user", config.uplink_user, "user name there",
                "empty: the agent's id, as the ACL patterns want it");
   settings.add("uplink.password", config.uplink_password, "password there", "empty: none");

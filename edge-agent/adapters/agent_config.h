@@ -7,6 +7,7 @@
 #include "common/config/settings.h"
 #include "common/mqtt/io/mqtt_options.h"
 #include "edge-agent/agent/mapping.h"
+#include "edge-agent/agent/server_ring.h"
 #include "edge-agent/core/config.h"
 
 namespace edgelog::agent {
@@ -28,6 +29,8 @@ struct AgentConfig {
   std::string uplink_host = "127.0.0.1", uplink_user, uplink_password, uplink_password_file;
   std::int64_t uplink_port = 1883;
   io::TlsOptions uplink_tls;
+  std::vector<std::string> uplink_servers;
+  std::vector<ServerName> servers;  // of uplink_servers or uplink_host
   std::int64_t message_bytes_max = 512 << 10;
   bool dead_letters = true;
   Duration linger{0};

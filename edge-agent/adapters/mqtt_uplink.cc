@@ -9,16 +9,18 @@
 
 #include "common/base/log.h"
 #include "common/mqtt/subscriptions.h"
+#include "common/net/certificate_name.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
+#include "common/wire/errors.h"
 
 namespace edgelog::agent {
 namespace {
 
 constexpr std::string_view test_payload = "test";  // no answer begins so: the first byte is a version
 constexpr Duration test_patience = seconds(10);
-constexpr Duration list_patience = seconds(30);  // three times what a gateway takes from one list to the next
+constexpr Duration server_check_period = milliseconds(500);
 constexpr std::int64_t spread_ms_max = 60'000;
 
 Duration spread_of(const io::MqttMessage& message) {
@@ -28,66 +30,119 @@ Duration spread_of(const io::MqttMessage& message) {
   return milliseconds(std::clamp<std::int64_t>(ms, 0, spread_ms_max));
 }
 
-}  // namespace
-
-MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, const std::string& agent)
-    : agent_(agent),
-      return_(static_cast<std::uint64_t>(io::boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40),
-      alarm_(loop, [this] { look_for_silence(); }),
-      turn_(loop, [this] { return_begins(); }) {
+io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent) {
   options.client_id = agent;
   if (options.user.empty()) options.user = agent;
   options.will = io::MqttWill{uplink::state_topic(agent), "offline", true};
-  io::MqttHandlers handlers;
-  handlers.connected = [this] { session_began(); };
-  handlers.disconnected = [this](const std::string& reason) {
-    if (trouble_ != reason) LOG(warning, "uplink: {}; retrying", reason);
-    const bool was_connected = trouble_.empty();
-    trouble_ = reason.empty() ? "disconnected" : reason;
-    alarm_.wake_at(never);
-    turn_.wake_at(never);
-    held_list_.reset();
-    if (was_connected) return_.lost(io::boottime_now());
-    if (was_connected) driver_->disconnected();
-  };
-  handlers.refused = [this](const std::string& which, const std::vector<std::string>&) {
+  return options;
+}
+
+// Only a warning, since a server may take the user name from the login instead.
+std::string certificate_mismatch(const std::string& file, const std::string& agent) {
+  const std::string name = file.empty() ? "" : io::certificate_name(file);
+  if (name.empty() || name == agent) return {};
+  return fmt::format("the certificate is for {0}, but id is {1}: use {1}.pem and {1}.key", name, agent);
+}
+
+}  // namespace
+
+MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<ServerName> servers,
+                       const std::string& agent)
+    : agent_(agent),
+      wrong_certificate_(certificate_mismatch(options.tls.certificate_file, agent)),
+      return_(static_cast<std::uint64_t>(io::boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40),
+      alarm_(loop, [this] { check_server(); }),
+      turn_(loop, [this] { return_begins(); }),
+      // Without the bits that pick the shard, so that each server gets agents of all shards.
+      link_(loop, as_agent(std::move(options), agent),
+            ServerRing(std::move(servers), uplink::murmur2(agent) / uplink::shard_count),
+            {std::string(uplink::topics_topic), uplink::ack_topic(agent)}, handlers()) {}
+
+io::MqttHandlers MqttUplink::handlers() {
+  io::MqttHandlers made;
+  made.connected = [this] { session_began(); };
+  made.disconnected = [this](const std::string& reason) { session_failed(reason); };
+  made.refused = [this](const std::string& which, const std::vector<std::string>&) {
     refused_ = which.empty() ? "" : "subscriptions: " + which;
   };
-  handlers.message = [this](const io::MqttMessage& came) { message(came); };
-  handlers.published = [this](std::uint64_t ticket, int reason) {
-    if (ticket != test_ticket_) return driver_->handed_over(ticket);
-    if (reason < mqtt::first_failure_reason) return;
-    LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
-        uplink::ack_topic(agent_));
-    awaits_test_ = false;
-  };
-  client_ = std::make_unique<io::MqttClient>(loop, std::move(options), std::move(handlers));
-  client_->subscribe(std::string(uplink::topics_topic));
-  client_->subscribe(uplink::ack_topic(agent));
+  made.message = [this](const io::MqttMessage& came) { message(came); };
+  made.published = [this](std::uint64_t ticket, int reason) { published(ticket, reason); };
+  return made;
 }
 
 void MqttUplink::start(Driver& driver) {
   driver_ = &driver;
-  client_->start();
+  if (!wrong_certificate_.empty()) LOG(warning, "uplink: {}", wrong_certificate_);
+  link_.start();
 }
 
 void MqttUplink::session_began() {
-  LOG(info, "uplink connected");
-  for (std::string* text : {&trouble_, &refused_, &silence_}) text->clear();
-  list_came_at_ = io::boottime_now();
-  return_.connected(list_came_at_);
-  const auto test = client_->publish(uplink::ack_topic(agent_), as_bytes(test_payload));
+  LOG(info, "uplink connected to {}", link_.address());
+  trouble_.clear();
+  refused_.clear();
+  failures_.clear();
+  denied_ = false;
+  connected_at_ = io::boottime_now();
+  return_.connected(connected_at_);
+  watch_.connected(connected_at_);
+  silence_ = stall(connected_at_);
+  const auto test = link_.publish(uplink::ack_topic(agent_), as_bytes(test_payload));
   awaits_test_ = static_cast<bool>(test);
   test_ticket_ = test ? *test : 0;
-  alarm_.wake_at(list_came_at_ + test_patience);
+  alarm_.wake_at(connected_at_ + server_check_period);
   driver_->connected();
 }
 
+void MqttUplink::session_failed(const std::string& reason) {
+  const bool was_connected = trouble_.empty();
+  if (failures_.size() > link_.servers()) failures_.clear();  // DNS has changed
+  if (std::exchange(failures_[link_.address()], reason) != reason)
+    LOG(warning, "uplink: {}; retrying{}", reason, link_.servers() > 1 ? " with the next server" : "");
+  trouble_.clear();
+  for (const auto& [server, why] : failures_) trouble_.append(trouble_.empty() ? "" : "; ").append(why);
+  if (trouble_.empty()) trouble_ = "disconnected";
+  alarm_.wake_at(never);
+  turn_.wake_at(never);
+  held_list_.reset();
+  if (!was_connected) return;
+  return_.lost(io::boottime_now());
+  driver_->disconnected();
+}
+
+void MqttUplink::published(std::uint64_t ticket, int reason) {
+  watch_.taken(io::boottime_now(), ticket);
+  const bool refused = reason >= mqtt::first_failure_reason;
+  if (ticket == state_ticket_) denied_ = refused;
+  if (ticket != test_ticket_) return driver_->handed_over(ticket);
+  if (!refused) return;
+  LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
+      uplink::ack_topic(agent_));
+  awaits_test_ = false;
+}
+
 void MqttUplink::message(const io::MqttMessage& message) {
-  if (message.topic == uplink::ack_topic(agent_)) awaits_test_ = false;
+  const bool answers = message.topic == uplink::ack_topic(agent_);
+  if (answers) awaits_test_ = false;
   if (as_text(message.payload) == test_payload) return;
-  if (message.topic == uplink::topics_topic && !message.retained && is_held(message)) return;
+  if (answers && !message.retained) note_answers(message.payload);
+  if (message.topic == uplink::topics_topic && !message.retained) {
+    watch_.listed(io::boottime_now());
+    if (is_held(message)) return;
+  }
   if (!driver_->uplink_message(message.topic, message.payload, message.retained)) ++unknown_messages_;
+}
+
+void MqttUplink::note_answers(Bytes payload) {
+  uplink::Answers answers;
+  if (!uplink::decode(payload, answers)) return;
+  denied_ = false;
+  const Instant now = io::boottime_now();
+  const auto note = [&](const std::string& topic, std::int16_t code) {
+    const auto error = static_cast<wire::ErrorCode>(code);
+    watch_.answered(now, topic, std::string(wire::may_pass(error) ? wire::error_name(error) : ""));
+  };
+  for (const auto& each : answers.batches) note(each.batch.topic, each.error);
+  for (const auto& each : answers.looks) note(each.topic, each.error);
 }
 
 bool MqttUplink::is_held(const io::MqttMessage& message) {
@@ -110,34 +165,51 @@ void MqttUplink::return_begins() {
   if (!driver_->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false)) ++unknown_messages_;
 }
 
-void MqttUplink::look_for_silence() {
-  const Instant now = io::boottime_now();
-  std::string said;
-  if (awaits_test_)
-    said = fmt::format(
+// Why events do not flow although there is a connection.
+std::string MqttUplink::stall(Instant now) const {
+  if (denied_)
+    return fmt::format(
+        "the server does not let this agent publish as \"{}\": {}", agent_,
+        wrong_certificate_.empty() ? "check uplink.user and the server's access list" : wrong_certificate_);
+  if (awaits_test_ && now - connected_at_ >= test_patience)
+    return fmt::format(
         "the server takes the subscription to {0}, but delivers nothing: let user \"{1}\" read it in its "
         "access list",
         uplink::ack_topic(agent_), agent_);
-  else if (now - list_came_at_ >= list_patience)
-    said = fmt::format("no gateway has told the topics for {} s: is one running, and may user \"{}\" read {}?",
-                       to_millis(now - list_came_at_) / 10'000 * 10, agent_, uplink::topics_topic);
-  if (!said.empty() && silence_.empty()) LOG(warning, "uplink: {}", said);
-  silence_ = std::move(said);
-  alarm_.wake_at(now + test_patience);
+  if (const auto found = watch_.stall(now)) return found->why;
+  const auto& earlier = watch_.unresolved();
+  return earlier ? "no answer from this server yet; at the one before, " + earlier->why : "";
+}
+
+void MqttUplink::check_server() {
+  const Instant now = io::boottime_now();
+  std::string why = stall(now);
+  if (watch_.gives_up(now, link_.servers())) {
+    say_goodbye();
+    return link_.move_on(fmt::format("{}: {}", link_.address(), why));
+  }
+  if (!why.empty() && why != silence_) LOG(warning, "uplink: {}", why);
+  silence_ = std::move(why);
+  alarm_.wake_at(now + server_check_period);
 }
 
 void MqttUplink::say_goodbye() {
-  auto told = client_->publish(uplink::state_topic(agent_), as_bytes("offline"), true);
+  auto told = link_.publish(uplink::state_topic(agent_), as_bytes("offline"), true);
   if (!told) LOG(debug, "uplink: {}", told.error().what);
 }
 
-bool MqttUplink::connected() const { return client_->connected(); }
+bool MqttUplink::connected() const { return link_.connected(); }
 
 Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payload,
                                           std::optional<std::int32_t> partition, bool retain) {
   io::UserProperties properties;
   if (partition) properties.emplace_back("p", fmt::format("{}", *partition));
-  return client_->publish(topic, payload, retain, properties);
+  auto ticket = link_.publish(topic, payload, retain, properties);
+  if (!ticket) return ticket;
+  const auto request = uplink::parse_up_topic(topic);
+  if (!request && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
+  watch_.sent(io::boottime_now(), *ticket, payload.size(), request ? request->topic : "");
+  return ticket;
 }
 
 }  // namespace edgelog::agent

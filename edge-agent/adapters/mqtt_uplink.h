@@ -1,19 +1,22 @@
 #pragma once
-// The Uplink port over MQTT v5: the agent's connection to the cloud's Mosquitto, with its will. Loop thread.
-#include <memory>
+// The Uplink port over MQTT v5: the agent's connection to one of the cloud's servers, with its will. Loop thread.
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/return_turn.h"
+#include "edge-agent/adapters/server_link.h"
 #include "edge-agent/agent/driver.h"
+#include "edge-agent/agent/server_watch.h"
 
 namespace edgelog::agent {
 
 class MqttUplink : public Uplink {
  public:
-  // `options`: host, port, password; ids and will are set here.
-  MqttUplink(io::Loop& loop, io::MqttOptions options, const std::string& agent);
+  // `options`: login and TLS; ids and will are set here.
+  MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<ServerName> servers, const std::string& agent);
   // The driver outlives this object or its last call.
   void start(Driver& driver);
 
@@ -26,25 +29,35 @@ class MqttUplink : public Uplink {
   std::uint64_t unknown_messages() const { return unknown_messages_; }
 
  private:
+  io::MqttHandlers handlers();
   void session_began();
+  void session_failed(const std::string& reason);
+  void published(std::uint64_t ticket, int reason);
   void message(const io::MqttMessage& message);
-  void look_for_silence();
+  void note_answers(Bytes payload);
+  void check_server();
+  std::string stall(Instant now) const;
   bool is_held(const io::MqttMessage& list);
   void return_begins();
 
   std::string agent_;
+  std::string wrong_certificate_;  // a sentence, if it is for another name
   Driver* driver_ = nullptr;
   std::string trouble_ = "not connected yet";
   std::string refused_, silence_;
+  std::map<std::string, std::string> failures_;  // by server, since the last session
+  std::uint64_t state_ticket_ = 0;
+  bool denied_ = false;  // the server refused the state, and no gateway has answered since
+  ServerWatch watch_;
   // An access list may let a client subscribe and withhold the messages: one to itself shows it.
   std::uint64_t test_ticket_ = 0;
   bool awaits_test_ = false;
-  Instant list_came_at_{};
+  Instant connected_at_{}, list_came_at_{};
   ReturnTurn return_;
   std::optional<Buffer> held_list_;  // until this agent's turn
   io::Alarm alarm_, turn_;
   std::uint64_t unknown_messages_ = 0;
-  std::unique_ptr<io::MqttClient> client_;
+  ServerLink link_;
 };
 
 }  // namespace edgelog::agent

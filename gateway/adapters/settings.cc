@@ -109,7 +109,7 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
            "three gateways or consumers can share the work; the number can grow later")
       .range = {0, 10'000};
   settings.add("group", config.group, "consumer group in which gateways share the 64 shards",
-               "gateways that serve the same agents use the same");
+               "one for all: only gateways on the same MQTT server share shards");
   settings
       .add("retention", config.retention, "retention.ms of created topics; a warning names topics that keep less",
            "outage plus reading time")

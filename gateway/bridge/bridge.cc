@@ -19,6 +19,8 @@ constexpr Duration list_pause_min = seconds(1), list_pause_per_agent = milliseco
 // After an hour's outage a site has tens of kilobytes: so 10,000 of them bring some ten megabytes a second.
 constexpr std::int64_t spread_ms_per_agent = 3;
 constexpr std::string_view heartbeat_prefix = "edgelog/1/hb/", state_prefix = "edgelog/1/state/";
+constexpr const char* token_topic = "edgelog/1/gateways";
+constexpr Duration token_period = seconds(10);
 
 std::optional<PartitionIndex> parse_partition(std::string_view text) {
   std::int32_t value = 0;
@@ -48,11 +50,7 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       events_(std::move(events)),
       core_(config.core, seed),
       topics_(config.topics, ports_.client, ports_.timer,
-              {[this](TopicsKnown known) {
-                 log_reached_ = true;
-                 events_.state("log", "");
-                 feed(known);
-               },
+              {[this](const TopicsKnown& known) { topics_known(known); },
                [this](const std::vector<std::string>& findings) { events_.findings(findings); }}),
       outbox_(ports_.uplink),
       reader_(ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
@@ -60,7 +58,8 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       read_check_(config.name),
       membership_(
           config.group, ports_.client, ports_.timer, [this](const Shards& shards) { own(shards); },
-          [this](const std::string& trouble) { events_.state("group", trouble); }, seed ^ 0x5eed) {}
+          [this](const std::string& trouble) { events_.state("group", trouble); }, seed ^ 0x5eed),
+      tokens_(seed) {}
 
 void Bridge::start() {
   events_.state("log", "no broker has answered yet");
@@ -76,6 +75,7 @@ void Bridge::start() {
   // wait for its former self's session to end. Two who serve one shard do no harm, only work.
   own(Shards().set());
   ports_.uplink.subscribe(read_check_.topic());
+  ports_.uplink.subscribe(token_topic);
   ports_.uplink.subscribe(fmt::format("{}+", heartbeat_prefix));
   ports_.uplink.subscribe(fmt::format("{}+", state_prefix));
   schedule();
@@ -102,11 +102,44 @@ void Bridge::on_alarm() {
   membership_.tick();
   fleet_.tick(ports_.wall());
   judge_log();
+  judge_delivery();
+  publish_token();
   check_reading();
   if (ports_.timer.now() >= core_.deadline()) feed(Tick{});
   outbox_.flush(ports_.timer.now(), ports_.wall());
   publish_list();
   schedule();
+}
+
+void Bridge::topics_known(const TopicsKnown& known) {
+  log_reached_ = true;
+  events_.state("log", "");
+  for (const uplink::TopicEntry& topic : known.topics)
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i)
+      if (topic.partitions[i].end.value() >= 0)
+        stuck_.reachable({topic.name, PartitionIndex{static_cast<std::int32_t>(i)}}, ports_.timer.now());
+  feed(known);
+}
+
+void Bridge::judge_delivery() {
+  std::string trouble = stuck_.trouble(ports_.timer.now());
+  if (trouble == delivery_trouble_) return;
+  if (delivery_trouble_.empty()) LOG(warning, "{}", trouble);
+  events_.state("delivery", trouble);
+  delivery_trouble_ = std::move(trouble);
+}
+
+// Repeated, because a gateway whose queue was full has missed it.
+void Bridge::publish_token() {
+  if (ports_.timer.now() < token_due_ || !ports_.uplink.connected()) return;
+  std::array<std::byte, sizeof(ServerToken)> payload{};
+  store_big(payload.data(), membership_.server());
+  if (ports_.uplink.publish(token_topic, payload, false, {})) token_due_ = ports_.timer.now() + token_period;
+}
+
+void Bridge::token_came(Bytes payload) {
+  if (payload.size() != sizeof(ServerToken)) return metrics_.bad_messages.add();
+  membership_.set_server(load_big<ServerToken>(payload.data()));
 }
 
 void Bridge::judge_log() {
@@ -152,6 +185,9 @@ void Bridge::connected() {
   mqtt_trouble_.clear();
   read_check_.connected(ports_.timer.now());
   attendance_.connected();
+  // The same address may lead to another server now, so the former token proves nothing.
+  membership_.set_server(tokens_.next());
+  token_due_ = {};
   outbox_.room();
   list_retry_at_ = {};
   feed(SessionStarted{});
@@ -207,6 +243,7 @@ void Bridge::can_read() {
 
 void Bridge::message(UplinkMessage message) {
   if (message.topic == read_check_.topic()) return can_read();
+  if (message.topic == token_topic) return token_came(message.payload);
   metrics_.messages.add();
   if (fleet_came(message)) return schedule();
   const auto address = uplink::parse_up_topic(message.topic);
@@ -253,13 +290,16 @@ void Bridge::perform(const Produce& effect) {
   const auto found = payloads_.find(effect.ticket);
   ASSERT(found != payloads_.end());
   const Ticket ticket = effect.ticket;
+  found->second.to = {effect.topic, effect.partition};
   found->second.token =
-      ports_.client.produce({effect.topic, effect.partition}, effect.lane, found->second.bytes, effect.not_after,
+      ports_.client.produce(found->second.to, effect.lane, found->second.bytes, effect.not_after,
                             [this, ticket](const client::ProduceResult& result) { produced(ticket, result); });
 }
 
 void Bridge::produced(Ticket ticket, const client::ProduceResult& result) {
   const auto found = payloads_.find(ticket);
+  if (found != payloads_.end())
+    stuck_.produced(found->second.to, result.error, found->second.arrived, ports_.timer.now());
   if (result.error == wire::ErrorCode::none) {
     metrics_.produced_ok.add();
     if (found != payloads_.end())

@@ -15,6 +15,7 @@
 #include "gateway/bridge/outbox.h"
 #include "gateway/bridge/read_check.h"
 #include "gateway/bridge/reader.h"
+#include "gateway/bridge/stuck_partitions.h"
 #include "gateway/bridge/topics.h"
 #include "gateway/bridge/uplink.h"
 #include "gateway/core/attendance.h"
@@ -74,6 +75,7 @@ class Bridge final : public UplinkEvents {
     std::shared_ptr<const Buffer> bytes;
     Instant arrived;
     client::ProduceToken token{};  // of the produce that is under way
+    client::TopicPartitionName to = {};
   };
 
   void feed(const Input& input);
@@ -93,7 +95,11 @@ class Bridge final : public UplinkEvents {
   void own(const Shards& shards);
   void produced(Ticket ticket, const client::ProduceResult& result);
   void publish_list();
+  void topics_known(const TopicsKnown& known);
   void judge_log();
+  void judge_delivery();
+  void publish_token();
+  void token_came(Bytes payload);
   void attend();
   void check_reading();
   void can_read();
@@ -109,6 +115,10 @@ class Bridge final : public UplinkEvents {
   ReadCheck read_check_;
   Attendance attendance_;
   Membership membership_;
+  Prng tokens_;
+  Instant token_due_{};
+  StuckPartitions stuck_;
+  std::string delivery_trouble_;
   BridgeMetrics metrics_;
   record::Scratch scratch_;
   std::map<Ticket, Payload> payloads_;

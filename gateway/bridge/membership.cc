@@ -28,18 +28,19 @@ Membership::Membership(const std::string& group, client::Client& client, Timer& 
 
 client::GroupMember::Events Membership::events() {
   client::GroupMember::Events events;
-  events.metadata = [this] { return encode(shards_); };
+  events.metadata = [this] { return encode(ShardClaim{shards_, server_}); };
   events.assign = [](const std::vector<client::GroupMember::Member>& members) {
-    std::map<std::string, Shards> held;
-    for (const auto& member : members) held[member.id] = decode_shards(member.metadata).value_or(Shards{});
+    std::map<std::string, ShardClaim> held;
+    for (const auto& member : members) held[member.id] = decode_claim(member.metadata).value_or(ShardClaim{});
     std::map<std::string, Buffer> out;
-    for (const auto& [id, shards] : divide_shards(held)) out[id] = encode(shards);
+    for (const auto& [id, claim] : divide_by_server(held)) out[id] = encode(claim);
     return out;
   };
   events.assigned = [this](Bytes bytes) {
-    const auto shards = decode_shards(bytes);
-    troubled_(shards ? "" : "the group's leader assigned no shards");
-    take(shards.value_or(Shards{}));
+    const auto claim = decode_claim(bytes);
+    troubled_("");
+    // A leader of an older version divides across MQTT servers. Serving too much only costs work.
+    take(claim && claim->server ? claim->shards : Shards().set());
   };
   // What was ours is served on: the others may do so too, which costs work and harms nothing, while a log
   // that was away for some seconds would otherwise leave the agents without anyone.
@@ -48,6 +49,10 @@ client::GroupMember::Events Membership::events() {
     troubled_(fmt::format("the group refused to let this gateway join: error {}", wire::code(error)));
   };
   return events;
+}
+
+void Membership::set_server(ServerToken server) {
+  if (std::exchange(server_, server) != server) member_.metadata_changed();
 }
 
 void Membership::attend(bool wanted) {

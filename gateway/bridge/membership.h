@@ -13,6 +13,9 @@ class Membership {
   // over, with nothing.
   Membership(const std::string& group, client::Client& client, Timer& timer, std::function<void(const Shards&)> owned,
              std::function<void(const std::string&)> troubled, std::uint64_t seed);
+  // Shards are shared only with members that have the same token.
+  void set_server(ServerToken server);
+  ServerToken server() const { return server_; }
   // Joins where it is in no group, leaves where it is in one. What is served stays what it was.
   void attend(bool wanted);
   void leave(std::function<void()> done);
@@ -26,6 +29,7 @@ class Membership {
   std::function<void(const Shards&)> owned_;
   std::function<void(const std::string&)> troubled_;
   Shards shards_;
+  ServerToken server_ = 0;
   bool attends_ = false;
   client::GroupMember member_;
 };

@@ -53,10 +53,15 @@ std::vector<std::pair<std::string, std::string>> settings_to_create(bool compact
       {"cleanup.policy", compacted ? "compact" : "delete"},
       {"message.timestamp.type", "CreateTime"},
   };
-  if (!compacted) {
+  if (compacted) {
+    out.emplace_back("segment.ms", "600000");  // only closed segments are compacted
+  } else {
     out.emplace_back("compression.type", "producer");
     out.emplace_back("retention.ms", std::to_string(to_millis(expected.retention)));
     out.emplace_back("message.timestamp.after.max.ms", std::to_string(no_limit));
+    constexpr std::int64_t kafka_default = 1'048'588;
+    if (expected.batch_bytes_max > kafka_default)
+      out.emplace_back("max.message.bytes", std::to_string(expected.batch_bytes_max));
   }
   // Where the cluster chooses the replicas, it may choose one: with two that have to be in sync nothing could be
   // written then. With fewer than three, what one machine acknowledged may be nowhere else: it must be on its disk.
@@ -109,7 +114,7 @@ std::vector<std::string> judge_topic(const std::string& topic, const SettingsMap
     out.push_back(
         fmt::format("topic {}: max.message.bytes is {}, expected at least {}", topic, *most, expected.batch_bytes_max));
   if (const auto replicas = number_of(settings, "min.insync.replicas");
-      shape.replicas >= 3 && replicas && *replicas < 2)
+      !shape.flushes && shape.replicas >= 3 && replicas && *replicas < 2)
     out.push_back(fmt::format("topic {}: min.insync.replicas is {}, expected 2: one replica alone could acknowledge",
                               topic, *replicas));
   return out;

@@ -7,7 +7,7 @@
 
 namespace edgelog::gateway {
 namespace {
-constexpr std::byte format_version{1};
+constexpr std::byte format_version{1}, format_with_server{2};
 }
 
 std::map<std::string, Shards> divide_shards(const std::map<std::string, Shards>& held) {
@@ -55,6 +55,35 @@ Buffer encode(const Shards& shards) {
 std::optional<Shards> decode_shards(Bytes bytes) {
   if (bytes.size() != 9 || bytes[0] != format_version) return std::nullopt;
   return Shards(load_big<std::uint64_t>(bytes.data() + 1));
+}
+
+std::map<std::string, ShardClaim> divide_by_server(const std::map<std::string, ShardClaim>& held) {
+  std::map<std::string, ShardClaim> out;
+  std::map<ServerToken, std::map<std::string, Shards>> servers;
+  for (const auto& [id, claim] : held) {
+    if (claim.server)
+      servers[*claim.server][id] = claim.shards;
+    else
+      out[id].shards.set();
+  }
+  for (const auto& [server, members] : servers)
+    for (const auto& [id, shards] : divide_shards(members)) out[id] = {shards, server};
+  return out;
+}
+
+Buffer encode(const ShardClaim& claim) {
+  if (!claim.server) return encode(claim.shards);
+  Buffer out(17);
+  out[0] = format_with_server;
+  store_big(out.data() + 1, static_cast<std::uint64_t>(claim.shards.to_ullong()));
+  store_big(out.data() + 9, *claim.server);
+  return out;
+}
+
+std::optional<ShardClaim> decode_claim(Bytes bytes) {
+  if (const auto shards = decode_shards(bytes)) return ShardClaim{*shards, std::nullopt};
+  if (bytes.size() != 17 || bytes[0] != format_with_server) return std::nullopt;
+  return ShardClaim{load_big<std::uint64_t>(bytes.data() + 1), load_big<ServerToken>(bytes.data() + 9)};
 }
 
 }  // namespace edgelog::gateway

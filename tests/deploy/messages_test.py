@@ -224,6 +224,19 @@ class Messages(unittest.TestCase):
                       'this broker. Set --advertised HOST:PORT if clients come through a proxy or address translation.\n',
                       self.broker(listen='0.0.0.0:0').says('listening on all'))
 
+    def test_the_certificate_of_another_site(self):
+        agent = self.agent(self.tls_port, *self.tls('uplink', 'a1', self.dir / 'ca.pem'), name='a2')
+        agent.says('does not let this agent publish')
+        wait_until(lambda: 'the certificate is for a1, but id is a2: use a2.pem and a2.key' in get(agent.ready())[1],
+                   'the cause', SECONDS)
+        self.assertEqual(get(agent.ready())[0], 503)
+
+    def test_each_server_that_fails_is_named(self):
+        closed = free_port()
+        agent = self.agent(self.port, '--uplink-servers', f'127.0.0.1,[::1]:{closed}')
+        causes = (f'mqtt://[::1]:{closed}', f'mqtt://127.0.0.1:{self.port} refused user')
+        wait_until(lambda: all(cause in get(agent.ready())[1] for cause in causes), 'both causes', SECONDS)
+
     def test_with_the_right_files_it_connects_without_a_password(self):
         agent = self.agent(self.tls_port, *self.tls('uplink', 'a1', self.dir / 'ca.pem'), host='localhost')
         agent.says('uplink connected')

@@ -56,10 +56,11 @@ class GatewayTest : public ::testing::Test {
     mosquitto_ = start_mosquitto(mqtt_port_);
     ASSERT_TRUE(await_port(mqtt_port_, 10));
   }
-  static std::unique_ptr<Process> start_mosquitto(std::uint16_t port) {
+  static std::unique_ptr<Process> start_mosquitto(std::uint16_t port, const std::string& more = {}) {
     const std::string name = directory_ + "/mosquitto-" + std::to_string(port);
     std::ofstream(name + ".conf") << "listener " << port << " 127.0.0.1\nallow_anonymous true\npersistence false\n"
-                                  << "max_inflight_messages 1000\nset_tcp_nodelay true\nlog_dest stderr\n";
+                                  << "max_inflight_messages 1000\nset_tcp_nodelay true\nlog_dest stderr\n"
+                                  << more;
     return std::make_unique<Process>(std::vector<std::string>{"mosquitto", "-c", name + ".conf"}, name + ".log");
   }
   static void TearDownTestSuite() { mosquitto_.reset(); }
@@ -263,7 +264,10 @@ TEST_F(GatewayTest, TwoShareTheShardsAndOneTakesOver) {
 
 TEST_F(GatewayTest, WithoutMqttItLeavesItsShardsToTheOthersUntilItWorksAgain) {
   const std::uint16_t other_port = free_port();
-  auto other_mosquitto = start_mosquitto(other_port);
+  // Bridged, so that both gateways hear the same agents although only one loses its server.
+  const std::string bridge =
+      "connection first\naddress 127.0.0.1:" + std::to_string(mqtt_port_) + "\ncleansession true\ntopic # both 1\n";
+  auto other_mosquitto = start_mosquitto(other_port, bridge);
   auto one = start_gateway(topic_ + ":1");
   ASSERT_TRUE(await_metric(one, "edgelog_gateway_shards", 64, 30));
   auto two = start_gateway(topic_ + ":1", other_port);
@@ -274,7 +278,7 @@ TEST_F(GatewayTest, WithoutMqttItLeavesItsShardsToTheOthersUntilItWorksAgain) {
   EXPECT_TRUE(await_metric(one, "edgelog_gateway_shards", 64, 40));
   EXPECT_THAT(http_get(two.admin, "/readyz"), ::testing::HasSubstr("while MQTT is down"));
   EXPECT_THAT(http_get(never_connected.admin, "/readyz"), ::testing::HasSubstr("waiting for the MQTT connection"));
-  other_mosquitto = start_mosquitto(other_port);
+  other_mosquitto = start_mosquitto(other_port, bridge);
   EXPECT_TRUE(await_metric(one, "edgelog_gateway_shards", 32, 40));
 }
 

@@ -198,6 +198,31 @@ TEST_F(ClientTest, WhatIsNotAnsweredInTimeEndsTheConnection) {
   EXPECT_EQ(results[0].second.error, ErrorCode::request_timed_out);
 }
 
+TEST_F(ClientTest, WaitsForASilentLeaderUntilAnotherBrokerNamesItsSuccessor) {
+  start();
+  produce(doors0, 'a');
+  links.accept(to("one"));
+  run(milliseconds(1100));
+  links.accept(to("two"));
+  links.answer(to("two"), cluster());
+  run(milliseconds(400));
+  EXPECT_TRUE(results.empty()) << "it is slow, but still leads";
+  links.answer(to("two"), cluster(2, 6));
+  run(milliseconds(400));
+  ASSERT_EQ(results.size(), 1u);
+  EXPECT_EQ(results[0].second.error, ErrorCode::network_exception);
+  EXPECT_EQ(links_to("one"), 0u);
+}
+
+TEST_F(ClientTest, AsksAnotherBrokerWhenMetadataDoesNotCome) {
+  start();
+  client.refresh_metadata();
+  run(milliseconds(1200));
+  links.accept(to("two"));
+  links.answer(to("two"), cluster(2, 6));
+  EXPECT_EQ(client.metadata().find("doors", PartitionIndex{0})->leader, NodeId{2});
+}
+
 TEST_F(ClientTest, WithoutALeaderItSaysSoAndAsks) {
   start();
   produce({"unknown", PartitionIndex{0}}, 'a');

@@ -60,5 +60,20 @@ TEST(ShardingTest, BytesThereAndBack) {
   EXPECT_FALSE(decode_shards(newer));
 }
 
+TEST(ShardingTest, EveryMqttServerHasAllShardsServed) {
+  auto divided = divide_by_server({{"a", {{}, 1}}, {"b", {{}, 2}}, {"c", {{}, 1}}, {"old", {Shards(5), std::nullopt}}});
+  expect_fair({{"a", divided["a"].shards}, {"c", divided["c"].shards}});
+  EXPECT_EQ(divided["b"], (ShardClaim{Shards().set(), 2}));
+  EXPECT_EQ(decode_shards(encode(divided["old"])), Shards().set()) << "in the version that it reads";
+}
+
+TEST(ShardingTest, AClaimHasTheDocumentedBytes) {
+  const ShardClaim claim{Shards(5), 0x0102030405060708};
+  const std::string_view golden("\2\0\0\0\0\0\0\0\5\1\2\3\4\5\6\7\10", 17);
+  EXPECT_EQ(as_text(encode(claim)), golden);
+  EXPECT_EQ(decode_claim(as_bytes(golden)), claim);
+  EXPECT_FALSE(decode_claim(as_bytes(golden.substr(0, 16))));
+}
+
 }  // namespace
 }  // namespace edgelog::gateway

@@ -1,0 +1,58 @@
+#pragma once
+// An MQTT connection to one of several servers: when it fails, or on move_on(), the next server is tried. Loop thread.
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/prng.h"
+#include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/net/resolver.h"
+#include "edge-agent/agent/server_ring.h"
+
+namespace edgelog::agent {
+
+class ServerLink {
+ public:
+  // `options` without host and port. Every connection subscribes to `filters`.
+  ServerLink(io::Loop& loop, io::MqttOptions options, ServerRing ring, std::vector<std::string> filters,
+             io::MqttHandlers handlers);
+  void start() { resolve(); }
+  // Leaves the present server; `disconnected` is called with the reason.
+  void move_on(const std::string& reason);
+
+  bool connected() const { return connected_; }
+  Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
+                                const io::UserProperties& properties = {});
+  std::size_t servers() const { return ring_.size(); }
+  const std::string& address() const { return address_; }  // of the present server, for messages
+
+ private:
+  // Paho cannot connect to one address of a name and check the certificate against the name.
+  using Client = std::variant<std::unique_ptr<io::MqttClient>, std::unique_ptr<io::LoopMqttClient>>;
+
+  void resolve();
+  void connect_next();
+  io::MqttHandlers client_handlers();
+  void failed(const std::string& reason);
+  Duration next_pause();
+
+  io::Loop& loop_;
+  const io::MqttOptions options_;
+  ServerRing ring_;
+  const std::vector<std::string> filters_;
+  const io::MqttHandlers handlers_;
+  Prng chance_;
+  io::Resolver resolver_;
+  io::Alarm next_;
+  std::size_t lookups_ = 0;   // under way
+  std::size_t failures_ = 0;  // since the last session that lasted
+  Instant connected_at_{};
+  bool connected_ = false;
+  bool left_ = false;            // the client's events no longer count
+  bool client_retries_ = false;  // there was only one server when it was made
+  std::string address_;
+  Client client_;
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,93 @@
+#include "edge-agent/agent/server_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/uplink/names.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr Duration puback_patience = seconds(6);
+constexpr std::size_t small_publish_bytes = 8 << 10;  // crosses a link of 16 kbit/s within that
+constexpr Duration answer_patience = seconds(8);      // covers a leader election and one resend
+// A gateway sends the topic list every 10 s, also while a large batch is on its way up.
+constexpr Duration one_list_patience = seconds(12), lists_patience = seconds(30);
+constexpr std::size_t patience_doublings_max = 4;
+
+}  // namespace
+
+void ServerWatch::connected(Instant now) {
+  publishes_.clear();
+  requests_.clear();
+  listed_at_.reset();
+  connected_at_ = heard_at_ = now;
+}
+
+void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
+  publishes_[ticket] = {now, bytes, topic};
+  if (!topic.empty()) requests_.try_emplace(topic);
+}
+
+void ServerWatch::taken(Instant now, std::uint64_t ticket) {
+  heard_at_ = now;
+  const auto publish = publishes_.extract(ticket);
+  if (!publish) return;
+  const auto request = requests_.find(publish.mapped().topic);
+  if (request != requests_.end()) request->second.taken_at = std::min(request->second.taken_at, now);
+}
+
+void ServerWatch::answered(Instant now, const std::string& topic, std::string passing_error) {
+  heard_at_ = now;
+  if (passing_error.empty()) {
+    requests_.erase(topic);
+    if (unresolved_ && unresolved_->topic == topic) resolve();
+  } else if (const auto request = requests_.find(topic); request != requests_.end()) {
+    request->second.error = std::move(passing_error);
+  }
+}
+
+void ServerWatch::listed(Instant now) {
+  listed_at_ = heard_at_ = now;
+  if (!unresolved_) return;
+  const bool needs_no_answer = now - connected_at_ > lists_patience && !requests_.contains(unresolved_->topic);
+  if (unresolved_->topic.empty() || needs_no_answer) resolve();
+}
+
+void ServerWatch::resolve() {
+  unresolved_.reset();
+  moves_ = 0;
+}
+
+std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t patience) const {
+  const auto late = [&](Instant since, Duration limit) { return now >= since + Duration{limit.value() * patience}; };
+  if (!publishes_.empty()) {
+    const Publish& oldest = publishes_.begin()->second;
+    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? puback_patience : one_list_patience))
+      return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic};
+  }
+  for (const auto& [topic, request] : requests_) {
+    if (!late(request.taken_at, answer_patience)) continue;
+    const std::string what = request.error.empty() ? "stay unanswered" : "fail with " + request.error;
+    return Stall{fmt::format("batches for {} {}: see /readyz of the gateway and the brokers", topic, what), topic};
+  }
+  if (late(listed_at_.value_or(connected_at_), listed_at_ ? lists_patience : one_list_patience))
+    return Stall{fmt::format("no gateway has told the topics: is one running, does it reach the brokers, and may this "
+                             "agent read {}?",
+                             uplink::topics_topic),
+                 ""};
+  return std::nullopt;
+}
+
+bool ServerWatch::gives_up(Instant now, std::size_t servers) {
+  if (servers < 2) return false;
+  auto found = stall(now, std::int64_t{1} << std::min(moves_ / servers, patience_doublings_max));
+  if (!found) return false;
+  if (!unresolved_ || !found->topic.empty()) unresolved_ = std::move(found);
+  ++moves_;
+  return true;
+}
+
+}  // namespace edgelog::agent

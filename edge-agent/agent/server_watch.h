@@ -1,0 +1,56 @@
+#pragma once
+// Whether the server that an agent is connected to delivers. It tells a slow link, on which a batch takes long to
+// arrive, from a server that hangs and from a gateway that does not answer. Pure.
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "common/base/time.h"
+
+namespace edgelog::agent {
+
+class ServerWatch {
+ public:
+  struct Stall {
+    std::string why;    // cause and remedy
+    std::string topic;  // of the stream that waits; empty: all do
+  };
+
+  void connected(Instant now);
+  // `topic`: the stream for which a gateway must answer this publish; empty: none must.
+  void sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic);
+  void taken(Instant now, std::uint64_t ticket);  // by the MQTT server
+  // `passing_error`: the name of an error after which the agent only sends the same again; else empty.
+  void answered(Instant now, const std::string& topic, std::string passing_error);
+  void listed(Instant now);  // a live topic list
+
+  std::optional<Stall> stall(Instant now) const { return stall(now, 1); }
+  // Whether to try the next of so many servers. The patience doubles with each round in which none of them helped.
+  bool gives_up(Instant now, std::size_t servers);
+  // Why the agent left a server, until another one has done better.
+  const std::optional<Stall>& unresolved() const { return unresolved_; }
+
+ private:
+  struct Publish {
+    Instant at;
+    std::size_t bytes;
+    std::string topic;
+  };
+  struct Request {
+    Instant taken_at = never;
+    std::string error;
+  };
+  std::optional<Stall> stall(Instant now, std::int64_t patience) const;
+  void resolve();
+
+  std::map<std::uint64_t, Publish> publishes_;  // without PUBACK, by ticket
+  std::map<std::string, Request> requests_;     // the oldest without an answer, by topic
+  Instant connected_at_{}, heard_at_{};
+  std::optional<Instant> listed_at_;
+  std::optional<Stall> unresolved_;
+  std::size_t moves_ = 0;  // since it was last resolved
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,106 @@
+"""Three servers and their sites as docs/cluster.md sets them up: each server is a network namespace with a Mosquitto, a
+broker and a gateway. Call machines.enter() first."""
+from __future__ import annotations
+
+import json
+import secrets
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import machines
+from procs import ROOT, Process, find_mosquitto, get, ready, wait_until, write_text
+
+NAMES, SHARED_NAME = ['log1', 'log2', 'log3'], 'log.example.org'
+BOOTSTRAP = [f'{name}:9092' for name in NAMES]
+TOPIC, PARTITIONS = 'events', 3
+
+
+def toml(path: Path, **settings: object) -> Path:
+    return write_text(path, ''.join(f'{key.replace("__", ".")} = {json.dumps(value, default=str)}\n'
+                                    for key, value in settings.items()))
+
+
+class Server:
+    def __init__(self, bin_dir: Path, data: Path, network: machines.Machines, index: int) -> None:
+        self.name, self.link, self.address = NAMES[index], f'machine{index + 1}', network.hosts[index]
+        own, mqtt = data / self.name, data / self.name / 'mosquitto'
+        mqtt.mkdir(parents=True)
+        machines.run('tar', '-xf', data / 'servers.tar', '-C', mqtt)
+        conf = mqtt / 'mosquitto.conf'  # real servers have the same path
+        conf.write_text(conf.read_text().replace(str(data / 'mosquitto'), str(mqtt)))
+        broker = toml(own / 'broker.toml', data=own / 'log', listen='[::]:9092', admin='[::]:9292', node=index + 1,
+                      advertised=BOOTSTRAP[index], cluster=[f'{i + 1}={name}:9192' for i, name in enumerate(NAMES)],
+                      cluster_secret=data / 'secret')
+        gateway = toml(own / 'gateway.toml', brokers=BOOTSTRAP, mqtt='127.0.0.1:9192', admin='[::]:9392',
+                       password_file=mqtt / 'gateway.password')
+        commands = {'mosquitto': [find_mosquitto(), '-c', conf], 'broker': [bin_dir / 'edgelog-broker', '--config', broker],
+                    'gateway': [bin_dir / 'edgelog-gateway', '--config', gateway]}
+        self.processes = [Process(f'{self.name} {part}', [*network.inside(index), *command],
+                                  data / f'logs/{self.name}-{part}.log')
+                          for part, command in commands.items()]
+        self.mosquitto, self.broker, self.gateway = self.processes
+        self.broker_admin, self.gateway_admin = (f'http://{self.address}:{port}' for port in (9292, 9392))
+
+    def signal(self, number: int) -> None:
+        for process in self.processes:
+            process.signal(number)
+
+    def restore(self) -> None:
+        """Ends any fault."""
+        machines.run('ip', 'link', 'set', self.link, 'master', 'machines')
+        self.signal(signal.SIGCONT)
+        for process in self.processes:
+            if process.child and process.child.poll() != -signal.SIGKILL:
+                process.must_run()
+            else:
+                process.start()
+
+    def await_ready(self) -> None:
+        wait_until(lambda: ready(self.broker_admin) and ready(self.gateway_admin), f'{self.name} is ready', 120, self.processes)
+
+
+class Site:
+    """Even numbers list the servers; odd ones use the name with three addresses."""
+
+    def __init__(self, bin_dir: Path, data: Path, number: int) -> None:
+        self.name, self.admin = f'site-{number}', f'http://127.0.0.1:{9590 + number}'
+        keys = data / 'mosquitto'
+        servers = {'uplink__host': SHARED_NAME} if number % 2 else {'uplink__servers': NAMES}
+        config = toml(data / f'{self.name}.toml', id=self.name, data=data / self.name, admin=self.admin.removeprefix('http://'),
+                      **servers, uplink__port=8883, uplink__ca_file=keys / 'ca.pem',
+                      uplink__certificate_file=keys / f'{self.name}.pem', uplink__key_file=keys / f'{self.name}.key')
+        self.agent = Process(self.name, [bin_dir / 'edgelog-agent', '--config', config, '--stdin', 'plain-json', '--drain', '2m'],
+                             data / f'logs/{self.name}.log', stdin=subprocess.PIPE)
+
+    def send(self, number: int) -> None:
+        event = {'stream': TOPIC, 'device': 'counter', 'from': self.name, 'number': number}
+        self.agent.child.stdin.write(json.dumps(event).encode() + b'\n')
+        self.agent.child.stdin.flush()
+
+    def uses(self, server: Server) -> bool:
+        last = self.agent.log.read_text().rpartition('uplink connected to ')[2]
+        return last.startswith((f'mqtts://{server.name}:', f'mqtts://{server.address}:', f'mqtts://[fd00::{server.name[-1]}]:'))
+
+
+def reasons(admin: str) -> dict[str, str]:
+    status, text = get(f'{admin}/readyz')
+    return json.loads(text)['reasons'] if status else {}
+
+
+def set_up(bin_dir: Path, data: Path, sites: int, ipv6: bool) -> tuple[list[Server], list[Site]]:
+    network = machines.Machines(len(NAMES), data / 'logs')
+    addresses = network.hosts
+    if ipv6:
+        addresses = [f'fd00::{i + 1}' for i in range(len(NAMES))]
+        machines.run('ip', 'address', 'add', 'fd00::fe/64', 'dev', 'machines', 'nodad')
+        for i, address in enumerate(addresses):
+            network.on(i, 'ip', 'address', 'add', f'{address}/64', 'dev', 'eth0', 'nodad')
+    hosts = ''.join(f'{address} {name}\n{address} {SHARED_NAME}\n' for address, name in zip(addresses, NAMES, strict=True))
+    machines.run('mount', '--bind', write_text(data / 'hosts', '127.0.0.1 localhost\n' + hosts), '/etc/hosts')
+    write_text(data / 'secret', secrets.token_hex(32) + '\n')
+    machines.run(sys.executable, ROOT / 'deploy/mosquitto.py', 'cloud', '--dir', data / 'mosquitto', '--port', 9192,
+                 '--tls-port', 8883, '--names', ','.join([SHARED_NAME, *NAMES]), '--export', data / 'servers.tar',
+                 '--agents', ','.join(f'site-{i + 1}' for i in range(sites)))
+    return [Server(bin_dir, data, network, i) for i in range(len(NAMES))], [Site(bin_dir, data, i + 1) for i in range(sites)]
