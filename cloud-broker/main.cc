@@ -9,9 +9,11 @@
 
 #include "cloud-broker/adapters/cluster_loop.h"
 #include "cloud-broker/adapters/cluster_metrics.h"
+#include "cloud-broker/adapters/cluster_recover.h"
 #include "cloud-broker/adapters/descriptors.h"
 #include "cloud-broker/adapters/metrics.h"
 #include "cloud-broker/adapters/shard_loop.h"
+#include "cloud-broker/adapters/stall_watch.h"
 #include "cloud-broker/server/handlers/table.h"
 #include "common/base/log.h"
 #include "common/config/settings.h"
@@ -38,6 +40,8 @@ struct Config {
   broker::transaction::Settings transactions;
   std::vector<std::string> cluster;
   std::string cluster_secret;
+  config::ByteSize scrub_rate{4 << 20};
+  std::int64_t partitions_max = 10'000;
 };
 
 using Cluster = std::optional<broker::ClusterConfig>;
@@ -58,12 +62,23 @@ void describe_cluster(config::Settings& settings, Config& config) {
   settings.add("cluster_secret", config.cluster_secret,
                "file whose first line is a secret that all brokers of the cluster share",
                "empty: the brokers are all on this machine");
+  settings
+      .add("scrub_rate", config.scrub_rate,
+           "bytes per second that a broker in a cluster reads to find and repair damage; 0: off",
+           "a terabyte in three days")
+      .range = {0, 1 << 30};
+  settings
+      .add("partitions_max", config.partitions_max,
+           "maximum number of partitions of all topics together; set it alike on all brokers",
+           "starts, stops and elections take longer with more")
+      .range = {100, 100'000};
 }
 
 Result<Cluster> cluster_config(const Config& config) {
   if (config.cluster.empty()) return Cluster();
   auto read = broker::read_cluster_config(config.node, config.cluster, config.cluster_secret);
   if (!read) return std::move(read).error();
+  read->scrub_bytes_per_second = config.scrub_rate.value();
   return Cluster(std::move(*read));
 }
 
@@ -150,6 +165,7 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   made.data_directory = std::filesystem::absolute(config.data).string();
   made.auto_create_topics = config.auto_create_topics;
   made.controller.default_partitions = static_cast<std::int32_t>(config.default_partitions);
+  made.controller.partitions_max = static_cast<std::int32_t>(config.partitions_max);
   made.controller.offsets_partitions = static_cast<std::int32_t>(config.offsets_partitions);
   made.groups.initial_rebalance_delay = config.rebalance_delay;
   made.groups.session_timeout_min = config.session_timeout_min;
@@ -200,8 +216,10 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   store.open_files_max = static_cast<std::uint32_t>(descriptors.segments);
   if (peers) store.cluster_id = peers->cluster().id();
   store.free_bytes_min = static_cast<std::uint64_t>(config.disk_reserve.value());
+  broker::BrokerSettings settings = broker_settings(config, where, cluster);
+  if (peers) settings.controller.reachable = [&peers](NodeId id) { return peers->cluster().member(id).has_value(); };
   const Status recovered = node.recover(
-      **disk, broker_settings(config, where, cluster), store, broker::handler_table(), random_seed(),
+      **disk, std::move(settings), store, broker::handler_table(), random_seed(),
       [](const Error& error) {
         if (error.code == Code::unsupported) _exit(fail("stopping; this broker needs an upgrade", error));
         LOG(error, "disk failure; stopping: {}", error.what);
@@ -220,8 +238,10 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   http::Admin admin(metrics, readiness);
   node.on_turn([&] {
     broker::watch_readiness(node.shard(), readiness);
-    if (peers) broker::watch_cluster(peers->cluster(), readiness);
+    if (peers) peers->report(readiness);
   });
+  if (peers) peers->report(readiness);
+  broker::StallWatch stalls(loop, node.shard().store(), readiness);
   if (Status listening = node.listen(); !listening) return fail("start", listening.error());
   if (Status listening = peers ? peers->listen() : Ok{}; !listening) return fail("start", listening.error());
   if (Status started = admin.start(where.admin.host, where.admin.port); !started) return fail("admin", started.error());
@@ -254,7 +274,10 @@ int main(int argc, char** argv) {
   config::Settings settings(
       {"edgelog-broker",
        "Stores topics as durable logs and serves them to Kafka clients.",
-       {"edgelog-broker --data /var/lib/edgelog --listen 0.0.0.0:9092 --advertised log.example:9092"}});
+       {"edgelog-broker --data /var/lib/edgelog --listen 0.0.0.0:9092 --advertised log.example:9092",
+        "edgelog-broker recover --config broker.toml            # after lost disks: what is left, and the choices",
+        "edgelog-broker recover together --config broker.toml   # continue from the best replicas of all brokers",
+        "edgelog-broker recover alone --config broker.toml      # continue from this broker's data only"}});
   describe(settings, config);
   describe_transactions(settings, config);
   describe_cluster(settings, config);
@@ -264,7 +287,13 @@ int main(int argc, char** argv) {
     if (auto cluster = cluster_config(config); !cluster) return std::move(cluster).error();
     return Ok{};
   });
-  if (const auto code = settings.start(argc, argv)) return *code;
+  std::vector<const char*> arguments(argv, argv + argc);
+  const auto recovery = broker::take_recovery(arguments);
+  if (const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data())) return *code;
+  if (recovery) {
+    const Status done = broker::recover(*recovery, config.data, NodeId{static_cast<std::int32_t>(config.node)});
+    return done ? 0 : fail(config.data.c_str(), done.error());
+  }
   reuse_large_buffers();
   return serve(config, *endpoints(config), *cluster_config(config));
 }

@@ -15,6 +15,7 @@ namespace edgelog::broker {
 namespace {
 
 constexpr std::size_t secret_bytes_min = 16;
+constexpr Duration report_interval = milliseconds(50);  // a report may look at every partition
 
 Uuid fresh_nonce() {
   Uuid nonce;
@@ -58,6 +59,7 @@ cluster::Self self_of(const ClusterConfig& config, const config::Endpoint& clien
   self.client_host = everywhere ? own_address(config).host : clients.host;
   self.client_port = clients.port;
   self.secret = config.secret;
+  self.scrub_bytes_per_second = config.scrub_bytes_per_second;
   self.fresh_nonce = fresh_nonce;
   for (const auto& [node, address] : config.brokers)
     if (node != config.node) self.peers.emplace(node, address);
@@ -122,12 +124,14 @@ std::vector<NodeId> ClusterConfig::nodes() const {
   return out;
 }
 
-void watch_cluster(cluster::Cluster& cluster, http::Readiness& readiness) {
-  if (const std::string trouble = cluster.trouble(); !trouble.empty())
+void ClusterLoop::report(http::Readiness& readiness) {
+  if (timer_.now() < report_at_) return;
+  report_at_ = timer_.now() + report_interval;
+  if (const std::string trouble = cluster_.trouble(); !trouble.empty())
     readiness.set("cluster", trouble);
   else
     readiness.clear("cluster");
-  readiness.note("cluster", cluster.notes());
+  readiness.note("cluster", cluster_.notes());
 }
 
 ClusterLoop::ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const config::Endpoint& clients,

@@ -20,6 +20,7 @@ struct ClusterConfig {
   std::vector<std::pair<NodeId, Address>> brokers;  // all of them, by id
   std::string secret;
   std::shared_ptr<io::TlsContext> key;  // none: all of them are on this machine
+  std::int64_t scrub_bytes_per_second = 0;
 
   std::vector<NodeId> nodes() const;
 };
@@ -28,9 +29,6 @@ struct ClusterConfig {
 // loopback allows. The errors name the setting and the remedy.
 Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<std::string>& brokers,
                                           const std::string& secret_file);
-
-// What /readyz says of the cluster.
-void watch_cluster(cluster::Cluster& cluster, http::Readiness& readiness);
 
 class ClusterLoop {
  public:
@@ -43,12 +41,15 @@ class ClusterLoop {
   // Opens the replication listener. Requests are served once the shard has started the cluster.
   Status listen() { return server_.start(); }
   cluster::Cluster& cluster() { return cluster_; }
+  // Updates what /readyz says of the cluster. May be called after every turn.
+  void report(http::Readiness& readiness);
 
  private:
   io::TcpClient links_;
   io::LoopTimer timer_;
   io::TcpServer server_;
   cluster::Cluster cluster_;
+  Instant report_at_{};
 };
 
 }  // namespace edgelog::broker

@@ -18,7 +18,7 @@ void list_peer(MetricList& list, NodeId node, const cluster::HealthMetrics::Peer
 }  // namespace
 
 void list_cluster_metrics(MetricList& list, const cluster::Cluster& cluster) {
-  const auto [health, fetcher, elections] = cluster.metrics();
+  const auto [health, fetcher, elections, scrubbed_bytes, scrub_passes] = cluster.metrics();
   list.add("edgelog_cluster_led_partitions", "partitions that this broker leads", health.led);
   list.add("edgelog_cluster_leaderless_partitions", "partitions on this broker without a leader", health.leaderless);
   list.add("edgelog_cluster_under_replicated_partitions", "led partitions with a follower that is out of sync",
@@ -28,6 +28,8 @@ void list_cluster_metrics(MetricList& list, const cluster::Cluster& cluster) {
   list.add("edgelog_cluster_elections_total", "elections that this broker won", elections);
   list.add("edgelog_cluster_truncations_total", "logs truncated where the leader's differs", fetcher.truncations);
   list.add("edgelog_cluster_replicated_bytes_total", "bytes of record batches copied from leaders", fetcher.bytes);
+  list.add("edgelog_cluster_scrubbed_bytes_total", "bytes checked for damage in the background", scrubbed_bytes);
+  list.add("edgelog_cluster_scrub_passes_total", "complete checks of all replicas on this broker", scrub_passes);
   for (const auto& [node, peer] : health.peers) list_peer(list, node, peer);
 }
 

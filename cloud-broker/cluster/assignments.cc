@@ -67,13 +67,14 @@ void Assignments::want(const PartitionId& id, const Placement& placement) {
     if (core.votes(node) || holds(wanted.placement.voters, node)) continue;
     const auto has = core.acknowledged(node);
     const bool nothing = has && *has <= replica.partition->log_start();  // so it missed nothing
-    if (replica.had.contains(node))
-      replica.old_copies[node] = !nothing;
+    if (replica.history.had.contains(node))
+      replica.history.old_copies[node] = !nothing;
     else
-      replica.old_copies.erase(node);
+      replica.history.old_copies.erase(node);
     if (replica.partition->settings().cleanup_compact && !nothing) core.observed(node);
   }
-  core.set_copies(placement.voters);
+  replicas_.step(replica, [&](raft::Core& raft, raft::Effects&) { raft.set_copies(placement.voters); });
+  unsettled_.insert(id);
   wanted.placement = placement;
 }
 
@@ -83,8 +84,13 @@ Assignments::Outcome Assignments::step(Instant now, const PartitionId& metadata)
   next_ = now + interval;
   left_ = 0;
   const Replica* const brokers = replicas_.find(metadata);
-  for (auto& [id, wanted] : wanted_)
-    if (!step(now, id, wanted, id == metadata ? nullptr : brokers, out)) ++left_;
+  std::erase_if(unsettled_, [&](const PartitionId& id) {
+    const auto wanted = wanted_.find(id);
+    if (wanted == wanted_.end()) return true;
+    const bool done = step(now, id, wanted->second, id == metadata ? nullptr : brokers, out);
+    if (!done) ++left_;
+    return done && !moves(id);
+  });
   return out;
 }
 
@@ -106,8 +112,8 @@ bool Assignments::step(Instant now, const PartitionId& id, Wanted& wanted, const
   const auto next = next_voters(voters, wishes, replicas_.self(), [&](NodeId node) {
     const auto acknowledged = core.acknowledged(node);
     const bool may_vote = metadata == nullptr || metadata->core.votes(node);
-    const auto progress = replica->progress.find(node);
-    const bool has_start = progress != replica->progress.end() && progress->second.log_start >= start;
+    const auto progress = replica->leadership().progress.find(node);
+    const bool has_start = progress != replica->leadership().progress.end() && progress->second.log_start >= start;
     return may_vote && has_start && replicas_.hears(node) && acknowledged && *acknowledged >= end;
   });
   if (next == voters) {

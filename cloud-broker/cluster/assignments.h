@@ -18,6 +18,8 @@ class Assignments {
 
   void want(const PartitionId& id, const Placement& placement);
   void forget(const PartitionId& id) { wanted_.erase(id); }
+  void elected(const PartitionId& id) { unsettled_.insert(id); }
+  bool moves(const PartitionId& id) const { return wanted_.at(id).placement.change.has_value(); }
 
   struct Outcome {
     std::vector<Settled> settled;        // those vote who shall; told until the placement says no more `change`
@@ -42,6 +44,7 @@ class Assignments {
   Replicas& replicas_;
   std::map<PartitionId, Wanted> wanted_;
   std::set<PartitionId> changing_;
+  std::set<PartitionId> unsettled_;  // all others need no step
   Instant next_{};
   std::size_t left_ = 0;
 };

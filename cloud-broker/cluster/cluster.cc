@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/cluster/contradiction.h"
 #include "cloud-broker/cluster/state.h"
 #include "cloud-broker/log/names.h"
 #include "common/base/assert.h"
@@ -33,6 +34,7 @@ Status Cluster::start(Store& store, Partition& metadata, Events events) {
   self_.cluster_id = store.identity().cluster_id;  // addresses may have changed since it was derived from them
   state_ = std::make_unique<State>(*this, store, metadata, std::move(events));
   state_->known.load();
+  if (state_->salvager.consented()) self_.observes = true;
   if (self_.stage == Stage::active) open(metadata, {configured, true});
   schedule();
   return Ok{};
@@ -83,6 +85,7 @@ Listener::Events Cluster::listener_events() {
       },
       [this](NodeId from, const LagRequest& request) { state_->health.reported(ports_.timer.now(), from, request); },
       [this](ConnectionId connection) { state_->followers.closed(connection); },
+      [this](NodeId from, const ReachRequest& request) { return reach(from, request.broker); },
       [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); }};
 }
 
@@ -101,7 +104,7 @@ ProveResponse Cluster::admit(const Introduction& peer) {
     if (std::ranges::count(peer.features, feature) == 0)
       return {fmt::format("The cluster uses {}, which broker {} lacks. Upgrade it.", feature, peer.node.value()),
               false};
-  if (std::string twin = state_->listener.twin_of(peer); !twin.empty()) return {std::move(twin), false};
+  if (std::string why = objection_to(peer); !why.empty()) return {std::move(why), false};
   // A broker whose own data is old does not know who was replaced since.
   if (!self_.observes && state_->known.outdated(peer)) return {"Its data is older than what it had before.", true};
   state_->known.remember(peer);
@@ -124,22 +127,12 @@ void Cluster::outdated(NodeId by, bool both) {
   state_->events.turn_soon();
 }
 
-void Cluster::stage_heard(NodeId peer, Stage stage) {
-  if (self_.stage == Stage::empty && stage == Stage::active) {
-    // Its id is that of the cluster. It is known once this broker has reached it.
-    if (!state_->peers.heard(peer)) return;
-    self_.observes = true;  // also where somebody meets it later
-    self_.cluster_id = state_->peers.at(peer).known.cluster_id;
-    if (const Status adopted = state_->store.adopt_cluster(self_.cluster_id); !adopted) {
-      LOG(error, "the id of the cluster cannot be stored: {}", adopted.error().what);
-      return;
-    }
-  }
-  state_->formation.heard(peer, stage);
-}
-
 // Nobody is heard, and so nobody elected, before the cluster has formed.
 void Cluster::stage_changed() {
+  // While it was empty it accepted brokers of any cluster, and may have named another id itself.
+  disconnect([this](const Introduction& mine, const Introduction& theirs) {
+    return mine.cluster_id != self_.cluster_id || theirs.cluster_id != self_.cluster_id;
+  });
   state_->peers.ping_now();
   if (self_.stage != Stage::active) return;
   open(*state_->store.find(state_->metadata_id), {brokers(), true});
@@ -159,11 +152,15 @@ void Cluster::joined(NodeId peer) {
 
 void Cluster::votes(NodeId from, const VotesRequest& request) {
   if (self_.stage != Stage::active || stopped_) return;
+  for (const auto& item : request.items) {
+    const Replica* const replica = state_->replicas.find(item.partition);
+    if (replica != nullptr && contradicts(*replica, from, item.message)) return shun(from, item.partition);
+  }
   std::vector<PartitionId> preferred;
   std::vector<Settled> settled;
   for (const auto& item : request.items) {
-    if (item.message.kind == raft::Kind::prefer) preferred.push_back(item.partition);
-    if (item.message.kind == raft::Kind::settled)
+    if (item.message.kind == prefer_notice) preferred.push_back(item.partition);
+    if (item.message.kind == settled_notice)
       settled.push_back({item.partition.topic, item.partition.index, static_cast<std::int32_t>(item.message.nonce)});
     if (item.message.kind == raft::Kind::leads && state_->replicas.find(item.partition) == nullptr)
       state_->elsewhere[item.partition] = {from, item.message.epoch};
@@ -177,9 +174,11 @@ void Cluster::votes(NodeId from, const VotesRequest& request) {
 void Cluster::role_changed(const PartitionId& id, Replica& replica) {
   state_->followers.role_changed(id);
   state_->fetcher.role_changed(id, replica);
+  state_->transfer.role_changed(ports_.timer.now(), id, replica);
   if (replica.core.leads()) {
+    state_->assignments.elected(id);
     for (const auto& [node, peer] : state_->peers.all())
-      if (!replica.core.votes(node)) state_->peers.send(node, {{{id, replica.core.claim()}}});
+      if (!replica.core.votes(node)) state_->claims[node].items.push_back({id, replica.core.claim()});
   }
   // What it took is committed when it leads again: nobody has to give up.
   if (!replica.core.changes_voters()) state_->events.leading_changed(id);
@@ -195,6 +194,7 @@ void Cluster::open(Partition& partition, const Placement& placement) {
   if (!partition.damage().empty())
     LOG(error, "{}: this broker's copy is damaged and is copied again from the others: {}",
         disklog::partition_path(partition.id()), partition.damage());
+  if (state_->salvager.consented()) partition.note_vote(std::max(partition.term(), LeaderEpoch{0}), observer);  // K22
   // A copy of what others have, or the broker that had this number before may have voted in it.
   const bool older = !placement.founded && !lone_voter();
   const bool fresh = partition.term().value() < 0 && partition.epochs().empty();
@@ -230,8 +230,11 @@ void Cluster::remove(const PartitionId& partition) {
 }
 
 void Cluster::set_leaves(Replica& replica, bool leaves) {
-  if (std::exchange(replica.leaves, leaves) == leaves) return;
-  replica.released.reset();
+  if (replica.leaves() == leaves) return;
+  if (leaves)
+    replica.leave();
+  else
+    replica.keep();
   state_->fetcher.role_changed(replica.partition->id(), replica);  // tells the leader
 }
 
@@ -241,7 +244,7 @@ bool Cluster::may_drop_copy(const PartitionId& partition) {
   if (!has_all_metadata()) return false;
   if (replica == nullptr) return state_->postponed.contains(partition);  // it has never voted
   set_leaves(*replica, !replica->core.votes(self_.node));
-  return replica->leaves && replica->released == replica->core.epoch();
+  return replica->released();
 }
 
 void Cluster::drop_copy(const PartitionId& partition) {
@@ -266,13 +269,22 @@ void Cluster::start_flushed(std::span<Partition* const> partitions) {
   for (const Partition* const partition : partitions) state_->fetcher.start_flushed(partition->id());
 }
 
+void Cluster::watch_disk() {
+  state_->disk.look();
+  const bool hangs = state_->disk.hangs();
+  state_->replicas.set_pace({state_->disk.sync_time(), hangs});
+  self_.full = state_->store.full() || hangs;
+  if (self_.full) caught_up_ = false;  // it cannot follow
+}
+
 void Cluster::end_of_turn() {
   if (stopped_) return;
-  self_.full = state_->store.full();
-  if (self_.full) caught_up_ = false;  // it cannot follow
+  watch_disk();
   state_->transfer.end_of_turn(ports_.timer.now());
   state_->replicas.end_of_turn(ports_.timer.now());
+  for (const auto& [node, claims] : std::exchange(state_->claims, {})) state_->peers.send(node, claims);
   open_postponed();
+  state_->salvager.tick(ports_.timer.now(), has_all_metadata());
   // K10: nobody votes in a partition who does not vote in the metadata.
   const std::vector<NodeId> all = voters();
   const bool votes = std::find(all.begin(), all.end(), self_.node) != all.end();
@@ -289,6 +301,8 @@ void Cluster::on_alarm() {
   resign_when_deposed();
   state_->replicas.wake(ports_.timer.now());
   state_->health.tick(ports_.timer.now());
+  state_->detours.tick();
+  state_->scrubber.tick(ports_.timer.now());
   // What was wanted once may be over.
   if (self_.stage == Stage::active && has_all_metadata()) assign();
   state_->events.turn_soon();  // which ends with schedule()
@@ -302,7 +316,7 @@ void Cluster::assign() {
   if (controller.node == self_.node) return state_->events.settled(outcome.settled);
   VotesRequest report;
   for (const Settled& each : outcome.settled) {
-    raft::Message message{raft::Kind::settled, controller.epoch, {}, NodeId{-1}};
+    raft::Message message{settled_notice, controller.epoch, {}, NodeId{-1}};
     message.nonce = static_cast<std::uint64_t>(each.change);
     report.items.push_back({{each.topic, each.index}, message});
   }
@@ -313,7 +327,7 @@ void Cluster::schedule() {
   if (!state_) return;  // still being made
   const Instant due = std::min({state_->peers.deadline(), state_->replicas.deadline(), state_->followers.deadline(),
                                 state_->fetcher.deadline(), state_->transfer.deadline(), state_->health.deadline(),
-                                state_->deposed_at});
+                                state_->restorer.deadline(), state_->scrubber.deadline(), state_->deposed_at});
   // One that rings too early costs less than one that is set anew in every turn.
   if (due >= alarm_at_) return;
   alarm_at_ = due;
@@ -352,7 +366,7 @@ void Cluster::prefer(const std::vector<PartitionId>& partitions) {
     if (known.node == self_.node)
       here.push_back(id);
     else if (known.node.value() >= 0)
-      to[known.node].items.push_back({id, {raft::Kind::prefer, known.epoch, {}, NodeId{-1}}});
+      to[known.node].items.push_back({id, {prefer_notice, known.epoch, {}, NodeId{-1}}});
   }
   for (const auto& [node, request] : to) state_->peers.send(node, request);
   state_->transfer.prefer(ports_.timer.now(), here);

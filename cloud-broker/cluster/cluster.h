@@ -54,6 +54,8 @@ class Cluster final : public Replication, public Service {
   const std::string& id() const { return self_.cluster_id; }
   // Some of its replicas lost data and do not vote, or it has not joined yet.
   bool observes() const;
+  // Another broker has contradicted what is committed here (K21).
+  bool contradicted() const;
   // Not empty: why this broker is of no use to clients now, for /readyz.
   std::string trouble();
   // What operators should know of although clients are served: who does not answer, and what is copied again.
@@ -62,6 +64,7 @@ class Cluster final : public Replication, public Service {
     const HealthMetrics& health;
     const FetcherMetrics& fetcher;
     const Counter& elections;
+    const Counter &scrubbed_bytes, &scrub_passes;
   };
   Metrics metrics() const;  // once it was started
 
@@ -94,6 +97,14 @@ class Cluster final : public Replication, public Service {
   void votes(NodeId from, const VotesRequest& request);
   ProveResponse admit(const Introduction& peer);
   void outdated(NodeId by, bool both);
+  std::string objection_to(const Introduction& peer) const;
+  void shun(NodeId peer, const PartitionId& partition);
+  void disconnect(const ConnectionFilter& chosen);
+  ReachResponse reach(NodeId asker, NodeId lost);
+  void watch_disk();
+  std::string refusals() const;
+  std::string stuck_partitions() const;
+  std::string copying();
   void stage_heard(NodeId peer, Stage stage);
   void role_changed(const PartitionId& id, Replica& replica);
   void set_leaves(Replica& replica, bool leaves);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/cluster/contradiction.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "common/base/log.h"
 
@@ -18,32 +19,40 @@ constexpr std::uint64_t unsynced_bytes_max = 8 << 20;  // nothing more is asked 
 
 void Fetcher::role_changed(const PartitionId& id, Replica& replica) {
   const NodeId leader = replica.core.leads() ? NodeId{-1} : replica.core.leader().value_or(NodeId{-1});
-  if (replica.source != leader) removed(id);
-  replica.source = leader;
+  for (auto& [node, other] : sources_)
+    if (node != leader) unfollow(other, id);
   if (leader.value() < 0) return;
   Source& source = sources_[leader];
   source.followed.insert(id);
   source.due.insert(id);  // the epoch may be another one
-  turn_soon_();
+  events_.turn_soon();
 }
 
 void Fetcher::removed(const PartitionId& id) {
-  for (auto& [leader, source] : sources_) {
-    source.followed.erase(id);
-    source.due.erase(id);
-    source.later.erase(id);
-    source.asked_in.erase(id);
-    source.durable.erase(id);
-  }
+  for (auto& [leader, source] : sources_) unfollow(source, id);
+}
+
+void Fetcher::unfollow(Source& source, const PartitionId& id) {
+  source.followed.erase(id);
+  source.due.erase(id);
+  source.later.erase(id);
+  source.asked_in.erase(id);
+  source.durable.erase(id);
+}
+
+NodeId Fetcher::source_of(const PartitionId& id) const {
+  for (const auto& [leader, source] : sources_)
+    if (source.followed.contains(id)) return leader;
+  return NodeId{-1};
 }
 
 void Fetcher::start_flushed(const PartitionId& id) {
   const Replica* const replica = replicas_.find(id);
-  if (replica == nullptr || replica->truncating || replica->core.leader() != replica->source) return;
-  acknowledge(replica->source, {{id, {replica->core.epoch(), replica->partition->position()}}}, 0);
+  if (replica == nullptr || replica->truncating() || replica->core.leader() != source_of(id)) return;
+  acknowledge(source_of(id), {{id, {replica->core.epoch(), replica->partition->position()}}}, 0);
 }
 
-void Fetcher::data_ready(NodeId) { turn_soon_(); }
+void Fetcher::data_ready(NodeId) { events_.turn_soon(); }
 
 void Fetcher::data_lost(NodeId peer) {
   if (stopped_) return;
@@ -58,7 +67,7 @@ void Fetcher::data_lost(NodeId peer) {
   store_.when_durable([this, alive = std::weak_ptr<bool>(alive_), peer, connection] {
     if (alive.expired() || sources_[peer].connection != connection) return;
     sources_[peer].held = false;
-    turn_soon_();
+    events_.turn_soon();
   });
 }
 
@@ -92,9 +101,9 @@ void Fetcher::ask(NodeId leader, Source& source) {
     source.durable.erase(source.durable.begin());
     const Replica* const replica = replicas_.find(id);
     // What an earlier leader sent may have been cut off since.
-    if (replica == nullptr || replica->truncating || replica->core.epoch() != durable.epoch) continue;
+    if (replica == nullptr || replica->truncating() || replica->core.epoch() != durable.epoch) continue;
     request.items.push_back({id, durable.epoch, to_raft(durable.position), Offset{-1}, replica->observes(), false,
-                             replica->leaves, replica->partition->flushed_start()});
+                             replica->leaves(), replica->partition->flushed_start()});
   }
   add_due(source, request);
   ++source.open;
@@ -110,7 +119,7 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
     const PartitionId id = *source.due.begin();
     source.due.erase(source.due.begin());
     const Replica* const replica = replicas_.find(id);
-    if (replica == nullptr || replica->truncating || replica->lacks_producers) continue;  // due again after that
+    if (replica == nullptr || replica->truncating() || replica->awaits_producers()) continue;  // due again after that
     const bool damaged = !replica->partition->damage().empty();
     const LogPosition position = replica->partition->flushed_position();
     if (!damaged && position != replica->partition->position()) {  // it led, and not all that it took is durable
@@ -120,7 +129,7 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
     const auto horizons = replica->partition->horizons();
     request.items.push_back({id, replica->core.epoch(), position_of(*replica->partition),
                              horizons.empty() ? Offset{-1} : horizons.back().at, replica->observes(), true,
-                             replica->leaves, damaged ? Offset{-1} : replica->partition->flushed_start(),
+                             replica->leaves(), damaged ? Offset{-1} : replica->partition->flushed_start(),
                              replica->core.floor().value_or(no_log).end});
     source.asked_in[id] = source.requests;
   }
@@ -131,6 +140,12 @@ void Fetcher::answered(NodeId leader, std::uint64_t connection, std::uint64_t nu
   Source& source = sources_[leader];
   if (stopped_ || response == nullptr || connection != source.connection) return;  // data_lost() has made all due
   --source.open;
+  // Before anything is applied: nothing that such a leader says can be trusted.
+  for (const Item& item : response->items) {
+    const Replica* const replica = replicas_.find(item.partition);
+    if (replica != nullptr && contradicts(*replica, leader, item) && counts(source, item.partition, number))
+      return events_.contradicted(leader, item.partition);
+  }
   std::map<PartitionId, Durable> came;
   std::uint64_t bytes = 0;
   for (const Item& item : response->items) {
@@ -140,7 +155,7 @@ void Fetcher::answered(NodeId leader, std::uint64_t connection, std::uint64_t nu
     bytes += item.batches.size();
   }
   if (!came.empty()) acknowledge(leader, std::move(came), bytes);
-  turn_soon_();
+  events_.turn_soon();
 }
 
 void Fetcher::acknowledge(NodeId leader, std::map<PartitionId, Durable> came, std::uint64_t bytes) {
@@ -154,7 +169,7 @@ void Fetcher::acknowledge(NodeId leader, std::map<PartitionId, Durable> came, st
     from.unsynced_bytes -= bytes;
     for (const auto& [id, durable] : came)
       if (from.followed.contains(id)) from.durable[id] = durable;
-    turn_soon_();
+    events_.turn_soon();
   });
 }
 
@@ -169,7 +184,7 @@ bool Fetcher::counts(Source& source, const PartitionId& id, std::uint64_t number
 
 bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
   Replica* const replica = replicas_.find(item.partition);
-  if (replica == nullptr || replica->lacks_producers || !source.followed.contains(item.partition)) return false;
+  if (replica == nullptr || replica->awaits_producers() || !source.followed.contains(item.partition)) return false;
   const Instant now = timer_.now();
   const auto later = [&](Duration pause) {
     source.later[item.partition] = now + pause;
@@ -193,18 +208,18 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
       replicas_.observe(now, item.partition);
       return false;
     case Verdict::old_copy:
-      if (item.epoch == replica->core.epoch() && replica->core.leader() == leader) old_copy_(item.partition);
+      if (item.epoch == replica->core.epoch() && replica->core.leader() == leader) events_.old_copy(item.partition);
       return false;
     case Verdict::released:
-      if (replica->leaves && item.epoch == replica->core.epoch() && replica->core.leader() == leader)
-        replica->released = item.epoch;
+      if (replica->leaves() && item.epoch == replica->core.epoch() && replica->core.leader() == leader)
+        replica->release();
       return false;
     case Verdict::too_old:
       if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
       if (item.position != position_of(*replica->partition)) return later(retry_pause);  // it has begun again since
       return begin_again(item.partition, item.log_start) ? false : later(retry_pause);
   }
-  if (replica->truncating) return later(retry_pause);
+  if (replica->truncating()) return later(retry_pause);
   // An answer from before the last election: the new leader is asked anyway.
   if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
   if (item.verdict == Verdict::diverges) {
@@ -214,7 +229,7 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
     cut(item.partition, *replica, item.position);
     return false;
   }
-  if (item.position != to_raft(replica->partition->position())) return later(retry_pause);
+  if (item.position != position_of(*replica->partition)) return later(retry_pause);
   const bool news = !item.markers.empty() || !item.batches.empty() || !item.horizons.empty();
   replica->heard_of_start(item.log_start);
   const bool appended = !news || append(*replica, item);
@@ -232,12 +247,12 @@ bool Fetcher::append(Replica& replica, const Item& item) {
     if (marker.epoch > partition.position().epoch) partition.add_marker(marker);
   const std::int16_t error = item.batches.empty() ? 0 : partition.append_replicated(item.batches, item.append_ms);
   if (error != 0) {
-    if (!std::exchange(replica.refuses, true))
+    if (replica.append_failed())
       LOG(warning, "partition {}: what the leader sent cannot be appended (error {}); trying again",
           disklog::partition_path(partition.id()), error);
     return false;
   }
-  replica.refuses = false;
+  replica.resume_appending();
   for (const auto& horizon : item.horizons) partition.add_horizon(horizon);
   metrics_.bytes.add(item.batches.size());
   return true;
@@ -249,18 +264,19 @@ Duration Fetcher::pause() const { return store_.full() ? full_pause : retry_paus
 bool Fetcher::begin_again(const PartitionId& id, Offset base) {
   Replica& replica = *replicas_.find(id);
   Partition& partition = *replica.partition;
-  if (replica.truncating) return false;
-  if (replica.core.observes() && !replica.core.skips()) {
+  if (replica.truncating()) return false;
+  if (replica.core.lost_data()) {
     if (!replica.core.informed()) return false;
     partition.note_vote(replica.core.epoch(), observer);  // an earlier leader may end before `base`
   } else {
-    if (!partition.damage().empty()) return false;  // it observes from the end of this turn
-    if (!replica.core.skips())
+    if (!partition.damage().empty() && replica.core.log() != no_log)
+      return false;  // it observes from the end of this turn
+    if (!replica.core.rebuilds())
       LOG(warning, "{}: this replica ends at {}, and the leader has deleted all before {}: continuing there",
           disklog::partition_path(id), partition.end().value(), base.value());
     replicas_.skip(replica);
   }
-  replica.truncating = true;
+  replica.begin_truncation();
   store_.restart(id, base, cut_done(id));
   return true;
 }
@@ -271,14 +287,14 @@ std::function<void()> Fetcher::cut_done(const PartitionId& id) {
     if (alive.expired()) return;
     Replica* const cut = replicas_.find(id);
     if (cut == nullptr) return;
-    const auto source = sources_.find(cut->source);
+    const auto source = sources_.find(source_of(id));
     const bool failed = cut->partition->log().truncations() == before;
     replicas_.truncated(*cut);
     if (source != sources_.end() && failed)
       source->second.later[id] = timer_.now() + pause();
     else if (source != sources_.end())
       source->second.due.insert(id);
-    turn_soon_();
+    events_.turn_soon();
   };
 }
 
@@ -287,7 +303,7 @@ void Fetcher::cut(const PartitionId& id, Replica& replica, const raft::Position&
   LOG(info, "partition {}: truncating from {} to {}, where the log of the leader differs", disklog::partition_path(id),
       partition.end().value(), std::min(partition.end(), to.end).value());
   metrics_.truncations.add();
-  replica.truncating = true;
+  replica.begin_truncation();
   store_.truncate(id, {to.epoch, to.end}, cut_done(id));
 }
 

@@ -15,15 +15,13 @@ struct FetcherMetrics {
 
 class Fetcher {
  public:
-  // `old_copy` is told of a partition that has to be deleted and made again.
-  Fetcher(Store& store, Replicas& replicas, Peers& peers, Timer& timer, std::function<void()> turn_soon,
-          std::function<void(const PartitionId&)> old_copy)
-      : store_(store),
-        replicas_(replicas),
-        peers_(peers),
-        timer_(timer),
-        turn_soon_(std::move(turn_soon)),
-        old_copy_(std::move(old_copy)) {}
+  struct Events {
+    std::function<void(const PartitionId&)> old_copy;                     // it has to be deleted and made again
+    std::function<void(NodeId leader, const PartitionId&)> contradicted;  // K21
+    std::function<void()> turn_soon;
+  };
+  Fetcher(Store& store, Replicas& replicas, Peers& peers, Timer& timer, Events events)
+      : store_(store), replicas_(replicas), peers_(peers), timer_(timer), events_(std::move(events)) {}
 
   void role_changed(const PartitionId& id, Replica& replica);
   void removed(const PartitionId& id);
@@ -52,6 +50,8 @@ class Fetcher {
   };
   using Item = ReplicateResponse::Item;
 
+  static void unfollow(Source& source, const PartitionId& id);
+  NodeId source_of(const PartitionId& id) const;  // -1: none
   void ask(NodeId leader, Source& source);
   void add_due(Source& source, ReplicateRequest& request);
   void answered(NodeId leader, std::uint64_t connection, std::uint64_t number, const ReplicateResponse* response);
@@ -70,8 +70,7 @@ class Fetcher {
   Replicas& replicas_;
   Peers& peers_;
   Timer& timer_;
-  std::function<void()> turn_soon_;
-  std::function<void(const PartitionId&)> old_copy_;
+  Events events_;
   std::map<NodeId, Source> sources_;
   FetcherMetrics metrics_;
   bool stopped_ = false;

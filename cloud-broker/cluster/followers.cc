@@ -47,10 +47,10 @@ bool has_old_copy(Replica& replica, NodeId peer, bool fresh, const raft::Positio
   const bool joins = !replica.core.votes(peer) && std::find(copies.begin(), copies.end(), peer) != copies.end();
   const Partition& partition = *replica.partition;
   if (!joins || partition.id().topic == metadata_topic_id || !partition.settings().cleanup_compact) {
-    replica.old_copies.erase(peer);
+    replica.history.old_copies.erase(peer);
     return false;
   }
-  bool& old = replica.old_copies.try_emplace(peer, !fresh).first->second;
+  bool& old = replica.history.old_copies.try_emplace(peer, !fresh).first->second;
   if (position.epoch.value() < 0 || position.end <= partition.log_start()) old = false;
   return old;
 }
@@ -61,8 +61,8 @@ bool lacks_tombstones(Replica& replica, NodeId peer, const raft::Position& posit
   const Partition& partition = *replica.partition;
   if (partition.id().topic == metadata_topic_id || !partition.settings().cleanup_compact) return false;
   if (position.end <= partition.log_start() || position.end >= replica.partition->log().compacted_through())
-    replica.clean_copies.insert(peer);
-  return !replica.clean_copies.contains(peer);
+    replica.leadership().clean_copies.insert(peer);
+  return !replica.leadership().clean_copies.contains(peer);
 }
 
 // K14. Until the marker that changes the voters is on the leader's own disk.
@@ -93,10 +93,10 @@ void Followers::take(Session& session, NodeId peer, const ReplicateRequest::Item
   const bool led = replica != nullptr && replica->core.leads() && replica->core.epoch() == item.epoch;
   // What is committed is never truncated, so it lost data: an old copy of its disk was put back.
   const Offset remembered = item.observes ? item.floor : item.position.end;
-  const bool forgot = led && (!item.observes || item.floor >= Offset{0}) && remembered < replica->had[peer];
+  const bool forgot = led && (!item.observes || item.floor >= Offset{0}) && remembered < replica->history.had[peer];
   const bool fresh = item.observes && !item.leaves;
   const bool old_copy = led && has_old_copy(*replica, peer, fresh, item.position);
-  if (led && !item.observes) replica->clean_copies.erase(peer);
+  if (led && !item.observes) replica->leadership().clean_copies.erase(peer);
   if (item.again) {
     Follower& follower = session.followers[item.partition];
     follower = {item.epoch, item.position, Offset{-1}, item.horizon, follower.queued, forgot, peer, item.leaves, fresh};
@@ -114,13 +114,13 @@ void Followers::take(Session& session, NodeId peer, const ReplicateRequest::Item
 // Takes a follower's position as its acknowledgement.
 void Followers::count(Replica& replica, NodeId peer, const ReplicateRequest::Item& item, bool counts) {
   replica.heard_of_start(item.log_start);  // K20: before this request confirms the leader
-  Progress& progress = replica.progress[peer];
+  Progress& progress = replica.leadership().progress[peer];
   progress.counts = counts;
   progress.end = item.position.end;
   progress.log_start = item.log_start;
   if (!counts) replicas_.step(replica, [&](raft::Core& core, raft::Effects&) { core.observed(peer); });
   if (diverging(item.position, known_position(*replica.partition, item.position.epoch))) return;
-  Offset& had = replica.had[peer];
+  Offset& had = replica.history.had[peer];
   had = counts ? std::max(had, std::min(item.position.end, replica.core.committed())) : Offset{0};
   if (!counts) return;
   replicas_.step(replica, [&](raft::Core& core, raft::Effects& out) { core.fetched(peer, item.position, out); });

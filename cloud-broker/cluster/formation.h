@@ -23,6 +23,7 @@ class Formation {
 
   static Stage stored_stage(const Partition& metadata);
   void heard(NodeId peer, Stage stage);
+  bool undecided() const { return self_.stage == Stage::empty && !storing_; }
 
  private:
   bool all_at(Stage stage) const;

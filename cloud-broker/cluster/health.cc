@@ -11,6 +11,7 @@ namespace {
 constexpr Duration survey_interval = milliseconds(500);
 constexpr Duration lag_max = seconds(5);          // without catching up; Kafka's replica.lag.time.max.ms
 constexpr Duration first_fetch_max = seconds(1);  // after an election
+constexpr Duration leaderless_max = seconds(3);
 constexpr Duration report_lifetime = seconds(2);
 constexpr std::size_t items_max = 100'000;
 
@@ -25,6 +26,14 @@ std::int64_t bytes_after(Partition& partition, Offset from) {
     sum += from <= info.base ? info.size : info.size * static_cast<std::uint64_t>(info.end - from) / records;
   }
   return static_cast<std::int64_t>(sum);
+}
+
+// Of a leader: the acknowledgements of a majority count. They do not while its followers observe.
+bool commits(const Replica& replica) {
+  const raft::Core& core = replica.core;
+  const auto followers =
+      std::ranges::count_if(core.voters(), [&](NodeId node) { return core.acknowledged(node).has_value(); });
+  return core.confirmed() && 2 * static_cast<std::size_t>(followers + 1) > core.voters().size();
 }
 
 bool keeps_copy(const raft::Core& core, NodeId node) {
@@ -46,28 +55,37 @@ void Health::tick(Instant now) {
 }
 
 void Health::survey_partitions(Instant now, Survey& survey) {
-  std::int64_t led = 0, leaderless = 0, under_replicated = 0;
-  for (const auto& [id, replica] : replicas_.all()) {
-    if (!replica->core.leader()) ++leaderless;
-    if (!replica->core.leads()) continue;
-    ++led;
-    const std::size_t before = survey.lags.items.size();
-    survey_followers(now, *replica, survey);
-    if (survey.lags.items.size() > before) ++under_replicated;
+  for (const PartitionId& id : replicas_.take_touched()) watched_.emplace(id, now);
+  std::int64_t leaderless = 0, under_replicated = 0;
+  unavailable_.clear();
+  for (auto each = watched_.begin(); each != watched_.end();) {
+    auto& [id, led_at] = *each;
+    Replica* const replica = replicas_.find(id);
+    bool idle = replica == nullptr || replica->core.leader();
+    if (!idle) ++leaderless;
+    if (replica != nullptr && replica->core.leads()) {
+      const std::size_t before = survey.lags.items.size();
+      idle = survey_followers(now, *replica, survey) && replica->core.confirmed();
+      if (survey.lags.items.size() > before) ++under_replicated;
+      if (commits(*replica)) led_at = now;
+    }
+    if (!idle && led_at + leaderless_max <= now) unavailable_.push_back(id);
+    each = idle ? watched_.erase(each) : std::next(each);
   }
-  metrics_.led.set(led);
+  metrics_.led.set(static_cast<std::int64_t>(replicas_.led().size()));
   metrics_.leaderless.set(leaderless);
   metrics_.under_replicated.set(under_replicated);
 }
 
 // A follower has caught up when it has what its leader had on disk at the previous survey.
-void Health::survey_followers(Instant now, Replica& replica, Survey& survey) const {
+bool Health::survey_followers(Instant now, Replica& replica, Survey& survey) const {
   const Offset flushed = replica.partition->flushed();
   const auto epochs = replica.partition->epochs();
   const Offset elected_at = epochs.empty() ? Offset{0} : epochs.back().start;
+  bool idle = true;
   for (const auto& [node, peer] : peers_.all()) {
     if (!keeps_copy(replica.core, node)) continue;
-    Progress& progress = replica.progress[node];
+    Progress& progress = replica.leadership().progress[node];
     const auto goal = std::exchange(progress.goal, flushed);
     const Offset end = progress.end.value_or(elected_at);  // at most, if it has not fetched from this leader
     const bool observes = progress.end && !progress.counts;
@@ -79,7 +97,9 @@ void Health::survey_followers(Instant now, Replica& replica, Survey& survey) con
       progress.in_sync_until = now + first_fetch_max;
     survey.bytes[node] += bytes_after(*replica.partition, end);
     if (progress.in_sync_until <= now) survey.lags.items.push_back({replica.partition->id(), node});
+    idle = idle && progress.in_sync_until > now && replica.core.acknowledged(node) == replica.partition->end();
   }
+  return idle;
 }
 
 void Health::publish(Instant now, Survey& survey) {

@@ -32,6 +32,8 @@ class Health {
   bool in_sync(const PartitionId& partition, NodeId leader, NodeId follower) const;
   // By follower: in how many of the partitions that this broker leads it is out of sync.
   const std::map<NodeId, std::size_t>& out_of_sync() const { return out_of_sync_; }
+  // Partitions that have had no working leader for longer than an election takes.
+  const std::vector<PartitionId>& unavailable() const { return unavailable_; }
   const HealthMetrics& metrics() const { return metrics_; }
 
  private:
@@ -46,13 +48,16 @@ class Health {
   };
 
   void survey_partitions(Instant now, Survey& survey);
-  void survey_followers(Instant now, Replica& replica, Survey& survey) const;
+  // True: all followers have everything, so nothing changes until the replica is touched.
+  bool survey_followers(Instant now, Replica& replica, Survey& survey) const;
   void publish(Instant now, Survey& survey);
   void sum_reports();
 
   Replicas& replicas_;
   Peers& peers_;
   Instant survey_at_{};
+  std::map<PartitionId, Instant> watched_;  // all but idle ones, and when each last had a working leader
+  std::vector<PartitionId> unavailable_;
   std::map<NodeId, Report> reports_;  // by leader, this broker included
   std::map<NodeId, std::size_t> out_of_sync_;
   HealthMetrics metrics_;

@@ -28,6 +28,11 @@ void KnownPeers::load() {
   }
 }
 
+Status KnownPeers::forget_all(port::Disk& disk) {
+  TRY(disk.remove(file_name));
+  return disk.sync_directory("");
+}
+
 bool KnownPeers::outdated(const Introduction& peer) const {
   const auto found = peers_.find(peer.node);
   if (found == peers_.end() || found->second.life == peer.life) return false;

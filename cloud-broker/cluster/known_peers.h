@@ -14,6 +14,7 @@ class KnownPeers {
   explicit KnownPeers(port::Disk& disk) : disk_(disk) {}
 
   void load();
+  static Status forget_all(port::Disk& disk);  // waits for the disk
   // Whether it runs on data that is older than what it had when it was seen last.
   bool outdated(const Introduction& peer) const;
   // Written in the background: what a crash forgets, the third broker knows.

@@ -9,8 +9,8 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::array apis{&hello_api,   &prove_api,     &ping_api, &votes_api, &replicate_api,
-                          &forward_api, &producers_api, &lag_api,  &about_api, &transactions_api};
+constexpr std::array apis{&hello_api,     &prove_api, &ping_api,  &votes_api,        &replicate_api, &forward_api,
+                          &producers_api, &lag_api,   &about_api, &transactions_api, &reach_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
 }  // namespace
 
@@ -25,6 +25,13 @@ std::string Listener::twin_of(const Introduction& who) const {
       return "Broker " + std::to_string(who.node.value()) + " is already running elsewhere, at " + each.host + ".";
   }
   return {};
+}
+
+void Listener::close_if(const ConnectionFilter& chosen) {
+  std::vector<ConnectionId> closing;
+  for (const auto& [id, each] : connections_)
+    if (each.theirs && chosen(*each.mine, *each.theirs)) closing.push_back(id);
+  for (const ConnectionId id : closing) clients_.close(id);
 }
 
 void Listener::opened(ConnectionId connection, const std::string& peer_host) {
@@ -118,6 +125,9 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
         events_.stage(asked.peer, ping.stage);
         answer(asked, PingResponse{self_.stage, self_.full});
       });
+    case reach_api.key:
+      return take<ReachRequest>(
+          asked, body, [&](const ReachRequest& request) { answer(asked, events_.reach(asked.peer, request)); });
     case votes_api.key:
       return take<VotesRequest>(asked, body, [&](const VotesRequest& votes) {
         answer(asked, VotesResponse{});

@@ -32,6 +32,7 @@ class Listener final : public Service {
     std::function<void(const Asked&, const ProducersRequest&)> producers;
     std::function<void(NodeId, const LagRequest&)> lags;
     std::function<void(ConnectionId)> closed;
+    std::function<ReachResponse(NodeId, const ReachRequest&)> reach;
     std::function<void(NodeId, const TransactionMail&)> transactions = {};
   };
   // All outlive it.
@@ -39,6 +40,7 @@ class Listener final : public Service {
 
   // Not empty: another process with its number takes part.
   std::string twin_of(const Introduction& who) const;
+  void close_if(const ConnectionFilter& chosen);
 
   template <class Response>
   void answer(const Asked& to, const Response& response, std::vector<Buffer> owners = {}) {

@@ -24,6 +24,7 @@ inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .firs
 inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
 inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 0};
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
+inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -93,12 +94,16 @@ struct PingRequest {
 struct PingResponse {
   static constexpr const wire::Api& api = ping_api;
   Stage stage{};
-  bool full = false;  // its disk: it should lead nothing
+  bool full = false;  // its disk is full or hangs: it should lead nothing
   static void describe(auto& v, auto& m) {
     v.field(m.stage);
     v.field(m.full);
   }
 };
+
+// Notices between brokers that travel with Raft's messages, in values that raft::Kind leaves free.
+inline constexpr raft::Kind prefer_notice{7};    // to a leader: let the first of the voters lead
+inline constexpr raft::Kind settled_notice{11};  // to the controller: the voters are those of change `nonce`
 
 // What Raft's replicas say to each other, of many partitions at once. Their answers are messages of their own, so a
 // vote that waits for the disk holds up nothing.
@@ -245,6 +250,34 @@ struct LagRequest {
 struct LagResponse {
   static constexpr const wire::Api& api = lag_api;
   static void describe(auto&, auto&) {}
+};
+
+// The sender cannot reach `broker`, and asks what the receiver knows of it.
+struct ReachRequest {
+  static constexpr const wire::Api& api = reach_api;
+  NodeId broker;
+  static void describe(auto& v, auto& m) { v.field(m.broker); }
+};
+struct ReachResponse {
+  static constexpr const wire::Api& api = reach_api;
+  struct Item {
+    PartitionId partition;
+    LeaderEpoch epoch;
+    static void describe(auto& v, auto& m) {
+      v.field(m.partition);
+      v.field(m.epoch);
+    }
+  };
+  bool reachable = false;
+  std::string client_host;
+  std::int32_t client_port = 0;
+  std::vector<Item> leads;
+  static void describe(auto& v, auto& m) {
+    v.field(m.reachable);
+    v.field(m.client_host);
+    v.field(m.client_port);
+    v.field(m.leads);
+  }
 };
 
 // A client's whole request, for the controller to answer. Never forwarded twice.

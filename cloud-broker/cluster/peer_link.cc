@@ -15,7 +15,8 @@ const client::LinkOptions& link_options() {
                                            .pause_max = milliseconds(300),
                                            .waiting_max = 1024,
                                            .in_flight_max = 256,
-                                           .unsent_bytes_max = 8 << 20};
+                                           .unsent_bytes_max = 8 << 20,
+                                           .receiving_grace = seconds(3)};
   return options;
 }
 
@@ -36,6 +37,7 @@ void PeerLink::link_ready(client::BrokerLink&) {
     if (answer != nullptr) features_ = answer->features;
   });
   const Introduction mine = self_.introduction();
+  mine_ = mine;
   ask<HelloRequest, HelloResponse>({mine}, timer_.now() + hello_timeout, [this, mine](const HelloResponse* answer) {
     if (answer != nullptr) judge(mine, *answer);
   });
@@ -48,7 +50,8 @@ void PeerLink::judge(const Introduction& mine, const HelloResponse& answer) {
     return refuse("it has another cluster_secret");
   // A broker that is empty takes over the id of the cluster that it finds.
   if (peer.cluster_id != self_.cluster_id && peer.stage != Stage::empty && self_.stage != Stage::empty)
-    return refuse("it belongs to cluster " + peer.cluster_id + ", this broker to " + self_.cluster_id);
+    return refuse("it belongs to cluster " + peer.cluster_id + ", this broker to " + self_.cluster_id +
+                  ". Correct `cluster` or `data`, or empty the data directory that does not belong here");
   if (peer.node != peer_id_) return refuse("it calls itself broker " + std::to_string(peer.node.value()));
   const ProveResponse judged = events_.admit(peer);
   if (!judged.objection.empty() && !judged.outdated) return refuse(judged.objection);
@@ -65,6 +68,11 @@ void PeerLink::judge(const Introduction& mine, const HelloResponse& answer) {
         peer_ = peer;
         events_.ready(peer);
       });
+}
+
+// A handshake under way begins again too, since its outcome is not known yet.
+void PeerLink::drop_if(const ConnectionFilter& chosen) {
+  if (link_.ready() && (!peer_ || chosen(mine_, *peer_))) link_.drop("the brokers must introduce themselves again");
 }
 
 // Tried again for ever, since configurations get corrected; said once.

@@ -28,6 +28,9 @@ class PeerLink final : public client::LinkOwner {
   bool ready() const { return peer_.has_value(); }
   void tick() { link_.tick(); }
   Instant deadline() const { return link_.deadline(); }
+  void drop_if(const ConnectionFilter& chosen);
+  // Why one side last refused the other; empty once they are connected.
+  const std::string& complaint() const { return complaint_; }
 
   // Only when ready(). `done` is called once, later: with nullptr where the connection was lost or nothing came in
   // time.
@@ -52,6 +55,7 @@ class PeerLink final : public client::LinkOwner {
   const NodeId peer_id_;
   Timer& timer_;
   Events events_;
+  Introduction mine_;                  // on this connection
   std::optional<Introduction> peer_;   // once it has proved itself
   std::string complaint_;              // the last one that was logged
   std::vector<std::string> features_;  // of the peer on this connection

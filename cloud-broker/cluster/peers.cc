@@ -79,6 +79,11 @@ void Peers::ping_now() {
     if (peer.heard) ping(peer);
 }
 
+void Peers::drop_if(const ConnectionFilter& chosen) {
+  for (auto& [node, peer] : peers_)
+    for (PeerLink* const link : {peer.control.get(), peer.data.get(), peer.requests.get()}) link->drop_if(chosen);
+}
+
 void Peers::tick() {
   for (auto& [node, peer] : peers_) {
     for (PeerLink* const link : {peer.control.get(), peer.data.get(), peer.requests.get()}) link->tick();

@@ -45,6 +45,7 @@ class Peers {
   void report(NodeId to, const LagRequest& lags);  // likewise
   // Says the new stage to all at once.
   void ping_now();
+  void drop_if(const ConnectionFilter& chosen);
 
  private:
   void control_ready(Peer& peer, const Introduction& introduction);

@@ -1,5 +1,6 @@
 #include "cloud-broker/cluster/replicas.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
@@ -16,16 +17,13 @@ std::optional<raft::Position> saved_floor(const Partition& partition) {
   return floor.set ? std::optional(raft::Position{floor.epoch, floor.end}) : std::nullopt;
 }
 
-void save_vote(Replica& replica, const raft::Vote& vote) {
+void save_vote(Partition& partition, const raft::Vote& vote, const std::optional<raft::Position>& floor) {
   // After a crash it votes for nobody else in this epoch, so the candidate need not be stored.
-  if (const auto floor = replica.core.floor())
-    replica.partition->note_vote(vote.epoch, observer, {true, floor->epoch, floor->end});
+  if (floor)
+    partition.note_vote(vote.epoch, observer, {true, floor->epoch, floor->end});
   else
-    replica.partition->note_vote(vote.epoch, vote.candidate);
+    partition.note_vote(vote.epoch, vote.candidate);
 }
-
-// K19: the first marker arrives only after the producers.
-bool lacks_producers(const Replica& replica) { return replica.core.skips() && replica.partition->epochs().empty(); }
 }  // namespace
 
 Replicas::Replicas(Store& store, NodeId self, std::uint64_t seed, Events events)
@@ -47,7 +45,7 @@ void Replicas::update(Replica& replica) {
 void Replicas::open(Instant now, Partition& partition, std::vector<NodeId> voters) {
   now_ = now;
   const bool whole = partition.damage().empty();
-  if (!whole) partition.note_vote(partition.term(), observer);
+  if (!whole && partition.vote() != observer) partition.note_vote(partition.term(), observer);
   const bool observes = partition.vote() == observer;
   const auto epochs = partition.epochs();
   if (whole && !epochs.empty()) voters = voters_of(epochs.back());
@@ -61,10 +59,13 @@ void Replicas::open(Instant now, Partition& partition, std::vector<NodeId> voter
   partition.set_leading(false);
   auto& replica = replicas_[partition.id()];
   ASSERT(!replica);
-  replica = std::make_unique<Replica>(Replica{&partition, std::move(core)});
-  replica->lacks_producers = lacks_producers(*replica);
+  replica = std::make_unique<Replica>(partition, std::move(core));
+  touched_.insert(partition.id());
   if (replica->core.deadline() != never) deadlines_.emplace(replica->core.deadline(), partition.id());
-  for (const NodeId peer : heard_)
+  // The preferred leader first, or this replica would plan to stand before it.
+  std::vector<NodeId> peers(heard_.begin(), heard_.end());
+  std::ranges::stable_sort(peers, {}, [&](NodeId peer) { return std::ranges::find(replica->core.voters(), peer); });
+  for (const NodeId peer : peers)
     step(*replica, [&](raft::Core& raft, raft::Effects& out) { raft.peer_heard(now, peer, out); });
   const auto early = early_.extract(partition.id());
   if (!early.empty()) {
@@ -83,6 +84,8 @@ void Replicas::remove(const PartitionId& id) {
   committed_.erase(id);
   changed_.erase(id);
   observers_.erase(id);
+  led_.erase(id);
+  touched_.insert(id);
   replicas_.erase(found);
 }
 
@@ -109,7 +112,7 @@ void Replicas::receive(Instant now, NodeId from, const VotesRequest& votes) {
   for (const auto& item : votes.items) {
     Replica* const replica = find(item.partition);
     if (replica == nullptr) {
-      if (item.message.kind == raft::Kind::prefer || item.message.kind == raft::Kind::settled) continue;
+      if (item.message.kind == prefer_notice || item.message.kind == settled_notice) continue;
       if (early_.size() >= early_max) early_.clear();  // of partitions that were deleted
       early_[item.partition][from] = item.message;
       continue;
@@ -143,34 +146,43 @@ void Replicas::resign_all(Instant now) {
 // What it has stays, and so does its place among the voters, but it neither votes nor acknowledges.
 void Replicas::observe(Instant now, const PartitionId& id) {
   Replica& replica = *replicas_.at(id);
-  const bool damaged_since = !replica.partition->damage().empty() && replica.core.log() != no_log;
-  if (replica.core.observes() && !replica.core.skips() && !damaged_since) return;
-  step(replica, [&](raft::Core& core, raft::Effects& out) { core.resign(now, out); });
-  replica.partition->note_vote(replica.partition->term(), observer);
-  open_again(now, replica);
+  if (!replica.core.lost_data()) demote(now, replica, std::nullopt);
 }
 
-void Replicas::open_again(Instant now, const Replica& replica) {
-  Partition& partition = *replica.partition;
-  const PartitionId id = partition.id();
-  const bool truncating = replica.truncating, joins = replica.joins;
-  const std::vector<NodeId> voters = replica.core.voters(), copies = replica.core.copies();
+void Replicas::demote(Instant now, Replica& replica, const std::optional<raft::Position>& floor) {
+  step(replica, [&](raft::Core& core, raft::Effects& out) { core.resign(now, out); });
+  save_vote(*replica.partition, {replica.partition->term(), observer}, floor);
+  open_again(now, replica, replica.core.voters());
+}
+
+void Replicas::salvage(Instant now, const PartitionId& id, const raft::Salvaged& outcome) {
+  const Replica& replica = *replicas_.at(id);
+  save_vote(*replica.partition, {outcome.epoch, self_}, outcome.floor);
+  open_again(now, replica, outcome.voters);
+  count_when_durable(*replicas_.at(id));
+}
+
+// Replaces `replica` by one that is made from the partition's stored state.
+void Replicas::open_again(Instant now, const Replica& replica, std::vector<NodeId> voters) {
+  const Replica earlier = replica;
+  const PartitionId id = earlier.partition->id();
   remove(id);
-  open(now, partition, voters);
-  replicas_.at(id)->core.set_copies(copies);
+  open(now, *earlier.partition, std::move(voters));
+  replicas_.at(id)->succeed(earlier);
   changed_.insert(id);
-  replicas_.at(id)->truncating = truncating;
-  replicas_.at(id)->joins = joins;
 }
 
 void Replicas::join(Replica& replica) {
   step(replica, [](raft::Core& core, raft::Effects& out) { core.join(out); });
-  const PartitionId id = replica.partition->id();
-  observers_.erase(id);
-  replica.joins = true;
-  store_.when_durable([this, alive = std::weak_ptr<bool>(alive_), id] {
+  observers_.erase(replica.partition->id());
+  count_when_durable(replica);
+}
+
+void Replicas::count_when_durable(Replica& replica) {
+  replica.begin_joining();
+  store_.when_durable([this, alive = std::weak_ptr<bool>(alive_), id = replica.partition->id()] {
     Replica* const joined = alive.expired() ? nullptr : find(id);
-    if (joined == nullptr || !std::exchange(joined->joins, false)) return;
+    if (joined == nullptr || !joined->end_joining()) return;
     changed_.insert(id);
     events_.turn_soon();
   });
@@ -182,18 +194,19 @@ void Replicas::skip(Replica& replica) {
 }
 
 void Replicas::producers_stored(Replica& replica) {
-  replica.lacks_producers = false;
+  replica.resume_appending();
   changed_.insert(replica.partition->id());
   events_.turn_soon();
 }
 
+// R7: a damaged replica keeps its vote, so that a whole one can be elected.
 void Replicas::look_for_damage(Instant now) {
   const std::int64_t damaged = store_.metrics().damaged_partitions.value();
-  if (std::exchange(damaged_, damaged) == damaged) return;
-  std::vector<PartitionId> found;
+  if (std::exchange(damaged_, damaged) == damaged || damaged == 0) return;
+  std::vector<Replica*> found;
   for (const auto& [id, replica] : replicas_)
-    if (!replica->partition->damage().empty()) found.push_back(id);
-  for (const PartitionId& id : found) observe(now, id);
+    if (!replica->partition->damage().empty() && replica->core.log() != no_log) found.push_back(replica.get());
+  for (Replica* const replica : found) demote(now, *replica, replica->core.floor_after_damage());
 }
 
 void Replicas::begin_epoch(Replica& replica, LeaderEpoch epoch) {
@@ -202,11 +215,11 @@ void Replicas::begin_epoch(Replica& replica, LeaderEpoch epoch) {
 }
 
 void Replicas::truncated(Replica& replica) {
-  replica.truncating = false;
-  replica.lacks_producers = lacks_producers(replica);
+  const auto marker = replica.end_truncation();
+  damaged_ = -1;  // a repair may hide new damage in the count
   // What was committed in a copy does not bind the one that follows.
-  if (replica.partition->committed() < replica.core.committed()) return open_again(now_, replica);
-  const auto marker = std::exchange(replica.marker, std::nullopt);
+  if (replica.partition->committed() < replica.core.committed())
+    return open_again(now_, replica, replica.core.voters());
   if (marker && replica.core.leads() && replica.core.epoch() == *marker) begin_epoch(replica, *marker);
   step(replica, [](raft::Core&, raft::Effects&) {});
   events_.turn_soon();
@@ -215,19 +228,20 @@ void Replicas::truncated(Replica& replica) {
 void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant deadline_before) {
   Partition& partition = *replica.partition;
   const PartitionId& id = partition.id();
+  touched_.insert(id);
   if (const Instant deadline = replica.core.deadline(); deadline != deadline_before) {
     deadlines_.erase({deadline_before, id});
     if (deadline != never) deadlines_.emplace(deadline, id);
   }
   if (replica.core.leads()) partition.log().set_kept_by_all(replica.core.kept_by_all());
   if (effects.vote) {
-    save_vote(replica, *effects.vote);
+    save_vote(partition, *effects.vote, replica.core.floor());
     voted_ = true;
   }
   if (effects.marker) {
     elections_.add();
-    if (replica.truncating)
-      replica.marker = effects.marker;
+    if (replica.truncating())
+      replica.defer_marker(*effects.marker);
     else
       begin_epoch(replica, *effects.marker);
   }
@@ -236,11 +250,14 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
     partition.commit(replica.core.committed());
     committed_.insert(id);
   }
-  if (replica.start_elsewhere > partition.log_start() && !replica.truncating)
-    partition.delete_records(std::min(replica.start_elsewhere, partition.committed()));
+  if (replica.start_elsewhere() > partition.log_start() && !replica.truncating())
+    partition.delete_records(std::min(replica.start_elsewhere(), partition.committed()));
   if (effects.role_changed) {
-    if (!replica.core.leads()) replica.progress.clear();
-    if (!replica.core.leads() && !replica.core.changes_voters()) replica.clean_copies.clear();
+    replica.role_changed();
+    if (replica.core.leads())
+      led_.insert(id);
+    else
+      led_.erase(id);
     partition.set_leading(replica.core.confirmed());  // K17
     changed_.insert(id);
   }

@@ -2,66 +2,20 @@
 // This broker's replicas: a Raft core for each partition, performed on the store. Votes and messages of a turn are
 // gathered, so that the partitions of a dead leader cost one round on the disk and one message to each peer. Shard
 // thread only.
-#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "cloud-broker/cluster/messages.h"
+#include "cloud-broker/cluster/replica.h"
 #include "cloud-broker/partition/store.h"
-#include "common/raft/core.h"
+#include "common/raft/salvage.h"
 
 namespace edgelog::broker::cluster {
-
-inline raft::Position to_raft(const LogPosition& position) { return {position.epoch, position.end}; }
-// Of a partition whose data is of no use: before every log.
-inline constexpr raft::Position no_log{LeaderEpoch{-1}, Offset{-1}};
-inline raft::Position position_of(const Partition& partition) {
-  return partition.damage().empty() ? to_raft(partition.position()) : no_log;
-}
-
-// What a leader knows of a follower from its latest request in this epoch.
-struct Progress {
-  bool counts = false;  // towards a majority, if it votes
-  Offset log_start{-1};
-  std::optional<Offset> end;   // none: it has not fetched yet
-  std::optional<Offset> goal;  // what it should have at the next survey (health.h)
-  Instant in_sync_until{};
-};
-
-struct Replica {
-  Partition* partition;
-  raft::Core core;
-  bool truncating = false;
-  std::optional<LeaderEpoch> marker = {};  // to be appended when it is truncated
-  bool refuses = false;                    // what its leader sends, for now: its disk is full
-  bool led = false;                        // as it was last told
-  bool confirmed = false;
-  NodeId source{-1};                  // the leader that it fetched from last
-  std::map<NodeId, Offset> had = {};  // what followers had of what is committed
-  std::map<NodeId, Progress> progress = {};
-  // K20: the highest log start of another replica. It takes effect here as far as records are committed.
-  Offset start_elsewhere{0};
-  // K16: it votes again, but that is not on its disk yet.
-  bool joins = false;
-  // K19: it skips deleted records, and fetches nothing until it has stored their producers.
-  bool lacks_producers = false;
-  // K12: this broker shall not keep it, and its positions do not count. Its leader agreed in this epoch.
-  bool leaves = false;
-  std::optional<LeaderEpoch> released = {};
-  // Of brokers that are to vote: whether their copies are older than that, so that they may lack what was compacted
-  // since.
-  std::map<NodeId, bool> old_copies = {};
-  // While this broker leads: observers that lack no tombstone for what they have. From then on it keeps all others.
-  std::set<NodeId> clean_copies = {};
-
-  // What it tells its leader: whether its positions count.
-  bool observes() const { return core.observes() || joins; }
-  void heard_of_start(Offset start) { start_elsewhere = std::max(start_elsewhere, start); }
-};
 
 class Replicas {
  public:
@@ -81,9 +35,15 @@ class Replicas {
   const Counter& elections() const { return elections_; }  // that this broker won
   NodeId self() const { return self_; }
   const std::map<PartitionId, std::unique_ptr<Replica>>& all() const { return replicas_; }
+  const std::set<PartitionId>& led() const { return led_; }
+  // Those that were opened, removed or stepped since the last call. Idle partitions need no survey.
+  std::set<PartitionId> take_touched() { return std::exchange(touched_, {}); }
+  void set_pace(const raft::Pace& pace) { pace_ = pace; }
+  const raft::Pace& pace() const { return pace_; }
   // Those that do not vote, since they lost data. They become voters again by join().
   const std::set<PartitionId>& observers() const { return observers_; }
   void observe(Instant now, const PartitionId& id);
+  void salvage(Instant now, const PartitionId& id, const raft::Salvaged& outcome);  // R8
   void join(Replica& replica);
   // K19: its leader has deleted what it lacks. It observes without losing its vote.
   void skip(Replica& replica);
@@ -106,6 +66,7 @@ class Replicas {
   void step(Replica& replica, const Call& call) {
     const Instant before = replica.core.deadline();
     if (replica.partition->damage().empty()) update(replica);
+    replica.core.set_pace(pace_);
     raft::Effects effects;
     call(replica.core, effects);
     perform(replica, effects, before);
@@ -117,7 +78,9 @@ class Replicas {
   void perform(Replica& replica, const raft::Effects& effects, Instant deadline_before);
   void send(std::map<NodeId, VotesRequest> messages);
   void look_for_damage(Instant now);
-  void open_again(Instant now, const Replica& replica);
+  void demote(Instant now, Replica& replica, const std::optional<raft::Position>& floor);
+  void open_again(Instant now, const Replica& replica, std::vector<NodeId> voters);
+  void count_when_durable(Replica& replica);
   static void begin_epoch(Replica& replica, LeaderEpoch epoch);
 
   Store& store_;
@@ -134,7 +97,8 @@ class Replicas {
   // otherwise.
   std::map<PartitionId, std::map<NodeId, raft::Message>> early_;
   bool voted_ = false;  // something in the outbox must wait for the disk
-  std::set<PartitionId> committed_, changed_, observers_;
+  std::set<PartitionId> committed_, changed_, observers_, led_, touched_;
+  raft::Pace pace_;
   std::int64_t damaged_ = 0;  // partitions, when it looked last
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

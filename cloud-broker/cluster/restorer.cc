@@ -10,14 +10,26 @@ constexpr std::size_t page_ids = 10'000;  // 630 KB
 constexpr std::size_t asking_max = 64;
 constexpr Duration answer_timeout = seconds(5);
 constexpr Duration refused_pause = seconds(1);
+constexpr std::size_t observers_per_ms = 100;  // of the pause between two scans
 constexpr ProducerId before_all{INT64_MIN};
 
 // A replica that skips takes them before its first record (K19), any other observer after its last.
 bool wants_producers(const Replica& replica) {
-  if (replica.truncating) return false;
-  return replica.core.skips() ? replica.lacks_producers && replica.core.leader() : replica.core.restored();
+  if (replica.truncating()) return false;
+  return replica.awaits_producers() ? replica.core.leader().has_value() : replica.core.restored();
+}
+
+// Its own log tells a rebuilt replica of all later producers, unless compaction removed their batches.
+bool knows_producers(const Replica& replica) {
+  return replica.core.rebuilds() && !replica.partition->settings().cleanup_compact &&
+         !lacks_snapshot(*replica.partition);
 }
 }  // namespace
+
+bool lacks_snapshot(Partition& partition) {
+  const Offset base = partition.log().segments().front().info.base;
+  return base > Offset{0} && !partition.remembers(base);
+}
 
 void Restorer::answer(Replicas& replicas, const ProducersRequest& request,
                       const std::function<void(const ProducersResponse&)>& done) {
@@ -31,16 +43,20 @@ void Restorer::answer(Replicas& replicas, const ProducersRequest& request,
 }
 
 void Restorer::end_of_turn(const std::function<bool(const PartitionId&)>& may_join) {
-  if (replicas_.observers().empty()) return;
+  deferred_ = timer_.now() < scan_at_;
+  if (deferred_ || replicas_.observers().empty()) return;
   const std::set<PartitionId> observers = replicas_.observers();
+  scan_at_ = timer_.now() + milliseconds(static_cast<std::int64_t>(observers.size() / observers_per_ms));
   for (const PartitionId& id : observers) {
     Replica& replica = *replicas_.find(id);
-    if (replica.lacks_producers) {
-      if (store_producers(id, replica)) replicas_.producers_stored(replica);
+    if (replica.awaits_producers()) {
+      if (!store_producers(id, replica)) continue;
+      replicas_.producers_stored(replica);
+      copies_.erase(id);
       continue;
     }
-    if (replica.truncating || !replica.core.restored()) continue;
-    if ((replica.core.skips() || store_producers(id, replica)) && may_join(id)) {
+    if (replica.truncating() || !replica.core.restored()) continue;
+    if ((knows_producers(replica) || store_producers(id, replica)) && may_join(id)) {
       replicas_.join(replica);
       copies_.erase(id);
     }
@@ -63,7 +79,8 @@ bool Restorer::store_producers(const PartitionId& id, const Replica& replica) {
   }
   const bool durable = replica.partition->remembers(*copy.snapshot);
   if (!durable) store_.save();
-  return durable && replica.partition->committed() >= *copy.snapshot;
+  // The commit may need a replica that rebuilds, so that one cannot wait for it.
+  return durable && (replica.core.rebuilds() || replica.partition->committed() >= *copy.snapshot);
 }
 
 void Restorer::ask(const PartitionId& id, const Replica& replica, Copy& copy) {

@@ -10,6 +10,9 @@
 
 namespace edgelog::broker::cluster {
 
+// The log begins after offset 0, and no snapshot tells of the producers before that.
+bool lacks_snapshot(Partition& partition);
+
 class Restorer {
  public:
   Restorer(Store& store, Replicas& replicas, Peers& peers, Timer& timer, std::function<void()> turn_soon)
@@ -17,6 +20,7 @@ class Restorer {
 
   // Cheap while nothing observes. `may_join`: asked last.
   void end_of_turn(const std::function<bool(const PartitionId&)>& may_join);
+  Instant deadline() const { return deferred_ ? scan_at_ : never; }
   // The leader's side.
   static void answer(Replicas& replicas, const ProducersRequest& request,
                      const std::function<void(const ProducersResponse&)>& done);
@@ -44,6 +48,8 @@ class Restorer {
   std::function<void()> turn_soon_;
   std::map<PartitionId, Copy> copies_;
   std::size_t asking_ = 0;
+  Instant scan_at_{};  // many observers are not looked at in every turn
+  bool deferred_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -9,6 +9,9 @@
 
 namespace edgelog::broker::cluster {
 
+// Chooses connections by what the two sides said when they were opened.
+using ConnectionFilter = std::function<bool(const Introduction& mine, const Introduction& theirs)>;
+
 struct Self {
   std::string cluster_id;
   NodeId node;
@@ -22,7 +25,8 @@ struct Self {
   std::map<NodeId, Address> peers;    // without this broker
   std::function<Uuid()> fresh_nonce;  // never the same twice, and not to be guessed
   Stage stage = Stage::empty;
-  bool full = false;  // its disk
+  bool full = false;  // its disk is full or hangs
+  std::int64_t scrub_bytes_per_second = 4 << 20;
 
   Introduction introduction() const {
     return {cluster_id, node, directory, life, start, observes, client_host, client_port, stage, fresh_nonce()};

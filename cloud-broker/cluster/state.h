@@ -6,8 +6,11 @@
 
 #include "cloud-broker/cluster/assignments.h"
 #include "cloud-broker/cluster/cluster.h"
+#include "cloud-broker/cluster/disk_watch.h"
 #include "cloud-broker/cluster/known_peers.h"
 #include "cloud-broker/cluster/restorer.h"
+#include "cloud-broker/cluster/salvager.h"
+#include "cloud-broker/cluster/scrubber.h"
 #include "cloud-broker/cluster/transfer.h"
 
 namespace edgelog::broker::cluster {
@@ -26,11 +29,17 @@ struct Cluster::State {
                              soon()}),
         listener(cluster.self_, cluster.ports_.clients, cluster.ports_.timer, cluster.listener_events()),
         peers(cluster.self_, cluster.ports_.links, cluster.ports_.timer, cluster.prng_.next(), cluster.peer_events()),
-        fetcher(on, replicas, peers, cluster.ports_.timer, soon(),
-                [this](const PartitionId& id) { events.old_copy(id); }),
+        fetcher(
+            on, replicas, peers, cluster.ports_.timer,
+            {events.old_copy, [&cluster](NodeId leader, const PartitionId& id) { cluster.shun(leader, id); }, soon()}),
         restorer(on, replicas, peers, cluster.ports_.timer, soon()),
         assignments(replicas),
-        transfer(replicas, peers, on, metadata.id()),
+        salvager(replicas, assignments, cluster.ports_.disk, events.name),
+        scrubber(replicas, cluster.ports_.disk, cluster.ports_.timer.now(), cluster.self_.scrub_bytes_per_second,
+                 cluster.prng_.next()),
+        disk(on, cluster.ports_.timer),
+        detours(peers, cluster.ports_.timer),
+        transfer(replicas, peers, detours, on, metadata.id()),
         health(replicas, peers) {}
 
   std::function<void()> soon() const {
@@ -49,8 +58,18 @@ struct Cluster::State {
   Fetcher fetcher;
   Restorer restorer;
   Assignments assignments;
+  Salvager salvager;
+  Scrubber scrubber;
+  DiskWatch disk;
+  Detours detours;
   Transfer transfer;
   Health health;
+  struct Shunned {
+    Uuid life{};
+    Instant until{};
+    std::string why;
+  };
+  std::map<NodeId, Shunned> shunned;  // K21
   // K15: new partitions that this broker would vote in, until it has all metadata for the first time since its start.
   std::map<PartitionId, std::pair<Partition*, Replication::Placement>> postponed;
   bool knows_metadata = false;
@@ -58,6 +77,7 @@ struct Cluster::State {
   std::set<PartitionId> caught_up;
   std::set<NodeId> accusers;                // say that this broker's data is old, as it says of theirs
   std::map<PartitionId, Leader> elsewhere;  // leaders of partitions without a replica here
+  std::map<NodeId, VotesRequest> claims;    // of this turn, for brokers that do not vote there
   Instant answered{};                       // a majority, this broker included, answered what was asked then
   Instant deposed_at = never;               // unless it answers again, the others soon elect somebody else
 };

@@ -10,6 +10,8 @@ inline constexpr Duration ping_interval = milliseconds(200);
 inline constexpr Duration lease = milliseconds(800), deposed_after = milliseconds(1200);
 // The others elect a new leader.
 inline constexpr Duration ping_timeout = milliseconds(1500);
+// A disk hangs when a sync takes this much longer than twice its usual time.
+inline constexpr Duration sync_timeout = seconds(3);
 
 static_assert(lease < deposed_after && deposed_after < ping_timeout);
 

@@ -1,6 +1,4 @@
-// What a broker says of its cluster: to clients, to operators, and to itself, whether it may still lead.
-#include <fmt/format.h>
-
+// What a broker says of its cluster: to clients, and to itself, whether it may still lead.
 #include <algorithm>
 #include <utility>
 
@@ -8,17 +6,6 @@
 #include "cloud-broker/cluster/timeouts.h"
 
 namespace edgelog::broker::cluster {
-
-namespace {
-std::string size_text(std::int64_t bytes) {
-  if (bytes >= 1'000'000'000) return fmt::format("{}.{} GB", bytes / 1'000'000'000, bytes / 100'000'000 % 10);
-  if (bytes >= 1'000'000) return fmt::format("{} MB", bytes / 1'000'000);
-  return fmt::format("{} kB", (bytes + 999) / 1000);
-}
-
-// Empty where the leaders have not reported it yet.
-std::string and_size(const Gauge& bytes) { return bytes.value() > 0 ? " and " + size_text(bytes.value()) : ""; }
-}  // namespace
 
 std::vector<NodeId> Cluster::voters() const {
   const Replica* const metadata = state_->replicas.find(state_->metadata_id);
@@ -38,62 +25,16 @@ bool Cluster::cut_off() const {
   return self_.stage == Stage::active && state_->answered + deposed_after <= ports_.timer.now() && !lone_voter();
 }
 
-std::string Cluster::trouble() {
-  if (self_.stage != Stage::active) return "The cluster has not formed yet: it needs all of its brokers once.";
-  if (alone()) return "This broker cannot reach a majority of the cluster and accepts no writes.";
-  if (caught_up_) return {};
-  std::size_t behind = 0;
-  const auto& replicas = state_->replicas.all();
-  for (const auto& [id, replica] : replicas) {
-    if (replica->core.caught_up()) state_->caught_up.insert(id);
-    if (replica->core.observes()) state_->caught_up.erase(id);
-    if (!state_->caught_up.contains(id)) ++behind;
-  }
-  caught_up_ = behind == 0;
-  if (caught_up_ || self_.full) state_->caught_up.clear();
-  if (caught_up_) return {};
-  return fmt::format("Copying data: {} of {} partitions{} left.", behind, replicas.size(),
-                     and_size(state_->health.metrics().lag_bytes));
-}
-
-bool Cluster::observes() const { return self_.stage != Stage::active || !state_->replicas.observers().empty(); }
-
-std::vector<std::string> Cluster::notes() const {
-  std::vector<std::string> out;
-  if (const std::size_t lost = state_->replicas.observers().size(); caught_up_ && lost > 0)
-    out.push_back(
-        "This broker copies " + std::to_string(lost) +
-        " partitions from the others, and does not use them yet: they move here, or were damaged or too old.");
-  if (const std::size_t left = state_->assignments.left(); left > 0)
-    out.push_back("Copying data to other brokers: " + std::to_string(left) + " partitions left.");
-  for (const auto& [node, partitions] : state_->health.out_of_sync()) {
-    const std::int64_t bytes = state_->health.metrics().peers.at(node).lag_bytes.value();
-    out.push_back(
-        fmt::format("Under-replicated: broker {} is out of sync in {} of the partitions that this broker leads{}.",
-                    node.value(), partitions, bytes > 0 ? ", and lacks " + size_text(bytes) + " or more" : ""));
-  }
-  for (const auto& [node, peer] : state_->peers.all()) {
-    if (peer.heard) continue;
-    const std::int64_t since = to_millis(ports_.timer.now() - peer.since) / 1000;
-    out.push_back("Broker " + std::to_string(node.value()) + " has been unreachable for " + std::to_string(since) +
-                  " seconds.");
-  }
-  return out;
-}
-
-Cluster::Metrics Cluster::metrics() const {
-  return {state_->health.metrics(), state_->fetcher.metrics(), state_->replicas.elections()};
-}
-
 bool Cluster::supports(NodeId peer, std::string_view feature) const {
   const auto found = state_->peers.all().find(peer);
   return found != state_->peers.all().end() && std::ranges::count(found->second.known.features, feature) > 0;
 }
 
 Offset Cluster::follower_end(const PartitionId& partition, NodeId follower) const {
-  const Replica* const replica = state_->replicas.find(partition);
-  if (replica == nullptr || !replica->progress.contains(follower)) return Offset{-1};
-  return replica->progress.at(follower).end.value_or(Offset{-1});
+  Replica* const replica = state_->replicas.find(partition);
+  if (replica == nullptr || !replica->core.leads() || !replica->leadership().progress.contains(follower))
+    return Offset{-1};
+  return replica->leadership().progress.at(follower).end.value_or(Offset{-1});
 }
 
 bool Cluster::in_sync(const PartitionId& partition, NodeId replica) const {
@@ -124,12 +65,11 @@ void Cluster::resign_when_deposed() {
 }
 
 bool Cluster::certain() const {
-  if (state_->transfer.under_way() || state_->assignments.under_way()) return false;
+  if (state_->transfer.holds_requests() || state_->assignments.under_way()) return false;
   // It does not know the topics yet.
   if (state_->replicas.observers().contains(state_->metadata_id)) return false;
   if (state_->answered + lease >= ports_.timer.now() || lone_voter()) return true;
-  const auto& replicas = state_->replicas.all();
-  return std::none_of(replicas.begin(), replicas.end(), [](const auto& each) { return each.second->core.leads(); });
+  return state_->replicas.led().empty();
 }
 
 bool Cluster::has_all_metadata() const {
@@ -142,10 +82,10 @@ bool Cluster::has_all_metadata() const {
 }
 
 bool Cluster::start_committed(const PartitionId& partition, Offset start) const {
-  const Replica* const replica = state_->replicas.find(partition);
+  Replica* const replica = state_->replicas.find(partition);
   if (replica == nullptr || !replica->core.confirmed()) return false;
   std::size_t have = replica->partition->flushed_start() >= start ? 1 : 0;
-  for (const auto& [node, progress] : replica->progress)
+  for (const auto& [node, progress] : replica->leadership().progress)
     if (progress.counts && replica->core.votes(node) && std::max(progress.log_start, Offset{0}) >= start) ++have;
   return 2 * have > replica->core.voters().size();
 }
@@ -153,30 +93,46 @@ bool Cluster::start_committed(const PartitionId& partition, Offset start) const 
 std::vector<Member> Cluster::members() const {
   std::vector<Member> out{*member(self_.node)};
   for (const auto& [node, peer] : state_->peers.all())
-    if (peer.heard) out.push_back(*member(node));
+    if (auto reachable = member(node)) out.push_back(std::move(*reachable));
   std::sort(out.begin(), out.end(), [](const Member& a, const Member& b) { return a.node < b.node; });
   return out;
 }
 
 std::optional<Member> Cluster::member(NodeId node) const {
   if (node == self_.node) return Member{node, self_.client_host, self_.client_port};
-  if (!state_->peers.heard(node)) return std::nullopt;
+  if (!state_->peers.heard(node)) {
+    const auto detour = state_->detours.all().find(node);
+    return detour != state_->detours.all().end() ? std::optional(detour->second.member) : std::nullopt;
+  }
   const Introduction& known = state_->peers.all().at(node).known;
   return Member{node, known.client_host, known.client_port};
 }
 
 Leading Cluster::leading(const PartitionId& partition) const {
   const Replica* const replica = state_->replicas.find(partition);
-  if (replica == nullptr || !replica->core.leads()) return Leading::no;
+  if (replica == nullptr || !replica->core.leads() || state_->transfer.fences(partition)) return Leading::no;
   return replica->core.confirmed() ? Leading::yes : Leading::starting;
 }
 
 Leader Cluster::leader(const PartitionId& partition) const {
-  if (const Replica* const replica = state_->replicas.find(partition))
-    return {replica->core.leader().value_or(NodeId{-1}), replica->core.epoch()};
-  const auto found = state_->elsewhere.find(partition);
-  if (found == state_->elsewhere.end() || !state_->peers.heard(found->second.node)) return {};
-  return found->second;
+  Leader known;
+  if (const Replica* const replica = state_->replicas.find(partition)) {
+    known = {replica->core.leader().value_or(NodeId{-1}), replica->core.epoch()};
+  } else if (const auto found = state_->elsewhere.find(partition); found != state_->elsewhere.end()) {
+    if (state_->peers.heard(found->second.node)) known = found->second;
+  }
+  const auto reported = state_->detours.leader(partition);
+  return reported && reported->epoch >= known.epoch ? *reported : known;
+}
+
+ReachResponse Cluster::reach(NodeId asker, NodeId lost) {
+  ReachResponse out = state_->detours.asked(asker, lost);
+  if (!out.reachable) return out;
+  for (const auto& [id, replica] : state_->replicas.all())
+    if (replica->core.leader() == lost) out.leads.push_back({id, replica->core.epoch()});
+  for (const auto& [id, known] : state_->elsewhere)
+    if (known.node == lost) out.leads.push_back({id, known.epoch});
+  return out;
 }
 
 }  // namespace edgelog::broker::cluster

@@ -30,10 +30,11 @@ inline constexpr std::int32_t transaction_partitions = 8;  // fixed: it decides 
 struct ControllerSettings {
   std::int32_t default_partitions = 1;  // Kafka's num.partitions
   std::int32_t topics_max = 10'000;
-  std::int32_t partitions_max = 10'000;   // of all topics
-  std::int32_t offsets_partitions = 8;    // of __consumer_offsets; see README.md
-  std::int64_t producer_id_block = 1000;  // as Kafka
-  std::vector<NodeId> nodes = {};         // of the cluster; empty: this broker is alone
+  std::int32_t partitions_max = 10'000;        // of all topics
+  std::int32_t offsets_partitions = 8;         // of __consumer_offsets; see README.md
+  std::int64_t producer_id_block = 1000;       // as Kafka
+  std::vector<NodeId> nodes = {};              // of the cluster; empty: this broker is alone
+  std::function<bool(NodeId)> reachable = {};  // new partitions avoid the others; none: all are
 };
 
 struct Topic : TopicRecord::Value {
@@ -64,7 +65,7 @@ struct ConfigChange {
 
 class Controller {
  public:
-  explicit Controller(ControllerSettings settings) : settings_(settings) {}
+  explicit Controller(ControllerSettings settings) : settings_(std::move(settings)) {}
 
   // `fresh`: a random id for the topic. Errors as CreateTopics: 17, 36, 37, 38, 40, 44.
   MetadataDecision create(const NewTopic& wanted, const Uuid& fresh) const;

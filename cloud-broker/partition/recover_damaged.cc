@@ -6,9 +6,24 @@
 
 namespace edgelog::broker {
 
+// Damaged records do not take a replica's vote (common/raft, R7), as long as manifest, checkpoint and journal still
+// tell how far its log reached.
+void PartitionRecovery::keep_vote() {
+  if (evidence_.last_missing != 0 || evidence_.mixed || (!evidence_.checkpoint && creation(evidence_) == nullptr)) {
+    log_.vote_floor_ = {};
+    return;
+  }
+  if (log_.vote_ == observer || !before_.damage.empty() || before_.epochs.empty()) return;
+  Offset end = evidence_.checkpoint ? evidence_.checkpoint->end : Offset{0};
+  for (const JournalPiece& piece : evidence_.pieces) end = std::max(end, piece.end);
+  log_.vote_ = observer;
+  log_.vote_floor_ = {true, before_.epochs.back().epoch, std::max(end, before_.epochs.back().start)};
+}
+
 // What is damaged is refused as it is: nothing of it goes, and the journal's part of it is kept.
 Status PartitionRecovery::settle_damaged() {
   TRY(keep_evidence());
+  if (context_.config.replicated) keep_vote();
   std::erase_if(context_.doomed, [&](const auto& path) { return path.starts_with(log_.path() + "/"); });
   if (before_.segments.empty()) {
     log_.manifest_dirty_ = false;  // what is there is evidence

@@ -69,6 +69,7 @@ class PartitionRecovery {
   Status settle();
   bool lacks_a_round() const;
   Status settle_damaged();
+  void keep_vote();
   Status keep_evidence();
   bool trusted() const;
   Status trust();

@@ -12,6 +12,20 @@
 
 namespace edgelog::broker {
 
+namespace {
+// Whether other brokers vote in it. A broker that runs alone would overrule them.
+bool shared_with_others(const Partition& partition, NodeId self) {
+  if (!partition.damage().empty()) return false;  // it is not served
+  if (partition.vote() == observer) return true;
+  if (partition.epochs().empty()) return partition.term().value() >= 0;
+  return std::ranges::any_of(partition.epochs().back().voters, [self](NodeId voter) { return voter != self; });
+}
+
+constexpr const char* member_runs_alone =
+    "this data directory belongs to a member of a cluster, but `cluster` is not set. Set it as on the other brokers. "
+    "If their data is lost for good, run `edgelog-broker recover`";
+}  // namespace
+
 Result<disklog::Checkpoint> StoreState::read_checkpoint() {
   disklog::Checkpoint out;
   auto sealed = disklog::read_twins(disk_, disklog::SealedKind::checkpoint, disklog::checkpoint_slots);
@@ -47,7 +61,10 @@ Status StoreState::recover() {
   context.identity.epoch = LeaderEpoch{std::max(from->epoch.value(), found->last_epoch.value()) + 1};
   Unsynced unsynced;
   TRY(recover_partitions(*from, *found, unsynced));
+  if (context.config.inspect) return Ok{};
   for (auto& [id, partition] : partitions) {
+    if (!context.config.replicated && shared_with_others(*partition, context.identity.node))
+      return Error{Code::invalid, member_runs_alone};
     const LeaderEpoch latest = std::max(partition->log().term(), partition->log().position().epoch);
     if (latest >= context.identity.epoch) context.identity.epoch = LeaderEpoch{latest.value() + 1};
   }

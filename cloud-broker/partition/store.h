@@ -43,6 +43,8 @@ struct StoreConfig {
   // Elections, commits and truncations come from outside (Partition's calls for replication). Else every partition has
   // this node as its only voter: each start begins an epoch, and what is flushed is committed.
   bool replicated = false;
+  // Only to be looked at: opening does not count as a start. Nothing may be changed, and close() is not called.
+  bool inspect = false;
 };
 
 struct StoreIdentity {

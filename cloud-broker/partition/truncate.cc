@@ -12,7 +12,8 @@ namespace edgelog::broker {
 // `to.end` becomes the beginning of the batch that holds it.
 Result<disklog::Truncated> PartitionLog::plan_truncation(LogPosition to) {
   ASSERT(quiet() && !truncating());
-  ASSERT(to.end >= committed_ && to.end >= log_start_);  // what is committed is never truncated
+  const Error refused{Code::invalid, "refusing to truncate committed records"};  // S7
+  if (to.end < committed_ || to.end < log_start_) return refused;
   TRY(make_files());
   disklog::Truncated out;
   out.epoch = to.epoch;
@@ -47,7 +48,7 @@ Result<disklog::Truncated> PartitionLog::plan_truncation(LogPosition to) {
     if (walked->stop == disklog::WalkStop::bad)
       return Error{Code::corrupt, segment_path(segment.info) + ": " + walked->why};
   }
-  ASSERT(out.to >= committed_);
+  if (out.to < committed_) return refused;
   // Nothing of the closed segment is left: the one before it ends there already.
   if (out.closed == out.to) out.closed = Offset{-1};
   // Made now: when the change is durable, nothing may stand in its way.

@@ -27,6 +27,7 @@ class Replication : public ClusterView {
     // This broker's copy is of no use: others have compacted what it missed. It is to be deleted and made again.
     std::function<void(const PartitionId&)> old_copy;
     std::function<void(NodeId from, const TransactionMail&)> transactions;
+    std::function<std::string(const PartitionId&)> name;  // for operators, such as doors-3
     std::function<void()> turn_soon;
   };
 

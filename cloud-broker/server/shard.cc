@@ -193,6 +193,12 @@ Status Shard::join_cluster() {
     state.transactions->receive(from, mail);
     state.ports.turn_soon();
   };
+  events.name = [&state](const PartitionId& partition) -> std::string {
+    if (partition.topic == metadata_topic_id) return metadata_topic;
+    const Topic* const topic = state.controller.find(partition.topic);
+    return topic != nullptr ? topic->name + "-" + std::to_string(partition.index.value())
+                            : disklog::partition_name(partition);
+  };
   events.turn_soon = [&state] { state.ports.turn_soon(); };
   const PartitionId metadata = state.metadata->partition().id();
   state.forwarding.start(*state.ports.cluster, metadata,

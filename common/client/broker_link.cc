@@ -89,6 +89,11 @@ void BrokerLink::received(LinkId id, Bytes frame) {
   owner_.link_moved(*this);
 }
 
+void BrokerLink::receiving(LinkId) {
+  const Instant earliest = timer_.now() + options_.receiving_grace;
+  for (InFlight& call : in_flight_) call.deadline = std::max(call.deadline, earliest);
+}
+
 void BrokerLink::closed(LinkId id, const std::string& reason) {
   ASSERT(link() && *link() == id);  // C1
   state_ = Idle{};

@@ -29,6 +29,7 @@ struct LinkOptions {
   std::size_t waiting_max = 1024;          // requests that wait for a connection or a place
   std::size_t in_flight_max = 64;          // requests sent and unanswered
   std::size_t unsent_bytes_max = 8 << 20;  // beyond it requests wait
+  Duration receiving_grace{};              // no request times out this soon after a part of an answer arrived
 };
 
 // error: 0, or a Kafka code that stands for what happened to the request as a whole (network_exception,
@@ -84,6 +85,7 @@ class BrokerLink final : public LinkEvents {
 
   void opened(LinkId link) override;
   void received(LinkId link, Bytes frame) override;
+  void receiving(LinkId link) override;
   void closed(LinkId link, const std::string& reason) override;
 
  private:

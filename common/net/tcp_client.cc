@@ -114,6 +114,7 @@ bool TcpClient::State::read_once(const LinkPtr& link) {
     const auto used = take_frames(link, data);
     if (link->gone) return false;
     if (!used) return fail(link, "frame too long"), false;
+    if (*used < data.size()) link->events.receiving(link->id);
     if (*used == 0 && !whole.empty()) {
       link->pending = std::move(whole);
     } else {

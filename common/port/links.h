@@ -28,6 +28,8 @@ class LinkEvents {
   virtual void opened(LinkId link) = 0;
   // A frame without its length; valid during the call only.
   virtual void received(LinkId link, Bytes frame) = 0;
+  // More of a frame has arrived, but not all of it. Must not close the link.
+  virtual void receiving(LinkId /*link*/) {}
   // Once, for a link that could not be opened, was ended by the other side, or sent what is no frame. Not
   // after close().
   virtual void closed(LinkId link, const std::string& reason) = 0;

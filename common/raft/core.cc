@@ -75,11 +75,24 @@ void Core::send_to_all(const Message& message, Effects& out) const {
     if (voter != settings_.self) out.messages.push_back({voter, message});
 }
 
+// The time to allow for storing one vote, behind a sync that is running. Other disks may be slower than this one, so it
+// also grows with each election that ends without a leader.
+Duration Core::slack() const {
+  const std::int64_t backoff = ballots_ < 2 ? 0 : settings_.stagger.value() << std::min(ballots_ - 2, 5U);
+  return Duration{std::max(2 * pace_.sync.value(), backoff)};
+}
+
+bool Core::refutes(NodeId from, const Message& message) const {
+  if (message.kind != Kind::leads || observes()) return false;
+  return message.epoch > epoch_ ? message.position.end < committed_
+                                : message.epoch == epoch_ && leader().value_or(from) != from;
+}
+
 // Replicas stand one after the other, so that they do not split the votes.
 void Core::plan_to_stand(Instant now, Follower& follower) {
   follower.stand_at = never;
   if (follower.leader || observer_) return;
-  if (!votes(settings_.self)) follower.stand_at = now + settings_.election_timeout;
+  if (!votes(settings_.self)) follower.stand_at = now + election_timeout();
   if (!may_stand() || !hears_majority()) return;
   std::int64_t before = 0;
   for (const NodeId voter : voters_) {
@@ -87,7 +100,8 @@ void Core::plan_to_stand(Instant now, Follower& follower) {
     if (heard_.contains(voter) && voter != lost_leader_) ++before;
   }
   const Duration jitter{prng_.between(0, settings_.stagger.value() / 4)};
-  follower.stand_at = now + Duration{before * settings_.stagger.value() + (before > 0 ? jitter.value() : 0)};
+  follower.stand_at =
+      now + Duration{before * (settings_.stagger.value() + slack().value()) + (before > 0 ? jitter.value() : 0)};
 }
 
 // Follows in an epoch that is not older than its own.
@@ -97,7 +111,7 @@ void Core::adopt(Instant now, LeaderEpoch epoch, std::optional<NodeId> leader, E
   Follower follower{leader, never, {}};
   if (leader) {
     lost_leader_.reset();
-    refusals_ = 0;
+    refusals_ = ballots_ = 0;
     if (!heard_.contains(*leader)) follower.stand_at = now + settings_.resign_after;
   } else {
     plan_to_stand(now, follower);
@@ -128,6 +142,7 @@ void Core::peer_heard(Instant now, NodeId peer, Effects& out) {
 
 void Core::peer_lost(Instant now, NodeId peer, Effects& out) {
   heard_.erase(peer);
+  if (observer_) observer_->holdings.erase(peer);
   if (auto* leader = std::get_if<Leader>(&role_)) {
     if (!hears_majority() && leader->resign_at == never) leader->resign_at = now + settings_.resign_after;
   } else if (auto* follower = std::get_if<Follower>(&role_)) {
@@ -143,10 +158,11 @@ void Core::wake(Instant now, Effects& out) {
   if (observer_ && observer_->ask_at <= now) return ask(now, out);
   if (auto* follower = std::get_if<Follower>(&role_)) {
     if (follower->leader) return give_up(now, *follower->leader, out);
-    if (may_stand()) return ask_for_pre_votes(now, out);
+    if (may_stand() && !pace_.stalled) return ask_for_pre_votes(now, out);
     // Whoever leads answers such a pre-vote, and nobody grants it.
     for (const NodeId peer : heard_) out.messages.push_back({peer, {Kind::pre_vote, LeaderEpoch{-1}, {}, NodeId{-1}}});
     plan_to_stand(now, *follower);
+    if (pace_.stalled) follower->stand_at = now + settings_.election_timeout;
   } else if (std::holds_alternative<Candidate>(role_)) {
     out.role_changed = changes_voters();
     Follower again;
@@ -163,16 +179,17 @@ void Core::wake(Instant now, Effects& out) {
 // A pre-vote changes nothing at the voters, so a replica that returns does not depose a leader that works (KIP-996).
 void Core::ask_for_pre_votes(Instant now, Effects& out) {
   if (voters_.size() == 1) return stand(now, {}, out);
-  role_ = Candidate{true, {}, {settings_.self}, {}, now + settings_.election_timeout};
+  role_ = Candidate{true, {}, {settings_.self}, {}, now + election_timeout()};
   send_to_all(message(Kind::pre_vote, LeaderEpoch{epoch_.value() + 1}), out);
 }
 
 void Core::stand(Instant now, std::vector<NodeId> next_voters, Effects& out) {
   epoch_ = LeaderEpoch{epoch_.value() + 1};
   vote_ = {epoch_, settings_.self};
+  ++ballots_;
   out.vote = vote_;
   out.role_changed = true;
-  role_ = Candidate{false, std::move(next_voters), {settings_.self}, {}, now + settings_.election_timeout};
+  role_ = Candidate{false, std::move(next_voters), {settings_.self}, {}, now + election_timeout()};
   if (majority(1)) return win(out);
   send_to_all(message(Kind::vote, epoch_), out);
 }
@@ -203,6 +220,7 @@ void Core::win(Effects& out) {
   auto next = std::move(std::get<Candidate>(role_).next_voters);
   if (!next.empty()) voters_ = std::move(next);
   role_ = Leader{};
+  ballots_ = 0;
   out.marker = epoch_;
   out.role_changed = true;
   send_to_all(message(Kind::leads, epoch_), out);
@@ -226,19 +244,18 @@ void Core::receive(Instant now, NodeId from, const Message& message, Effects& ou
       return count_refused(now, from);
     case Kind::leads:
       if (message.epoch < epoch_) return refuse(from, out);
-      ASSERT(!(leads() && message.epoch == epoch_));  // T2: one leader in an epoch
+      if (leads() && message.epoch == epoch_) return;  // T2: refutes()
       if (message.epoch > epoch_ || leader() != from) adopt(now, message.epoch, from, out);
       return;
     case Kind::resigns:
       if (message.epoch != epoch_ || leader() != from) return;
       give_up(now, from, out);
-      if (message.successor == settings_.self && may_stand()) return stand(now, {}, out);
+      if (message.successor == settings_.self && may_stand() && !pace_.stalled) return stand(now, {}, out);
       // The successor is likely to win: give it the time.
-      if (heard_.contains(message.successor)) std::get<Follower>(role_).stand_at = now + settings_.election_timeout;
+      if (heard_.contains(message.successor)) std::get<Follower>(role_).stand_at = now + election_timeout();
       return;
-    case Kind::prefer:
-    case Kind::settled: return;
     case Kind::asks: return answer(from, message, out);
+    case Kind::lacks:
     case Kind::tells:
     case Kind::vouches: return learn(now, from, message, out);
   }
@@ -255,7 +272,11 @@ void Core::judge(Instant now, NodeId from, const Message& message, Effects& out)
   if (message.kind == Kind::pre_vote) {
     const auto led_by = leader();
     const bool content = led_by && (*led_by == settings_.self ? hears_majority() : heard_.contains(*led_by));
-    if (!complete || content || message.epoch <= epoch_) return refuse(from, out);
+    // Its own request for votes may still wait for the disk. A rival with no better log would only restart the
+    // election.
+    const auto* candidate = std::get_if<Candidate>(&role_);
+    const bool campaigns = candidate != nullptr && !candidate->pre_vote && message.position <= log_;
+    if (!complete || content || campaigns || message.epoch <= epoch_) return refuse(from, out);
     out.messages.push_back({from, this->message(Kind::pre_granted, message.epoch)});
     return;
   }
@@ -263,10 +284,11 @@ void Core::judge(Instant now, NodeId from, const Message& message, Effects& out)
   const bool free = vote_.epoch < message.epoch || vote_ == Vote{message.epoch, from};
   if (message.epoch < epoch_ || !complete || !free || leader()) return refuse(from, out);
   vote_ = {message.epoch, from};  // T3: one vote in an epoch
+  ++ballots_;
   out.vote = vote_;
   out.messages.push_back({from, this->message(Kind::granted, epoch_)});
   // It is likely to win: give it the time.
-  role_ = Follower{std::nullopt, now + settings_.election_timeout, {}};
+  role_ = Follower{std::nullopt, now + election_timeout(), {}};
 }
 
 void Core::appended(const Position& log) {
@@ -360,7 +382,7 @@ void Core::hand_over(Instant now, NodeId successor, Effects& out) {
   send_to_all(farewell, out);
   lost_leader_ = settings_.self;
   adopt(now, epoch_, std::nullopt, out);
-  std::get<Follower>(role_).stand_at = now + settings_.election_timeout;
+  std::get<Follower>(role_).stand_at = now + election_timeout();
 }
 
 }  // namespace edgelog::raft

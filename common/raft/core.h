@@ -39,6 +39,7 @@ struct Vote {
   bool operator==(const Vote&) const = default;
 };
 
+// The values are sent between brokers. 7 and 11 belong to the owner.
 enum class Kind : std::uint8_t {
   pre_vote,     // would you vote for me in this epoch?
   vote,         // vote for me
@@ -47,11 +48,10 @@ enum class Kind : std::uint8_t {
   refused,      // no; `epoch` is the answering replica's own
   leads,        // I lead in this epoch
   resigns,      // I stop leading; `successor` shall stand at once
-  prefer,       // to a leader's owner: let the first of the voters lead. No core sends or takes it
-  asks,         // of an observer: what do you know? Observers do not answer
+  asks = 8,     // of an observer: what do you know?
   tells,        // `epoch` is mine
   vouches,      // the same of a leader whose marker is committed: `position` is all that it has
-  settled,      // to the controller's owner: those vote who shall since change `nonce`. No core sends or takes it
+  lacks = 12,   // I observe too; `position` is what I have left
 };
 
 struct Message {
@@ -60,7 +60,7 @@ struct Message {
   Position position;                // of the sender's log
   NodeId successor{-1};             // of `resigns`
   std::uint64_t nonce = 0;          // of `asks` and its answers
-  std::vector<NodeId> voters = {};  // of `vouches`
+  std::vector<NodeId> voters = {};  // of claim(), and of the answers to `asks`
   bool operator==(const Message&) const = default;
 };
 
@@ -94,7 +94,21 @@ struct Saved {
   Offset committed;  // known to be committed
   // It may have voted and acknowledged what is not on its disk any more (R6).
   bool observes = false;
-  std::optional<Position> floor = {};  // of an observer that skips deleted records (R7)
+  std::optional<Position> floor = {};  // of an observer that still votes (R7)
+};
+
+// How this node's disk is doing. Each vote waits for it.
+struct Pace {
+  Duration sync{};       // of recent syncs
+  bool stalled = false;  // it does not stand for election
+};
+
+// A replica's log, as it was reported to an observer (R8).
+struct Holding {
+  LeaderEpoch epoch{-1};
+  Position log;
+  std::vector<NodeId> voters;
+  bool observes = false;
 };
 
 enum class Role : std::uint8_t { follower, candidate, leader };
@@ -126,8 +140,9 @@ struct Observer {
   };
   std::uint64_t nonce = 0;  // so that only answers count that were given since the start
   std::map<NodeId, Told> told;
+  std::map<NodeId, Holding> holdings;  // of reachable peers
   Instant ask_at{};
-  std::optional<Position> floor;  // R7: where its log ended before it skipped
+  std::optional<Position> floor;  // R7: nothing beyond it was committed with this replica's help
 };
 }  // namespace state
 
@@ -142,6 +157,9 @@ class Core {
   void wake(Instant now, Effects& out);  // deadline() has come
   // `never` while nothing is to be done: an idle partition costs nothing.
   Instant deadline() const;
+  void set_pace(const Pace& pace) { pace_ = pace; }
+  // Whether the message claims a leadership that contradicts T2 or T4.
+  bool refutes(NodeId from, const Message& message) const;
 
   // The log now ends here, in memory: after each append and each truncation, and after the marker.
   void appended(const Position& log);
@@ -165,13 +183,19 @@ class Core {
   void join(Effects& out);
   // For a leader: a fetch of a voter that observes. What it acknowledged before may be lost.
   void observed(NodeId from);
+  // It observes without a floor, and so has no vote.
+  bool lost_data() const { return observes() && !floor(); }
+  // For an observer: the input of salvage.h.
+  const std::map<NodeId, Holding>& holdings() const { return observer_->holdings; }
 
-  // ---- Followers that skip deleted records (observer.cc): R7.
+  // ---- Replicas that rebuild their log (observer.cc): R7.
   // The leader has deleted what follows this log. The owner stores floor() with the vote, and may then drop the log.
   void skip(Effects& out);
   // It observes, but has forgotten no vote: it still votes for candidates whose logs reach floor().
-  bool skips() const { return floor().has_value(); }
+  bool rebuilds() const { return floor().has_value(); }
   std::optional<Position> floor() const { return observer_ ? observer_->floor : std::nullopt; }
+  // The floor to store if the log is found damaged now; the core must then be replaced. None: it has no vote.
+  std::optional<Position> floor_after_damage() const;
 
   // ---- Change of voters (R5).
   // For a confirmed leader: stands in the next epoch, whose marker shall name these. They differ by one node. Does
@@ -200,7 +224,7 @@ class Core {
   // It leads, or has all that its leader has committed.
   bool caught_up() const;
   // What a leader says to those who do not vote and want to know.
-  Message claim() const { return message(Kind::leads, epoch_); }
+  Message claim() const { return {Kind::leads, epoch_, log_, NodeId{-1}, 0, voters_}; }
   // Of a leader: whether this follower has acknowledged in the leader's epoch, and up to where.
   std::optional<Offset> acknowledged(NodeId follower) const;
   // Of a leader: what all voters and copies have on disk, as far as they said so in its epoch.
@@ -233,7 +257,8 @@ class Core {
   Message message(Kind kind, LeaderEpoch epoch) const { return {kind, epoch, log_, NodeId{-1}}; }
   bool majority(std::size_t count) const { return 2 * count > voters_.size(); }
   bool hears_majority() const;
-  bool lost_data() const { return observes() && !skips(); }
+  Duration slack() const;
+  Duration election_timeout() const { return Duration{settings_.election_timeout.value() + 2 * slack().value()}; }
   bool may_stand() const { return !observer_ && votes(settings_.self); }
 
   const Settings settings_;
@@ -247,6 +272,8 @@ class Core {
   std::set<NodeId> heard_;             // of the other nodes
   std::optional<NodeId> lost_leader_;  // not waited for by those who stand behind it
   std::uint32_t refusals_ = 0;         // pre-votes in a row that failed
+  std::uint32_t ballots_ = 0;          // votes cast since it last knew a leader
+  Pace pace_;
   std::optional<state::Observer> observer_;
 };
 

@@ -162,6 +162,17 @@ void Group::skip(Replica& follower) {
   Effects effects;
   follower.core->skip(effects);
   perform(follower, effects);
+  drop_log(follower);
+}
+
+void Group::damage(Replica& replica) {
+  if (!replica.up || std::ranges::any_of(replicas_, &Replica::observes)) return;
+  replica.floor = replica.core->floor_after_damage();
+  replica.vote = {std::max(replica.vote.epoch, replica.core->log().epoch), NodeId{-1}};
+  drop_log(replica);
+}
+
+void Group::drop_log(Replica& follower) {
   crash(follower);
   follower.observes = true;
   follower.log.clear();
@@ -275,6 +286,7 @@ void Group::step() {
   if (prng_.chance(faults_.crashes_per_mille, 1000)) return crash(one);
   if (faults_.losses_per_mille > 0 && prng_.chance(faults_.losses_per_mille, 1000)) return lose_disk(one);
   if (faults_.changes_per_mille > 0 && prng_.chance(faults_.changes_per_mille, 1000)) return change_voters(one);
+  if (faults_.damage_per_mille > 0 && prng_.chance(faults_.damage_per_mille, 1000)) return damage(one);
   const std::uint64_t what = prng_.below(99);
   if (what < 35) return deliver();
   if (what < 60) return fetch(one);

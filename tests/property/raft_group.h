@@ -28,6 +28,7 @@ struct GroupFaults {
   bool ask_nobody = false;               // deliberately wrong: it votes when it has what its leader has
   std::uint32_t skips_percent = 0;       // of fetches from behind what is committed: the leader has deleted that
   bool forget_floors = false;            // deliberately wrong: after a crash, one that skips votes for any log
+  std::uint32_t damage_per_mille = 0;    // of events: a log turns out damaged while no other replica observes
 };
 
 class Group {
@@ -77,6 +78,8 @@ class Group {
   void deliver();
   void fetch(Replica& follower);
   void skip(Replica& follower);
+  void damage(Replica& replica);
+  void drop_log(Replica& follower);
   void flush(Replica& replica);
   void append(Replica& leader);
   void crash(Replica& replica);

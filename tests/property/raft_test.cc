@@ -28,7 +28,15 @@ TEST(RaftProperty, GroupsKeepWhatIsCommittedAndRecover) {
 
 TEST(RaftProperty, ReplicasThatLoseTheirDisksComeBack) {
   for (std::uint64_t seed = 0; seed < seeds(); ++seed) {
-    Group group(seed % 4 == 3 ? 5 : 3, seed, {.losses_per_mille = 5});
+    Group group(std::max<std::size_t>(3, 2 + seed % 4), seed, {.losses_per_mille = 5});
+    ASSERT_EQ(group.run(3000), "") << "seed " << seed;
+    ASSERT_EQ(group.settle(), "") << "seed " << seed;
+  }
+}
+
+TEST(RaftProperty, DamagedReplicasVoteWithoutLosingWhatIsCommitted) {
+  for (std::uint64_t seed = 0; seed < seeds(); ++seed) {
+    Group group(3, seed, {.damage_per_mille = 10});
     ASSERT_EQ(group.run(3000), "") << "seed " << seed;
     ASSERT_EQ(group.settle(), "") << "seed " << seed;
   }
@@ -67,6 +75,7 @@ std::uint64_t first_caught(const GroupFaults& faults) {
 TEST(RaftProperty, WrongVariantsAreCaught) {
   EXPECT_LT(first_caught({.count_old_epochs = true}), 2000U);
   EXPECT_LT(first_caught({.crashes_per_mille = 30, .idle_percent = 90, .drop_markers = true}), 2000U);
+  EXPECT_LT(first_caught({.forget_floors = true, .damage_per_mille = 10}), 2000U);
   EXPECT_LT(first_caught({.fetch_before_flush = true}), 2000U);
   EXPECT_LT(first_caught({.losses_per_mille = 5, .forget_losses = true}), 2000U);
   EXPECT_LT(first_caught({.changes_per_mille = 50, .change_early = true}), 2000U);

@@ -1,7 +1,7 @@
 #pragma once
 // A Kafka client's connections to all brokers, by the client that gateway and connectors use.
-#include <array>
 #include <memory>
+#include <vector>
 
 #include "common/client/broker_link.h"
 #include "common/wire/header.h"
@@ -12,8 +12,10 @@ namespace edgelog::sim::cluster {
 class Caller final : public client::LinkOwner {
  public:
   Caller(Events& events, Net& net, Prng& random)
-      : links_(net, outside), timer_(events, net, outside, [this] { tick(); }) {
-    for (int broker = 0; broker < brokers; ++broker)
+      : links_(net, outside),
+        timer_(events, net, outside, [this] { tick(); }),
+        to_(static_cast<std::size_t>(net.size())) {
+    for (int broker = 0; broker < net.size(); ++broker)
       to_[static_cast<std::size_t>(broker)] = std::make_unique<client::BrokerLink>(
           options_, links_, timer_, *this, Address{std::to_string(broker), kafka_port}, random.next());
   }
@@ -59,7 +61,7 @@ class Caller final : public client::LinkOwner {
   const client::LinkOptions options_{.client_id = "sim", .pause_min = milliseconds(10), .pause_max = milliseconds(200)};
   LinkPort links_;
   SimTimer timer_;
-  std::array<std::unique_ptr<client::BrokerLink>, brokers> to_;
+  std::vector<std::unique_ptr<client::BrokerLink>> to_;
 };
 
 }  // namespace edgelog::sim::cluster

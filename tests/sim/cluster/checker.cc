@@ -16,6 +16,8 @@ std::string name_of(const PartitionId& id) { return edgelog::broker::disklog::pa
 }  // namespace
 
 void Checker::observe(Node& node) {
+  expect(!node.cluster().contradicted(), Check::complete,
+         [&] { return fmt::format("a leader contradicts broker {}", node.id().value()); });
   for (Partition* const partition : node.shard().store().all()) {
     if (!partition->damage().empty()) {
       expect(node.machine() == flipped, Check::damage, [&] {
@@ -157,12 +159,15 @@ void Checker::judge_order() {
   }
 }
 
-std::string Checker::difference(std::array<std::unique_ptr<Node>, brokers>& nodes) const {
+std::string Checker::difference(const std::vector<std::unique_ptr<Node>>& nodes,
+                                const std::function<std::size_t(const PartitionId&)>& replicas) const {
+  std::map<PartitionId, std::size_t> found;
   for (const auto& node : nodes) {
     if (!node->running()) return "a broker is down";
     for (const auto& [id, log] : logs_) {
       const Partition* const partition = node->shard().store().find(id);
-      if (partition == nullptr) return fmt::format("broker {} lacks {}", node->id().value(), name_of(id));
+      if (partition == nullptr) continue;
+      ++found[id];
       if (partition->log_start() < log.start)
         return fmt::format("broker {}: {} starts at {}, not {}", node->id().value(), name_of(id),
                            partition->log_start().value(), log.start.value());
@@ -171,6 +176,8 @@ std::string Checker::difference(std::array<std::unique_ptr<Node>, brokers>& node
                            name_of(id), partition->end().value(), partition->committed().value(), log.end.value());
     }
   }
+  for (const auto& [id, log] : logs_)
+    if (found[id] != replicas(id)) return fmt::format("{} has {} replicas", name_of(id), found[id]);
   return {};
 }
 

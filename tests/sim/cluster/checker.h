@@ -49,7 +49,8 @@ class Checker {
   void judge_order();
   void judge_acknowledged();
   // Nothing where all replicas hold what is committed, and no more.
-  std::string difference(std::array<std::unique_ptr<Node>, brokers>& nodes) const;
+  std::string difference(const std::vector<std::unique_ptr<Node>>& nodes,
+                         const std::function<std::size_t(const PartitionId&)>& replicas) const;
 
   // `otherwise`: gives the text where it does not hold.
   template <class Otherwise>

@@ -60,7 +60,8 @@ void World::administer() {
 void World::make_topic(const std::string& name, int partitions, std::vector<Config> configs) {
   administering_ = true;
   wire::CreateTopicsRequest request;
-  request.topics.push_back({name, partitions, 3, {}, std::move(configs)});
+  request.topics.push_back(
+      {name, partitions, name == events_topic ? replicas_ : std::int16_t{3}, {}, std::move(configs)});
   admin_->call<wire::CreateTopicsResponse>(some_broker(), request, 7, patience,
                                            [this, name](const wire::CreateTopicsResponse* response) {
                                              administering_ = false;

@@ -34,7 +34,7 @@ void World::watch_skips(Node& node) {
     } else if (skipping_.insert(replica).second) {
       fault(Fault::skip);
       if (!weather(Fault::skip) || succession_) continue;
-      Node& victim = chance(1, 2) ? node : *nodes_[random_.below(brokers)];
+      Node& victim = chance(1, 2) ? node : *nodes_[random_.below(nodes_.size())];
       if (victim.running()) victim.die_within(random_.below(80) + 1);
     }
   }

@@ -9,7 +9,9 @@ void World::draw_weather() {
   flipping_ = some_broker();
   weather_[static_cast<std::size_t>(chance(1, 2) ? Fault::lost_disk : Fault::flipped_bit)] = false;
   // A partition on one broker does not survive the loss of a disk.
-  if (weather(Fault::move) && chance(1, 2))
+  if (replicas_ < 3) weather_[static_cast<std::size_t>(Fault::move)] = false;
+  if (replicas_ < 3 || net_.size() > 3) weather_[static_cast<std::size_t>(Fault::succession)] = false;
+  if (replicas_ == 1 || (weather(Fault::move) && chance(1, 2)))
     for (const Fault loss : {Fault::lost_disk, Fault::flipped_bit, Fault::old_disk})
       weather_[static_cast<std::size_t>(loss)] = false;
   else
@@ -40,7 +42,7 @@ void World::trouble() {
   if (!faulty_) return;
   events_.after(between(20, chance(1, 3) ? 4'000 : 700), [this] { trouble(); });
   if (chance(1, 10)) quiet_until_ = events_.now() + between(100, 5'000);
-  Node& node = *nodes_[random_.below(brokers)];
+  Node& node = *nodes_[random_.below(nodes_.size())];
   const auto kind = static_cast<Fault>(random_.below(fault_names.size()));
   if (succession_) return;
   if (weather(kind) && node.running() && !net_.paused(node.machine())) strike(kind, node);
@@ -51,8 +53,8 @@ void World::strike(Fault kind, Node& node) {
     case Fault::kill:
     case Fault::power_cut: fault(kind); return node.kill(kind == Fault::power_cut);
     case Fault::crash_within: fault(kind); return node.die_within(random_.below(60) + 1);
-    case Fault::two_lose_power: return lose_power(brokers - 1);
-    case Fault::all_lose_power: return lose_power(brokers);
+    case Fault::two_lose_power: return lose_power(2);
+    case Fault::all_lose_power: return lose_power(net_.size());
     case Fault::clean_stop:
       if (node.stopping()) return;
       fault(kind);
@@ -71,6 +73,10 @@ void World::strike(Fault kind, Node& node) {
     case Fault::old_disk:
     case Fault::flipped_bit: return damage_disk(kind, node);
     case Fault::succession: return begin_succession();
+    case Fault::slow_disk:
+    case Fault::hung_disk:
+    case Fault::slow_link: return slow_down(kind, node);
+    case Fault::rot:          // await_scrub()
     case Fault::at_election:  // elected()
     case Fault::move:         // move()
     case Fault::deletion:     // delete_records()
@@ -81,9 +87,9 @@ void World::strike(Fault kind, Node& node) {
 }
 
 void World::lose_power(int brokers_hit) {
-  fault(brokers_hit == brokers ? Fault::all_lose_power : Fault::two_lose_power);
+  fault(brokers_hit == net_.size() ? Fault::all_lose_power : Fault::two_lose_power);
   const int first = some_broker();
-  for (int i = 0; i < brokers_hit; ++i) nodes_[static_cast<std::size_t>((first + i) % brokers)]->kill(true);
+  for (int i = 0; i < brokers_hit; ++i) nodes_[static_cast<std::size_t>((first + i) % net_.size())]->kill(true);
 }
 
 void World::pause(Node& node) {
@@ -97,12 +103,25 @@ void World::pause(Node& node) {
   });
 }
 
+void World::slow_down(Fault kind, Node& node) {
+  fault(kind);
+  say("{} at broker {}", fault_names[static_cast<std::size_t>(kind)], node.id().value());
+  if (kind == Fault::slow_disk) node.weather.sync_delay = between(50, 500);
+  if (kind == Fault::hung_disk) node.weather.hung = true;
+  if (kind == Fault::slow_link) net_.bytes_per_second = random_.between(50'000, 500'000);
+  events_.after(between(500, 8'000), [this, &node] {
+    node.weather.sync_delay = {};
+    node.weather.hung = false;
+    net_.bytes_per_second = 0;
+  });
+}
+
 void World::cut_off(int broker, bool one_way) {
   if (!net_.whole()) return;
   fault(one_way ? Fault::cut_one_way : Fault::cut);
-  const int other = chance(1, 2) ? -1 : (broker + 1) % brokers;  // -1: from all
+  const int other = chance(1, 2) ? -1 : (broker + 1) % net_.size();  // -1: from all
   say("broker {} is cut off from {}{}", broker + 1, other + 1, one_way ? ", one way" : "");
-  for (int each = 0; each < brokers; ++each) {
+  for (int each = 0; each < net_.size(); ++each) {
     if (each == broker || (other >= 0 && each != other)) continue;
     net_.cut(broker, each);
     if (!one_way) net_.cut(each, broker);
@@ -144,7 +163,7 @@ void World::elected(Node& node) {
   if (faulty_ && succession_) return second_leads(node);
   if (!faulty_ || !weather(Fault::at_election) || !chance(1, 15)) return;
   fault(Fault::at_election);
-  Node& victim = chance(1, 2) ? node : *nodes_[random_.below(brokers)];
+  Node& victim = chance(1, 2) ? node : *nodes_[random_.below(nodes_.size())];
   if (chance(1, 2)) return victim.die_within(random_.below(12) + 1);
   events_.after(microseconds(random_.between(0, 5'000)), [&victim] { victim.kill(true); });
 }
@@ -153,9 +172,11 @@ void World::calm() {
   say("no more faults");
   faulty_ = false;
   end_succession();
+  net_.bytes_per_second = 0;
   net_.heal();
   for (auto& node : nodes_) {
-    node->weather.slow_syncs = false;
+    node->weather.slow_syncs = node->weather.hung = false;
+    node->weather.sync_delay = {};
     node->die_within(0);
     node->empty_disk();
     if (net_.paused(node->machine())) net_.resume(node->machine());

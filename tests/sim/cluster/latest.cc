@@ -41,7 +41,7 @@ Buffer World::next_latest(Producer& producer, Lane& lane) {
 
 void World::judge_latest(Node& node) {
   const auto topic = topics_.find(latest_topic);
-  if (topic == topics_.end()) return;
+  if (topic == topics_.end() || node.shard().store().find({topic->second, PartitionIndex{0}}) == nullptr) return;
   edgelog::broker::Partition& partition = *node.shard().store().find({topic->second, PartitionIndex{0}});
   std::map<std::string, std::optional<std::string>> has;
   for (Offset at = partition.log_start(); at < partition.committed();) {

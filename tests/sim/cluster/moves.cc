@@ -19,7 +19,8 @@ void World::move() {
   if (!topics_.contains(events_topic)) return;
   const std::string topic = chance(1, 4) ? offsets_topic : chance(1, 4) ? latest_topic : events_topic;
   const int partitions = topic == events_topic ? events_partitions : topic == latest_topic ? 1 : offsets_partitions;
-  std::vector<NodeId> replicas{NodeId{1}, NodeId{2}, NodeId{3}};
+  std::vector<NodeId> replicas;
+  for (const auto& node : nodes_) replicas.push_back(node->id());
   for (std::size_t i = replicas.size(); i > 1; --i) std::swap(replicas[i - 1], replicas[random_.below(i)]);
   replicas.resize(random_.below(brokers) + 1);
   const PartitionIndex index{static_cast<std::int32_t>(random_.below(static_cast<std::uint64_t>(partitions)))};

@@ -42,7 +42,7 @@ void Net::kill(int machine, bool silently) {
 }
 
 void Net::isolate(int broker) {
-  for (int other = 0; other < brokers; ++other) {
+  for (int other = 0; other < size_; ++other) {
     if (other == broker) continue;
     cut(broker, other);
     cut(other, broker);
@@ -155,6 +155,21 @@ void Net::take(std::uint64_t number, Buffer frame) {
   });
 }
 
+// Delays the next answer on a slow link, and reports each packet of it.
+void Net::trickle(std::uint64_t number, std::size_t bytes) {
+  constexpr std::int64_t packet = 1'500;
+  Connection& connection = *find(number);
+  if (bytes_per_second == 0 || connection.from == outside) return;
+  for (std::size_t sent = packet; sent < bytes; sent += packet) {
+    Instant& latest = connection.latest[back];
+    latest = std::max(latest, events_.now()) + microseconds(packet * 1'000'000 / bytes_per_second);
+    run_on(connection.from, latest, [this, number] {
+      const Connection* const to = find(number);
+      if (to != nullptr && to->dialer_open) to->events->receiving(LinkId{number});
+    });
+  }
+}
+
 void Net::reply(ConnectionId id, Ticket ticket, std::optional<Buffer> frame) {
   const std::uint64_t number = id.value();
   Connection* const connection = find(number);
@@ -164,6 +179,7 @@ void Net::reply(ConnectionId id, Ticket ticket, std::optional<Buffer> frame) {
     auto next = connection->answers.extract(connection->answers.begin());
     ++connection->answered;
     if (!next.mapped()) continue;
+    trickle(number, next.mapped()->size());
     transmit(number, back, [this, number, answer = std::move(*next.mapped())] {
       const Connection* const known = find(number);
       if (known == nullptr) return;

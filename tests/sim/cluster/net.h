@@ -15,13 +15,15 @@
 
 namespace edgelog::sim::cluster {
 
-inline constexpr int brokers = 3, outside = 3, machines = 4;  // `outside`: where clients are
+inline constexpr int brokers = 3;                // unless a Net has another size
+inline constexpr int outside = 4, machines = 5;  // `outside`: where clients are
 
 class ServerPort;
 
 class Net {
  public:
-  Net(Events& events, Prng& random) : events_(events), random_(random) {}
+  Net(Events& events, Prng& random, int size = brokers) : events_(events), random_(random), size_(size) {}
+  int size() const { return size_; }  // in brokers
 
   // ---- Machines
   // Does it then, unless the process of today is gone; after the pause, where the process is stopped.
@@ -39,6 +41,7 @@ class Net {
   void isolate(int broker);  // from the other brokers, not from clients
   void heal();
   bool whole() const;
+  std::int64_t bytes_per_second = 0;  // of answers between brokers, on each connection; 0: unlimited
 
   // ---- Connections
   void listen(int machine, std::uint16_t port, ServerPort& server) { servers_[{machine, port}] = &server; }
@@ -76,6 +79,7 @@ class Net {
 
   static std::size_t at(int machine) { return static_cast<std::size_t>(machine); }
   void transmit(std::uint64_t number, Direction direction, Events::Action arrive);
+  void trickle(std::uint64_t number, std::size_t bytes);
   void accept(std::uint64_t number);
   void take(std::uint64_t number, Buffer frame);
   void end(std::uint64_t number, Direction to, const std::string& why);
@@ -84,6 +88,7 @@ class Net {
 
   Events& events_;
   Prng& random_;
+  int size_;
   std::array<Machine, machines> machines_;
   std::array<std::array<bool, machines>, machines> cut_{};
   std::vector<Stalled> stalled_;

@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/node.h"
 
+#include "cloud-broker/log/sealed.h"
 #include "cloud-broker/server/handlers/table.h"
 
 namespace edgelog::sim::cluster {
@@ -36,6 +37,15 @@ Node::Node(int machine, Events& events, Net& net, Prng& random, Told told)
 void Node::lose_disk() {
   old_disk_ = std::exchange(disk_, std::make_unique<testing::SimDisk>());
   watch_disk();
+}
+
+void Node::back_up() {
+  old_disk_ = std::make_unique<testing::SimDisk>();
+  for (const std::string& path : disk_->files()) {
+    for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
+      ASSERT(old_disk_->make_directory(path.substr(0, slash)));
+    old_disk_->close(*shard::disklog::write_file(*old_disk_, path, *disk_->contents(path)));
+  }
 }
 
 bool Node::return_disk() {
@@ -83,12 +93,12 @@ void Node::start() {
   clients_.accepts = true;
   syncing_ = 0;
   shard::cluster::Self self;
-  self.cluster_id = "simulated-cluster-0000";
+  self.cluster_id = cluster_id;
   self.node = id();
   self.client_host = std::to_string(machine_);
   self.client_port = kafka_port;
   self.secret = "not a secret";
-  for (int other = 0; other < brokers; ++other)
+  for (int other = 0; other < net_.size(); ++other)
     if (other != machine_) self.peers[NodeId{other + 1}] = {std::to_string(other), peer_port};
   self.fresh_nonce = [this] {
     Uuid nonce;
@@ -112,7 +122,8 @@ void Node::start() {
   settings.auto_create_topics = false;
   settings.controller.offsets_partitions = 2;
   settings.controller.producer_id_block = 3;
-  for (int each = 0; each < brokers; ++each) settings.controller.nodes.emplace_back(each + 1);
+  for (int each = 0; each < net_.size(); ++each) settings.controller.nodes.emplace_back(each + 1);
+  settings.controller.reachable = [this](NodeId node) { return cluster_->member(node).has_value(); };
   shard::StoreConfig store;
   store.cluster_id = cluster_->id();
   store.journal_file_bytes = 64 << 10;
@@ -152,13 +163,17 @@ void Node::tend_disk() {
     ++syncing_;
     const bool slow = weather.slow_syncs && random_.chance(1, 20);
     const std::int64_t most = slow ? 400'000'000 : weather.sync_max.value();
-    net_.run_on(machine_, events_.now() + nanoseconds(random_.between(20'000, most)), [this] {
-      if (dying_) return;
-      --syncing_;
-      disk_->complete();
-      tend_disk();
-    });
+    const Duration takes = nanoseconds(random_.between(20'000, most));
+    net_.run_on(machine_, events_.now() + weather.sync_delay + takes, [this] { end_sync(); });
   }
+}
+
+void Node::end_sync() {
+  if (dying_) return;
+  if (weather.hung) return net_.run_on(machine_, events_.now() + milliseconds(100), [this] { end_sync(); });
+  --syncing_;
+  disk_->complete();
+  tend_disk();
 }
 
 // Only a disk that fails or is full may end the process.

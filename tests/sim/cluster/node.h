@@ -42,6 +42,8 @@ class SimTimer final : public Timer {
 
 struct NodeWeather {
   Duration sync_max = milliseconds(2);
+  Duration sync_delay{};                // added to every sync
+  bool hung = false;                    // no sync ends
   Duration turn_max = microseconds(5);  // until the process deals with what came
   bool slow_syncs = false;
   testing::Survival survival = testing::Survival::nothing;
@@ -61,6 +63,8 @@ class Node {
   void kill(bool power);
   void stop();       // as after a SIGTERM
   void lose_disk();  // while it is dead
+  void back_up();    // while it is dead; return_disk() restores it
+  testing::SimDisk& disk() { return *disk_; }
   bool has_old_disk() const { return old_disk_ != nullptr; }
   bool return_disk();  // the one that it lost, as it was then
   bool flip_bit();     // of what some partition holds; false: none holds anything
@@ -79,6 +83,7 @@ class Node {
   edgelog::broker::Shard& shard() { return *shard_; }
   edgelog::broker::cluster::Cluster& cluster() { return *cluster_; }
   NodeWeather weather;
+  std::string cluster_id = "simulated-cluster-0000";  // as derived from its settings
   // Up to where the checker has seen what this process takes for committed.
   std::map<PartitionId, Offset> seen;
 
@@ -90,6 +95,7 @@ class Node {
   void turn_soon();
   void turn();
   void tend_disk();
+  void end_sync();
   void watch_disk();
   void die(bool power);
   void die_soon(bool power);

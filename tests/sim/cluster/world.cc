@@ -5,10 +5,16 @@
 
 namespace edgelog::sim::cluster {
 
-World::World(std::uint64_t seed, Trace& trace) : random_(seed), trace_(trace) {
+// Any 28 seeds in a row have every combination of three or four brokers with one, two or three replicas.
+World::World(std::uint64_t seed, Trace& trace)
+    : random_(seed),
+      trace_(trace),
+      net_(events_, random_, seed % 4 == 3 ? 4 : 3),
+      replicas_(static_cast<std::int16_t>(std::min<std::uint64_t>(seed % 7 + 1, 3))),
+      nodes_(static_cast<std::size_t>(net_.size())) {
   net_.start(outside);
   checker_.elected = [this](Node& node) { elected(node); };
-  for (int i = 0; i < brokers; ++i) {
+  for (int i = 0; i < net_.size(); ++i) {
     nodes_[static_cast<std::size_t>(i)] =
         std::make_unique<Node>(i, events_, net_, random_,
                                Node::Told{[this](Node& node) {
@@ -40,10 +46,30 @@ bool World::pass_until(Duration most, const std::function<bool()>& done) {
 }
 
 bool World::all_vote() const {
-  return std::all_of(nodes_.begin(), nodes_.end(), [](const auto& node) {
+  return std::all_of(nodes_.begin(), nodes_.end(), [this](const auto& node) {
     return node->running() && !node->stopping() && node->cluster().trouble().empty() && !node->cluster().observes() &&
-           node->cluster().members().size() == brokers;
+           node->cluster().members().size() == nodes_.size();
   });
+}
+
+// Afterwards no damage may be left to find, and any broker may die.
+void World::await_scrub() {
+  fault(Fault::rot);
+  quiet_until_ = never;
+  pass(seconds(5));  // a pass that is under way may have missed the last flip
+  Node& node = *nodes_[static_cast<std::size_t>(flipping_)];
+  const auto passes = [&] { return node.running() ? node.cluster().metrics().scrub_passes.value() : 0; };
+  const auto before = passes();
+  checker_.expect(pass_until(seconds(120), [&] { return passes() > before && all_vote(); }), Check::progress,
+                  [] { return "the scrub does not repair the damage"; });
+  checker_.flipped = -1;
+  node.seen.clear();  // the checker reads everything again
+  quiet_until_ = events_.now();
+}
+
+std::size_t World::replicas_of(const PartitionId& partition) const {
+  if (partition.topic == edgelog::broker::metadata_topic_id) return nodes_.size();
+  return partition.topic == topics_.at(events_topic) ? static_cast<std::size_t>(replicas_) : 3;
 }
 
 // One stays dead: everything that was sent must arrive all the same.
@@ -51,8 +77,8 @@ void World::two_of_three() {
   checker_.expect(pass_until(seconds(30), [this] { return all_vote(); }), Check::progress,
                   [] { return "a broker does not return, or does not vote again"; });
   if (weather(Fault::move)) move_back();
-  const bool flipped = faults_[static_cast<std::size_t>(Fault::flipped_bit)] > 0;
-  resting_ = flipped ? flipping_ : some_broker();
+  if (checker_.flipped >= 0 && weather(Fault::rot)) await_scrub();
+  resting_ = checker_.flipped >= 0 ? flipping_ : some_broker();
   Node& dead = *nodes_[static_cast<std::size_t>(resting_)];
   dead.kill(true);
   say("broker {} stays dead", dead.id().value());
@@ -65,15 +91,16 @@ void World::two_of_three() {
   };
   checker_.expect(pass_until(seconds(20), committed), Check::progress, [] { return "no offset can be committed"; });
   ending_ = true;
+  if (replicas_ < 3) dead.start();  // its partitions need it
   checker_.expect(pass_until(seconds(20), [this] { return drained(); }), Check::progress,
                   [] { return "not all that was sent arrives"; });
-  dead.start();
+  if (replicas_ == 3) dead.start();
 }
 
 void World::all_three() {
   std::string difference;
   const bool equal = pass_until(seconds(20), [&] {
-    difference = checker_.difference(nodes_);
+    difference = checker_.difference(nodes_, [this](const PartitionId& id) { return replicas_of(id); });
     return difference.empty();
   });
   checker_.expect(equal, Check::equal, [&] { return difference; });

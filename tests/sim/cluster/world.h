@@ -1,5 +1,5 @@
 #pragma once
-// Three whole brokers, their disks and the ways between them, and clients. See tests/sim/README.md, "Cluster".
+// Three or four whole brokers, their disks and the ways between them, and clients. See tests/sim/README.md, "Cluster".
 #include <fmt/format.h>
 
 #include <array>
@@ -37,9 +37,13 @@ enum class Fault : unsigned char {
   move,
   succession,
   deletion,
-  skip
+  skip,
+  slow_disk,
+  hung_disk,
+  rot,
+  slow_link
 };
-inline constexpr std::array<std::string_view, 21> fault_names{"kill",
+inline constexpr std::array<std::string_view, 25> fault_names{"kill",
                                                               "power cut",
                                                               "crash between two effects",
                                                               "power cut of two",
@@ -59,7 +63,11 @@ inline constexpr std::array<std::string_view, 21> fault_names{"kill",
                                                               "partition moved",
                                                               "three leaders in succession",
                                                               "records deleted",
-                                                              "follower behind log start"};
+                                                              "follower behind log start",
+                                                              "slow disk",
+                                                              "hung disk",
+                                                              "rot left to the scrub",
+                                                              "slow link"};
 
 inline constexpr Duration patience = seconds(3);                                 // of clients, for an answer
 inline constexpr const char *events_topic = "events", *latest_topic = "latest";  // the second is compacted
@@ -112,7 +120,7 @@ class World {
   Duration between(std::int64_t low_ms, std::int64_t high_ms) {
     return microseconds(random_.between(low_ms * 1000, high_ms * 1000));
   }
-  int some_broker() { return static_cast<int>(random_.below(brokers)); }
+  int some_broker() { return static_cast<int>(random_.below(nodes_.size())); }
   void fault(Fault kind) { ++faults_[static_cast<std::size_t>(kind)]; }
 
   bool weather(Fault kind) const { return weather_[static_cast<std::size_t>(kind)]; }
@@ -123,6 +131,7 @@ class World {
   void strike(Fault kind, Node& node);
   void lose_power(int brokers_hit);
   void pause(Node& node);
+  void slow_down(Fault kind, Node& node);
   void cut_off(int broker, bool one_way);
   void damage_disk(Fault kind, Node& node);
   void elected(Node& node);
@@ -145,6 +154,8 @@ class World {
   bool pass_until(Duration most, const std::function<bool()>& done);
   // All run, and none copies what it lost. Whether a disk is an old one the others tell, so all must have met.
   bool all_vote() const;
+  void await_scrub();
+  std::size_t replicas_of(const PartitionId& partition) const;
   void two_of_three();
   void all_three();
   void explain();  // where each replica stands
@@ -185,9 +196,10 @@ class World {
   Prng random_;
   Trace& trace_;
   Events events_;
-  Net net_{events_, random_};
+  Net net_;
+  std::int16_t replicas_;  // of the topic `events`
   Checker checker_;
-  std::array<std::unique_ptr<Node>, brokers> nodes_;
+  std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Committer>> committers_;
   std::unique_ptr<Caller> admin_, mover_;

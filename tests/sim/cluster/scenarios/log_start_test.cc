@@ -24,6 +24,7 @@ TEST_F(LogStart, DeletedRecordsDoNotReturnWithALeaderThatMissedTheDeletion) {
   ASSERT_EQ(delete_before(Offset{7}), ErrorCode::none);
   first->kill(true);
   third->kill(true);
+  second->weather.turn_max = milliseconds(10);  // it stands when `third` has connected too, and can answer
   second->start();
   third->start();
   cluster.pass(seconds(5));

@@ -15,8 +15,8 @@ class OnePartition : public ::testing::Test {
   static constexpr int record_bytes = 10'000;  // two fill a segment
 
   // `first` leads.
-  void create(const std::string& retention_ms = "-1") {
-    cluster.create_topic(topic, 1, {{"segment.bytes", "25000"}, {"retention.ms", retention_ms}});
+  void create(const std::string& retention_ms = "-1", std::int16_t replicas = brokers) {
+    cluster.create_topic(topic, 1, {{"segment.bytes", "25000"}, {"retention.ms", retention_ms}}, replicas);
     cluster.pass(seconds(15));  // until the preferred replica leads
     const auto described = describe(cluster.at(0));
     id = {described.topic_id, PartitionIndex{0}};
@@ -48,6 +48,26 @@ class OnePartition : public ::testing::Test {
     testing::BatchSpec spec;
     spec.value_bytes = record_bytes;
     for (int i = 0; i < records; ++i) ASSERT_EQ(produce(spec).error_code, wire::ErrorCode::none);
+  }
+  static void replace_disk(Node* node) {
+    node->kill(false);
+    node->lose_disk();
+    node->start();
+  }
+  static ::testing::AssertionResult complains(Node* node, std::string_view about) {
+    const std::string trouble = node->cluster().trouble();
+    return ::testing::AssertionResult(trouble.find(about) != std::string::npos) << trouble;
+  }
+  // Each of them is ready, votes, and can read so many committed records.
+  void expect_whole(std::initializer_list<Node*> nodes, std::int64_t records) {
+    cluster.pass(seconds(2));
+    for (Node* const node : nodes) {
+      ASSERT_EQ(node->cluster().trouble(), "") << "broker " << node->id().value();
+      EXPECT_FALSE(node->cluster().observes());
+      ASSERT_EQ(log(node).committed().value(), records);
+      for (std::int64_t at = 0; at < records; ++at)
+        ASSERT_FALSE(log(node).read(Offset{at}, 1, true, Offset{records}).batches.empty()) << at;
+    }
   }
   wire::ErrorCode delete_before(Offset start) {
     wire::DeleteRecordsRequest request;

@@ -44,7 +44,7 @@ TEST(Restore, AFullDiskIsNotTriedWithoutAPause) {
   ASSERT_TRUE(empty.cluster().observes());
   const std::uint64_t full = cluster.net().messages;
   cluster.pass(seconds(10));
-  EXPECT_LT(cluster.net().messages - full, quiet + 200);
+  EXPECT_LT(cluster.net().messages - full, quiet + 300);  // reports of lag, and one attempt a second
 
   empty.empty_disk();
   cluster.pass(seconds(10));

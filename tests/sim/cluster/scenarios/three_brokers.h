@@ -28,11 +28,12 @@ class ThreeBrokers {
     while (events_.step(until)) {
     }
   }
-  // One replica on each broker; they lead in turn.
+  // The brokers lead in turn.
   void create_topic(const std::string& name, int partitions,
-                    std::vector<wire::CreateTopicsRequest::Topic::Config> configs = {}) {
+                    std::vector<wire::CreateTopicsRequest::Topic::Config> configs = {},
+                    std::int16_t replicas = brokers) {
     wire::CreateTopicsRequest request;
-    request.topics.push_back({name, partitions, brokers, {}, std::move(configs)});
+    request.topics.push_back({name, partitions, replicas, {}, std::move(configs)});
     auto error = wire::ErrorCode::unknown_server_error;
     client_->call<wire::CreateTopicsResponse>(0, request, 7, seconds(3), [&](const auto* response) {
       if (response != nullptr) error = response->topics.at(0).error_code;

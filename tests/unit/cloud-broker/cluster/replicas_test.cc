@@ -54,13 +54,13 @@ TEST(Replicas, AnObserverIsStillBeingTruncated) {
                     {[](NodeId, const VotesRequest&) {}, [](std::span<Partition* const>) {},
                      [](const PartitionId&, Replica&) {}, [] {}});
   replicas.open(world.now, partition, three);
-  replicas.find(partition.id())->truncating = true;
+  replicas.find(partition.id())->begin_truncation();
   world.store->truncate(partition.id(), {LeaderEpoch{1}, Offset{2}},
                         [&] { replicas.truncated(*replicas.find(partition.id())); });
   replicas.observe(world.now, partition.id());
-  EXPECT_TRUE(replicas.find(partition.id())->truncating);
+  EXPECT_TRUE(replicas.find(partition.id())->truncating());
   world.commit();
-  EXPECT_FALSE(replicas.find(partition.id())->truncating);
+  EXPECT_FALSE(replicas.find(partition.id())->truncating());
   EXPECT_EQ(replicas.find(partition.id())->core.log().end, Offset{2});
 }
 
@@ -81,7 +81,7 @@ TEST(Replicas, WhoIsElectedWhileItWaitsToBeTruncatedTakesNoWrites) {
   Replica& replica = *replicas.find(partition.id());
 
   EXPECT_EQ(world.append(partition, {}).error, 0);
-  replica.truncating = true;
+  replica.begin_truncation();
   world.store->truncate(partition.id(), {LeaderEpoch{1}, Offset{2}}, [&] { replicas.truncated(replica); });
   replicas.heard(world.now, NodeId{2});
   replicas.wake(world.now);

@@ -1,0 +1,121 @@
+#include "cloud-broker/adapters/cluster_recover.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cloud-broker/cluster/proof.h"
+#include "cloud-broker/cluster/salvager.h"
+#include "cloud-broker/cluster/survivor.h"
+#include "common/io/loop.h"
+#include "common/io/posix_disk.h"
+
+namespace edgelog::broker {
+
+namespace {
+
+constexpr const char* recovery_choices = R"(
+Nothing was changed. A single lost broker needs no recovery: start it with an empty directory.
+Otherwise choose:
+
+  recover together   On each broker that lost data or was restored from a backup. Once all brokers
+                     run, each partition continues from its best replica.
+                     Lost: records, offsets and topics that none of the brokers has any more.
+  recover alone      On the last broker, if the others cannot be started. It continues by itself.
+                     Lost: everything that is not listed above, even if it was acknowledged.
+)";
+
+constexpr const char* recovered_together = R"(
+Once all brokers run, each partition continues from its best replica. The log names the offsets.
+Lost: records, offsets and topics that none of the brokers has any more, even if they were acknowledged.
+Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
+)";
+
+constexpr const char* recovered_alone = R"(
+This broker now continues by itself, as a new cluster that the old members refuse.
+Lost: everything that is not listed above, even if it was acknowledged.
+Next: start it, and restart the clients. Other brokers join it with empty data directories.
+)";
+
+Status check_owner(const std::string& directory) {
+  struct stat about{};
+  if (stat(directory.c_str(), &about) != 0)
+    return Error{Code::not_found, "no such directory; name the broker's with --config or --data"};
+  if (geteuid() != 0 || about.st_uid == 0) return Ok{};
+  return Error{Code::invalid,
+               fmt::format("the broker could not open files that root creates; use sudo -u '#{}'", about.st_uid)};
+}
+
+std::string holding_text(const cluster::SurvivingPartition& partition) {
+  using State = cluster::SurvivingPartition::State;
+  if (partition.state == State::absent) return "NOTHING: not on this broker";
+  if (partition.state == State::damaged) return "NOTHING: damaged";
+  const std::string records = partition.start == partition.end
+                                  ? "no records"
+                                  : fmt::format("offsets {} to {}", partition.start.value(), partition.end.value() - 1);
+  return partition.state == State::whole ? records : records + " (an old or unfinished copy)";
+}
+
+Status print_holdings(Store& store) {
+  auto partitions = cluster::surviving_partitions(store);
+  if (!partitions) return std::move(partitions).error();
+  fmt::print("Broker {} of cluster {} holds:\n", store.identity().node.value(), store.identity().cluster_id);
+  for (const auto& each : *partitions) fmt::print("  {:<32} {}\n", each.name, holding_text(each));
+  return Ok{};
+}
+
+Result<std::unique_ptr<Store>> open_stopped(port::Disk& disk, NodeId node, bool inspect) {
+  // Opening a store would create one.
+  const auto meta = disk.open(disklog::meta_file, port::OpenMode::existing);
+  if (!meta) return meta.error().code == Code::not_found ? Error{Code::not_found, "it holds no data"} : meta.error();
+  disk.close(*meta);
+  StoreConfig config;
+  config.node = node;
+  config.replicated = true;
+  config.inspect = inspect;
+  auto store = Store::open(disk, config, {}, io::boottime_now());
+  if (!store && store.error().code == Code::locked) return Error{Code::locked, "a broker is using it; stop that first"};
+  return store;
+}
+
+Status recover_alone(io::Loop& loop, port::Disk& disk, Store& store) {
+  const std::string id =
+      cluster::derive_cluster_id(disklog::hex(store.identity().directory), std::to_string(io::wall_now().value()));
+  TRY(cluster::continue_alone(store, disk, id));
+  std::optional<Status> closed;
+  store.close([&closed](Status status) { closed = std::move(status); });
+  while (!closed && !store.failed()) loop.run_one();
+  if (!closed) return Error{Code::io, "the disk failed; repair it and repeat the command"};
+  if (*closed) fmt::print("{}", recovered_alone);
+  return *closed;
+}
+
+}  // namespace
+
+std::optional<Recovery> take_recovery(std::vector<const char*>& arguments) {
+  const auto take = [&arguments](std::string_view word) {
+    const bool found = arguments.size() > 1 && arguments[1] == word;
+    if (found) arguments.erase(arguments.begin() + 1);
+    return found;
+  };
+  if (!take("recover")) return std::nullopt;
+  if (take("together")) return Recovery::together;
+  return take("alone") ? Recovery::alone : Recovery::show;
+}
+
+Status recover(Recovery how, const std::string& directory, NodeId node) {
+  TRY(check_owner(directory));
+  io::Loop loop;
+  auto disk = io::PosixDisk::open(directory, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
+  if (!disk) return std::move(disk).error();
+  auto store = open_stopped(**disk, node, how != Recovery::alone);
+  if (!store && store.error().code != Code::not_found) return std::move(store).error();
+  const Status listed = store ? print_holdings(**store) : Status(store.error());
+  if (how == Recovery::alone) return listed ? recover_alone(loop, **disk, **store) : listed;
+  if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
+  if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
+  fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);
+  return Ok{};
+}
+
+}  // namespace edgelog::broker

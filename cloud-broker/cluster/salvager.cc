@@ -1,0 +1,72 @@
+#include "cloud-broker/cluster/salvager.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cloud-broker/cluster/restorer.h"
+#include "cloud-broker/log/sealed.h"
+#include "cloud-broker/partition/partition_log.h"
+#include "common/base/log.h"
+
+namespace edgelog::broker::cluster {
+
+namespace {
+constexpr std::string_view consent_file = "recovering";
+constexpr Duration salvage_interval = milliseconds(500);
+}  // namespace
+
+Status consent_to_loss(port::Disk& disk) {
+  auto file = disk.open(consent_file, port::OpenMode::fresh);
+  if (!file) return std::move(file).error();
+  disk.close(*file);
+  return disk.sync_now({std::string(consent_file)}, {""});
+}
+
+Salvager::Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name)
+    : replicas_(replicas),
+      assignments_(assignments),
+      disk_(disk),
+      name_(std::move(name)),
+      consented_(static_cast<bool>(disklog::read_file(disk, consent_file, 1))) {}
+
+void Salvager::tick(Instant now, bool knows_topics) {
+  if (now < tick_at_) return;
+  tick_at_ = now + salvage_interval;
+  stranded_.clear();
+  const std::vector<PartitionId> observers(replicas_.observers().begin(), replicas_.observers().end());
+  for (const PartitionId& id : observers) consider(now, *replicas_.find(id), knows_topics);
+  const auto recovered = [](const auto& each) { return !each.second->observes() && each.second->core.leader(); };
+  if (consented_ && knows_topics && std::ranges::all_of(replicas_.all(), recovered)) withdraw_consent();
+}
+
+void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
+  const raft::Core& core = replica.core;
+  if (!core.lost_data() || core.informed() || replica.truncating()) return;
+  Partition& partition = *replica.partition;
+  auto holdings = core.holdings();
+  holdings[replicas_.self()] = {core.epoch(), position_of(partition), core.voters(), true};
+  const auto outcome = raft::salvage(replicas_.self(), holdings, core.copies());
+  if (!outcome) return;
+  if (!consented_) {
+    if (assignments_.moves(partition.id())) return;  // the voters may be others by now
+    if (!outcome->lossless) return stranded_.push_back(partition.id());
+    if (outcome->voters.size() != 2 || !knows_topics) return;  // more voters elect a leader without this one
+  }
+  // An unfinished copy has not received the producers of deleted records, and nobody else has them.
+  if (!outcome->floor && lacks_snapshot(partition) && !partition.log().write_ending()) return;
+  if (!outcome->lossless)
+    LOG(warning, "{}: continuing from the best replica, which ends at offset {}; any later records are lost",
+        name_(partition.id()), outcome->floor.value_or(core.log()).end.value());
+  replicas_.salvage(now, partition.id(), *outcome);
+}
+
+void Salvager::withdraw_consent() {
+  if (!disk_.remove(consent_file)) return;
+  consented_ = false;
+  LOG(info, "the recovery is complete");
+  disk_.sync({}, {""}, port::Urgency::background, [](const Status& synced) {
+    if (!synced) LOG(warning, "the end of the recovery cannot be stored: {}", synced.error().what);
+  });
+}
+
+}  // namespace edgelog::broker::cluster

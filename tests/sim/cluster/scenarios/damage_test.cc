@@ -1,0 +1,89 @@
+// Disks that change what they hold.
+#include "cloud-broker/partition/partition_log.h"
+#include "tests/sim/cluster/scenarios/one_partition.h"
+
+namespace edgelog::sim::cluster {
+
+namespace {
+
+class Damage : public OnePartition {
+ protected:
+  void SetUp() override {
+    create();
+    write(10);
+    cluster.pass(seconds(2));
+  }
+  std::string segment(Node* node, std::size_t number) {
+    const auto& files = log(node).log();
+    return files.segment_path(files.segments()[number].info);
+  }
+  void rot(Node* node, std::size_t number) {
+    node->disk().flip_bit(segment(node, number), 500, 1);
+    // Drops the batches that a leader keeps in memory.
+    log(node).set_leading(false);
+    log(node).set_leading(node == leader());
+  }
+  void find_damage(Node* node, std::int64_t at) { ASSERT_NE(log(node).read(Offset{at}, 1, true, Offset{10}).error, 0); }
+};
+
+TEST_F(Damage, TheWholeReplicaLeadsWhileAnotherBrokerIsReplaced) {
+  rot(first, 1);
+  replace_disk(second);
+  cluster.pass(seconds(5));
+  EXPECT_EQ(leader(), third);
+  write(1);
+  expect_whole({first, second, third}, 11);
+}
+
+TEST_F(Damage, TwoDamagedReplicasKeepTheirVotesThroughACrash) {
+  third->kill(false);
+  rot(first, 1);
+  rot(second, 2);
+  find_damage(first, 2);
+  find_damage(second, 4);
+  cluster.pass(seconds(2));
+  for (Node* const node : {first, second}) node->kill(false);
+  for (Node* const node : {first, second, third}) node->start();
+  cluster.pass(seconds(5));
+  write(1);
+  expect_whole({first, second, third}, 11);
+}
+
+TEST_F(Damage, FoundAtAStartItIsRepairedWhileABrokerIsDown) {
+  const std::string lost = segment(first, 1);
+  first->kill(false);
+  third->kill(false);
+  first->disk().lose_file(lost);
+  first->start();
+  cluster.pass(seconds(5));
+  write(1);
+  expect_whole({first, second}, 11);
+}
+
+TEST_F(Damage, ADamagedReplicaElectsNobodyWhoLacksCommittedRecords) {
+  third->kill(false);
+  write(2);
+  second->kill(false);
+  rot(first, 1);
+  find_damage(first, 2);
+  cluster.pass(seconds(1));
+  third->start();
+  cluster.pass(seconds(10));
+  EXPECT_THROW(leader(), std::runtime_error);
+  EXPECT_TRUE(complains(third, "events-0"));
+  second->start();
+  cluster.pass(seconds(5));
+  expect_whole({first, second, third}, 12);
+}
+
+TEST_F(Damage, TheScrubRepairsWhatNobodyReads) {
+  rot(second, 1);
+  third->disk().flip_bit(segment(third, 4), 14, 1);  // the leader epoch, which no checksum covers
+  cluster.pass(seconds(20));
+  EXPECT_EQ(first->cluster().metrics().scrub_passes.value(), 1U);
+  expect_whole({first, second, third}, 10);
+}
+
+}  // namespace
+
+}  // namespace edgelog::sim::cluster
