@@ -1,4 +1,5 @@
-// What a broker reads from other brokers, and from whoever reaches its replication listener: first byte which message.
+// What a broker reads from other brokers, and from whoever reaches its replication listener: first byte which message,
+// second byte its version.
 #include "cloud-broker/cluster/messages.h"
 #include "common/base/assert.h"
 
@@ -8,10 +9,9 @@ using namespace edgelog;
 using namespace edgelog::broker::cluster;
 
 template <class M>
-void decode_and_back(Bytes body) {
+void decode_and_back(wire::Version version, Bytes body) {
   M read, again;
-  constexpr auto version = M::api.last;
-  if (!wire::decode(body, version, read)) return;
+  if (!M::api.serves(version) || !wire::decode(body, version, read)) return;
   Buffer first, second;
   wire::encode(read, version, first);
   ASSERT(wire::decode(first, version, again));
@@ -22,18 +22,28 @@ void decode_and_back(Bytes body) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  if (size < 1) return 0;
-  const Bytes body(reinterpret_cast<const std::byte*>(data) + 1, size - 1);
-  switch (data[0] % 9) {
-    case 0: decode_and_back<HelloRequest>(body); break;
-    case 1: decode_and_back<HelloResponse>(body); break;
-    case 2: decode_and_back<ProveRequest>(body); break;
-    case 3: decode_and_back<PingRequest>(body); break;
-    case 4: decode_and_back<VotesRequest>(body); break;
-    case 5: decode_and_back<ReplicateRequest>(body); break;
-    case 6: decode_and_back<ReplicateResponse>(body); break;
-    case 7: decode_and_back<ForwardRequest>(body); break;
-    case 8: decode_and_back<ForwardResponse>(body); break;
+  if (size < 2) return 0;
+  const Bytes body(reinterpret_cast<const std::byte*>(data) + 2, size - 2);
+  switch (data[0]) {
+    case 0: decode_and_back<HelloRequest>(data[1], body); break;
+    case 1: decode_and_back<HelloResponse>(data[1], body); break;
+    case 2: decode_and_back<ProveRequest>(data[1], body); break;
+    case 3: decode_and_back<PingRequest>(data[1], body); break;
+    case 4: decode_and_back<VotesRequest>(data[1], body); break;
+    case 5: decode_and_back<ReplicateRequest>(data[1], body); break;
+    case 6: decode_and_back<ReplicateResponse>(data[1], body); break;
+    case 7: decode_and_back<ForwardRequest>(data[1], body); break;
+    case 8: decode_and_back<ForwardResponse>(data[1], body); break;
+    case 9: decode_and_back<ProveResponse>(data[1], body); break;
+    case 10: decode_and_back<PingResponse>(data[1], body); break;
+    case 11: decode_and_back<ProducersRequest>(data[1], body); break;
+    case 12: decode_and_back<ProducersResponse>(data[1], body); break;
+    case 13: decode_and_back<LagRequest>(data[1], body); break;
+    case 14: decode_and_back<ReachRequest>(data[1], body); break;
+    case 15: decode_and_back<ReachResponse>(data[1], body); break;
+    case 16: decode_and_back<About>(data[1], body); break;
+    case 17: decode_and_back<TransactionsRequest>(data[1], body); break;
+    default: break;
   }
   return 0;
 }

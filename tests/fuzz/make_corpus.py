@@ -75,6 +75,10 @@ for name, topic, payload in (
         ('shelly', 'shellyplus1pm-1/events/rpc', '{"method": "NotifyStatus", "params": {"ts": 1631186545.04, "switch:0": {"apower": 8.9, "aenergy": {"total": 1}}}}'),
         ('notice', 'nordwijk/hall', '{"boot": 1, "confirmed": 3, "lost": 4}')):
     put('payload', name, (topic + '\n' + payload).encode())
+# Messages between brokers, numbered as their fuzzer does.
+for number, message in re.findall(r'case (\d+): decode_and_back<(\w+)>', open('tests/fuzz/cluster_fuzz.cc').read()):
+    for version, data in re.findall(rf'^{message}-\d+-v(\d+) (\w+)', open('tests/golden/cluster_messages.txt').read(), re.M):
+        put('cluster', f'{message}-v{version}', bytes([int(number), int(version)]) + bytes.fromhex(data))
 # Sparkplug B: a birth with a name, an alias and a float, and data by alias.
 birth = bytes.fromhex('08eaf2f5a8a02b12190a0e537570706c7920566f6c74616765' '10072009' '6566664641' '1800')
 put('payload', 'sparkplug-birth', b'spBv1.0/group/NBIRTH/node\n' + birth)

@@ -20,7 +20,7 @@ void run(const std::filesystem::path& file) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::size_t count = 1;
+  std::size_t count = 0;
   LLVMFuzzerTestOneInput(nullptr, 0);
   for (int i = 1; i < argc; ++i) {
     const std::filesystem::path path = argv[i];
@@ -32,4 +32,6 @@ int main(int argc, char** argv) {
     }
   }
   std::printf("%zu inputs\n", count);
+  if (count == 0) std::fputs("the corpus is empty or missing; tests/fuzz/make_corpus.py makes seeds\n", stderr);
+  return count == 0 ? 1 : 0;
 }
