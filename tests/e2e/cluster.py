@@ -5,7 +5,8 @@ each other, one way too, lose their disks, and are restarted one by one; the dis
 
 Every acknowledged record and every event of the site must be read once and in order, no error may reach the producer, and
 at the end all replicas hold the same bytes. `pauses_s` says how long a partition took no writes after each kind of fault: the
-median and the worst. Exit code 0: all held; 1: not; 77: this Python has no librdkafka.
+median and the worst. Exit code 0: all held; 1: not; 77: this Python has no librdkafka, or the faults that
+need network namespaces were left out.
 
   ./run e2e cluster
   ./run e2e cluster --seconds 600 --seed 7
@@ -14,6 +15,7 @@ median and the worst. Exit code 0: all held; 1: not; 77: this Python has no libr
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import math
 import os
@@ -264,7 +266,7 @@ NEED_MACHINES = ('cut', 'cut_one_way', 'full_disk')
 def disturb(faults: Faults, names: list[str], seconds: float, writer: Writer) -> dict[str, int]:
     counts = dict.fromkeys(names, 0)
     until = time.monotonic() + seconds
-    while time.monotonic() < until or not all(counts.values()):
+    while names and (time.monotonic() < until or not all(counts.values())):
         name = min(names, key=lambda each: (counts[each], faults.chance.random()))
         say(f'{name.replace("_", " ")}')
         writer.fault = (name, counts[name])
@@ -324,6 +326,21 @@ def data_partitions(names: Iterable[str]) -> list[str]:
     return [name for name in names if topics[name.rpartition('-')[0]] == set(range(PARTITIONS))]
 
 
+def different_replicas(brokers: Brokers) -> list[str]:
+    logs = [log_bytes(brokers.directory(index)) for index in range(3)]
+    return [name for name in data_partitions(logs[0]) if any(other.get(name) != logs[0][name] for other in logs)]
+
+
+def await_replicas(brokers: Brokers) -> None:
+    """Until the slower follower has the last records too, or for a minute. The verdict follows when all have stopped."""
+    until = time.monotonic() + 60
+    while time.monotonic() < until:
+        with contextlib.suppress(OSError, ValueError):  # files come and go
+            if not different_replicas(brokers):
+                return
+        time.sleep(0.2)
+
+
 def run(args: argparse.Namespace, data: Path) -> dict[str, object]:
     network = machines.Machines(3, data / 'logs') if machines.entered() else None
     names = [name for name in args.faults or FAULTS if network or name not in NEED_MACHINES]
@@ -349,15 +366,13 @@ def run(args: argparse.Namespace, data: Path) -> dict[str, object]:
         reader.join(30)
         result = {'faults': counts, **judge(writer, reader)}
         result['site'] = of_site = site.finish()
-        time.sleep(2)  # followers learn the last high watermark
+        await_replicas(brokers)
     finally:
         site.stop()
         brokers.stop()
         if network:
             network.stop()
-    logs = [log_bytes(brokers.directory(i)) for i in range(3)]
-    result['different_replicas'] = [name for name in data_partitions(logs[0])
-                                    if any(other.get(name) != logs[0][name] for other in logs)]
+    result['different_replicas'] = different_replicas(brokers)
     wrong = ('lost', 'duplicated', 'disordered', 'conflicts', 'errors', 'different_replicas')
     wrong_at_site = any(of_site[name] for name in ('lost', 'duplicated', 'disordered'))
     result['good'] = not any(result[name] for name in wrong) and not wrong_at_site and all(
@@ -403,6 +418,10 @@ def main() -> int:
             shutil.rmtree(data, ignore_errors=True)
         elif not good:
             say(f'data and logs are kept in {data}')
+    left_out = [name for name in args.faults or FAULTS if name in NEED_MACHINES and not machines.entered()]
+    if good and left_out:
+        say(f'skipped: {", ".join(left_out)}; the other faults held')
+        return SKIPPED
     return 0 if good else 1
 
 

@@ -22,7 +22,7 @@ DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY), str(DIRECTORY.parent / 'compat')]
 import kafka  # noqa: E402
 from brokers import Brokers  # noqa: E402
-from cluster import TOPIC, Reader, Writer, data_partitions, judge, log_bytes, make_topic  # noqa: E402
+from cluster import TOPIC, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, judge, make_topic  # noqa: E402
 from procs import Stopped, Trouble, get, has_librdkafka, programs, raise_when_stopped, say, wait_until  # noqa: E402
 from reassigning import ByHand, Mover, Plan, Tool, move  # noqa: E402
 
@@ -121,11 +121,6 @@ def check_refusals(by_hand: ByHand) -> None:
             raise Trouble(f'{plan}, cancel {cancel}: errors {errors}, expected {expected}')
 
 
-def different_replicas(brokers: Brokers) -> list[str]:
-    logs = [log_bytes(brokers.directory(index)) for index in range(3)]
-    return [name for name in data_partitions(logs[0]) if any(other.get(name) != logs[0][name] for other in logs)]
-
-
 def finish(writer: Writer, reader: Reader) -> dict[str, object]:
     writer.over.set()
     writer.join(150)
@@ -156,7 +151,7 @@ def run(bin_dir: Path, data: Path, base_port: int, java: bool) -> dict[str, obje
         use_fourth(brokers, writer, mover)
         result = finish(writer, reader)
         brokers.await_copies()
-        time.sleep(2)  # followers learn the last high watermark
+        await_replicas(brokers)
     finally:
         brokers.stop()
     result['different_replicas'] = different_replicas(brokers)
@@ -176,6 +171,7 @@ def main() -> int:
     if not has_librdkafka():
         say('skipped: this Python has no confluent_kafka (Debian: python3-confluent-kafka)')
         return SKIPPED
+    choose_librdkafka()
     if args.java:
         try:
             kafka.jars()

@@ -1,6 +1,7 @@
 // A library to preload: fsync and fdatasync of one chosen file fail once with EIO, as a broken disk's do.
 //
 //   EDGELOG_SYNC_FAIL=SUFFIX:N   the N-th call on a file or folder whose path ends in SUFFIX (from 1)
+//   EDGELOG_SYNC_HANG=FILE       every call waits while FILE exists
 //   EDGELOG_SYNC_LOG=FILE        one line a call: name, path
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -43,6 +44,8 @@ bool is_chosen(const std::string& path) {
 int sync_or_fail(const char* name, int fd) {
   const std::string path = path_of(fd);
   log_call(name, path);
+  const char* const hang = std::getenv("EDGELOG_SYNC_HANG");
+  while (hang != nullptr && access(hang, F_OK) == 0) usleep(20'000);
   if (is_chosen(path)) {
     errno = EIO;
     return -1;

@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Processor time of each of three idle brokers with many partitions, in per cent of a core: median and range of 3 rounds.
+
+  tests/bench/idle_cluster.py --bin build/release/bin
+"""
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+import tempfile
+import time
+from pathlib import Path
+from statistics import median
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+from brokers import Brokers
+from procs import metrics, programs, wait_until
+
+SETTLING_SECONDS = 20  # until the preferred replicas lead
+
+
+def processor_seconds(brokers: Brokers) -> list[float]:
+    stats = [Path(f'/proc/{process.pid}/stat').read_text().rpartition(')')[2].split() for process in brokers.processes]
+    return [(int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK') for fields in stats]
+
+
+def busiest(brokers: Brokers, seconds: float) -> float:
+    before = processor_seconds(brokers)
+    time.sleep(seconds)
+    return round(max(now - then for then, now in zip(before, processor_seconds(brokers), strict=True)) / seconds * 100, 2)
+
+
+def measure(bin_dir: Path, partitions: int = 9_000, seconds: float = 30) -> dict[str, object]:
+    from confluent_kafka.admin import AdminClient, NewTopic
+    with tempfile.TemporaryDirectory() as data, Brokers(bin_dir, Path(data), Path(data) / 'logs', 23_200) as brokers:
+        client = AdminClient({'bootstrap.servers': brokers.bootstrap, 'log_level': 0})
+        for first in range(0, partitions, 1_000):
+            count = min(1_000, partitions - first)
+            client.create_topics([NewTopic(f'idle{first}', count, 3)])[f'idle{first}'].result(60)
+        wait_until(lambda: sum(metrics(url).get('edgelog_cluster_led_partitions', 0) for url in brokers.admins()) > partitions,
+                   'all partitions have leaders', 120, brokers.processes)
+        time.sleep(SETTLING_SECONDS)
+        rounds = [busiest(brokers, seconds) for _ in range(3)]
+    return {'partitions': partitions, 'idle_percent_of_a_core': median(rounds), 'range': [min(rounds), max(rounds)]}
+
+
+if __name__ == '__main__':
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser.add_argument('--partitions', type=int, default=9_000)
+    parser.add_argument('--seconds', type=float, default=30, help='of a round')
+    args = parser.parse_args()
+    print(json.dumps(measure(programs(args.bin), args.partitions, args.seconds)))
