@@ -73,6 +73,12 @@ edgelog_script(connect LABEL e2e TIMEOUT 900 COMMAND ${PYTHON3} tests/connect/ru
 edgelog_script(connect.house LABEL full TIMEOUT 3600
   COMMAND ${PYTHON3} tests/connect/run.py --bin ${CMAKE_BINARY_DIR}/bin --full house_is_copied_once_whoever_is_killed
     the_java_worker_runs_on_our_log)
+edgelog_script(streams.try LABEL unit COMMAND ${PYTHON3} tests/streams/try_test.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(streams LABEL e2e COMMAND ${PYTHON3} tests/streams/run.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(streams.cluster LABEL full TIMEOUT 900
+  COMMAND ${PYTHON3} tests/streams/run.py --bin ${CMAKE_BINARY_DIR}/bin --all --log cluster)
+edgelog_script(streams.apache_kafka LABEL full TIMEOUT 1800
+  COMMAND ${PYTHON3} tests/streams/run.py --bin ${CMAKE_BINARY_DIR}/bin --all --log apache-kafka)
 # Preloaded into programs whose disk is to fail; without sanitizers, which must be loaded first.
 add_library(sync_shim MODULE e2e/sync_shim.cc)
 target_compile_features(sync_shim PRIVATE cxx_std_20)

@@ -112,12 +112,17 @@ bool has_numbers(const Row& row) {
   });
 }
 
+bool is_title(const Row& row) {
+  return std::count(row.cells.begin(), row.cells.end(), "") + 1 == static_cast<std::ptrdiff_t>(row.cells.size());
+}
+
 // Without a name to look for, the header is the first of the widest rows that have their like behind them.
 const Row& widest(const std::vector<Row>& rows) {
   const Row* best = &rows.front();
   bool repeated = false;
   for (std::size_t i = 0; i + 1 < rows.size(); ++i) {
     if (rows[i].cells.size() != rows[i + 1].cells.size() || (i > 0 && has_numbers(rows[i]))) continue;
+    if (rows[i].cells.size() > 2 && is_title(rows[i])) continue;  // spreadsheets pad it to the width of the table
     if (!repeated || rows[i].cells.size() > best->cells.size()) best = &rows[i];
     repeated = true;
   }
@@ -144,10 +149,6 @@ Layout any_header(std::span<const std::string> lines, const std::vector<Dialect>
     if (regular_behind(rows, row) && row.cells.size() > 1) return check_names(row, dialect);
   }
   return check_names(widest(rows_of(lines, all.front())), all.front());
-}
-
-bool is_title(const Row& row) {
-  return std::count(row.cells.begin(), row.cells.end(), "") + 1 == static_cast<std::ptrdiff_t>(row.cells.size());
 }
 
 // The columns are known: rows begin where their number is right, behind titles, and behind a header if there is one.

@@ -1,0 +1,70 @@
+#include "streams/core/checkpoint.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <charconv>
+
+#include "common/json/reader.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 6> checkpoint_numbers{{
+    {"origin", &Checkpoint::origin},
+    {"from", &Checkpoint::from},
+    {"open", &Checkpoint::open},
+    {"closed_at", &Checkpoint::closed_at},
+    {"newest", &Checkpoint::newest},
+    {"ahead", &Checkpoint::ahead},
+}};
+
+// Also takes the separator after the number.
+bool take_number(std::string_view& text, std::int64_t& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  text.remove_prefix(std::min(static_cast<std::size_t>(end - text.data()) + 1, text.size()));
+  return error == std::errc() && number > no_time && number < end_of_time;
+}
+
+bool read_member(const json::Field& field, Checkpoint& checkpoint) {
+  std::string_view text = field.value.raw;
+  for (const auto& [name, member] : checkpoint_numbers)
+    if (field.name == name) return take_number(text, checkpoint.*member);
+  if (field.name != "dirty") return true;
+  for (text.remove_prefix(1); !text.empty();) {
+    Range range;
+    if (!take_number(text, range.from) || !take_number(text, range.to)) return false;
+    checkpoint.dirty.add(range);
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string write_metadata(const Checkpoint& checkpoint) {
+  const Checkpoint defaults;
+  std::string text = R"({"v":1)";
+  for (const auto& [name, member] : checkpoint_numbers)
+    if (checkpoint.*member != defaults.*member) text += fmt::format(R"(,"{}":{})", name, checkpoint.*member);
+  if (!checkpoint.dirty.empty()) {
+    text += R"(,"dirty":[)";
+    for (const Range range : checkpoint.dirty.all()) text += fmt::format("{},{},", range.from, range.to);
+    text.back() = ']';
+  }
+  return text + '}';
+}
+
+Result<Checkpoint> read_checkpoint(std::int64_t offset, std::string_view metadata) {
+  if (metadata.empty()) return Checkpoint::starting_at(offset);
+  json::Reader reader;
+  std::vector<json::Field> fields;
+  Checkpoint checkpoint{offset};
+  bool good = reader.read(metadata, fields) && !fields.empty() && fields[0].name == "v" && fields[0].value.raw == "1";
+  for (const json::Field& field : fields) good = good && read_member(field, checkpoint);
+  if (good && checkpoint.from >= 0 && checkpoint.from <= offset) return checkpoint;
+  return Error{Code::corrupt, fmt::format("expected offset metadata of version 1, got {}; upgrade edgelog-streams, or "
+                                          "reset the offsets of the query's group",
+                                          metadata.substr(0, 100))};
+}
+
+}  // namespace edgelog::streams

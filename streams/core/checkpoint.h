@@ -1,0 +1,31 @@
+#pragma once
+// All that a task stores about one input partition: its committed offset and that offset's metadata. The format is in
+// docs/formats.md, "Queries".
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "streams/core/ranges.h"
+
+namespace edgelog::streams {
+
+struct Checkpoint {
+  std::int64_t offset = 0;     // the next record to process
+  std::int64_t origin = 0;     // where the query started; earlier records never count
+  std::int64_t from = 0;       // reading from here restores all open windows
+  Millis open = no_time;       // the oldest open window; no_time until one has closed
+  std::int64_t closed_at = 0;  // `offset` when `open` last moved
+  Millis newest = no_time;     // the newest event time so far
+  Millis ahead = 0;            // how far an event time has been ahead of its record's timestamp
+  Ranges dirty = {};           // closed windows that have to be computed again
+
+  static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
+  bool operator==(const Checkpoint&) const = default;
+};
+
+std::string write_metadata(const Checkpoint& checkpoint);
+// Empty metadata, as Kafka's tools leave it when they reset an offset, starts the query afresh at `offset`.
+Result<Checkpoint> read_checkpoint(std::int64_t offset, std::string_view metadata);
+
+}  // namespace edgelog::streams

@@ -1,0 +1,33 @@
+#pragma once
+// Computes closed windows again after their rows have left the engine. The caller feeds it the task's earlier results
+// and the input records, then takes the windows one by one. One thread.
+#include <string>
+
+#include "streams/core/ranges.h"
+#include "streams/engine/evaluator.h"
+
+namespace edgelog::streams {
+
+class Correction {
+ public:
+  Correction(Evaluator& evaluator, Ranges windows, const std::string& directory)
+      : evaluator_(evaluator), query_(evaluator.query()), pending_(std::move(windows)), store_(query_, directory) {}
+
+  // Both ignore what belongs to other windows. Code::full: try fewer windows.
+  Status take_written(const Output& result);
+  Status take(const Event& event);
+
+  // Computes one window into the outbox; false if none is left.
+  Result<bool> correct_next();
+  Ranges give_up_before(Millis window) { return pending_.take({no_time, window}); }
+  // A commit has to store these as dirty.
+  const Ranges& pending() const { return pending_; }
+
+ private:
+  Evaluator& evaluator_;
+  const Query& query_;
+  Ranges pending_;
+  WindowStore store_;
+};
+
+}  // namespace edgelog::streams

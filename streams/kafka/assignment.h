@@ -1,0 +1,29 @@
+#pragma once
+// What one task does, and with which log.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "streams/kafka/scan.h"
+
+namespace edgelog::streams {
+
+enum class Guarantee : unsigned char { best_available, exactly_once, at_least_once };
+
+struct Environment {
+  KafkaSettings kafka;
+  std::string data;  // the directory for scratch files and kept results
+  Guarantee guarantee = Guarantee::best_available;
+};
+
+struct Assignment {
+  const Environment& environment;
+  const Query& query;
+  std::optional<std::int32_t> partition;  // of a split query
+  std::vector<Place> inputs;              // sorted; the engine numbers them alike
+  std::int32_t topic_partitions = 1;      // how many the first input topic has
+
+  std::string name() const { return partition ? query.name + '.' + std::to_string(*partition) : query.name; }
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,128 @@
+#include "streams/kafka/corrector.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+#include "common/io/loop.h"
+#include "common/text/iso8601.h"
+
+namespace edgelog::streams {
+namespace {
+
+// A returning site sends its backlog in one go; one pass at its end is cheaper than many.
+constexpr Duration quiet_before_pass = seconds(2), pass_delay_max = seconds(60);
+
+std::string show_time(Millis time) { return text::format_iso8601(WallMillis{time}); }
+
+}  // namespace
+
+bool Corrector::due(bool late_records) {
+  const Instant now = io::boottime_now();
+  const bool needed = !active() && !engine_.restoring() && engine_.dirty().overlaps({no_time, engine_.kept_from()});
+  if (late_records) late_at_ = now;
+  if (!needed || clean_at_ == never) clean_at_ = now;
+  return needed && now >= not_before_ && (now - late_at_ >= quiet_before_pass || now - clean_at_ >= pass_delay_max);
+}
+
+Ranges Corrector::dirty() const {
+  Ranges all;
+  all.add(engine_.dirty());
+  if (correction_) all.add(correction_->pending());
+  return all;
+}
+
+Status Corrector::give_up_deleted() {
+  const auto complete_from = retention_.complete_from(engine_, Duration{});
+  if (!complete_from) return complete_from.error();
+  const Ranges lost = correction_->give_up_before(query_.windows.first_from(*complete_from));
+  if (lost.empty()) return Ok{};
+  const std::string reason =
+      fmt::format("the windows from {} to {} lack late records: retention deleted part of them before their correction",
+                  show_time(lost.all().front().from), show_time(lost.all().back().to));
+  LOG(warning, "{}: {}", task_.name(), reason);
+  evaluator_.outbox().dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources.front().topic}));
+  return Ok{};
+}
+
+Status Corrector::begin() {
+  begun_ = io::boottime_now();
+  const Millis first = *engine_.dirty().first_from(no_time);
+  correction_.emplace(evaluator_, engine_.dirty().take({first, std::min(first + span_max_, engine_.kept_from())}),
+                      task_.environment.data);
+  LOG(info, "{}: late records; reading the log again for {} windows from {} on", task_.name(),
+      correction_->pending().length() / query_.windows.every, show_time(first));
+  auto reader = open_reader(task_.environment.kafka, query_);
+  if (!reader) return reader.error();
+  reader_ = std::move(*reader);
+  const auto places = reader_->partitions(query_.to);
+  if (!places) return places.error();
+  auto scan = Scan::since(*reader_, *places, first);
+  if (!scan) return scan.error();
+  scan_ = std::move(*scan);
+  phase_ = Phase::results;
+  return Ok{};
+}
+
+// Late records after today's positions make their windows dirty again.
+Status Corrector::start_input() {
+  Positions origins, until;
+  Millis ahead = 0;
+  for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
+    const Checkpoint checkpoint = engine_.checkpoint(i);
+    origins[task_.inputs[i]] = checkpoint.origin;
+    until[task_.inputs[i]] = checkpoint.offset;
+    ahead = std::max(ahead, checkpoint.ahead);
+  }
+  auto from = offsets_from(*reader_, task_.inputs, *correction_->pending().first_from(no_time) - ahead);
+  if (!from) return from.error();
+  for (auto& [place, offset] : *from) offset = std::max(offset, origins.at(place));
+  auto scan = Scan::between(*reader_, *from, std::move(until));
+  if (!scan) return scan.error();
+  scan_ = std::move(*scan);
+  phase_ = Phase::input;
+  return give_up_deleted();  // what is deleted from now on makes the scan fail
+}
+
+Status Corrector::take(const Record& record) {
+  if (phase_ == Phase::input) return correction_->take(event_of(query_, *reader_, record));
+  return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
+                                                              : Ok{};
+}
+
+Status Corrector::step() {
+  if (phase_ == Phase::windows) {
+    const auto more = correction_->correct_next();
+    if (!more) return more.error();
+    if (!*more) end();
+  } else if (!scan_->done()) {
+    const Status status = scan_->step([&](const Record& record) { return take(record); }, milliseconds(2));
+    if (!status) return retry_with_half(status.error());
+  } else if (phase_ == Phase::results) {
+    return start_input();
+  } else {
+    scan_.reset();
+    reader_.reset();
+    phase_ = Phase::windows;
+  }
+  return Ok{};
+}
+
+Status Corrector::retry_with_half(const Error& error) {
+  const Ranges& windows = correction_->pending();
+  if (error.code != Code::full || windows.length() <= query_.windows.every) return error;
+  span_max_ = query_.windows.first_from((windows.all().back().to - windows.all().front().from) / 2);
+  engine_.dirty().add(windows);
+  correction_.reset();
+  return Ok{};
+}
+
+// A device whose clock is always days behind must not keep the task reading the log again all the time.
+void Corrector::end() {
+  const Instant now = io::boottime_now();
+  LOG(info, "{}: corrected these windows in {} ms", task_.name(), to_millis(now - begun_));
+  correction_.reset();
+  not_before_ = now + std::min(Duration{2 * (now - begun_).value()}, pass_delay_max);
+  if (engine_.dirty().empty()) span_max_ = end_of_time;
+}
+
+}  // namespace edgelog::streams

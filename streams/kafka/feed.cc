@@ -1,0 +1,108 @@
+#include "streams/kafka/feed.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/io/loop.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Duration probe_interval = milliseconds(500);
+
+}  // namespace
+
+Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine)
+    : task_(task),
+      reader_(reader),
+      engine_(engine),
+      generation_(reader.generation()),
+      partitions_(task.inputs.size()) {}
+
+std::size_t Feed::index_of(const Place& place) const {
+  return static_cast<std::size_t>(std::lower_bound(task_.inputs.begin(), task_.inputs.end(), place) -
+                                  task_.inputs.begin());
+}
+
+Status Feed::step(Duration wait, const std::function<Status()>& between) {
+  if (io::boottime_now() >= next_probe_) {
+    TRY(pace());
+    probe();
+    next_probe_ = io::boottime_now() + probe_interval;
+  }
+  reader_.poll(poll_records, poll_bytes, wait, records_);
+  if (reader_.generation() != generation_)
+    return Error{Code::io, "the next offset of an input partition is no longer in the log"};
+  const Millis now = io::wall_now().value();
+  for (const Record& record : records_) {
+    while (inputs_.size() <= record.place)
+      inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
+    TRY(engine_.take(inputs_[record.place], event_of(task_.query, reader_, record), now));
+    TRY(between());
+  }
+  records_.clear();
+  advance();
+  return reader_.usable();
+}
+
+void Feed::advance() {
+  for (const auto& [place, offset] : reader_.positions()) {
+    const std::size_t input = index_of(place);
+    Partition& partition = partitions_[input];
+    engine_.reach(input, offset);
+    if (!partition.mark || offset < partition.mark->offset) continue;
+    engine_.caught_up(input, partition.mark->time);
+    partition.mark.reset();
+    partition.caught_up = true;
+  }
+}
+
+// Silence alone proves nothing: the broker may be unreachable, or an open transaction may hold back older records.
+void Feed::probe() {
+  const Millis asked = io::wall_now().value();
+  const auto ends = reader_.high_watermarks();
+  trouble_ = ends ? "" : ends.error().what;
+  if (!ends) return;
+  const Instant now = io::boottime_now();
+  for (const auto& [place, end] : *ends) {
+    const std::size_t input = index_of(place);
+    Partition& partition = partitions_[input];
+    partition.end = end;
+    if (!partition.mark) partition.mark = {end, asked};
+    const std::int64_t position = engine_.position(input);
+    if (std::exchange(partition.probed_position, position) != position || position >= end) partition.moved = now;
+    if (now - partition.moved > stall_max)
+      trouble_ = fmt::format("{}-{} is stuck at offset {}: {}", place.topic, place.partition, position,
+                             reader_.trouble().empty() ? "a transaction may be open" : reader_.trouble());
+  }
+}
+
+// Windows close with the slowest partition. When rows pile up, those that are far ahead of it pause.
+Status Feed::pace() {
+  const Query& query = task_.query;
+  const bool piling_up = engine_.store().scratch_bytes() > query.scratch / 32 && !engine_.restoring();
+  const Millis limit = piling_up ? engine_.event_time() + query.wait + 2 * query.windows.size : end_of_time;
+  std::vector<std::pair<Place, std::int64_t>> wanted;
+  bool changed = false;
+  for (std::size_t i = 0; i < partitions_.size(); ++i) {
+    const bool reading = engine_.time(i) <= limit;
+    changed |= std::exchange(partitions_[i].reading, reading) != reading;
+    if (reading)
+      wanted.emplace_back(task_.inputs[i], engine_.position(i));
+    else
+      partitions_[i].probed_position = -1;
+  }
+  return changed ? reader_.read_from(wanted) : Ok{};
+}
+
+std::int64_t Feed::lag(std::size_t input) const {
+  return std::max<std::int64_t>(partitions_[input].end - engine_.position(input), 0);
+}
+
+bool Feed::has_caught_up() const {
+  return std::all_of(partitions_.begin(), partitions_.end(),
+                     [](const Partition& partition) { return partition.caught_up; });
+}
+
+}  // namespace edgelog::streams

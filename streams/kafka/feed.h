@@ -1,0 +1,55 @@
+#pragma once
+// Reads a task's input partitions into its engine, and lets the clock advance those that are read to their end. One
+// thread.
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "streams/engine/engine.h"
+#include "streams/kafka/assignment.h"
+
+namespace edgelog::streams {
+
+class Feed {
+ public:
+  Feed(const Assignment& task, KafkaReader& reader, Engine& engine);
+
+  // Takes one batch, and calls `between` after each record.
+  Status step(Duration wait, const std::function<Status()>& between);
+
+  std::int64_t lag(std::size_t input) const;
+  // Whether each partition has been read to its end at least once.
+  bool has_caught_up() const;
+  // Why records do not arrive; empty if all is well.
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  struct Mark {  // at `time`, the partition ended at `offset` or before
+    std::int64_t offset = 0;
+    Millis time = 0;
+  };
+  struct Partition {
+    std::optional<Mark> mark;
+    std::int64_t end = 0;
+    std::int64_t probed_position = -1;
+    Instant moved{};
+    bool reading = false, caught_up = false;
+  };
+  std::size_t index_of(const Place& place) const;
+  Status pace();
+  void probe();
+  void advance();
+
+  const Assignment& task_;
+  KafkaReader& reader_;
+  Engine& engine_;
+  const std::uint64_t generation_;
+  std::vector<Partition> partitions_;
+  std::vector<std::size_t> inputs_;  // by Record::place
+  std::vector<Record> records_;
+  Instant next_probe_{};
+  std::string trouble_;
+};
+
+}  // namespace edgelog::streams

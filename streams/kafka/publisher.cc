@@ -1,0 +1,100 @@
+#include "streams/kafka/publisher.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+#include "common/rdkafka/topics.h"
+
+namespace edgelog::streams {
+
+Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous)
+    : task_(task), query_(task.query), reader_(reader), uses_previous_(uses_previous) {
+  // Only these read their results back, and have to tell them from others in the topic.
+  if (query_.windows || query_.keep > 0 || uses_previous) headers_.emplace_back(task_header, task.name());
+}
+
+Status Publisher::open(const std::atomic<bool>& stop) {
+  const Guarantee wanted = task_.environment.guarantee;
+  if (wanted != Guarantee::at_least_once) {
+    Status status = open_transactional(stop);
+    if (status) return ensure_result_topic();
+    if (status.error().code != Code::unsupported) return status;
+    if (wanted == Guarantee::exactly_once)
+      return Error{Code::unsupported,
+                   "the log has no transactions; upgrade its brokers, or pass --guarantee at-least-once"};
+    LOG(warning, "{}: the log has no transactions; running at least once, so results may repeat after a crash",
+        task_.name());
+    transactions_.reset();
+  }
+  TRY(open_writer({}));
+  return ensure_result_topic();
+}
+
+Status Publisher::open_writer(rdkafka::KafkaProperties fixed) {
+  KafkaSettings settings = task_.environment.kafka;
+  settings.properties.insert(settings.properties.begin(),
+                             {{"reconnect.backoff.max.ms", "1000"}, {"queue.buffering.max.messages", "30000"}});
+  fixed.emplace_back("partitioner", "murmur2");  // as Java's; results without a key share a partition and stay in order
+  fixed.emplace_back("sticky.partitioning.linger.ms", "0");
+  auto writer = rdkafka::KafkaWriter::open(settings, fixed);
+  if (!writer) return writer.error();
+  writer_ = std::move(*writer);
+  return Ok{};
+}
+
+Status Publisher::open_transactional(const std::atomic<bool>& stop) {
+  TRY(open_writer({{"transactional.id", "edgelog-streams." + task_.name()}}));
+  return transactions_.emplace(*writer_, stop).init();
+}
+
+// Looks first: a user may have the right to write a topic, but not to create it.
+Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions,
+                               const rdkafka::KafkaProperties& settings) {
+  const auto places = reader_.partitions(topic);
+  if (places) return Ok{};
+  if (places.error().code != Code::not_found) return places.error();
+  TRY(rdkafka::create_topic(writer_->handle(), topic, partitions, settings, task_.environment.kafka.request_ms));
+  // The other brokers learn of the topic a moment later.
+  for (int tries = 0; tries < 10 && !reader_.partitions(topic); ++tries) rd_kafka_poll(writer_->handle(), 100);
+  return Ok{};
+}
+
+Status Publisher::ensure_result_topic() {
+  // Results carry their window's time, and a correction needs those of a site's whole absence.
+  const std::string history = std::to_string(std::max(query_.keep, Millis{30} * 86'400'000));
+  rdkafka::KafkaProperties settings;
+  if (uses_previous_)
+    settings = {{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", history}};
+  else if (query_.windows || query_.keep > 0)
+    settings = {{"retention.ms", history}};
+  return ensure_topic(query_.to, task_.topic_partitions, settings);
+}
+
+Status Publisher::send(const Output& result) {
+  rdkafka::Outgoing record{.key = std::nullopt, .value = result.value, .at_ms = std::max<Millis>(result.time, 1)};
+  if (!result.key.empty()) record.key = result.key;
+  if (uses_previous_ && task_.partition) record.partition = *task_.partition;
+  if (result.row == 0) return writer_->send(query_.to, record, headers_);
+  return writer_->send(query_.to, record, {headers_.front(), {row_header, std::to_string(result.row)}});
+}
+
+Status Publisher::send(const Outbox& outbox) {
+  if (!outbox.dead_letters.empty() && !std::exchange(has_dead_letter_topic_, true))
+    TRY(ensure_topic(dead_letter_topic, 1, {}));
+  if (transactions_) TRY(transactions_->begin());
+  for (const Output& result : outbox.results) TRY(send(result));
+  for (const std::string& letter : outbox.dead_letters)
+    TRY(writer_->send(dead_letter_topic, rdkafka::Outgoing{.key = query_.name, .value = letter}, {}));
+  return Ok{};
+}
+
+Status Publisher::commit(const std::vector<Checkpoint>& checkpoints) {
+  rdkafka::GroupOffsets offsets;
+  for (std::size_t i = 0; i < checkpoints.size(); ++i)
+    offsets[task_.inputs[i]] = {checkpoints[i].offset, write_metadata(checkpoints[i])};
+  if (transactions_) return transactions_->commit(offsets_group(query_), offsets);
+  TRY(writer_->flush());
+  return rdkafka::write_offsets(reader_, offsets);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,42 @@
+#pragma once
+// Writes a task's results and dead letters, and commits them with its checkpoints: in one transaction, or on a log
+// without transactions one after the other. One thread.
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "common/rdkafka/transactions.h"
+#include "streams/core/checkpoint.h"
+#include "streams/kafka/assignment.h"
+
+namespace edgelog::streams {
+
+class Publisher {
+ public:
+  // `reader` has the query's group.
+  Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous);
+
+  // Fences the task's previous owner, and creates the result topic if it is missing.
+  Status open(const std::atomic<bool>& stop);
+  Status send(const Outbox& outbox);
+  Status commit(const std::vector<Checkpoint>& checkpoints);
+  bool exactly_once() const { return transactions_.has_value(); }
+
+ private:
+  Status open_writer(rdkafka::KafkaProperties fixed);
+  Status open_transactional(const std::atomic<bool>& stop);
+  Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
+  Status ensure_result_topic();
+  Status send(const Output& result);
+
+  const Assignment& task_;
+  const Query& query_;
+  KafkaReader& reader_;
+  const bool uses_previous_;
+  std::vector<rdkafka::Header> headers_;
+  bool has_dead_letter_topic_ = false;
+  std::unique_ptr<rdkafka::KafkaWriter> writer_;
+  std::optional<rdkafka::Transactions> transactions_;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,159 @@
+#include "streams/kafka/resume.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+#include "common/rdkafka/topics.h"
+#include "common/rdkafka/transactions.h"
+#include "streams/engine/engine.h"
+
+namespace edgelog::streams {
+namespace {
+
+using Checkpoints = std::vector<Checkpoint>;
+
+class Resumption {
+ public:
+  Resumption(const Assignment& task, KafkaReader& reader, Select& select)
+      : task_(task), query_(task.query), reader_(reader), select_(select) {}
+
+  Result<Checkpoints> run(Outbox& outbox, const std::atomic<bool>& stop) {
+    const auto stored = rdkafka::read_offsets(reader_, task_.inputs);
+    if (!stored) return stored.error();
+    if (select_.uses_previous() || (stored->empty() && query_.windows)) TRY(read_results(stop));
+    const auto first = offsets_from(reader_, task_.inputs, no_time);
+    if (!first) return first.error();
+    first_ = *first;
+    TRY(stored->empty() ? start_without_offsets() : start_from(*stored));
+    if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
+    TRY(fit_into_log(outbox));
+    return checkpoints_;
+  }
+
+ private:
+  Status read_results(const std::atomic<bool>& stop) {
+    auto places = reader_.partitions(query_.to);
+    if (!places) return places.error();
+    if (select_.uses_previous()) warn_of_retention();
+    if (select_.uses_previous() && task_.partition) {
+      if (std::ssize(*places) < task_.topic_partitions)
+        return Error{Code::invalid,
+                     fmt::format("topic {} has {} partitions; previous() with split = true needs {}, like the input",
+                                 query_.to, places->size(), task_.topic_partitions)};
+      *places = {{query_.to, *task_.partition}};
+    }
+    auto scan = Scan::since(reader_, *places, no_time);
+    if (!scan) return scan.error();
+    return scan->finish([&](const Record& record) { return take_result(record); }, stop);
+  }
+
+  void warn_of_retention() {
+    auto settings = rdkafka::topic_settings(reader_.handle(), query_.to, task_.environment.kafka.request_ms);
+    if (settings && (*settings)["cleanup.policy"].find("delete") != std::string::npos &&
+        (*settings)["retention.ms"] != "-1")
+      LOG(warning,
+          "{}: retention of topic {} deletes results that previous() needs after a restart; set its cleanup.policy to "
+          "compact",
+          task_.name(), query_.to);
+  }
+
+  Status take_result(const Record& record) {
+    const Output result = result_of(reader_, record);
+    const std::string writer = reader_.header(record, task_header);
+    if (writer == task_.name()) newest_result_ = std::max(newest_result_, result.time);
+    if (!select_.uses_previous()) return Ok{};
+    // Records without the header are accepted: that is how an operator corrects a total.
+    if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
+    return Error{Code::invalid, fmt::format("{}: to: topic {} has results of {}; a query with previous() needs a topic "
+                                            "of its own, and a new one when `split` changes",
+                                            query_.path, query_.to, writer)};
+  }
+
+  // Results without offsets mean that the offsets have expired.
+  Status start_without_offsets() {
+    const bool expired = newest_result_ != no_time;
+    Millis time = query_.start_latest ? end_of_time : query_.start;
+    if (expired) {
+      time = newest_result_ + std::max<Millis>(query_.windows.every, 1);
+      LOG(warning, "{}: no committed offsets; continuing after the newest result in topic {}", task_.name(), query_.to);
+    }
+    const auto offsets = offsets_from(reader_, task_.inputs, time),
+               ends = offsets_from(reader_, task_.inputs, end_of_time);
+    if (!offsets || !ends) return (offsets ? ends : offsets).error();
+    for (const Place& place : task_.inputs) {
+      Checkpoint& checkpoint = checkpoints_.emplace_back(Checkpoint::starting_at(offsets->at(place)));
+      if (!expired || !query_.windows) continue;
+      checkpoint.origin = 0;
+      checkpoint.open = checkpoint.newest = time;
+      checkpoint.closed_at = ends->at(place);
+    }
+    return Ok{};
+  }
+
+  // A partition that was added later has no offset, and is read from its beginning.
+  Status start_from(const rdkafka::GroupOffsets& stored) {
+    for (const Place& place : task_.inputs) {
+      const auto found = stored.find(place);
+      auto checkpoint = found == stored.end() ? Checkpoint::starting_at(first_.at(place))
+                                              : read_checkpoint(found->second.offset, found->second.metadata);
+      if (!checkpoint) return checkpoint.error();
+      checkpoints_.push_back(std::move(*checkpoint));
+    }
+    return Ok{};
+  }
+
+  // With longer windows than before, the oldest open one starts before the rows that `from` restores.
+  Status rewind_changed_windows() {
+    const Millis open = oldest_open(checkpoints_, query_.windows);
+    for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
+      Checkpoint& checkpoint = checkpoints_[i];
+      if (checkpoint.open <= open) continue;
+      const auto offsets = offsets_from(reader_, {task_.inputs[i]}, open - checkpoint.ahead);
+      if (!offsets) return offsets.error();
+      checkpoint.from = std::min(checkpoint.from, std::max(checkpoint.origin, offsets->begin()->second));
+      checkpoint.open = open;
+    }
+    return Ok{};
+  }
+
+  Status fit_into_log(Outbox& outbox) {
+    const auto ends = offsets_from(reader_, task_.inputs, end_of_time);
+    if (!ends) return ends.error();
+    for (std::size_t i = 0; i < checkpoints_.size(); ++i) {
+      Checkpoint& checkpoint = checkpoints_[i];
+      const Place& place = task_.inputs[i];
+      const std::int64_t first = first_.at(place);
+      if (checkpoint.offset > ends->at(place))
+        return Error{Code::corrupt, fmt::format("{}-{} ends at offset {}, but the query has read it to {}; if the "
+                                                "topic was replaced, delete the group {}",
+                                                place.topic, place.partition, ends->at(place), checkpoint.offset,
+                                                offsets_group(query_))};
+      if (checkpoint.from >= first) continue;
+      const std::string reason =
+          fmt::format("retention deleted offsets {} to {} while the query needed them; results lack these records",
+                      checkpoint.from, first - 1);
+      LOG(warning, "{}: {}-{}: {}", task_.name(), place.topic, place.partition, reason);
+      outbox.dead_letters.push_back(dead_letter_json(query_, {reason, place.topic, place.partition, checkpoint.from}));
+      checkpoint.from = first;
+      checkpoint.offset = std::max(checkpoint.offset, first);
+    }
+    return Ok{};
+  }
+
+  const Assignment& task_;
+  const Query& query_;
+  KafkaReader& reader_;
+  Select& select_;
+  Positions first_;
+  Millis newest_result_ = no_time;
+  Checkpoints checkpoints_;
+};
+
+}  // namespace
+
+Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, Select& select, Outbox& outbox,
+                                       const std::atomic<bool>& stop) {
+  return Resumption(task, reader, select).run(outbox, stop);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,116 @@
+#include "streams/kafka/scan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "common/io/loop.h"
+
+namespace edgelog::streams {
+
+Result<std::unique_ptr<KafkaReader>> open_reader(KafkaSettings settings, const Query& query) {
+  // librdkafka needs about 400 bytes for each fetched record, however well the record was compressed.
+  settings.properties.insert(settings.properties.begin(), {{"max.partition.fetch.bytes", "131072"},
+                                                           {"message.max.bytes", "262144"},
+                                                           {"fetch.max.bytes", "262144"},
+                                                           {"fetch.wait.max.ms", "100"},
+                                                           {"reconnect.backoff.max.ms", "1000"}});
+  settings.properties.emplace_back("group.id", offsets_group(query));
+  return KafkaReader::open_alone(settings);
+}
+
+Result<Positions> offsets_from(KafkaReader& reader, const std::vector<Place>& places, Millis time) {
+  if (time <= 0) return reader.offsets_at(places, RD_KAFKA_OFFSET_BEGINNING);
+  // The ends come first, so that a record which arrives between the two requests is not skipped.
+  auto offsets = reader.offsets_at(places, RD_KAFKA_OFFSET_END);
+  if (!offsets || time == end_of_time) return offsets;
+  const auto found = reader.offsets_at(places, time);
+  if (!found) return found.error();
+  for (const auto& [place, offset] : *found)
+    if (offset >= 0) (*offsets)[place] = offset;
+  return offsets;
+}
+
+Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& query) {
+  std::vector<Place> all;
+  for (const Source& source : query.sources) {
+    const auto places = reader.partitions(source.topic);
+    if (!places) return places.error();
+    all.insert(all.end(), places->begin(), places->end());
+  }
+  std::sort(all.begin(), all.end());
+  return all;
+}
+
+Event event_of(const Query& query, const KafkaReader& reader, const Record& record) {
+  const Place& place = reader.place(record.place);
+  Event event{0, place.partition, record.offset, record.at_ms, record.at_ms, record.key.value_or(""), record.value};
+  while (event.source + 1 < query.sources.size() && query.sources[event.source].topic != place.topic) ++event.source;
+  if (query.device_time)
+    event.use_device_time(reader.header(record, "edgelog.clock"), reader.header(record, "edgelog.time"));
+  return event;
+}
+
+Output result_of(const KafkaReader& reader, const Record& record) {
+  Output result{std::string(record.key.value_or("")), std::string(record.value.value_or(""))};
+  result.time = window_of(result.value).value_or(record.at_ms);
+  const std::string row = reader.header(record, row_header);
+  std::from_chars(row.data(), row.data() + row.size(), result.row);
+  return result;
+}
+
+bool written_by(const Query& query, const KafkaReader& reader, const Record& record) {
+  const std::string task = reader.header(record, task_header);
+  return task.substr(0, task.find('.')) == query.name;
+}
+
+Scan::Scan(KafkaReader& reader, Positions until)
+    : reader_(&reader), until_(std::move(until)), generation_(reader.generation()), progress_(io::boottime_now()) {}
+
+Result<Scan> Scan::between(KafkaReader& reader, const Positions& from, Positions until) {
+  TRY(reader.read_from({from.begin(), from.end()}));
+  return Scan(reader, std::move(until));
+}
+
+Result<Scan> Scan::since(KafkaReader& reader, const std::vector<Place>& places, Millis time) {
+  const auto from = offsets_from(reader, places, time);
+  if (!from) return from.error();
+  TRY(reader.read_from({from->begin(), from->end()}));
+  auto until = reader.high_watermarks();
+  if (!until) return until.error();
+  return Scan(reader, std::move(*until));
+}
+
+bool Scan::done() const {
+  return std::all_of(until_.begin(), until_.end(),
+                     [&](const auto& end) { return reader_->positions().at(end.first) >= end.second; });
+}
+
+Status Scan::step(const Take& take, Duration wait) {
+  std::vector<Record> records;
+  reader_->poll(poll_records, poll_bytes, wait, records);
+  const Instant now = io::boottime_now();
+  for (const Record& record : records) {
+    if (record.offset >= until_.at(reader_->place(record.place))) continue;
+    progress_ = now;
+    TRY(take(record));
+  }
+  const std::string& topic = until_.begin()->first.topic;
+  if (reader_->generation() != generation_)
+    return Error{Code::io, fmt::format("read topic {}: records were deleted meanwhile", topic)};
+  if (done() || now - progress_ < stall_max) return Ok{};
+  const std::string trouble = reader_->trouble();
+  return Error{Code::timeout, fmt::format("read topic {}: {}", topic,
+                                          trouble.empty() ? "no progress; a transaction may be open" : trouble)};
+}
+
+Status Scan::finish(const Take& take, const std::atomic<bool>& stop) {
+  while (!done()) {
+    if (stop) return Error{Code::closed, "stopped"};
+    TRY(step(take, milliseconds(100)));
+  }
+  return reader_->read_from({});
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,30 @@
+#pragma once
+// Keeps a table equal to its compacted topic. One thread.
+#include <memory>
+#include <string>
+
+#include "streams/kafka/scan.h"
+
+namespace edgelog::streams {
+
+class TableFeed {
+ public:
+  TableFeed(const TableSpec& spec, Table& table) : spec_(spec), table_(table) {}
+
+  // Reads the topic to its end, so that no record is joined with half a table.
+  Status open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop);
+  // Applies the changes that have arrived.
+  Status step();
+  std::string trouble() const;
+
+ private:
+  Status apply(const Record& record);
+
+  const TableSpec& spec_;
+  Table& table_;
+  std::unique_ptr<KafkaReader> reader_;
+  std::uint64_t generation_ = 0, rejected_ = 0;
+  Rejections rejections_;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,74 @@
+#pragma once
+// The values of a row, packed into bytes: a tag, then eight bytes for a number, or length and bytes for a text. They
+// never leave the process, so they have its byte order.
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+namespace edgelog::streams {
+
+template <class T>
+void pack(std::string& to, const T& value) {
+  to.append(reinterpret_cast<const char*>(&value), sizeof value);
+}
+
+inline void pack_text(std::string& to, std::string_view text) {
+  pack(to, static_cast<std::uint32_t>(text.size()));
+  to += text;
+}
+
+template <class T>
+T unpack(std::string_view& from) {
+  T value;
+  std::memcpy(&value, from.data(), sizeof value);
+  from.remove_prefix(sizeof value);
+  return value;
+}
+
+inline std::string_view unpack_text(std::string_view& from) {
+  const auto size = unpack<std::uint32_t>(from);
+  const std::string_view text(from.data(), size);
+  from.remove_prefix(size);
+  return text;
+}
+
+struct Cell {
+  enum Tag : char { is_null, is_integer, is_real, is_text };
+  Tag tag = is_null;
+  std::int64_t integer = 0;
+  double real = 0;
+  std::string_view text = {};
+};
+
+inline void add_cell(std::string& row, std::int64_t integer) { pack(row += Cell::is_integer, integer); }
+inline void add_cell(std::string& row, double real) { pack(row += Cell::is_real, real); }
+inline void add_cell(std::string& row, std::string_view text) { pack_text(row += Cell::is_text, text); }
+
+inline Cell take_cell(std::string_view& row) {
+  Cell cell{unpack<Cell::Tag>(row)};
+  if (cell.tag == Cell::is_integer) cell.integer = unpack<std::int64_t>(row);
+  if (cell.tag == Cell::is_real) cell.real = unpack<double>(row);
+  if (cell.tag == Cell::is_text) cell.text = unpack_text(row);
+  return cell;
+}
+
+// A record with the fields that its query reads. The first cell is the event time.
+struct Row {
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+  std::string_view key, cells;
+};
+
+inline void pack_row(std::string& to, const Row& row) {
+  pack(to, row.partition);
+  pack(to, row.offset);
+  pack_text(to, row.key);
+  pack_text(to, row.cells);
+}
+
+inline Row unpack_row(std::string_view& from) {
+  return {unpack<std::int32_t>(from), unpack<std::int64_t>(from), unpack_text(from), unpack_text(from)};
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,121 @@
+#include "streams/query/csv_table.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "common/csv/number.h"
+#include "common/csv/table_file.h"
+#include "streams/query/cells.h"
+#include "streams/query/decoder.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Sees all cells of a column once to learn its type and decimal sign, then converts them.
+class CsvColumn {
+ public:
+  explicit CsvColumn(csv::Decimal decimal) : numbers_(decimal) {}
+
+  void survey(std::string_view cell) {
+    const csv::Reading reading = numbers_.read(cell, number_);
+    if (reading == csv::Reading::blank) return;
+    // Room 007 and the telephone number +4930123456 are names.
+    const bool whole = cell.find_first_of(".,") == std::string_view::npos;
+    const bool code =
+        whole && ((cell[0] == '0' && cell.size() > 1) || (cell[0] == '+' && cell.size() > 6) || cell.size() > 18);
+    if (reading == csv::Reading::other || code)
+      ++texts_;
+    else if (reading != csv::Reading::good || number_.find_first_of(".eE") != std::string::npos)
+      ++fractions_;
+    else
+      ++integers_;
+  }
+
+  // A few texts among fractions are typing errors, which convert() reports: as text, 21,5 would count as 21.
+  Type type() const {
+    if (fractions_ > 0 && fractions_ + integers_ > texts_) return Type::number;
+    return texts_ == 0 && integers_ > 0 ? Type::integer : Type::text;
+  }
+
+  Status convert(std::string_view cell, const Field& field, std::string& row) {
+    if (field.type != Type::number && field.type != Type::integer && !cell.empty()) {
+      add_cell(row, cell);
+      return Ok{};
+    }
+    const csv::Reading reading = numbers_.read(cell, number_);
+    if (reading == csv::Reading::blank) row += Cell::is_null;
+    if (reading == csv::Reading::blank || (reading == csv::Reading::good && add_number(row, number_))) return Ok{};
+    if (reading == csv::Reading::undecided)
+      return Error{Code::invalid, fmt::format(R"(column {}: {} has two readings; give the table decimal = "." or ",")",
+                                              field.name, cell)};
+    return Error{
+        Code::invalid,
+        fmt::format(
+            R"(column {0}: expected a number like the others, got {1}; correct it, or give the table fields = {{ "{0}" = "text" }})",
+            field.name, cell)};
+  }
+
+ private:
+  csv::NumberColumn numbers_;
+  std::string number_;
+  std::size_t texts_ = 0, fractions_ = 0, integers_ = 0;
+};
+
+template <class Take>
+Status each_csv_row(csv::TableFile& file, Take take) {
+  for (auto more = file.next(); !more || *more; more = file.next()) {
+    // The reader's hint names a setting of replays.
+    if (!more) return Error{more.error().code, more.error().what.substr(0, more.error().what.find("; bad_rows"))};
+    if (const Status status = take(file.cells()); !status)
+      return Error{status.error().code, file.place() + ": " + status.error().what};
+  }
+  return Ok{};
+}
+
+std::vector<Field> csv_fields(const TableSpec& spec, const std::vector<std::string>& names,
+                              const std::vector<CsvColumn>& columns) {
+  std::vector<Field> fields;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    fields.push_back(
+        {names[i].empty() ? fmt::format("column_{}", i + 1) : names[i], i == 0 ? Type::text : columns[i].type()});
+  for (const Field& declared : spec.fields)
+    if (const auto index = csv::find_column(names, declared.name)) fields[*index] = declared;
+  return fields;
+}
+
+}  // namespace
+
+Status read_csv(const TableSpec& spec, const std::function<Status(const std::vector<Field>&)>& begin,
+                const std::function<Status(std::string_view cells)>& add) {
+  std::optional<text::Encoding> encoding;
+  if (!spec.encoding.empty()) {
+    auto named = text::Encoding::named(spec.encoding);
+    if (!named) return named.error();
+    encoding.emplace(std::move(*named));
+  }
+  csv::Form form;
+  form.delimiter = ',';
+  for (const Field& field : spec.fields) form.wanted.push_back(field.name);
+  const auto open = [&] { return csv::TableFile::open({spec.file, nullptr}, form, encoding ? &*encoding : nullptr); };
+  auto first = open(), second = open();
+  if (!first) return first.error();
+  if (!second || first->columns() != second->columns())
+    return Error{Code::io, spec.file + " changed while it was read"};
+
+  const csv::Decimal declared = spec.decimal == "," ? csv::Decimal::comma : csv::Decimal::point;
+  std::vector columns(first->columns().size(), CsvColumn(spec.decimal.empty() ? csv::Decimal::unknown : declared));
+  TRY(each_csv_row(*first, [&](const auto& cells) -> Status {
+    for (std::size_t i = 0; i < cells.size(); ++i) columns[i].survey(cells[i]);
+    return Ok{};
+  }));
+  const std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
+  TRY(begin(fields));
+  return each_csv_row(*second, [&](const auto& cells) -> Status {
+    std::string row;
+    for (std::size_t i = 0; i < cells.size(); ++i) TRY(columns[i].convert(cells[i], fields[i], row));
+    return add(row);
+  });
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,15 @@
+#pragma once
+// A CSV file as typed rows. The first column is the key, and text. Another column is numeric if all its cells are.
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "streams/query/query.h"
+
+namespace edgelog::streams {
+
+// Calls `begin` with the columns, then `add` with the packed cells of each row. Errors name file and line.
+Status read_csv(const TableSpec& spec, const std::function<Status(const std::vector<Field>&)>& begin,
+                const std::function<Status(std::string_view cells)>& add);
+
+}  // namespace edgelog::streams

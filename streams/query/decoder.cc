@@ -1,0 +1,89 @@
+#include "streams/query/decoder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+
+#include "common/text/utf8.h"
+#include "streams/query/cells.h"
+
+namespace edgelog::streams {
+namespace {
+
+template <class T>
+bool parse_all(std::string_view text, T& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size();
+}
+
+template <class T>
+bool add_parsed(std::string& row, std::string_view text) {
+  T number{};
+  if (!parse_all(text, number)) return false;
+  add_cell(row, number);
+  return true;
+}
+
+// Some devices write every number with a fraction, such as 3.0.
+bool add_integer(std::string& row, std::string_view text) {
+  if (add_parsed<std::int64_t>(row, text)) return true;
+  double real = 0;
+  if (!parse_all(text, real) || real != std::trunc(real) || std::abs(real) >= 0x1p53) return false;
+  add_cell(row, static_cast<std::int64_t>(real));
+  return true;
+}
+
+bool add_value(std::string& row, Type type, const json::Value& value) {
+  switch (type) {
+    case Type::number: return value.kind == json::Kind::number && add_parsed<double>(row, value.raw);
+    case Type::integer: return value.kind == json::Kind::number && add_integer(row, value.raw);
+    case Type::boolean: add_cell(row, std::int64_t{value.raw == "true"}); return value.kind == json::Kind::boolean;
+    case Type::text: add_cell(row, value.text); return value.kind == json::Kind::string;
+    case Type::json: add_cell(row, value.raw); return true;
+  }
+  return false;
+}
+
+// Reasons appear in logs and on /readyz, so they never quote a value.
+std::string_view describe(const json::Value& value, Type expected) {
+  if (value.kind == json::Kind::string) return "text";
+  if (value.kind == json::Kind::boolean) return "a boolean";
+  if (value.kind == json::Kind::nested) return "an object or array";
+  if (expected == Type::integer) return "a fraction or a number out of range";
+  return expected == Type::number ? "a number out of range" : "a number";
+}
+
+}  // namespace
+
+bool add_number(std::string& row, std::string_view text) {
+  return add_parsed<std::int64_t>(row, text) || add_parsed<double>(row, text);
+}
+
+Result<const std::vector<json::Field>*> Decoder::members(std::string_view value) {
+  reader_.clear(value.size(), 1);
+  members_.clear();
+  TRY(reader_.read(value, members_));
+  return &members_;
+}
+
+Status Decoder::decode(std::string_view value, const std::vector<Field>& fields, std::string& row) {
+  TRY(members(value));
+  for (const Field& field : fields) {
+    const auto found = std::find_if(members_.rbegin(), members_.rend(),
+                                    [&](const json::Field& member) { return member.name == field.name; });
+    if (found == members_.rend() || found->value.kind == json::Kind::null) {
+      if (!field.optional)
+        return Error{Code::invalid, fmt::format("field {} is missing or null; if it is optional, declare it as \"{}?\"",
+                                                field.name, name_of(field.type))};
+      row += Cell::is_null;
+    } else if (!add_value(row, field.type, found->value)) {
+      return Error{Code::invalid, fmt::format("field {}: expected {}, got {}", field.name, name_of(field.type),
+                                              describe(found->value, field.type))};
+    }
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

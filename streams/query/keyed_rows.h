@@ -1,0 +1,51 @@
+#pragma once
+// The rows of one topic that one run of the SELECT sees, grouped by key. SQLite then needs no sorting for GROUP BY key,
+// and sums do not depend on the order in which partitions were read. One thread.
+#include <deque>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "streams/query/cells.h"
+#include "streams/query/query.h"
+#include "streams/query/scratch.h"
+
+namespace edgelog::streams {
+
+class KeyedRows {
+ public:
+  struct Group {
+    std::string key;
+    Bucket cells = {};     // of all its rows
+    std::size_t rank = 0;  // in all()
+  };
+  using Groups = std::span<Group* const>;
+
+  KeyedRows(const Query& query, const std::string& directory) : query_(query), scratch_(directory, query.scratch) {}
+
+  // For a window: clear(), add() each row, sort().
+  void clear();
+  Status add(const Row& row);
+  void sort();
+  // For a query without windows: replaces the content, and allocates nothing. find() does not see the row.
+  void set(const Row& row);
+
+  Groups all() const { return sorted_; }
+  Groups find(std::string_view key) const;
+
+ private:
+  Status spill();
+
+  const Query& query_;
+  Scratch scratch_;
+  std::deque<Group> groups_;
+  std::unordered_map<std::string_view, Group*> by_key_;
+  std::vector<Group*> sorted_;
+  Group single_;
+  std::size_t resident_ = 0;  // bytes of cells in memory
+  std::size_t overhead_ = 0;  // bytes that cannot be spilled
+};
+
+}  // namespace edgelog::streams

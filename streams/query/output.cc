@@ -1,0 +1,41 @@
+#include "streams/query/output.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "common/json/writer.h"
+
+namespace edgelog::streams {
+
+Output retraction(std::string key, Millis window) {
+  return {std::move(key), fmt::format(R"({}{},"retracted":true}})", window_member, window), window};
+}
+
+// No result ends like this, because a column must not be named `retracted`.
+bool is_retraction(std::string_view value) { return value.ends_with(R"(,"retracted":true})"); }
+
+std::optional<Millis> window_of(std::string_view value) {
+  if (!value.starts_with(window_member)) return std::nullopt;
+  Millis start = no_time;
+  std::from_chars(value.data() + window_member.size(), value.data() + value.size(), start);
+  return start > no_time && start < end_of_time ? std::optional(start) : std::nullopt;
+}
+
+std::string flat_json(const Output& result) {
+  std::string text = R"({"key":)" + (result.key.empty() ? "null" : json::quoted(result.key));
+  if (!window_of(result.value) && result.value.find(R"("time_ms":)") == std::string::npos)
+    text += fmt::format(R"(,"time_ms":{})", result.time);
+  return result.value.size() <= 2 ? text + '}' : text + ',' + result.value.substr(1);
+}
+
+std::string dead_letter_json(const Query& query, const DeadLetter& letter) {
+  const auto excerpt = [](std::string_view text) {
+    return text.empty() ? "null" : json::quoted(text.substr(0, 16 << 10));
+  };
+  return fmt::format(R"({{"query":"{}","reason":{},"topic":"{}","partition":{},"offset":{},"key":{},"value":{}}})",
+                     query.name, excerpt(letter.reason), letter.topic, letter.partition, letter.offset,
+                     excerpt(letter.key), excerpt(letter.value));
+}
+
+}  // namespace edgelog::streams

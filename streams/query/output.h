@@ -1,0 +1,48 @@
+#pragma once
+// What a query writes: results and dead letters. The formats are in docs/formats.md, "Queries".
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "streams/query/query.h"
+
+namespace edgelog::streams {
+
+inline constexpr const char* task_header = "edgelog.query";
+inline constexpr const char* row_header = "edgelog.row";
+inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
+inline constexpr std::string_view window_member = R"({"window_start_ms":)";
+
+struct Output {
+  std::string key;  // empty: none
+  std::string value;
+  Millis time = 0;        // of the record, or the start of the window
+  std::uint32_t row = 0;  // among the results of one key and window; 0 replaces all earlier ones
+};
+
+// Says that a corrected window no longer has a result for `key`.
+Output retraction(std::string key, Millis window);
+bool is_retraction(std::string_view value);
+std::optional<Millis> window_of(std::string_view value);
+// Key and value as one JSON object, for people.
+std::string flat_json(const Output& result);
+
+struct DeadLetter {
+  std::string reason;
+  std::string_view topic;
+  std::int32_t partition = -1;
+  std::int64_t offset = -1;
+  std::string_view key = {}, value = {};
+};
+std::string dead_letter_json(const Query& query, const DeadLetter& letter);
+
+struct Outbox {
+  std::vector<Output> results;
+  std::vector<std::string> dead_letters;
+
+  std::size_t size() const { return results.size() + dead_letters.size(); }
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,85 @@
+#include "streams/query/scratch.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+
+namespace edgelog::streams {
+
+struct ScratchFile {
+  ScratchFile(int opened, std::shared_ptr<std::size_t> sum) : descriptor(opened), total(std::move(sum)) {}
+  ScratchFile(const ScratchFile&) = delete;
+  ~ScratchFile() {
+    ::close(descriptor);
+    *total -= size;
+  }
+
+  int descriptor;
+  std::size_t size = 0;
+  std::shared_ptr<std::size_t> total;
+};
+
+namespace {
+
+constexpr std::size_t scratch_files_max = 64;
+
+Error scratch_error(const std::string& what) {
+  const int code = errno;
+  return {code == ENOSPC || code == EDQUOT ? Code::full : Code::io,
+          what + ": " + std::generic_category().message(code)};
+}
+
+}  // namespace
+
+Result<std::string_view> Bucket::chunk(std::size_t index, std::string& buffer) const {
+  if (index == extents_.size()) return std::string_view(tail);
+  const Extent& extent = extents_[index];
+  buffer.resize(extent.size);
+  for (std::size_t done = 0; done < extent.size;) {
+    const ssize_t got = ::pread(extent.file->descriptor, buffer.data() + done, extent.size - done,
+                                static_cast<off_t>(extent.at + done));
+    if (got <= 0) return scratch_error("read a scratch file");
+    done += static_cast<std::size_t>(got);
+  }
+  return std::string_view(buffer);
+}
+
+Result<std::shared_ptr<ScratchFile>> Scratch::writable_file() {
+  if (auto file = current_.lock(); file && file->size < bytes_max_ / scratch_files_max) return file;
+  std::string path = directory_ + "/.scratch-XXXXXX";
+  const int descriptor = ::mkostemp(path.data(), O_CLOEXEC);
+  if (descriptor < 0) return scratch_error("create a scratch file in " + directory_);
+  ::unlink(path.c_str());
+  auto file = std::make_shared<ScratchFile>(descriptor, bytes_);
+  current_ = file;
+  return file;
+}
+
+Status Scratch::spill(Bucket& bucket) {
+  const std::size_t size = bucket.tail.size();
+  if (size == 0) return Ok{};
+  if (*bytes_ + size > bytes_max_)
+    return Error{Code::full, fmt::format("the rows of the windows exceeded scratch = \"{}MiB\"; raise it, or compute "
+                                         "long windows from the results of short ones",
+                                         bytes_max_ >> 20)};
+  const auto opened = writable_file();
+  if (!opened) return opened.error();
+  ScratchFile& file = **opened;
+  for (std::size_t done = 0; done < size;) {
+    const ssize_t written =
+        ::pwrite(file.descriptor, bucket.tail.data() + done, size - done, static_cast<off_t>(file.size + done));
+    if (written <= 0) return scratch_error("write a scratch file in " + directory_);
+    done += static_cast<std::size_t>(written);
+  }
+  bucket.extents_.push_back({*opened, file.size, size});
+  file.size += size;
+  *bytes_ += size;
+  std::string().swap(bucket.tail);
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,90 @@
+#include "streams/runtime/catalog.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "common/base/log.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t queries_max = 500;
+
+bool is_waiting(const QueryJob& job) {
+  const QueryJob::Tasks tasks = job.tasks();
+  return job.status().state == "waiting" || std::any_of(tasks.begin(), tasks.end(), [](const auto& task) {
+           return task.second->status().state == "waiting";
+         });
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> query_files(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::is_regular_file(path, error)) return std::vector{path};
+  std::vector<std::string> files;
+  for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error))
+    if (entry->path().extension() == ".toml" && !entry->path().filename().string().starts_with('.'))
+      files.push_back(entry->path());
+  if (error)
+    return Error{Code::io, fmt::format("queries: read {}: {}; pass --queries with a directory of query files", path,
+                                       error.message())};
+  if (files.size() > queries_max)
+    return Error{Code::full, fmt::format("queries: {} has more than {} files; divide them among several instances",
+                                         path, queries_max)};
+  std::sort(files.begin(), files.end());
+  return files;
+}
+
+Status Catalog::load(const std::string& path, Entry& entry) {
+  auto query = read_query(path);
+  if (!query) return query.error();
+  if (entry.job) {
+    // A waiting query restarts too: the signal may mean that its table was repaired.
+    if (entry.job->query().text == query->text && !is_waiting(*entry.job)) return Ok{};
+    const std::atomic<bool> uninterrupted{false};
+    if (entry.job->query().text != query->text) TRY(Select::open(*query, environment_.data, uninterrupted));
+    entry.job->stop();
+  }
+  entry.job = std::make_shared<QueryJob>(environment_, std::move(*query), readiness_);
+  return Ok{};
+}
+
+Status Catalog::reload() {
+  const auto files = query_files(directory_);
+  if (!files) return files.error();
+  if (files->empty()) LOG(warning, "{} has no *.toml files; add a query and send SIGHUP", directory_);
+  Entries before = entries(), after;
+  for (const std::string& path : *files) {
+    const std::string name = std::filesystem::path(path).stem();
+    Entry& entry = after[name] = {before[name].job, ""};
+    before.erase(name);
+    if (const Status status = load(path, entry); status) {
+      readiness_.clear("file " + name);
+    } else {
+      entry.error = status.error().what;
+      LOG(error, "{}; {}", entry.error,
+          entry.job ? "the previous version keeps running" : "correct the file and send SIGHUP");
+      readiness_.set("file " + name, entry.error);
+    }
+  }
+  for (const auto& [name, entry] : before) {
+    LOG(info, "{}: its file is gone; stopping", name);
+    if (entry.job) entry.job->stop();
+    readiness_.clear("file " + name);
+  }
+  entries_.store(std::move(after));
+  return Ok{};
+}
+
+bool Catalog::stop(Duration limit) {
+  std::vector<worker::Job*> jobs;
+  for (const auto& [name, entry] : entries())
+    if (entry.job)
+      for (worker::Job* job : entry.job->jobs()) jobs.push_back(job);
+  return worker::stop_all(jobs, limit);
+}
+
+}  // namespace edgelog::streams

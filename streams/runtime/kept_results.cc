@@ -1,0 +1,90 @@
+#include "streams/runtime/kept_results.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <deque>
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t answer_bytes_max = 16 << 20;
+constexpr const char* kept_schema = R"SQL(
+PRAGMA journal_mode = WAL;
+PRAGMA synchronous = NORMAL;
+PRAGMA user_version = 1;
+CREATE TABLE IF NOT EXISTS results (key TEXT NOT NULL, time_ms INTEGER NOT NULL, value TEXT NOT NULL);
+CREATE INDEX IF NOT EXISTS results_by_key ON results (key, time_ms);
+CREATE INDEX IF NOT EXISTS results_by_time ON results (time_ms);
+CREATE TABLE IF NOT EXISTS positions (topic TEXT, partition INTEGER, next INTEGER, PRIMARY KEY (topic, partition));
+)SQL";
+
+std::string kept_path(const Environment& environment, const Query& query) {
+  return fmt::format("{}/{}.db", environment.data, query.name);
+}
+
+}  // namespace
+
+Status KeptResults::open(const Environment& environment) {
+  auto database = sqlite::Database::open(kept_path(environment, query_), {.busy_timeout_ms = 5'000});
+  if (!database) return database.error();
+  database_ = std::move(*database);
+  const Status status = database_.execute(kept_schema);
+  if (status) return Ok{};
+  return Error{status.error().code,
+               status.error().what + "; if the file is damaged, delete it: it is rebuilt from the topic"};
+}
+
+Result<Positions> KeptResults::positions() {
+  auto rows = database_.prepare("SELECT topic, partition, next FROM positions");
+  if (!rows) return rows.error();
+  Positions positions;
+  for (auto more = rows->step(); !more || *more; more = rows->step()) {
+    if (!more) return more.error();
+    positions[{std::string(rows->text(0)), static_cast<std::int32_t>(rows->integer(1))}] = rows->integer(2);
+  }
+  return positions;
+}
+
+Status KeptResults::clear() { return database_.execute("BEGIN; DELETE FROM results; DELETE FROM positions; COMMIT"); }
+
+Status KeptResults::store(const std::vector<Output>& results, const Positions& positions, Millis now) {
+  auto replace = database_.prepare("DELETE FROM results WHERE key = ? AND time_ms = ?");
+  auto insert = database_.prepare("INSERT INTO results VALUES (?, ?, ?)");
+  auto advance = database_.prepare("REPLACE INTO positions VALUES (?, ?, ?)");
+  // Age counts from the newest result, so that a replay of old records can be looked at too.
+  auto expire = database_.prepare("DELETE FROM results WHERE time_ms < min(?, (SELECT max(time_ms) FROM results)) - ?");
+  for (const auto* statement : {&replace, &insert, &advance, &expire})
+    if (!*statement) return statement->error();
+  TRY(database_.execute("BEGIN IMMEDIATE"));
+  for (const Output& result : results) {
+    if (query_.windows && result.row == 0) TRY(replace->bind(1, result.key).bind(2, result.time).run());
+    if (!is_retraction(result.value)) TRY(insert->bind(1, result.key).bind(2, result.time).bind(3, result.value).run());
+  }
+  for (const auto& [place, next] : positions)
+    TRY(advance->bind(1, place.topic).bind(2, std::int64_t{place.partition}).bind(3, next).run());
+  TRY(expire->bind(1, now).bind(2, query_.keep).run());
+  return database_.execute("COMMIT");
+}
+
+Result<std::string> kept_results_json(const Environment& environment, const Query& query, const ResultFilter& filter) {
+  auto database =
+      sqlite::Database::open(kept_path(environment, query), {.access = sqlite::Access::read, .busy_timeout_ms = 2'000});
+  if (!database) return database.error();
+  auto rows = database->prepare(fmt::format(
+      "SELECT key, value, time_ms FROM results WHERE time_ms >= ? AND time_ms < ? {} ORDER BY time_ms DESC, rowid DESC",
+      filter.key ? "AND key = ?" : ""));
+  if (!rows) return rows.error();
+  rows->bind(1, filter.since).bind(2, filter.until);
+  if (filter.key) rows->bind(3, *filter.key);
+  std::deque<std::string> found;
+  auto more = rows->step();
+  for (std::size_t bytes = 0; more && *more && std::ssize(found) < filter.limit && bytes < answer_bytes_max;
+       more = rows->step())
+    bytes += found.emplace_front(flat_json({std::string(rows->text(0)), std::string(rows->text(1)), rows->integer(2)}))
+                 .size();
+  if (!more) return more.error();
+  return fmt::format("{{\"results\":[{}],\"more\":{}}}\n", fmt::join(found, ",\n"), *more);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,150 @@
+#include "streams/runtime/query_job.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "common/base/log.h"
+#include "common/io/loop.h"
+#include "common/worker/wait.h"
+#include "streams/runtime/keeper.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Duration topics_interval = seconds(5);
+
+std::int32_t count_partitions(const std::vector<Place>& places, const Source& source) {
+  return static_cast<std::int32_t>(
+      std::count_if(places.begin(), places.end(), [&](const Place& place) { return place.topic == source.topic; }));
+}
+
+}  // namespace
+
+QueryJob::QueryJob(const Environment& environment, Query query, http::Readiness& readiness)
+    : environment_(environment),
+      query_(std::move(query)),
+      readiness_(readiness),
+      job_(
+          "query", query_.name, [this](worker::Job&, const std::atomic<bool>& stopping) { return run(stopping); },
+          readiness) {
+  readiness_.set("query " + query_.name, "starting");
+  job_.start();
+  if (query_.keep == 0) return;
+  const auto keep = [this](worker::Job& job, const std::atomic<bool>& stopping) {
+    return keep_results(environment_, query_, job, stopping);
+  };
+  keeper_.emplace("query", query_.name + " (keep)", keep, readiness).start();
+}
+
+std::vector<worker::Job*> QueryJob::jobs() { return keeper_ ? std::vector{&job_, &*keeper_} : std::vector{&job_}; }
+
+void QueryJob::stop() {
+  for (worker::Job* job : jobs()) {
+    job->ask_to_stop();
+    job->join();
+    readiness_.clear("query " + job->name());
+  }
+}
+
+Status QueryJob::run(const std::atomic<bool>& stop) {
+  TRY(Select::open(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
+  TRY(wait_for_topics(stop));
+  if (stop) return Ok{};
+  const auto member = join();
+  if (!member) return member.error();
+  Status status = follow(**member, stop);
+  run_tasks({});
+  return status;
+}
+
+// A topic appears with the first event of its stream, which may take long.
+Status QueryJob::wait_for_topics(const std::atomic<bool>& stop) {
+  const auto reader = open_reader(environment_.kafka, query_);
+  if (!reader) return reader.error();
+  for (Status found = look_at_topics(**reader); !found && !stop; found = look_at_topics(**reader)) {
+    job_.set_state("waiting", found.error().what);
+    worker::wait_for(seconds(1), stop);
+  }
+  return Ok{};
+}
+
+Result<std::unique_ptr<KafkaReader>> QueryJob::join() const {
+  KafkaSettings settings = environment_.kafka;
+  settings.properties.insert(settings.properties.begin(),
+                             {{"session.timeout.ms", std::to_string(to_millis(session_timeout))},
+                              {"heartbeat.interval.ms", "1000"},
+                              {"reconnect.backoff.max.ms", "1000"}});
+  return KafkaReader::open(settings, "edgelog-streams-members." + query_.name, {query_.sources.front().topic});
+}
+
+// Tasks go on during a rebalance, and while the group's coordinator is unreachable.
+Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
+  Status topics = Ok{};
+  std::vector<Record> none;
+  for (Instant looked = io::boottime_now(); !stop;) {
+    member.poll(1, 1, milliseconds(100), none);
+    TRY(member.usable());
+    confirmed_ = member.has_assignment();
+    if (confirmed_) run_tasks(member.assigned());
+    if (!topics)
+      job_.set_state("waiting", topics.error().what);
+    else if (!tasks_.empty())
+      job_.set_state("assigned", "");
+    else if (confirmed_)
+      job_.set_state("standby", "another instance runs it");
+    else
+      job_.set_state("waiting",
+                     member.trouble().empty() ? "joining its group" : "joining its group: " + member.trouble());
+    if (io::boottime_now() - looked < (topics ? topics_interval : seconds(1))) continue;
+    topics = look_at_topics(member);
+    looked = io::boottime_now();
+  }
+  return Ok{};
+}
+
+// Stops the tasks if partitions were added; they start again with all of them.
+Status QueryJob::look_at_topics(KafkaReader& reader) {
+  const auto inputs = input_partitions(reader, query_);
+  if (!inputs) return inputs.error();
+  for (const Source& source : query_.sources)
+    if (query_.split && count_partitions(*inputs, source) != count_partitions(*inputs, query_.sources.front()))
+      return Error{Code::invalid, query_.path + ": split = true needs input topics with equal numbers of partitions"};
+  std::size_t table_partitions = 0;
+  for (const TableSpec& table : query_.tables) {
+    const auto places = table.topic.empty() ? std::vector<Place>() : reader.partitions(table.topic);
+    if (!places) return places.error();
+    table_partitions += places->size();
+  }
+  if (*inputs != inputs_ || table_partitions != table_partitions_) run_tasks({});
+  inputs_ = *inputs;
+  table_partitions_ = table_partitions;
+  return Ok{};
+}
+
+Assignment QueryJob::assignment(std::int32_t number) const {
+  Assignment task{environment_, query_, std::nullopt, inputs_, count_partitions(inputs_, query_.sources.front())};
+  if (!query_.split) return task;
+  task.partition = number;
+  std::erase_if(task.inputs, [&](const Place& place) { return place.partition != number; });
+  return task;
+}
+
+void QueryJob::run_tasks(const std::vector<Place>& assigned) {
+  const std::int32_t count = query_.split ? count_partitions(inputs_, query_.sources.front()) : 1;
+  std::set<std::int32_t> wanted;
+  for (const Place& place : assigned)
+    if (place.partition < count) wanted.insert(place.partition);
+  Tasks kept, lost;
+  for (const auto& task : tasks_) (wanted.contains(task.first) ? kept : lost).insert(task);
+  for (const auto& [number, task] : lost) task->ask_to_stop();
+  for (const auto& [number, task] : lost) task->stop();
+  for (const std::int32_t number : wanted)
+    if (!kept.contains(number))
+      kept[number] = std::make_shared<TaskJob>(assignment(number), totals_, confirmed_, readiness_);
+  tasks_ = std::move(kept);
+  shown_.store(tasks_);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,91 @@
+#include "streams/runtime/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/config/settings.h"
+#include "streams/runtime/catalog.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr const char* kafka_sample = R"TOML(
+# [kafka]                                  # any property of librdkafka; a secret's name ends in _file
+# "security.protocol" = "sasl_ssl"
+# "sasl.password_file" = "/run/secrets/kafka"
+)TOML";
+
+config::Program streams_program() {
+  return {
+      "edgelog-streams",
+      "Runs SQL queries over topics and writes their results to other topics. A query is a TOML file with one SELECT.",
+      {"edgelog-streams --brokers log:9092 --queries /etc/edgelog/queries --data /var/lib/edgelog-streams",
+       "edgelog-streams --queries examples/queries --check-config    checks each query and its tables",
+       "edgelog-streams try overheating.toml < climate.jsonl         without a broker; see try --help"}};
+}
+
+Status check_query(const std::string& path) {
+  const auto query = read_query(path);
+  if (!query) return query.error();
+  const std::atomic<bool> uninterrupted{false};
+  TRY(Select::open(*query, "", uninterrupted));
+  return Ok{};
+}
+
+Status check_queries(const std::vector<std::string>& files) {
+  std::string errors;
+  for (const std::string& path : files)
+    if (const Status status = check_query(path); !status) errors += (errors.empty() ? "" : "\n") + status.error().what;
+  if (errors.empty()) return Ok{};
+  return Error{Code::invalid, errors};
+}
+
+Status read_access(const std::string& admin, const std::string& token_file, StreamsConfig& config) {
+  const auto endpoint = config::parse_endpoint(admin);
+  if (!endpoint) return Error{Code::invalid, "admin: " + endpoint.error().what};
+  config.admin = *endpoint;
+  const auto token = token_file.empty() ? std::string() : config::read_secret(token_file);
+  if (!token) return Error{Code::invalid, "token_file: " + token.error().what};
+  config.token = *token;
+  return Ok{};
+}
+
+}  // namespace
+
+std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig& config) {
+  Environment& environment = config.environment;
+  environment.data = "/var/lib/edgelog-streams";
+  std::string admin = "127.0.0.1:9592", guarantee = "auto", token_file;
+  config::Settings settings(streams_program());
+  settings.add("brokers", environment.kafka.brokers, "host:port of the log's brokers, one is enough",
+               "where ./run up has them");
+  settings.add("queries", config.queries, "directory of query files, or one file; read again on SIGHUP",
+               "beside the other configuration");
+  settings.add("data", environment.data, "directory for kept results and scratch files; needs no backup",
+               "where the service has it");
+  settings.add("admin", admin, "host:port of /queries, /results, /readyz and /metrics", "loopback: safe by default");
+  settings.add("token_file", token_file, "file with the bearer token for results over HTTP",
+               "without one, only this machine gets results");
+  settings
+      .add("guarantee", guarantee, "auto: exactly once if the log has transactions, else at least once",
+           "works with every log")
+      .choices = {"auto", "exactly-once", "at-least-once"};
+  settings.nested(kafka_sample, [&](const config::Table& root) {
+    return config::read_kafka(root.table("kafka"), environment.kafka.properties);
+  });
+  settings.check([&] { return rdkafka::check_properties(environment.kafka.properties); });
+  settings.check([&] { return read_access(admin, token_file, config); });
+  // A normal start goes on with the good queries.
+  if (std::find(argv, argv + argc, std::string_view("--check-config")) != argv + argc)
+    settings.check([&]() -> Status {
+      const auto files = query_files(config.queries);
+      return files ? check_queries(*files) : files.error();
+    });
+  const auto code = settings.start(argc, argv);
+  if (guarantee != "auto")
+    environment.guarantee = guarantee == "exactly-once" ? Guarantee::exactly_once : Guarantee::at_least_once;
+  return code;
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,66 @@
+#pragma once
+// One run of a task: from the committed offsets until it is stopped or fails. After a failure nothing of it is used
+// again, so there is no state to repair. One thread.
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "streams/kafka/corrector.h"
+#include "streams/kafka/feed.h"
+#include "streams/kafka/publisher.h"
+#include "streams/kafka/table_feed.h"
+#include "streams/runtime/progress.h"
+
+namespace edgelog::streams {
+
+class Task {
+ public:
+  // Called several times a second, after `progress` was updated. `trouble` is empty while data flows.
+  using Report = std::function<void(const std::string& trouble)>;
+
+  Task(const Assignment& task, Totals& totals, Progress& progress, const std::atomic<bool>& stop)
+      : task_(task), query_(task.query), totals_(totals), progress_(progress), stop_(stop), retention_(task) {}
+
+  Status run(const Report& report);
+  // Whether it has committed results, or has had nothing left to do.
+  bool has_worked() const { return has_worked_; }
+
+ private:
+  struct Uncommitted {
+    std::uint64_t results = 0, dead_letters = 0;
+  };
+  Status open();
+  Status step();
+  Status compute_windows();
+  Status correct_from_log();
+  Status deliver();
+  Status send();
+  Status commit();
+  bool has_moved() const;
+  void update_progress();
+  std::string trouble();
+
+  const Assignment& task_;
+  const Query& query_;
+  Totals& totals_;
+  Progress& progress_;
+  const std::atomic<bool>& stop_;
+
+  std::unique_ptr<Select> select_;
+  std::unique_ptr<KafkaReader> reader_;
+  std::deque<TableFeed> tables_;
+  Retention retention_;
+  std::optional<Evaluator> evaluator_;
+  std::optional<Engine> engine_;
+  std::optional<Feed> feed_;
+  std::optional<Corrector> corrector_;
+  std::optional<Publisher> publisher_;
+
+  std::vector<Checkpoint> committed_;
+  Instant committed_at_{}, next_late_run_{};
+  Uncommitted uncommitted_;
+  bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,59 @@
+#include "streams/runtime/task_job.h"
+
+#include "common/base/log.h"
+#include "common/worker/wait.h"
+#include "streams/runtime/task.h"
+
+namespace edgelog::streams {
+
+TaskJob::TaskJob(Assignment task, Totals& totals, const std::atomic<bool>& confirmed, http::Readiness& readiness)
+    : task_(std::move(task)),
+      totals_(totals),
+      confirmed_(confirmed),
+      readiness_(readiness),
+      job_(
+          "task", task_.name(), [this](worker::Job&, const std::atomic<bool>& stopping) { return run(stopping); },
+          readiness) {
+  readiness_.set("task " + name(), "starting");
+  job_.start();
+}
+
+void TaskJob::stop() {
+  job_.ask_to_stop();
+  job_.join();
+  readiness_.clear("task " + name());
+}
+
+// Trouble with the log after a good run, such as a broker's restart, does not count towards the job's backoff.
+Status TaskJob::run(const std::atomic<bool>& stop) {
+  while (true) {
+    // Starting would fence the instance that the group may have chosen meanwhile.
+    while (!confirmed_ && !stop) worker::wait_for(milliseconds(100), stop);
+    bool worked = false;
+    Status status = stop ? Ok{} : run_once(stop, worked);
+    if (stop) return Ok{};
+    const Error& error = status.error();
+    progress_.last_error = error.what;
+    shown_.store(progress_);
+    const bool fenced = error.code == Code::locked || error.code == Code::closed;
+    if (!fenced && !(worked && (error.code == Code::io || error.code == Code::timeout))) return status;
+    job_.set_state("waiting", error.what + "; continuing from the last commit");
+    worker::wait_for(fenced ? session_timeout : milliseconds(500), stop);
+  }
+}
+
+Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
+  Task task(task_, totals_, progress_, stop);
+  Status status = task.run([&](const std::string& trouble) {
+    shown_.store(progress_);
+    // After a failure, a mere restart is no reason to look healthy.
+    if (!trouble.empty())
+      job_.set_state("waiting", trouble);
+    else if (progress_.last_error.empty() || task.has_worked())
+      job_.set_state("running", "");
+  });
+  worked = task.has_worked();
+  return status;
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,41 @@
+#pragma once
+// SQLite's C interface, for what common/sqlite does not wrap: virtual tables, functions and limits.
+#include <sqlite3.h>
+
+#include <string>
+#include <string_view>
+
+#include "common/sqlite/database.h"
+#include "streams/query/cells.h"
+#include "streams/query/query.h"
+
+namespace edgelog::streams {
+
+inline std::string_view text_of(sqlite3_value* value) {
+  const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(value));
+  return text == nullptr ? "" : std::string_view(text, static_cast<std::size_t>(sqlite3_value_bytes(value)));
+}
+
+inline void return_text(sqlite3_context* context, std::string_view text) {
+  sqlite3_result_text(context, text.empty() ? "" : text.data(), static_cast<int>(text.size()), SQLITE_TRANSIENT);
+}
+
+inline void return_cell(sqlite3_context* context, const Cell& cell) {
+  if (cell.tag == Cell::is_integer) sqlite3_result_int64(context, cell.integer);
+  if (cell.tag == Cell::is_real) sqlite3_result_double(context, cell.real);
+  if (cell.tag == Cell::is_text) return_text(context, cell.text);
+}
+
+using sqlite::identifier;
+
+inline constexpr std::string_view json_column_type = "JSON_TEXT";  // SQLite treats it as TEXT
+
+inline std::string column_definition(const Field& field) {
+  std::string_view type = "INTEGER";
+  if (field.type == Type::number) type = "REAL";
+  if (field.type == Type::text) type = "TEXT";
+  if (field.type == Type::json) type = json_column_type;
+  return identifier(field.name).append(" ").append(type);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,120 @@
+#include "streams/sql/compile.h"
+
+#include <fmt/format.h>
+
+#include <map>
+
+#include "streams/sql/api.h"
+#include "streams/sql/source_table.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::string_view only_select =
+    "expected one SELECT: a query only reads, and its results go to the topic `to`";
+
+int authorize(void* data, int action, const char* first, const char* second, const char*, const char*) {
+  auto& compiled = *static_cast<Compiled*>(data);
+  if (action == SQLITE_READ) compiled.reads.emplace(first, second == nullptr ? "" : second);
+  if (action != SQLITE_FUNCTION)
+    return action == SQLITE_SELECT || action == SQLITE_READ || action == SQLITE_RECURSIVE ? SQLITE_OK : SQLITE_DENY;
+  const std::string_view function = second;
+  compiled.uses_previous |= function == "previous";
+  return function == "load_extension" || function == "fts3_tokenizer" ? SQLITE_DENY : SQLITE_OK;
+}
+
+std::string known_columns(sqlite::Database& database) {
+  auto list = database.prepare(
+      "SELECT group_concat(t.name || '(' || (SELECT group_concat(c.name, ', ') FROM pragma_table_xinfo(t.name) c) || "
+      "')', ', ') "
+      "FROM sqlite_schema t WHERE t.type = 'table' AND t.name NOT LIKE 'sqlite%'");
+  return list && list->step() ? std::string(list->text(0)) : "";
+}
+
+std::string hint_for(sqlite::Database& database, std::string_view message) {
+  if (message.starts_with("no such column"))
+    return "declare each field in `from`, and put text in 'single quotes'. The query has " + known_columns(database);
+  if (message.starts_with("no such table"))
+    return "declare it in `from` or `tables`. The query has " + known_columns(database);
+  if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
+  if (message.starts_with("no such function")) return "a query has SQLite's functions, previous() and split_part()";
+  return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
+}
+
+Error explain_failure(sqlite::Database& database, const Query& query) {
+  const std::string message = sqlite3_errmsg(database.handle());
+  const int code = sqlite3_errcode(database.handle()), offset = sqlite3_error_offset(database.handle());
+  if (code == SQLITE_AUTH || message.ends_with("may not be modified"))
+    return query.sql_error(Code::invalid, only_select);
+  // Where SQLite gives no position, its message often ends with the name that it means.
+  const std::size_t at =
+      offset >= 0 ? static_cast<std::size_t>(offset) : query.sql.find(message.substr(message.rfind(' ') + 1));
+  return query.sql_error(Code::invalid, message + "; " + hint_for(database, message), at == std::string::npos ? 0 : at);
+}
+
+// Whether a SELECT that reads an input topic, or one around it, groups or sorts. Subqueries on tables may.
+bool orders_records(sqlite::Database& database, const Query& query) {
+  auto plan = database.prepare("EXPLAIN QUERY PLAN " + query.sql);
+  if (!plan) return false;
+  std::map<std::int64_t, std::int64_t> parents;
+  std::set<std::int64_t> reading;
+  for (auto row = plan->step(); row && *row; row = plan->step()) {
+    std::int64_t parent = parents[plan->integer(0)] = plan->integer(1);
+    if (plan->text(3).starts_with("USE TEMP B-TREE") && reading.contains(parent)) return true;
+    if (plan->text(3).find(source_plan_mark) == std::string_view::npos) continue;
+    while (reading.insert(parent).second) parent = parents[parent];
+  }
+  return false;
+}
+
+// An aggregate without GROUP BY shows only in the bytecode: it steps inside the loop over an input topic, and is read
+// after that loop.
+bool aggregates_records(sqlite::Database& database, const Query& query) {
+  enum { address, opcode, p1, p2, p3, p4 };
+  auto code = database.prepare("EXPLAIN " + query.sql);
+  if (!code) return false;
+  std::int64_t loop_end = 0;
+  std::set<std::int64_t> accumulators;
+  for (auto row = code->step(); row && *row; row = code->step()) {
+    const bool in_loop = code->integer(address) < loop_end;
+    if (code->text(opcode) == "VFilter" && code->text(p4) == source_plan_mark)
+      loop_end = std::max(loop_end, code->integer(p2));
+    if (code->text(opcode) == "AggStep" && in_loop) accumulators.insert(code->integer(p3));
+    if (code->text(opcode) == "AggFinal" && !in_loop && accumulators.contains(code->integer(p1))) return true;
+  }
+  return false;
+}
+
+bool is_one_select(sqlite::Database& database, sqlite3_stmt* statement, const std::string& sql) {
+  if (statement == nullptr || !sqlite3_stmt_readonly(statement) || sqlite3_stmt_isexplain(statement) != 0) return false;
+  const auto second = database.prepare(sql.substr(std::string_view(sqlite3_sql(statement)).size()));
+  return sqlite3_column_count(statement) > 0 && second && second->handle() == nullptr;
+}
+
+}  // namespace
+
+Error needs_window(const Query& query) {
+  return query.sql_error(
+      Code::invalid,
+      R"(the SELECT groups, aggregates or sorts, but sees one record at a time; add a window, such as window = "5m")");
+}
+
+Result<Compiled> compile(sqlite::Database& database, const Query& query) {
+  // The first use of a table-valued function counts as a change of the schema.
+  TRY(database.execute("SELECT 1 FROM json_each('[]'), json_tree('[]')"));
+  Compiled compiled;
+  sqlite3_set_authorizer(database.handle(), authorize, &compiled);
+  auto prepared = database.prepare(query.sql);
+  if (prepared) compiled.statement = std::move(*prepared);
+  const bool one_select = prepared && is_one_select(database, compiled.statement.handle(), query.sql);
+  sqlite3_set_authorizer(database.handle(), nullptr, nullptr);
+  if (!prepared) return explain_failure(database, query);
+  if (!one_select) return query.sql_error(Code::invalid, only_select);
+  if (compiled.uses_previous && query.windows.every != query.windows.size)
+    return query.sql_error(Code::invalid, "previous() needs windows that do not overlap; remove `every`");
+  if (!query.windows && (orders_records(database, query) || aggregates_records(database, query)))
+    return needs_window(query);
+  return compiled;
+}
+
+}  // namespace edgelog::streams

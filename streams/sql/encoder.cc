@@ -1,0 +1,97 @@
+#include "streams/sql/encoder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+
+#include "common/json/writer.h"
+#include "common/text/base64.h"
+#include "streams/query/decoder.h"
+#include "streams/sql/api.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr unsigned json_subtype = 'J';  // marks the results of json_object() and its like
+
+template <class Number>
+void append_number(std::string& to, Number number) {
+  std::array<char, 32> digits;
+  to.append(digits.data(),
+            static_cast<std::size_t>(std::to_chars(digits.begin(), digits.end(), number).ptr - digits.data()));
+}
+
+// 21.0 keeps its fraction, so that a consumer which infers types does not take the field for an integer.
+void append_real(std::string& to, double real) {
+  if (!std::isfinite(real)) {
+    to += "null";
+  } else if (real == std::trunc(real) && std::abs(real) < 1e15) {
+    append_number(to, static_cast<std::int64_t>(real));
+    to += ".0";
+  } else {
+    append_number(to, real);
+  }
+}
+
+void append_value(std::string& to, sqlite3_value* value) {
+  switch (sqlite3_value_type(value)) {
+    case SQLITE_INTEGER: return append_number(to, sqlite3_value_int64(value));
+    case SQLITE_FLOAT: return append_real(to, sqlite3_value_double(value));
+    case SQLITE_BLOB: return json::append_string(to, text::base64(as_bytes(text_of(value))));
+    case SQLITE_TEXT: return json::append_string(to, text_of(value));
+    default: to += "null";
+  }
+}
+
+// A UNION can put any text into a JSON column, and that text must not add members to the result.
+bool is_one_json_value(std::string_view text) {
+  thread_local Decoder decoder;
+  const auto members = decoder.members(fmt::format(R"({{"":{}}})", text));
+  return members && (*members)->size() == 1;
+}
+
+}  // namespace
+
+Result<Encoder> Encoder::of(const sqlite::Statement& statement, const Query& query) {
+  Encoder encoder;
+  encoder.windowed_ = static_cast<bool>(query.windows);
+  auto& fields = encoder.fields_;
+  if (query.windows) fields.emplace_back("window_start_ms");
+  for (int column = 0; column < sqlite3_column_count(statement.handle()); ++column) {
+    const std::string name = sqlite3_column_name(statement.handle(), column);
+    const bool key = sqlite3_stricmp(name.c_str(), "key") == 0;
+    if (query.windows && name == "window_start_ms") continue;
+    if (name == "retracted" || (key ? encoder.has_key() : std::count(fields.begin(), fields.end(), name) > 0))
+      return query.sql_error(Code::invalid,
+                             fmt::format("the name of the result column {} is taken; rename it with AS", name));
+    if (key) {
+      encoder.key_ = column;
+      continue;
+    }
+    const char* const type = sqlite3_column_decltype(statement.handle(), column);
+    encoder.members_.push_back(
+        {column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', type != nullptr && type == json_column_type});
+    fields.push_back(name);
+  }
+  return encoder;
+}
+
+void Encoder::encode(const sqlite::Statement& statement, Output& result) {
+  if (has_key()) result.key = statement.text(key_);
+  text_ = windowed_ ? window_member : "{";
+  if (windowed_) append_number(text_, result.time);
+  for (const Member& member : members_) {
+    sqlite3_value* const value = sqlite3_column_value(statement.handle(), member.column);
+    text_ += member.label;
+    if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value)))
+      text_ += text_of(value);
+    else
+      append_value(text_, value);
+  }
+  result.value = text_ += '}';
+}
+
+}  // namespace edgelog::streams

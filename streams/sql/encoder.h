@@ -1,0 +1,32 @@
+#pragma once
+// Turns a result row into a record: the column `key` is its key, and the other columns are its JSON value.
+#include <string>
+#include <vector>
+
+#include "common/sqlite/database.h"
+#include "streams/query/output.h"
+
+namespace edgelog::streams {
+
+class Encoder {
+ public:
+  static Result<Encoder> of(const sqlite::Statement& statement, const Query& query);
+
+  void encode(const sqlite::Statement& statement, Output& result);  // `result.time` is set
+  bool has_key() const { return key_ >= 0; }
+  const std::vector<std::string>& fields() const { return fields_; }
+
+ private:
+  struct Member {
+    int column = 0;
+    std::string label;  // "name":
+    bool json = false;
+  };
+  int key_ = -1;
+  bool windowed_ = false;
+  std::vector<Member> members_;
+  std::vector<std::string> fields_;
+  std::string text_;
+};
+
+}  // namespace edgelog::streams

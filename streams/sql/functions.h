@@ -1,0 +1,34 @@
+#pragma once
+// The functions that we add to SQLite's: previous() and split_part().
+#include <string>
+#include <unordered_map>
+
+#include "common/sqlite/database.h"
+#include "streams/query/decoder.h"
+#include "streams/query/output.h"
+
+namespace edgelog::streams {
+
+// The last result of each key. One thread.
+class Previous {
+ public:
+  explicit Previous(const Query& query) : query_(query) {}
+
+  // An empty value, as of a tombstone, forgets the key.
+  Status remember(const Output& result);
+  // Valid until the next call; null if there is none.
+  json::Value find(std::string_view key, std::string_view field);
+
+  std::vector<std::string> fields;  // that results have
+
+ private:
+  const Query& query_;
+  std::unordered_map<std::string, std::string> values_;
+  std::size_t bytes_ = 0;
+  Decoder decoder_;
+};
+
+// `previous` outlives the database.
+void add_functions(sqlite::Database& database, Previous& previous);
+
+}  // namespace edgelog::streams

@@ -1,0 +1,139 @@
+#include "streams/sql/select.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+#include "common/io/loop.h"
+#include "streams/sql/api.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr int instructions_per_check = 2'000;
+constexpr int value_bytes_max = 16 << 20;
+
+}  // namespace
+
+Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::string& directory,
+                                             const std::atomic<bool>& stop) {
+  std::unique_ptr<Select> select(new Select(query, stop));
+  TRY(select->set_up(directory));
+  TRY(select->prepare());
+  TRY(select->check_without_rows());
+  return select;
+}
+
+Status Select::set_up(const std::string& directory) {
+  auto database = sqlite::Database::open(":memory:");
+  if (!database) return database.error();
+  database_ = std::move(*database);
+  // By default, SQLite takes a misspelled "name" for the text 'name'.
+  sqlite3_db_config(database_.handle(), SQLITE_DBCONFIG_DQS_DML, 0, nullptr);
+  sqlite3_limit(database_.handle(), SQLITE_LIMIT_LENGTH, value_bytes_max);
+  sqlite3_progress_handler(database_.handle(), instructions_per_check, on_progress, this);
+  // One endless transaction saves starting one for each record.
+  TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
+  add_functions(database_, previous_);
+  for (const Source& source : query_.sources)
+    if (!sources_.emplace_back(query_, source, directory).create(database_))
+      return Error{Code::invalid,
+                   fmt::format("{}: from.{}: {}", query_.path, source.topic, sqlite3_errmsg(database_.handle()))};
+  for (const TableSpec& spec : query_.tables) TRY(tables_.emplace_back(database_, query_, spec).load());
+  return Ok{};
+}
+
+Status Select::prepare() {
+  auto compiled = compile(database_, query_);
+  if (!compiled) return compiled.error();
+  compiled_ = std::move(*compiled);
+  auto encoder = Encoder::of(compiled_.statement, query_);
+  if (!encoder) return encoder.error();
+  encoder_ = std::move(*encoder);
+  if (uses_previous() && !encoder_.has_key())
+    return query_.sql_error(Code::invalid, "previous() needs a result column named key");
+  previous_.fields = encoder_.fields();
+  for (Table& table : tables_) TRY(table.index(compiled_.reads));
+  return Ok{};
+}
+
+// A result that needs no record would be repeated for each of them.
+Status Select::check_without_rows() {
+  if (query_.windows) return Ok{};
+  std::vector<Output> results;
+  TRY(run(0, results));
+  if (!results.empty()) return needs_window(query_);
+  return Ok{};
+}
+
+Status Select::refresh_tables() {
+  const Instant begin = io::boottime_now();
+  if (begin < next_refresh_) return Ok{};
+  bool changed = false;
+  for (Table& table : tables_) {
+    if (!table.file_changed()) continue;
+    TRY(table.load());
+    changed = true;
+  }
+  if (changed) TRY(prepare());
+  // A file that changes all the time gets at most a tenth of the thread.
+  next_refresh_ = begin + milliseconds(10 + 10 * to_millis(io::boottime_now() - begin));
+  return Ok{};
+}
+
+// The deadline starts at the first check, so short runs never read the clock.
+int Select::on_progress(void* select) {
+  auto& self = *static_cast<Select*>(select);
+  if (!self.running_) return 0;
+  const Instant now = io::boottime_now();
+  if (self.deadline_ == never) self.deadline_ = now + self.query_.timeout;
+  return self.stop_ || now > self.deadline_;
+}
+
+Status Select::run(Millis time, std::vector<Output>& results) {
+  const std::size_t before = results.size();
+  for (SourceTable& source : sources_) source.window = time;
+  deadline_ = never;
+  running_ = true;
+  Status status = collect(time, results);
+  running_ = false;
+  sqlite3_reset(compiled_.statement.handle());
+  for (SourceTable& source : sources_) source.rows.clear();
+  if (!status) results.resize(before);
+  return status;
+}
+
+Status Select::collect(Millis time, std::vector<Output>& results) {
+  for (std::size_t bytes = 0; bytes <= query_.memory;) {
+    const int code = sqlite3_step(compiled_.statement.handle()) & 0xff;
+    if (code == SQLITE_DONE) return Ok{};
+    if (code != SQLITE_ROW) return explain(code);
+    Output& result = results.emplace_back();
+    result.time = time;
+    encoder_.encode(compiled_.statement, result);
+    const std::size_t size = result.key.size() + result.value.size();
+    // In a window, it is the sum of the rows that is too large, and dropping some would falsify it.
+    if (size > result_bytes_max)
+      return query_.sql_error(
+          query_.windows ? Code::full : Code::invalid,
+          fmt::format("a result has {} bytes, and the limit is {}; select less, or group more finely", size,
+                      result_bytes_max));
+    if (uses_previous() && result.key.empty())
+      return query_.sql_error(Code::invalid, "a result has no key, which previous() needs");
+    bytes += 2 * sizeof(Output) + size;
+  }
+  return query_.out_of_memory("the results of one run", "look for a join without ON or a recursion without end");
+}
+
+Error Select::explain(int code) {
+  if (code == SQLITE_NOMEM) return query_.out_of_memory("the SELECT and its tables", "use a shorter window");
+  if (code == SQLITE_TOOBIG)
+    return query_.sql_error(Code::full, "a value needs more than 16 MiB of memory; build shorter texts");
+  if (code == SQLITE_INTERRUPT)
+    return query_.sql_error(Code::full, fmt::format("the SELECT ran longer than timeout = \"{}\"; look for a recursion "
+                                                    "without end or a join without =, or raise it",
+                                                    config::write_duration(query_.timeout)));
+  return query_.sql_error(code == SQLITE_ERROR || code == SQLITE_MISMATCH ? Code::invalid : Code::io,
+                          sqlite3_errmsg(database_.handle()));
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,60 @@
+#pragma once
+// A query's SELECT in a private in-memory database, with its tables and its limits. It stays on the thread that opened
+// it.
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "streams/sql/compile.h"
+#include "streams/sql/encoder.h"
+#include "streams/sql/functions.h"
+#include "streams/sql/heap.h"
+#include "streams/sql/source_table.h"
+#include "streams/sql/table.h"
+
+namespace edgelog::streams {
+
+class Select {
+ public:
+  // `query` and `stop` outlive it; `stop` interrupts a run. `directory` takes scratch files.
+  static Result<std::unique_ptr<Select>> open(const Query& query, const std::string& directory,
+                                              const std::atomic<bool>& stop);
+
+  KeyedRows& rows(std::size_t source) { return sources_[source].rows; }
+  // Runs over rows(), empties them, and appends all results or none. `time` is the window's start or the record's time.
+  // Code::invalid: a row may be the cause.
+  Status run(Millis time, std::vector<Output>& results);
+
+  // Reads the files of tables again if they have changed.
+  Status refresh_tables();
+  Table& table(std::size_t index) { return tables_[index]; }
+  bool uses_previous() const { return compiled_.uses_previous; }
+  Previous& previous() { return previous_; }
+
+ private:
+  Select(const Query& query, const std::atomic<bool>& stop)
+      : query_(query), stop_(stop), heap_(query.memory), previous_(query) {}
+  Status set_up(const std::string& directory);
+  Status prepare();
+  Status check_without_rows();
+  Status collect(Millis time, std::vector<Output>& results);
+  Error explain(int code);
+  static int on_progress(void* select);
+
+  const Query& query_;
+  const std::atomic<bool>& stop_;
+  HeapLimit heap_;
+  Previous previous_;
+  std::deque<SourceTable> sources_;
+  sqlite::Database database_;
+  std::deque<Table> tables_;
+  Compiled compiled_;
+  Encoder encoder_;
+  bool running_ = false;
+  Instant deadline_ = never;
+  Instant next_refresh_{};
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,152 @@
+#include "streams/sql/table.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/stat.h>
+
+#include <bit>
+#include <fstream>
+
+#include "streams/query/csv_table.h"
+#include "streams/sql/api.h"
+
+namespace edgelog::streams {
+namespace {
+
+bool is_sqlite_file(const std::string& path) {
+  std::string magic(15, ' ');
+  std::ifstream(path, std::ios::binary).read(magic.data(), 15);
+  return magic == "SQLite format 3";
+}
+
+}  // namespace
+
+Status Table::located(Status status) const {
+  if (status) return status;
+  if (status.error().what.find("out of memory") != std::string::npos)
+    return query_.out_of_memory("table " + spec_.name, "use a smaller table");
+  return Error{Code::corrupt, spec_.place + ": " + status.error().what};
+}
+
+Status Table::load() {
+  if (!spec_.topic.empty()) return located(load_topic());
+  file_.reset();
+  version_ = file_version();
+  if (is_sqlite_file(spec_.file)) return located(load_sqlite());
+  return located(read_csv(
+      spec_, [&](const auto& fields) { return create_keyed(fields); },
+      [&](std::string_view cells) { return insert(cells); }));
+}
+
+// A commit in WAL mode leaves the file's time unchanged; data_version shows it.
+Table::Version Table::file_version() {
+  struct stat file{};
+  if (::stat(spec_.file.c_str(), &file) != 0) return {};
+  const auto commits = file_ ? file_->pragma("PRAGMA data_version") : 0;
+  return {static_cast<std::int64_t>(file.st_ino), file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec,
+          commits ? *commits : -1};
+}
+
+bool Table::file_changed() { return spec_.topic.empty() && file_version() != version_; }
+
+Status Table::create(const std::vector<std::string>& columns, bool keyed) {
+  const std::string name = identifier(spec_.name);
+  const std::string end = keyed ? fmt::format(", PRIMARY KEY ({})) WITHOUT ROWID", identifier(key_column_)) : ")";
+  TRY(database_.execute(
+      fmt::format("DROP TABLE IF EXISTS {0}; CREATE TABLE {0} ({1}{2}", name, fmt::join(columns, ", "), end)));
+  auto statement = database_.prepare(
+      fmt::format("INSERT INTO {} VALUES ({})", name, fmt::join(std::string(columns.size(), '?'), ",")));
+  if (!statement) return statement.error();
+  insert_ = std::move(*statement);
+  return Ok{};
+}
+
+Status Table::create_keyed(const std::vector<Field>& fields) {
+  std::vector<std::string> columns;
+  for (const Field& field : fields) columns.push_back(column_definition(field));
+  key_column_ = fields.front().name;
+  return create(columns, true);
+}
+
+Status Table::insert(std::string_view cells) {
+  for (int index = 1; !cells.empty(); ++index) {
+    const Cell cell = take_cell(cells);
+    if (cell.tag == Cell::is_integer) insert_.bind(index, cell.integer);
+    if (cell.tag == Cell::is_real) insert_.bind_real(index, cell.real);
+    // Without a copy, which could fail at the memory limit.
+    if (cell.tag == Cell::is_text && sqlite3_bind_text(insert_.handle(), index, cell.text.data(),
+                                                       static_cast<int>(cell.text.size()), SQLITE_STATIC) != SQLITE_OK)
+      return Error{Code::full, "a text is too long"};
+  }
+  Status status = insert_.run();
+  if (status || (sqlite3_errcode(database_.handle()) & 0xff) != SQLITE_CONSTRAINT) return status;
+  return Error{
+      Code::invalid,
+      fmt::format("the first column, {}, is the table's key; here it is empty or repeats an earlier row", key_column_)};
+}
+
+Status Table::load_sqlite() {
+  auto file = sqlite::Database::open(spec_.file, {.access = sqlite::Access::read, .busy_timeout_ms = 5'000});
+  if (!file) return file.error();
+  file_.emplace(std::move(*file));
+  version_.back() = file_version().back();
+  auto rows = file_->prepare("SELECT * FROM " + identifier(spec_.table));
+  if (!rows)
+    return Error{Code::invalid,
+                 fmt::format(R"({}: {}; for a table of another name write {{ file = "...", table = "NAME" }})",
+                             spec_.file, sqlite3_errmsg(file_->handle()))};
+  const int count = sqlite3_column_count(rows->handle());
+  std::vector<std::string> columns;
+  for (int i = 0; i < count; ++i) {
+    const char* const type = sqlite3_column_decltype(rows->handle(), i);
+    columns.push_back(identifier(sqlite3_column_name(rows->handle(), i)) + ' ' +
+                      (type == nullptr ? "" : identifier(type)));
+  }
+  key_column_.clear();
+  TRY(create(columns, false));
+  for (auto more = rows->step(); !more || *more; more = rows->step()) {
+    if (!more) return more.error();
+    for (int i = 0; i < count; ++i)
+      if (const int result = sqlite3_bind_value(insert_.handle(), i + 1, sqlite3_column_value(rows->handle(), i)))
+        return Error{Code::full, sqlite3_errstr(result)};
+    TRY(insert_.run());
+  }
+  return Ok{};
+}
+
+Status Table::load_topic() {
+  std::vector<Field> fields{{"key"}};
+  fields.insert(fields.end(), spec_.fields.begin(), spec_.fields.end());
+  TRY(create_keyed(fields));
+  auto statement = database_.prepare(fmt::format("DELETE FROM {} WHERE key = CAST(? AS TEXT)", identifier(spec_.name)));
+  if (!statement) return statement.error();
+  erase_ = std::move(*statement);
+  return Ok{};
+}
+
+Status Table::apply(std::string_view key, std::optional<std::string_view> value) {
+  if (key.empty() || key.size() > 64 << 10)
+    return Error{Code::invalid, "a row of a table needs a key of at most 64 KiB"};
+  TRY(located(erase_.bind(1, as_bytes(key)).run()));
+  if (!value) return Ok{};
+  std::string row;
+  add_cell(row, key);
+  TRY(decoder_.decode(*value, spec_.fields, row));
+  TRY(located(insert(row)));
+  // The planner's statistics follow the table as it grows.
+  return std::has_single_bit(++applied_) ? analyze() : Ok{};
+}
+
+Status Table::index(const ColumnNames& reads) {
+  for (const auto& [table, column] : reads) {
+    if (table != spec_.name || column.empty() || column == key_column_ || column == "ROWID") continue;
+    const std::string sql = fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", identifier(table + " by " + column),
+                                        identifier(table), identifier(column));
+    TRY(located(database_.execute(sql)));
+  }
+  return analyze();
+}
+
+Status Table::analyze() { return located(database_.execute(("ANALYZE main." + identifier(spec_.name)))); }
+
+}  // namespace edgelog::streams

@@ -1,0 +1,48 @@
+#pragma once
+// The copy of a file or topic that a SELECT joins with. A copy holds no lock on the user's database, and can have the
+// indexes that the SELECT needs. One thread.
+#include <array>
+#include <optional>
+#include <string>
+
+#include "common/sqlite/database.h"
+#include "streams/query/decoder.h"
+#include "streams/sql/compile.h"
+
+namespace edgelog::streams {
+
+class Table {
+ public:
+  Table(sqlite::Database& database, const Query& query, const TableSpec& spec)
+      : database_(database), query_(query), spec_(spec) {}
+
+  // Replaces the copy. That of a topic starts empty.
+  Status load();
+  bool file_changed();
+  Status index(const ColumnNames& reads);
+  // Applies a record of the table's topic; no value deletes the row. So does a bad one, with Code::invalid.
+  Status apply(std::string_view key, std::optional<std::string_view> value);
+
+ private:
+  using Version = std::array<std::int64_t, 5>;
+  Version file_version();
+  Status create(const std::vector<std::string>& columns, bool keyed);
+  Status create_keyed(const std::vector<Field>& fields);
+  Status insert(std::string_view cells);
+  Status load_sqlite();
+  Status load_topic();
+  Status analyze();
+  Status located(Status status) const;
+
+  sqlite::Database& database_;
+  const Query& query_;
+  const TableSpec& spec_;
+  std::optional<sqlite::Database> file_;
+  Version version_{};
+  std::string key_column_;
+  sqlite::Statement insert_, erase_;
+  Decoder decoder_;
+  std::size_t applied_ = 0;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,182 @@
+"""Scenarios of daily operation. Each has topics of its own, so that they can share a log."""
+
+import datetime
+import sqlite3
+import subprocess
+import time
+
+from buildings import DAY, HOUR
+from confluent_kafka import Producer
+from confluent_kafka.admin import NewPartitions
+from stage import eventually, now
+
+
+def bad_queries_do_not_stop_good_ones(stage):
+    source = 'from.mixed = { n = "integer" }'
+    stage.query('good', 'SELECT key, n FROM mixed', source, 'keep = "1h"')
+    stage.query('typo', 'SELECT m FROM mixed', source)
+    stage.query('picky', 'SELECT n FROM mixed', source.replace('integer', 'text'))
+    stage.query(
+        'endless',
+        'WITH RECURSIVE c(i) AS (SELECT n FROM mixed UNION ALL SELECT i FROM c) SELECT i FROM c WHERE i < 0',
+        source,
+        'timeout = "50ms"',
+    )
+    (stage.dir / 'broken.toml').write_text('sql = ')
+    instance = stage.start()
+    eventually(lambda: 'topic mixed does not exist' in instance.get('/readyz')[1])
+    stage.topic('mixed')
+    for value in [b'\xff', *({'n': n} for n in range(20))]:
+        stage.send('mixed', value)
+    stage.send('mixed', None, key=None, headers=[('edgelog.fence', b'\0')])
+    good, letters = stage.results('good'), stage.results('edgelog.dead-letters')
+    eventually(lambda: good.values('n'), list(range(20)))
+    eventually(
+        lambda: [(v['topic'], v['offset'], v['reason'][:17]) for key, v in letters.all() if key == 'good'],
+        [('mixed', 0, 'not a JSON object')],
+    )
+    for reason in ('typo.toml:1: sql: no such column', 'expected text, got a number', 'longer than timeout', 'broken.toml:1'):
+        eventually(lambda reason=reason: reason in instance.get('/readyz')[1])
+    eventually(lambda: [r['n'] for r in instance.json('/results/good?key=a&since=1h&limit=2')['results']], [18, 19])
+    assert [instance.get(path)[0] for path in ('/readyz', '/results/good?since=x', '/results/picky', '/queries/none')] == [
+        503,
+        400,
+        404,
+        404,
+    ]
+    assert 'edgelog_streams_records_total{query="good"} 21' in instance.get('/metrics')[1]
+
+    for name in ('picky', 'endless', 'broken'):
+        (stage.dir / f'{name}.toml').unlink()
+    stage.query('typo', 'SELECT n FROM mixed', source)
+    instance.reload()
+    instance.await_ready()
+    stage.query('good', 'SELECT nothing', source)
+    instance.reload()
+    eventually(lambda: 'good.toml:1' in instance.get('/readyz')[1])
+    stage.send('mixed', {'n': 20})
+    eventually(lambda: good.values('n'), list(range(21)))
+
+
+def tables_follow_their_sources(stage):
+    stage.topic('lookups')
+    stage.topic('owners', **{'cleanup.policy': 'compact'})
+    database = sqlite3.connect(stage.dir / 'b.db')
+    database.executescript('PRAGMA journal_mode = WAL; CREATE TABLE d (key TEXT PRIMARY KEY, v)')
+    stage.query(
+        'joined',
+        'SELECT c.v || d.v || o.v AS v FROM lookups JOIN c USING (key) JOIN d USING (key) JOIN o USING (key)',
+        'from.lookups = {}',
+        'tables = { c = "c.csv", d = "b.db", o = { topic = "owners", fields = { v = "text" } } }',
+    )
+
+    def change(value):
+        (stage.dir / 'new').write_text(f'key,v\na,{value}\n')
+        (stage.dir / 'new').rename(stage.dir / 'c.csv')
+        database.executescript(f"REPLACE INTO d VALUES ('a', '{value}')")
+        stage.send('owners', {'v': value})
+
+    change('x')
+    stage.send('lookups', {})
+    stage.start()
+    joined = stage.results('joined')
+    eventually(lambda: joined.values('v'), ['xxx'])
+    change('y')
+    eventually(lambda: stage.send('lookups', {}) or joined.values('v')[-1], 'yyy')
+    tried = subprocess.run(
+        [stage.bin / 'edgelog-streams', 'try', stage.dir / 'joined.toml', '--brokers', stage.brokers, '--last', '1h'],
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=True,
+    )
+    assert '"v":"yyy"' in tried.stdout
+
+
+def queries_start_where_their_files_say(stage):
+    stage.topic('history')
+    for n in (1, 2):
+        stage.send('history', {'n': n}, now() - (5 - 2 * n) * DAY)
+    between = (datetime.datetime.now(datetime.UTC) - datetime.timedelta(days=2)).isoformat()
+    for name, start in {'earliest': 'earliest', 'latest': 'latest', 'timed': between}.items():
+        stage.query(name, 'SELECT n FROM history', 'from.history = { n = "integer" }', f'start = "{start}"')
+    instance = stage.start('--guarantee', 'at-least-once').await_ready()
+    assert instance.json('/queries/latest')['guarantee'] == 'at least once'
+    assert instance.stop() == 0
+    stage.send('history', {'n': 3})
+    stage.flush()
+    instance.start().await_ready()
+    stage.admin.create_partitions([NewPartitions('history', 2)])['history'].result(60)
+    eventually(lambda: len(stage.producer.list_topics('history', 60).topics['history'].partitions), 2)
+    stage.send('history', {'n': 4}, partition=1)
+    for name, wanted in {'earliest': [1, 2, 3, 4], 'latest': [3, 4], 'timed': [2, 3, 4]}.items():
+        found = stage.results(name)
+        eventually(lambda found=found: found.values('n'), wanted)
+
+
+def instances_share_a_split_query(stage):
+    stage.topic('wide', 2)
+    stage.query(
+        'shared',
+        'SELECT key, count(*) AS n FROM wide GROUP BY key',
+        'from.wide = {}',
+        'window = "1h"',
+        'split = true',
+        'time = "device"',
+    )
+    first, second = stage.start(), stage.start()
+    eventually(lambda: [len(each.json('/queries/shared').get('tasks', [])) for each in (first, second)], [1, 1])
+    start, found = now() // HOUR * HOUR - DAY, stage.results('shared')
+    for n in (1, 2):
+        for partition in (0, 1):
+            stage.send(
+                'wide',
+                {},
+                key=str(partition),
+                partition=partition,
+                headers=[('edgelog.time', str(start + n)), ('edgelog.clock', 'ok')],
+            )
+        eventually(found.final, {('0', start): {'n': n}, ('1', start): {'n': n}})
+        first.kill()
+
+
+def an_open_transaction_holds_windows_back(stage):
+    stage.topic('pending')
+    stage.query('held', 'SELECT sum(n) AS n FROM pending', 'from.pending = { n = "integer" }', 'window = "1s"', 'wait = "0"')
+    at = now() - HOUR
+    stage.send('pending', {'n': 1}, at)
+    stage.flush()
+    producer = Producer({**stage.client, 'transactional.id': 'pending', 'transaction.timeout.ms': 300_000})
+    producer.init_transactions(60)
+    for n in (100, 2):
+        producer.begin_transaction()
+        producer.produce('pending', f'{{"n":{n}}}', timestamp=at)
+        producer.flush(60)
+        if n == 100:
+            producer.abort_transaction(60)
+    instance = stage.start().await_ready()
+    eventually(lambda: instance.json('/queries/held')['event_time_ms'], at)
+    time.sleep(1.5)  # gives a wrong implementation time to close the window
+    producer.commit_transaction(60)
+    found = stage.results('held')
+    eventually(lambda: found.values('n'), [3])
+
+
+def retention_never_makes_a_result_worse(stage):
+    stage.topic('trimmed')
+    stage.query('hours', 'SELECT key, count(*) AS n FROM trimmed', 'from.trimmed = {}', 'window = "1h"')
+    start = now() // HOUR * HOUR - DAY
+    for at in (0, 1, 2, HOUR):
+        stage.send('trimmed', {}, start + at)
+    instance = stage.start()
+    found = stage.results('hours')
+    eventually(lambda: found.values('n'), [1, 3])
+    assert instance.stop() == 0
+    stage.delete_records('trimmed', 2)
+    stage.delete_group('edgelog-streams.hours')  # as if its offsets had expired
+    instance.start().await_ready()
+    for at in (3, HOUR):
+        stage.send('trimmed', {}, start + at)
+    eventually(found.final, {('a', start): {'n': 3}, ('a', start + HOUR): {'n': 2}})
+    letters = stage.results('edgelog.dead-letters')
+    eventually(lambda: [(v['offset'], v['reason'][:8]) for key, v in letters.all() if key == 'hours'], [(4, 'too late')])

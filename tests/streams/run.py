@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""edgelog-streams with real processes and a real log.
+
+tests/streams/run.py --bin DIR                                        all scenarios that leave the log alone, side by side
+tests/streams/run.py --bin DIR --log cluster examples_survive_kills   instances and brokers are killed with -9
+tests/streams/run.py --bin DIR --log apache-kafka --all
+"""
+
+import argparse
+import itertools
+import sys
+import tempfile
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import operation
+import promises
+from stage import Stage
+
+# isort: split
+import logs
+from brokers import Brokers
+
+GENTLE = [
+    promises.a_site_returns_after_a_week,
+    operation.bad_queries_do_not_stop_good_ones,
+    operation.tables_follow_their_sources,
+    operation.queries_start_where_their_files_say,
+    operation.instances_share_a_split_query,
+    operation.an_open_transaction_holds_windows_back,
+    operation.retention_never_makes_a_result_worse,
+]
+SCENARIOS = [*GENTLE, promises.examples_survive_kills]
+
+
+class Cluster:
+    """Three of our brokers, which are killed in turn."""
+
+    def __init__(self, bin_dir, directory, port, _admin_port):
+        self.nodes = Brokers(bin_dir, directory, directory, port)
+        self.brokers, self.stop, self.victims = self.nodes.bootstrap, self.nodes.stop, itertools.cycle(self.nodes.processes)
+
+    def start(self):
+        for process in self.nodes.processes:
+            if not process.running():
+                process.start()
+        for index in range(3):
+            self.nodes.await_ready(index, 120)
+
+    def kill(self):
+        next(self.victims).kill()
+
+
+def play(scenario, args, directory, log):
+    begin = time.monotonic()
+    stage = Stage(args.bin, directory / scenario.__name__, log, args.base_port + 400 + 10 * SCENARIOS.index(scenario))
+    try:
+        scenario(stage)
+        assert all(instance.stop(60) == 0 for instance in stage.instances if instance.running())
+        print(f'ok      {scenario.__name__} ({time.monotonic() - begin:.0f} s)', flush=True)
+        return True
+    except Exception:
+        print(
+            f'FAILED  {scenario.__name__}',
+            traceback.format_exc(),
+            *(each.tail(30) for each in stage.instances),
+            sep='\n',
+            flush=True,
+        )
+        return False
+    finally:
+        for instance in stage.instances:
+            instance.kill()
+
+
+def main():
+    kinds = {**logs.LOGS, 'cluster': Cluster}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('--bin', type=lambda text: Path(text).absolute(), required=True)
+    parser.add_argument('--log', choices=kinds, default='cloud-broker')
+    parser.add_argument('--base-port', type=int, default=27092)
+    parser.add_argument('--all', action='store_true')
+    parser.add_argument('names', nargs='*', help='parts of the names of scenarios')
+    args = parser.parse_args()
+    chosen = [each for each in SCENARIOS if args.all or any(name in each.__name__ for name in args.names)]
+    if args.names and not chosen:
+        parser.error('the scenarios are ' + ', '.join(each.__name__ for each in SCENARIOS))
+    with tempfile.TemporaryDirectory(prefix='edgelog-streams-') as name, ThreadPoolExecutor(len(GENTLE)) as pool:
+        log = kinds[args.log](args.bin, Path(name) / 'log', args.base_port, args.base_port + 200)
+        try:
+            log.start()
+            passed = list(
+                pool.map(
+                    lambda each: play(each, args, Path(name), log), [each for each in GENTLE if each in chosen or not chosen]
+                )
+            )
+            passed += [play(each, args, Path(name), log) for each in chosen if each not in GENTLE]
+        except logs.kafka.Unavailable as why:
+            print(f'skipped: {why}')
+            return 77
+        finally:
+            log.stop()
+    return 0 if all(passed) else 1
+
+
+if __name__ == '__main__':
+    sys.exit(main())
