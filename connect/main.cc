@@ -1,11 +1,14 @@
 // edgelog-connect: joins settings, connectors and the status page.
 #include <csignal>
 #include <cstdlib>
+#include <set>
 
 #include "common/base/log.h"
 #include "common/http/admin.h"
 #include "common/io/loop.h"
+#include "common/worker/wait.h"
 #include "connect/worker/connectors.h"
+#include "connect/worker/removal.h"
 #include "connect/worker/settings.h"
 #include "connect/worker/status_page.h"
 #include "connect/worker/trial.h"
@@ -17,11 +20,13 @@ int main(int argc, char** argv) {
   if (const auto code = connect::read_config(argc, argv, config)) return *code;
   std::signal(SIGPIPE, SIG_IGN);
   if (config.checks) return connect::try_config(config);
+  if (config.removes) return connect::remove_source(config, *config.removes);
 
   http::Readiness readiness;
   const connect::Connectors connectors = connect::make_connectors(config, readiness);
   MetricList metrics;
-  for (const auto& connector : connectors) connector->list_metrics(metrics);
+  std::set<std::string> names;
+  for (const auto& connector : connectors) connector->list_metrics(metrics, !names.insert(connector->name()).second);
   http::Admin admin(metrics, readiness);
   admin.get("/", [&](const http::Request&) {
     return http::Answer{200, "text/html; charset=utf-8", connect::status_html(connectors)};
@@ -37,10 +42,17 @@ int main(int argc, char** argv) {
   loop.on_stop_signal([&] { loop.stop(); });
   for (const auto& connector : connectors) connector->job().start();
   LOG(info, "connectors: {}; status page: http://{}:{}/", connectors.size(), config.admin_endpoint.host, admin.port());
+  const auto watch = [&](worker::Job&, const std::atomic<bool>& stop) -> Status {
+    for (; !stop; worker::wait_for(seconds(1), stop))
+      for (const auto& connector : connectors) connector->job().watch(seconds(15));
+    return Ok{};
+  };
+  worker::Job watchdog("worker", "watchdog", watch, readiness);
+  watchdog.start();
   loop.run();
 
   LOG(info, "stopping");
-  std::vector<worker::Job*> jobs;
+  std::vector<worker::Job*> jobs{&watchdog};
   for (const auto& connector : connectors) jobs.push_back(&connector->job());
   // Every connector survives a kill, so leaving a blocked one behind loses nothing.
   if (!worker::stop_all(jobs, seconds(4))) std::_Exit(EXIT_SUCCESS);

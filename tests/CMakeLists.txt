@@ -70,6 +70,9 @@ edgelog_script(e2e.scenarios LABEL full TIMEOUT 900
 edgelog_script(e2e.scenarios.apache_kafka LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/scenarios.py --bin ${CMAKE_BINARY_DIR}/bin --log apache-kafka)
 edgelog_script(connect LABEL e2e TIMEOUT 900 COMMAND ${PYTHON3} tests/connect/run.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(connect.property LABEL e2e COMMAND ${PYTHON3} tests/connect/property.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(connect.property.long LABEL full TIMEOUT 3600
+  COMMAND ${PYTHON3} tests/connect/property.py --bin ${CMAKE_BINARY_DIR}/bin --seed 16 --schemas 200)
 edgelog_script(connect.house LABEL full TIMEOUT 3600
   COMMAND ${PYTHON3} tests/connect/run.py --bin ${CMAKE_BINARY_DIR}/bin --full house_is_copied_once_whoever_is_killed
     the_java_worker_runs_on_our_log)

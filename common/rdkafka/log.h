@@ -49,6 +49,8 @@ class LogReader {
   // read then until read_from().
   virtual std::uint64_t generation() const = 0;
   virtual const std::vector<Place>& assigned() const = 0;
+  // False while the group has not answered yet or is rebalancing: no partitions then do not mean standby.
+  virtual bool joined() const { return true; }
   // Reads these partitions from these offsets, and no others.
   virtual Status read_from(const std::vector<std::pair<Place, std::int64_t>>& offsets) = 0;
   virtual Result<Ends> ends(const Place& place) = 0;

@@ -116,6 +116,7 @@ void KafkaReader::verify_first_assignment() {
     if (const auto places = partitions(topic)) all.insert(places->begin(), places->end());
   if (all == std::set<Place>(assigned_.begin(), assigned_.end())) return;
   assigned_.clear();
+  has_assignment_ = false;
   rd_kafka_unsubscribe(client_.get());
   if (const auto status = subscribe(); !status) trouble_ = status.error().what;
 }

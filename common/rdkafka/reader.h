@@ -26,6 +26,7 @@ class KafkaReader : public LogReader {
   void poll(std::size_t records_max, std::size_t bytes_max, Duration wait, std::vector<Record>& to) override;
   std::uint64_t generation() const override { return generation_; }
   const std::vector<Place>& assigned() const override { return assigned_; }
+  bool joined() const override { return has_assignment_; }
   Status read_from(const std::vector<std::pair<Place, std::int64_t>>& offsets) override;
   Result<Ends> ends(const Place& place) override;
   Result<std::map<Place, std::int64_t>> committed() override;

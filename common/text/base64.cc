@@ -25,4 +25,22 @@ std::string base64url(Bytes bytes) {
   return out;
 }
 
+std::optional<std::string> from_base64(std::string_view encoded) {
+  constexpr std::string_view symbols = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  if (encoded.size() % 4 != 0) return std::nullopt;
+  for (int i = 0; i < 2 && encoded.ends_with('='); ++i) encoded.remove_suffix(1);
+  std::string bytes;
+  std::size_t bits = 0, count = 0;
+  for (const char c : encoded) {
+    const std::size_t value = symbols.find(c);
+    if (value == std::string_view::npos) return std::nullopt;
+    bits = bits << 6 | value;
+    count += 6;
+    if (count < 8) continue;
+    count -= 8;
+    bytes += static_cast<char>(bits >> count);
+  }
+  return bytes;
+}
+
 }  // namespace edgelog::text

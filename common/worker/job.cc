@@ -1,5 +1,6 @@
 #include "common/worker/job.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -18,6 +19,7 @@ Job::~Job() {
 }
 
 void Job::set_state(const std::string& state, const std::string& reason) {
+  spoke_ = true;
   if (state == last_.state && reason == last_.reason) return;
   const bool changed = state != last_.state;
   last_ = {state, reason, changed ? io::wall_now() : last_.since};
@@ -27,6 +29,26 @@ void Job::set_state(const std::string& state, const std::string& reason) {
     readiness_.set(kind_ + " " + name_, reason);
   else
     readiness_.clear(kind_ + " " + name_);
+}
+
+JobStatus Job::status() const {
+  JobStatus now = status_.load();
+  if (silent_ && !spoke_)
+    return {"waiting", "a server does not answer, or a lock is held" + (now.reason.empty() ? "" : ": " + now.reason),
+            now.since};
+  return now;
+}
+
+void Job::watch(Duration limit) {
+  const Instant now = io::boottime_now();
+  if (spoke_.exchange(false) || heard_ == never) heard_ = now;
+  const std::string state = status_.load().state, subject = kind_ + " " + name_ + " is blocked";
+  const bool troubled = state == "waiting" || state == "stopped";
+  silent_ = !troubled && now - heard_ > limit;
+  silent_ ? readiness_.set(subject, status().reason) : readiness_.clear(subject);
+  if (!troubled || well_ == never) well_ = heard_;
+  if (waiting_ != nullptr && (troubled || silent_))
+    waiting_->set(std::max(waiting_->value(), to_millis(now - well_) / 1000));
 }
 
 void Job::start() {

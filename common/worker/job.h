@@ -38,7 +38,11 @@ class Job {
 
   const std::string& kind() const { return kind_; }
   const std::string& name() const { return name_; }
-  JobStatus status() const { return status_.load(); }
+  JobStatus status() const;
+
+  // For a job that calls set_state() on every turn; call it about once a second from one other thread. A job that is
+  // silent for `limit` is blocked, and counts as waiting.
+  void watch(Duration limit);
 
  private:
   void work();
@@ -50,6 +54,8 @@ class Job {
   http::Shared<JobStatus> status_;
   JobStatus last_;  // of this job's thread
   std::atomic<bool> stop_{false}, ended_{false};
+  std::atomic<bool> spoke_{false}, silent_{false};
+  Instant heard_ = never, well_ = never;  // of the watching thread
   std::thread thread_;
 };
 

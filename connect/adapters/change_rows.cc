@@ -4,101 +4,185 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "connect/adapters/postgres_arrays.h"
 #include "connect/adapters/postgres_table.h"
 
 namespace edgelog::connect {
+namespace {
 
-Status ChangeRows::describe(const pgoutput::Relation& relation, const std::vector<KeyPart>& key,
-                            const std::vector<std::string>& identity) {
-  identity_ = identity;
-  key_ = key_expression(database_, key, "t");
-  names_.clear();
-  std::vector<std::string> types, arrays, aliases, columns, shown;
-  for (const auto& [name, type, modifier] : relation.columns) {
-    types.push_back(fmt::format("format_type({}, {})", type, modifier));
-    names_.push_back(name);
+using FieldKind = pgoutput::Field::Kind;
+
+// Errors of the connection or the server, as opposed to those of a value or a statement.
+bool is_transient(std::string_view state) {
+  const std::string_view kind = state.substr(0, 2);
+  return kind.empty() || kind == "08" || kind == "40" || kind == "53" || kind == "55" || kind == "57" || kind == "58";
+}
+
+std::string computed_column(const Postgres& database, const MemberColumn& column) {
+  return fmt::format("({})::{} AS {}", column.expression, column.type, database.quoted(column.name));
+}
+
+}  // namespace
+
+// Casts to base types: a domain would refuse the NULL of a column that was not logged.
+Result<std::string> ChangeRows::sent_columns(const Member* member) {
+  std::vector<std::int64_t> oids, modifiers;
+  for (const auto& column : relation_.columns) {
+    oids.push_back(column.type);
+    modifiers.push_back(column.modifier);
   }
-  const auto declared = database_.run(fmt::format("SELECT {}", fmt::join(types, ", ")));
+  const auto declared = database_.prepared(
+      "SELECT format_type(base.oid, base.modifier) FROM unnest($1::oid[], $2::int[]) WITH ORDINALITY u(o, m, n), " +
+          base_type_sql("u.o", "u.m") + " ORDER BY u.n",
+      {fmt::format("{{{}}}", fmt::join(oids, ",")), fmt::format("{{{}}}", fmt::join(modifiers, ","))});
   if (!declared) return declared.error();
-  for (std::size_t i = 0; i < names_.size(); ++i) {
-    arrays.push_back(fmt::format("${}::text[]", i + 1));
-    aliases.push_back(fmt::format("c{}", i));
-    columns.push_back(fmt::format("u.c{}::{} AS {}", i, PQgetvalue(declared->get(), 0, static_cast<int>(i)),
-                                  database_.quoted(names_[i])));
+  std::vector<std::string> columns;
+  for (std::size_t i = 0; i < relation_.columns.size(); ++i) {
+    const std::string& name = relation_.columns[i].name;
+    const MemberColumn* known = member == nullptr ? nullptr : member->column(name);
+    const bool dropped = (*declared)[i][0] == "???";
+    if (dropped) problem_ = fmt::format("the type of the column \"{}\" was dropped", name);
+    columns.push_back(fmt::format("u.c{}::{}{} AS {}", i, dropped ? "text" : (*declared)[i][0],
+                                  known == nullptr ? "" : known->collation, database_.quoted(name)));
   }
-  // The columns of the table as it is now, in its order. Generated ones are not sent, but can be computed.
-  const auto now = database_.run(
-      "SELECT a.attname, pg_get_expr(d.adbin, d.adrelid) FROM pg_attribute a LEFT JOIN pg_attrdef d ON d.adrelid = "
-      "a.attrelid AND d.adnum = a.attnum AND a.attgenerated = 's' WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 "
-      "AND NOT a.attisdropped ORDER BY a.attnum",
-      {database_.quoted_table(table_)});
-  if (!now) return now.error();
-  for (int row = 0; row < PQntuples(now->get()); ++row) {
-    const std::string name = PQgetvalue(now->get(), row, 0);
-    if (PQgetisnull(now->get(), row, 1) == 0)
-      shown.push_back(fmt::format("({}) AS {}", PQgetvalue(now->get(), row, 1), database_.quoted(name)));
-    else if (std::find(names_.begin(), names_.end(), name) != names_.end())
-      shown.push_back(database_.quoted(name));
+  return fmt::format("{}", fmt::join(columns, ", "));
+}
+
+// The table's columns in its order; a partition may have another order, and a child more columns.
+std::string ChangeRows::shown_columns(const Member* root, const Member* member) const {
+  if (member == nullptr) return "sent.*";
+  std::vector<std::string> shown;
+  for (const MemberColumn& column : root->columns) {
+    const MemberColumn* own = member->column(column.name);
+    shown.push_back(own == nullptr || own->expression.empty() ? "sent." + database_.quoted(column.name)
+                                                              : computed_column(database_, *own));
   }
-  select_ = fmt::format(
-      "SELECT {}, row_to_json(t)::text FROM unnest({}) WITH ORDINALITY AS u({}, place), LATERAL (SELECT {} FROM "
-      "(SELECT "
-      "{}) AS sent) AS t ORDER BY u.place",
-      key_, fmt::join(arrays, ", "), fmt::join(aliases, ", "), fmt::join(shown, ", "), fmt::join(columns, ", "));
+  return fmt::format("{}", fmt::join(shown, ", "));
+}
+
+Status ChangeRows::describe(const Checkpoint& then, const TableShape& now) {
+  const Member* member = now.member(relation_.id);
+  problem_ = member == nullptr ? fmt::format("{} is no longer part of the table", relation_.name) : "";
+  // After ALTER TABLE the catalog does not tell which columns a change had. The stream does, unless some were
+  // generated or belong to a child only.
+  if (member != nullptr && then.fingerprint.columns != now.fingerprint.columns) {
+    if (then.computed || now.computed() || (member != &now.root() && now.root().kind != 'p'))
+      problem_ = "the table was altered, and its columns at the time of this change are unknown";
+    member = nullptr;
+  }
+  const auto sent = sent_columns(member);
+  if (!sent) return sent.error();
+  std::vector<std::string> arrays, aliases;
+  in_key_.clear();
+  old_key_logged_ = true;
+  for (const auto& column : relation_.columns) {
+    aliases.push_back(fmt::format("c{}", arrays.size()));
+    arrays.push_back(fmt::format("${}::text[]", aliases.size()));
+    in_key_.push_back(std::any_of(now.key.begin(), now.key.end(), [&](const KeyPart& part) {
+      return part.is_column &&
+             (part.text == column.name || (member != nullptr && member->column(part.text)->reads(column.name)));
+    }));
+    if (in_key_.back() && !column.identity) old_key_logged_ = false;
+  }
+  const std::string from = fmt::format(
+      "FROM unnest({}) WITH ORDINALITY AS u({}, place), LATERAL (SELECT {} FROM (SELECT {}) sent) t ORDER BY u.place",
+      fmt::join(arrays, ", "), fmt::join(aliases, ", "), shown_columns(&now.root(), member), *sent);
+  keys_sql_ = fmt::format("SELECT {} {}", key_expression(database_, now.key, "t"), from);
+  rows_sql_ = "SELECT pg_catalog.row_to_json(t.*)::text " + from;
+  described_ = {then.fingerprint, now.fingerprint};
   return Ok{};
 }
 
-Result<std::vector<RenderedRow>> ChangeRows::render(const std::vector<const pgoutput::Tuple*>& tuples) {
-  if (tuples.empty()) return std::vector<RenderedRow>{};
+// The old row has those unchanged large values that belong to the replica identity.
+void ChangeRows::note_unchanged(const Item& item) const {
+  const pgoutput::Tuple& before = item.logged->before;
+  pgoutput::Tuple& after = item.logged->after;
+  for (std::size_t i = 0; i < std::min(after.size(), in_key_.size()); ++i) {
+    if (after[i].kind != FieldKind::unchanged) continue;
+    if (i < before.size() && before[i].kind == FieldKind::text)
+      after[i] = before[i];
+    else if (in_key_[i])
+      item.change->problem = "PostgreSQL did not log the key";
+    else
+      item.change->unchanged.push_back(relation_.columns[i].name);
+  }
+}
+
+Status ChangeRows::render(const Checkpoint& then, const TableShape& now, const std::vector<Item>& items) {
+  if (described_ != std::pair(then.fingerprint, now.fingerprint)) TRY(describe(then, now));
+  std::vector<Wanted> keys, rows;
+  for (const auto& [logged, change] : items) {
+    change->relation = relation_.id;
+    change->problem = logged->inserted || old_key_logged_ ? problem_ : "PostgreSQL did not log the row's old key";
+    note_unchanged({logged, change});
+    if (!logged->before.empty()) keys.push_back({&logged->before, &change->old_key, change});
+    if (logged->after.empty()) continue;
+    keys.push_back({&logged->after, &change->key, change});
+    rows.push_back({&logged->after, &change->json, change});
+  }
+  TRY(select(true, keys));
+  TRY(select(false, rows));
+  for (const auto& [logged, change] : items) {
+    if (change->json && change->problem.empty()) change->problem = encoding_problem(*change->json);
+    if (!logged->inserted && logged->before.empty()) change->old_key = change->key;
+    for (const auto* key : {&change->old_key, &change->key})
+      if (*key && (!now.unique || is_ambiguous(now.key, **key))) change->shared_key = true;
+  }
+  return Ok{};
+}
+
+// Halves the list until a value that PostgreSQL no longer accepts, such as a renamed label of an enum, is alone.
+Status ChangeRows::select(bool keys, std::span<const Wanted> wanted) {
+  if (wanted.empty()) return Ok{};
   ArrayParameters parameters;
-  std::vector<Cell> cells(tuples.size());
-  for (std::size_t column = 0; column < names_.size(); ++column) {
-    for (std::size_t i = 0; i < tuples.size(); ++i) {
-      const pgoutput::Tuple& tuple = *tuples[i];
-      const bool text = column < tuple.size() && tuple[column].kind == pgoutput::Field::Kind::text;
+  std::vector<Cell> cells(wanted.size());
+  for (std::size_t column = 0; column < in_key_.size(); ++column) {
+    for (std::size_t i = 0; i < wanted.size(); ++i) {
+      const pgoutput::Tuple& tuple = *wanted[i].tuple;
+      const bool text = (!keys || in_key_[column]) && column < tuple.size() && tuple[column].kind == FieldKind::text;
       cells[i] = text ? Cell{tuple[column].text.data(), tuple[column].text.size()} : Cell{};
     }
     parameters.add_texts(cells);
   }
-  const PostgresResult result = parameters.run(database_.get(), select_);
-  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK || PQntuples(result.get()) != static_cast<int>(tuples.size()))
-    return Error{Code::io, "database: read changes: " + database_.message(result.get())};
-  std::vector<RenderedRow> rows;
-  rows.reserve(tuples.size());
-  for (int row = 0; row < PQntuples(result.get()); ++row) {
-    if (PQgetisnull(result.get(), row, 0) != 0)
-      return Error{Code::invalid, fmt::format("a row of {} has no value in a column of its key", table_)};
-    rows.push_back({PQgetvalue(result.get(), row, 0), PQgetvalue(result.get(), row, 1)});
+  const PostgresResult result = parameters.run(database_.get(), keys ? keys_sql_ : rows_sql_);
+  if (PQresultStatus(result.get()) == PGRES_TUPLES_OK) {
+    for (int row = 0; row < PQntuples(result.get()); ++row)
+      if (PQgetisnull(result.get(), row, 0) == 0)
+        *wanted[static_cast<std::size_t>(row)].text = PQgetvalue(result.get(), row, 0);
+    return Ok{};
   }
-  return rows;
+  const std::string reason = "database: read a change: " + database_.message(result.get());
+  if (is_transient(sqlstate(result.get()))) return Error{Code::io, reason};
+  if (wanted.size() == 1 || sqlstate(result.get()).starts_with("42")) {
+    for (const Wanted& one : wanted) one.change->problem = reason;
+    return Ok{};
+  }
+  TRY(select(keys, wanted.first(wanted.size() / 2)));
+  return select(keys, wanted.subspan(wanted.size() / 2));
 }
 
-Result<bool> ChangeRows::fill(pgoutput::Tuple& tuple, std::deque<std::string>& texts) {
-  std::vector<std::string> wanted, conditions;
-  for (std::size_t i = 0; i < names_.size() && i < tuple.size(); ++i) {
-    const std::string name = "t." + database_.quoted(names_[i]);
-    if (tuple[i].kind == pgoutput::Field::Kind::unchanged)
-      wanted.push_back(name + "::text");
-    else if (std::find(identity_.begin(), identity_.end(), names_[i]) != identity_.end())
-      conditions.push_back(fmt::format("{} = {}", name, database_.literal(tuple[i].text)));
+Result<std::string> compute_generated(Postgres& database, const Member& member, const Change& change) {
+  std::vector<std::string> outputs;
+  std::set<std::string> inputs;
+  for (const MemberColumn& column : member.columns) {
+    if (std::none_of(change.unchanged.begin(), change.unchanged.end(),
+                     [&](const auto& name) { return column.reads(name); }))
+      continue;
+    outputs.push_back(computed_column(database, column));
+    for (const MemberColumn& input : member.columns)
+      if (column.reads(input.name))
+        inputs.insert(fmt::format("{} {}{}", database.quoted(input.name), input.type, input.collation));
   }
-  if (wanted.empty()) return true;
-  if (conditions.empty()) return Error{Code::invalid, fmt::format("table {} has no primary key", table_)};
-  const auto result = database_.run(fmt::format("SELECT {} FROM {} t WHERE {}", fmt::join(wanted, ", "),
-                                                database_.quoted_table(table_), fmt::join(conditions, " AND ")));
-  if (!result) return result.error();
-  if (PQntuples(result->get()) == 0) return false;
-  int column = 0;
-  for (pgoutput::Field& field : tuple) {
-    if (field.kind != pgoutput::Field::Kind::unchanged) continue;
-    field = {};
-    if (PQgetisnull(result->get(), 0, column) == 0)
-      field = {pgoutput::Field::Kind::text, texts.emplace_back(PQgetvalue(result->get(), 0, column))};
-    ++column;
-  }
-  return true;
+  if (outputs.empty()) return std::string("{}");
+  auto json = database.value(
+      fmt::format("SELECT pg_catalog.row_to_json(t.*) FROM (SELECT {} FROM json_to_record($1) AS sent({})) t",
+                  fmt::join(outputs, ", "), fmt::join(inputs, ", ")),
+      {change.json.value_or("{}")});
+  if (json || PQstatus(database.get()) != CONNECTION_OK) return json;
+  return Error{Code::invalid, json.error().what};
 }
 
 }  // namespace edgelog::connect

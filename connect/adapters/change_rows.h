@@ -1,40 +1,53 @@
 #pragma once
 // Turns the texts of a replication stream into keys and JSON. PostgreSQL does it itself, many rows at once, so that a
-// row looks the same however it was read.
-#include <deque>
+// row looks the same however it was read. The table is never read: it may be ahead of the stream.
+#include <optional>
+#include <span>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "connect/adapters/postgres.h"
-#include "connect/core/key_format.h"
 #include "connect/core/pgoutput.h"
+#include "connect/core/table_shape.h"
+#include "connect/port/change_log.h"
 
 namespace edgelog::connect {
 
-struct RenderedRow {
-  std::string key;
-  std::string json;
-};
-
+// For the changes that follow one Relation message.
 class ChangeRows {
  public:
-  ChangeRows(Postgres& database, std::string table) : database_(database), table_(std::move(table)) {}
+  ChangeRows(Postgres& database, pgoutput::Relation relation) : database_(database), relation_(std::move(relation)) {}
 
-  // The rows that follow have these columns. `key` makes their keys, `identity` finds one in the table.
-  Status describe(const pgoutput::Relation& relation, const std::vector<KeyPart>& key,
-                  const std::vector<std::string>& identity);
-  Result<std::vector<RenderedRow>> render(const std::vector<const pgoutput::Tuple*>& tuples);
-  // Reads the large values that were not sent, since they had not changed, from the table. False: the row was deleted
-  // since. `texts` owns them.
-  Result<bool> fill(pgoutput::Tuple& tuple, std::deque<std::string>& texts);
+  struct Item {
+    pgoutput::Change* logged;
+    Change* change;
+  };
+  // Fills in each change, or its problem. The changes were logged between `then` and `now`.
+  Status render(const Checkpoint& then, const TableShape& now, const std::vector<Item>& items);
 
  private:
+  struct Wanted {
+    const pgoutput::Tuple* tuple;
+    std::optional<std::string>* text;
+    Change* change;
+  };
+  Status describe(const Checkpoint& then, const TableShape& now);
+  Result<std::string> sent_columns(const Member* member);
+  std::string shown_columns(const Member* root, const Member* member) const;
+  void note_unchanged(const Item& item) const;
+  Status select(bool keys, std::span<const Wanted> wanted);
+
   Postgres& database_;
-  std::string table_;
-  std::vector<std::string> names_, identity_;
-  std::string key_;     // SQL
-  std::string select_;  // SQL: rows from arrays of texts, one for each column
+  pgoutput::Relation relation_;
+  std::pair<Fingerprint, Fingerprint> described_;  // `then` and `now` of what follows
+  std::string keys_sql_, rows_sql_;                // from arrays of texts, one for each column
+  std::vector<bool> in_key_;                       // for each column
+  bool old_key_logged_ = true;
+  std::string problem_;  // of every change
 };
+
+// ChangeLog::generated(). Code::invalid if an expression fails.
+Result<std::string> compute_generated(Postgres& database, const Member& member, const Change& change);
 
 }  // namespace edgelog::connect

@@ -1,71 +1,110 @@
 #include "connect/adapters/http_webhook.h"
 
+#include <curl/curl.h>
 #include <fmt/format.h>
-#include <httplib.h>
 
-#include <charconv>
+#include <algorithm>
 #include <fstream>
 
+#include "common/io/loop.h"
+#include "connect/core/sheet.h"
+
 namespace edgelog::connect {
+namespace {
 
-struct HttpWebhook::State {
-  State(const std::string& server, std::string where, std::string file)
-      : client(server), path(std::move(where)), headers_file(std::move(file)) {}
+std::size_t discard_body(char*, std::size_t, std::size_t size, void*) { return size; }
 
-  // False where the file cannot be read.
-  bool read_headers() {
-    own = {};
-    if (headers_file.empty()) return true;
-    std::ifstream file(headers_file);
-    for (std::string line; std::getline(file, line);) {
-      while (!line.empty() && (line.back() == '\r' || line.back() == ' ')) line.pop_back();
-      const std::size_t colon = line.find(':');
-      if (colon == std::string::npos) continue;
-      const std::size_t value = line.find_first_not_of(' ', colon + 1);
-      own.emplace(line.substr(0, colon), value == std::string::npos ? "" : line.substr(value));
-    }
-    known = file.eof();
-    return known;
-  }
-
-  httplib::Client client;
-  std::string path, headers_file;
-  httplib::Headers own;
-  bool known = false;
-};
-
-HttpWebhook::HttpWebhook(const std::string& url, std::string headers_file, Duration timeout) {
-  const std::size_t slash = url.find('/', url.find("://") + 3);
-  state_ = std::make_unique<State>(url.substr(0, slash), slash == std::string::npos ? "/" : url.substr(slash),
-                                   std::move(headers_file));
-  const auto whole = static_cast<time_t>(timeout.value() / seconds(1).value());
-  const auto rest = static_cast<time_t>(timeout.value() % seconds(1).value() / 1000);
-  state_->client.set_connection_timeout(whole, rest);
-  state_->client.set_read_timeout(whole, rest);
-  state_->client.set_write_timeout(whole, rest);
-  state_->client.set_keep_alive(true);
-  state_->client.set_tcp_nodelay(true);
+std::size_t keep_reason_phrase(char* data, std::size_t, std::size_t size, void* reason) {
+  constexpr std::size_t begin = sizeof "HTTP/1.1 200", phrase_max = 100;
+  std::string_view line(data, size);
+  line = line.substr(0, line.find_first_of("\r\n"));
+  if (line.starts_with("HTTP/"))
+    *static_cast<std::string*>(reason) = line.substr(std::min(begin, line.size()), phrase_max);
+  return size;
 }
 
-HttpWebhook::~HttpWebhook() = default;
+}  // namespace
+
+Result<std::vector<std::string>> read_header_lines(const std::string& path) {
+  std::vector<std::string> lines;
+  if (path.empty()) return lines;
+  std::ifstream file(path);
+  int number = 0;
+  for (std::string line; std::getline(file, line);) {
+    if (++number == 1 && line.starts_with("\xef\xbb\xbf")) line.erase(0, 3);
+    line.erase(line.find_last_not_of("\r\t ") + 1);
+    if (line.empty() || line.front() == '#') continue;
+    const std::size_t colon = line.find(':');
+    if (colon == 0 || colon >= line.find_first_of(" \t") || line.find('\r') != std::string::npos)
+      return Error{Code::invalid, fmt::format("headers_file {}:{}: expected \"Name: value\"", path, number)};
+    if (colon + 1 == line.size()) line.back() = ';';  // libcurl's way to send an empty value
+    lines.push_back(line);
+  }
+  if (!file.eof()) return Error{Code::invalid, fmt::format("headers_file {} cannot be read", path)};
+  return lines;
+}
+
+HttpWebhook::HttpWebhook(const std::string& url, std::string headers_file, Duration timeout,
+                         const std::atomic<bool>& stop)
+    : curl_(curl_easy_init(), curl_easy_cleanup), headers_file_(std::move(headers_file)), stop_(stop) {
+  CURL* curl = curl_.get();
+  ASSERT(curl != nullptr);
+  std::string visible;
+  for (const unsigned char c : url)
+    visible += c > ' ' && c < 0x7f ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
+  curl_easy_setopt(curl, CURLOPT_URL, visible.c_str());
+  curl_easy_setopt(curl, CURLOPT_PROXY, "");
+  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
+  curl_easy_setopt(curl, CURLOPT_USERAGENT, "edgelog-connect");
+  curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(timeout))));
+  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
+  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, keep_reason_phrase);
+  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
+  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+  // OpenSSL's variables for a private CA, which libcurl does not read by itself.
+  if (const char* file = std::getenv("SSL_CERT_FILE")) curl_easy_setopt(curl, CURLOPT_CAINFO, file);
+  if (const char* folder = std::getenv("SSL_CERT_DIR")) curl_easy_setopt(curl, CURLOPT_CAPATH, folder);
+}
+
+int HttpWebhook::on_progress(void* self, std::int64_t, std::int64_t, std::int64_t, std::int64_t) {
+  auto& webhook = *static_cast<HttpWebhook*>(self);
+  if (webhook.stop_ && webhook.abandon_ == never) webhook.abandon_ = io::boottime_now() + milliseconds(900);
+  return io::boottime_now() >= webhook.abandon_ ? 1 : 0;
+}
 
 Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header>& headers) {
-  if (!state_->known && !state_->read_headers())
-    return {0, fmt::format("headers_file {} cannot be read", state_->headers_file), {}};
-  httplib::Headers all = state_->own;
-  for (const auto& [name, value] : headers) all.emplace(name, value);
-  const auto result = state_->client.Post(state_->path, all, body.data(), body.size(), "application/json");
-  if (!result) {
-    state_->known = false;
-    return {0, fmt::format("webhook: {}", httplib::to_string(result.error())), {}};
+  if (!own_) {
+    auto lines = read_header_lines(headers_file_);
+    if (!lines) return {0, lines.error().what, {}};
+    if (std::none_of(lines->begin(), lines->end(),
+                     [](const auto& line) { return folded(line, true).starts_with("content-type:"); }))
+      lines->emplace_back("Content-Type: application/json");
+    own_ = std::move(*lines);
   }
-  Reply reply{result->status, result->reason, {}};
-  if (reply.status >= 400) state_->known = false;
-  const std::string after = result->get_header_value("Retry-After");
-  std::int64_t pause = 0;
-  if (std::from_chars(after.data(), after.data() + after.size(), pause).ec == std::errc{} && pause > 0)
-    reply.retry_after = seconds(std::min<std::int64_t>(pause, 86'400));
-  return reply;
+  const std::unique_ptr<curl_slist, void (*)(curl_slist*)> list(curl_slist_append(nullptr, "Expect:"),
+                                                                curl_slist_free_all);
+  for (const std::string& line : *own_) curl_slist_append(list.get(), line.c_str());
+  for (const auto& [name, value] : headers)
+    curl_slist_append(list.get(), (name + (value.empty() ? ";" : ": " + value)).c_str());
+  CURL* curl = curl_.get();
+  std::string phrase;
+  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, list.get());
+  curl_easy_setopt(curl, CURLOPT_HEADERDATA, &phrase);
+  curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+  curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body.empty() ? "" : body.data());
+  const CURLcode code = curl_easy_perform(curl);
+  long status = 0;
+  curl_off_t pause = 0;
+  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &pause);
+  if (code != CURLE_OK || status >= 400) own_.reset();
+  if (code != CURLE_OK)
+    return {0,
+            fmt::format("webhook: {}", code == CURLE_OUT_OF_MEMORY ? "a header is too long" : curl_easy_strerror(code)),
+            {}};
+  return {static_cast<int>(status), std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400))};
 }
 
 }  // namespace edgelog::connect

@@ -1,23 +1,35 @@
 #pragma once
-// A webhook over HTTP or HTTPS, with one connection that stays open. Redirects are not followed. cpp-httplib stands
-// behind it. One thread.
+// A webhook over HTTP or HTTPS through libcurl, with one connection that stays open. It follows no redirect and uses no
+// proxy. One thread.
+#include <atomic>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "connect/port/webhook.h"
 
 namespace edgelog::connect {
 
+// The lines "Name: value" of a file; none for an empty path. Errors do not show its content.
+Result<std::vector<std::string>> read_header_lines(const std::string& path);
+
 class HttpWebhook : public Webhook {
  public:
-  // `headers_file`: lines "Name: value", such as an Authorization; it is read again after each failure.
-  HttpWebhook(const std::string& url, std::string headers_file, Duration timeout);
-  ~HttpWebhook() override;
+  // `headers_file` is read again after each failure. Two seconds after `stop` is set, a request is abandoned.
+  HttpWebhook(const std::string& url, std::string headers_file, Duration timeout, const std::atomic<bool>& stop);
   Reply post(std::string_view body, const std::vector<Header>& headers) override;
 
  private:
-  struct State;
-  std::unique_ptr<State> state_;
+  static int on_progress(void* self, std::int64_t, std::int64_t, std::int64_t, std::int64_t);
+
+  std::unique_ptr<void, void (*)(void*)> curl_;
+  std::string headers_file_;
+  std::optional<std::vector<std::string>> own_;  // its lines
+  const std::atomic<bool>& stop_;
+  Instant abandon_ = never;
 };
 
 }  // namespace edgelog::connect

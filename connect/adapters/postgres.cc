@@ -16,7 +16,37 @@ std::string one_line(std::string text) {
   return text;
 }
 
+std::vector<const char*> pointers_to(const std::vector<std::string>& texts) {
+  std::vector<const char*> pointers;
+  for (const std::string& text : texts) pointers.push_back(text.c_str());
+  return pointers;
+}
+
+TextRows texts_of(const PGresult* result) {
+  TextRows rows;
+  for (int row = 0; row < PQntuples(result); ++row) {
+    rows.emplace_back();
+    for (int column = 0; column < PQnfields(result); ++column)
+      rows.back().emplace_back(PQgetvalue(result, row, column));
+  }
+  return rows;
+}
+
 }  // namespace
+
+std::string_view sqlstate(const PGresult* result) {
+  const char* code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+  return code == nullptr ? "" : code;
+}
+
+std::string base_type_sql(std::string_view oid, std::string_view modifier) {
+  return fmt::format(R"(LATERAL (
+      WITH RECURSIVE chain(oid, modifier, depth) AS (
+        SELECT {}, {}, 0 UNION ALL
+        SELECT d.typbasetype, d.typtypmod, depth + 1 FROM chain JOIN pg_type d USING (oid) WHERE d.typtype = 'd')
+      SELECT oid, modifier FROM chain ORDER BY depth DESC LIMIT 1) base)",
+                     oid, modifier);
+}
 
 Status Postgres::connect(bool replication) {
   if (connection_ && PQstatus(connection_.get()) == CONNECTION_OK) return Ok{};
@@ -53,6 +83,7 @@ Status Postgres::connect(bool replication) {
     all_keys.insert(all_keys.begin() + 8, "replication");
     all_values.insert(all_values.begin() + 8, "database");
   }
+  statements_.clear();
   connection_.reset(PQconnectdbParams(all_keys.data(), all_values.data(), 1));
   if (PQstatus(connection_.get()) != CONNECTION_OK) {
     const std::string why = one_line(PQerrorMessage(connection_.get()));
@@ -63,7 +94,13 @@ Status Postgres::connect(bool replication) {
   // Times without a zone are UTC; nothing waits for ever behind a lock.
   auto set =
       run("SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET IntervalStyle = 'postgres'; "
-          "SET statement_timeout = '60s'; SET lock_timeout = '30s'; SET extra_float_digits = 1");
+          "SET statement_timeout = '60s'; SET lock_timeout = '30s'; SET extra_float_digits = 1; "
+          "SET standard_conforming_strings = on; SET jit = off");
+  const char* encoding = PQparameterStatus(get(), "server_encoding");
+  if (set && settings_.checks_utf8 && encoding != nullptr && std::string_view(encoding) == "SQL_ASCII")
+    set = run("SET client_encoding = SQL_ASCII");
+  // Lets the server notice a killed worker during a long statement, and release its locks. Needs version 14 on Unix.
+  if (set && PQserverVersion(get()) >= 140000) static_cast<void>(run("SET client_connection_check_interval = '1s'"));
   if (set) return Ok{};
   connection_.reset();
   return std::move(set).error();
@@ -78,7 +115,10 @@ std::string Postgres::message(const PGresult* result) const {
 }
 
 Error Postgres::failed(const std::string& what, const PGresult* result) const {
-  return Error{Code::io, fmt::format("database: {}: {}", what.substr(0, 60), message(result))};
+  const std::string_view state = sqlstate(result);
+  const Code code = state == "55P03" ? Code::locked : state == "42P01" || state == "42703" ? Code::invalid : Code::io;
+  return Error{code, fmt::format("database: {}: {}",
+                                 one_line(what.substr(0, std::min<std::size_t>(what.find('"'), 60))), message(result))};
 }
 
 Result<PostgresResult> Postgres::run(const std::string& sql, std::string* state) {
@@ -93,8 +133,7 @@ Result<PostgresResult> Postgres::run(const std::string& sql, std::string* state)
 
 Result<PostgresResult> Postgres::run(const std::string& sql, const std::vector<std::string>& parameters) {
   if (!connection_) return Error{Code::closed, "database: not connected"};
-  std::vector<const char*> values;
-  for (const std::string& parameter : parameters) values.push_back(parameter.c_str());
+  const auto values = pointers_to(parameters);
   PostgresResult result(PQexecParams(connection_.get(), sql.c_str(), static_cast<int>(values.size()), nullptr,
                                      values.data(), nullptr, nullptr, 0));
   const auto status = PQresultStatus(result.get());
@@ -102,10 +141,35 @@ Result<PostgresResult> Postgres::run(const std::string& sql, const std::vector<s
   return failed(sql, result.get());
 }
 
+Result<TextRows> Postgres::rows(const std::string& sql, const std::vector<std::string>& parameters) {
+  const auto result = run(sql, parameters);
+  if (!result) return result.error();
+  return texts_of(result->get());
+}
+
+Result<std::string> Postgres::value(const std::string& sql, const std::vector<std::string>& parameters) {
+  const auto found = rows(sql, parameters);
+  if (!found) return found.error();
+  return found->empty() ? std::string() : found->front().front();
+}
+
+Result<TextRows> Postgres::prepared(const std::string& sql, const std::vector<std::string>& parameters) {
+  if (!statements_.contains(sql)) {
+    const std::string name = fmt::format("edgelog_{}", statements_.size());
+    const PostgresResult result(PQprepare(get(), name.c_str(), sql.c_str(), 0, nullptr));
+    if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) return failed(sql, result.get());
+    statements_[sql] = name;
+  }
+  const auto values = pointers_to(parameters);
+  const PostgresResult result(PQexecPrepared(get(), statements_[sql].c_str(), static_cast<int>(values.size()),
+                                             values.data(), nullptr, nullptr, 0));
+  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return failed(sql, result.get());
+  return texts_of(result.get());
+}
+
 // SQLSTATE classes: https://www.postgresql.org/docs/current/errcodes-appendix.html
 Outcome Postgres::judge(const PGresult* result) const {
-  const char* code = result == nullptr ? nullptr : PQresultErrorField(result, PG_DIAG_SQLSTATE);
-  const std::string_view state = code == nullptr ? "" : code;
+  const std::string_view state = sqlstate(result);
   const std::string_view kind = state.substr(0, 2);
   const auto is = [&](std::initializer_list<std::string_view> any) {
     return std::find(any.begin(), any.end(), state) != any.end();
@@ -113,9 +177,18 @@ Outcome Postgres::judge(const PGresult* result) const {
   const std::string reason = "database: " + message(result);
   // Undefined table or column: somebody changed the table.
   if (is({"42P01", "42703"})) return {Verdict::changed, reason};
-  // Data exceptions, constraints, limits of a row, a trigger that objects, a cast that does not exist.
-  if (kind == "22" || kind == "23" || kind == "54" || kind == "44" || is({"P0001", "42804", "42846", "428C9"}))
-    return {Verdict::rejected, reason};
+  // Without a constraint's name it is a missing partition, which the owner may still create.
+  if (state == "23514" && PQresultErrorField(result, PG_DIAG_CONSTRAINT_NAME) == nullptr) {
+    const char* detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
+    return {Verdict::failed,
+            fmt::format("{}: {} Create that partition, or a DEFAULT one", reason, detail == nullptr ? "" : detail)};
+  }
+  if (state == "2200H") return {Verdict::failed, reason};  // a sequence is exhausted
+  // Data exceptions, limits of a row, duplicates, and two spellings of one key in a statement.
+  if (kind == "22" || kind == "54" || is({"23505", "23P01", "21000"})) return {Verdict::rejected, reason};
+  if (kind == "44" || state == "23514") return {Verdict::rejected, reason, Blame::likely_record};
+  // Constraints and triggers. Types such as tsvector and hstore report bad input as a syntax or internal error.
+  if (kind == "23" || kind == "P0" || is({"42601", "XX000"})) return {Verdict::rejected, reason, Blame::either};
   return {Verdict::failed, reason};
 }
 
@@ -135,7 +208,7 @@ std::string Postgres::quoted_table(std::string_view name) const {
 }
 
 std::string Postgres::literal(std::string_view text) const {
-  // standard_conforming_strings is on: a backslash is a character.
+  // connect() sets standard_conforming_strings: a backslash is a character.
   std::string out = "'";
   for (const char c : text) {
     if (c == '\'') out += '\'';

@@ -4,50 +4,91 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
-#include <deque>
-#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
 
-#include "common/base/bytes.h"
+#include "common/io/loop.h"
 #include "connect/adapters/postgres_table.h"
 
 namespace edgelog::connect {
-namespace {
 
-constexpr int busy_tries = 50, busy_ms = 200;
+PostgresChanges::PostgresChanges(const Settings& settings, Gauge& retained_wal)
+    : database_(settings.database),
+      reading_(settings.database),
+      stream_(settings.database),
+      slot_(database_, settings.connector),
+      followed_{settings.table, settings.key, settings.topic, slot_.name()},
+      inspect_every_(settings.inspect_every),
+      retained_wal_(retained_wal) {}
 
-// With REPLICA IDENTITY FULL, the old row has the large values that an update left as they were.
-void complete(pgoutput::Change& change) {
-  for (std::size_t i = 0; i < std::min(change.after.size(), change.before.size()); ++i)
-    if (change.after[i].kind == pgoutput::Field::Kind::unchanged &&
-        change.before[i].kind == pgoutput::Field::Kind::text)
-      change.after[i] = change.before[i];
+// In a deadlock we give up before PostgreSQL, after a second, picks a victim.
+Status PostgresChanges::connect() {
+  TRY(database_.connect());
+  TRY(database_.run(
+      "SET lock_timeout = '500ms'; SET synchronous_commit = local; SET plan_cache_mode = force_generic_plan"));
+  return Ok{};
 }
-
-}  // namespace
-
-PostgresChanges::PostgresChanges(const PostgresSettings& database, const std::string& connector,
-                                 const std::string& table, std::string key)
-    : database_(database),
-      stream_(database),
-      table_(table),
-      key_format_(std::move(key)),
-      slot_(database_, connector, table),
-      rows_(database_, table) {}
 
 Status PostgresChanges::check() {
-  TRY(database_.connect());
-  auto key = key_parts(database_, table_, key_format_);
-  if (!key) return std::move(key).error();
-  key_ = std::move(*key);
-  TRY(slot_.check(key_));
-  return stream_.connect(true);
+  TRY(connect());
+  TRY(slot_.check());
+  TRY(describe());
+  TRY(stream_.origin());
+  return Ok{};
 }
 
-Status PostgresChanges::lock() {
-  TRY(database_.connect());
-  return slot_.lock();
+Status PostgresChanges::claim() {
+  TRY(connect());
+  if (!claimed_) TRY(slot_.lock());
+  claimed_ = true;
+  TRY(slot_state());
+  TRY(describe());
+  return slot_.check();
+}
+
+// Reads and checks the shape until it matches the catalog.
+Status PostgresChanges::describe() {
+  for (int tries = 0; tries < 20; ++tries) {
+    const auto fingerprint = read_fingerprint(database_, followed_);
+    if (!fingerprint) return fingerprint.error();
+    if (*fingerprint == shape_.fingerprint) return Ok{};
+    auto members = read_members(database_, followed_.table);
+    if (!members) return std::move(members).error();
+    TableShape shape{*fingerprint, std::move(*members), {}};
+    for (const Member& member : shape.members)
+      if (claimed_ && !check_harmless({{}, {member}, {}})) TRY(slot_.withdraw(member));
+    TRY(check_ordinary(database_, shape.root()));
+    TRY(check_harmless(shape));
+    TRY(read_key(database_, followed_, shape));
+    TRY(check_followable(shape));
+    shape_ = std::move(shape);
+  }
+  return Error{Code::locked, fmt::format("table {} is being altered", followed_.table)};
+}
+
+Result<PostgresSlot::State> PostgresChanges::slot_state() {
+  auto state = slot_.state();
+  if (state) retained_wal_.set(state->retained_bytes);
+  return state;
+}
+
+Status PostgresChanges::inspect() {
+  inspected_ = io::boottime_now();
+  const auto state = slot_state();
+  if (!state) return state.error();
+  if (!state->usable)
+    return Error{Code::io, fmt::format("the replication slot or publication {} is gone", slot_.name())};
+  for (;;) {
+    TRY(describe());
+    if (published_ == shape_.fingerprint) break;
+    TRY(slot_.publish(shape_));
+    published_ = shape_.fingerprint;
+  }
+  // Durable, because the catalog may return to what it was: a partition comes, gets rows and goes.
+  if (checkpoint_.fingerprint == shape_.fingerprint) return Ok{};
+  continuous_ = false;
+  return demand_comparison();
 }
 
 // Fixed widths: positions are compared as texts.
@@ -56,169 +97,220 @@ std::string PostgresChanges::position(std::uint64_t lsn, std::uint32_t number) c
 }
 
 Result<ChangeLog::Opened> PostgresChanges::open(const std::string& after) {
-  TRY(check());
-  const auto system = stream_.run("IDENTIFY_SYSTEM");
-  if (!system) return system.error();
-  origin_ = fmt::format("{}.{}", PQgetvalue(system->get(), 0, 0), PQgetvalue(system->get(), 0, 1));
-  unsigned high = 0, low = 0;
-  if (std::sscanf(PQgetvalue(system->get(), 0, 2), "%X/%X", &high, &low) != 2)
-    return Error{Code::corrupt, "database: IDENTIFY_SYSTEM gives no position"};
-  const std::string now = position(std::uint64_t{high} << 32 | low, 0);
-
-  const auto fresh = slot_.prepare();
-  if (!fresh) return fresh.error();
-  const auto copied = slot_.is_copied(origin_);
-  if (!copied) return copied.error();
-  // A topic that is ahead of the database, or follows another timeline: the database was restored from a copy.
-  const bool ours = after.starts_with(origin_ + "/"), restored = !after.empty() && (ours ? after > now : !*copied);
-  after_ = ours && !restored && !*fresh ? after : "";
-  return Opened{*fresh || !*copied || restored, !after.empty() && (*fresh || restored), *fresh ? now : after_};
+  const auto origin = stream_.origin();
+  if (!origin) return origin.error();
+  origin_ = *origin;
+  TRY(describe());
+  const auto state = slot_state();
+  if (!state) return state.error();
+  const auto loaded = slot_.load(shape_);
+  if (!loaded) return loaded.error();
+  checkpoint_ = *loaded;
+  TRY(mark());
+  const bool valid = after.starts_with(origin_ + "/") && after != checkpoint_.void_position;
+  // A topic that is ahead of the database, or another timeline: the database was restored from a copy.
+  const bool restored = (valid && after > position(mark_, 0)) || (follows() && checkpoint_.origin != origin_);
+  after_ = valid && !restored ? after : position(0, 0);
+  if (!state->usable || restored) {
+    const bool lost = !after.empty() || checkpoint_.phase != Phase::fresh;
+    checkpoint_ = {};
+    checkpoint_.phase = lost ? Phase::lost : Phase::fresh;
+    if (after_ != after) checkpoint_.void_position = after;
+    // In this order: a slot cannot read what is older than its publication, and must never meet an old checkpoint.
+    TRY(slot_.drop_slot());
+    TRY(slot_.publish(shape_));
+    TRY(slot_.save(checkpoint_));
+    TRY(slot_.create_slot());
+  }
+  continuous_ = checkpoint_.phase == Phase::equal;
+  TRY(inspect());
+  return Opened{checkpoint_.phase == Phase::lost, after_};
 }
 
-Status PostgresChanges::begin_stream() {
-  TRY(stream_.connect(true));
-  TRY(stream_.run("SET statement_timeout = 0"));
-  const std::string sql =
-      fmt::format("START_REPLICATION SLOT {} LOGICAL 0/0 (proto_version '1', publication_names '{}')",
-                  stream_.quoted(slot_.name()), slot_.name());
-  for (int tries = 0;; ++tries) {
-    std::string state;
-    const auto started = stream_.run(sql, &state);
-    if (started) break;
-    // 55006: the server has not noticed yet that the last one to read it is gone.
-    if (state != "55006" || tries == busy_tries) return started.error();
-    ::poll(nullptr, 0, busy_ms);
-  }
-  inside_ = asked_ = false;
-  end_ = confirmed_ = 0;
-  return Ok{};
+Status PostgresChanges::demand_comparison() {
+  if (checkpoint_.phase != Phase::equal) return Ok{};
+  checkpoint_.phase = Phase::stale;
+  return slot_.save(checkpoint_);
 }
 
-Result<bool> PostgresChanges::receive() {
-  char* buffer = nullptr;
-  const int size = PQgetCopyData(stream_.get(), &buffer, 1);
-  if (size == 0) return false;
-  if (size < 0) {
-    const PostgresResult result(size == -1 ? PQgetResult(stream_.get()) : nullptr);
-    return Error{Code::io, "database: replication ended: " + stream_.message(result.get())};
-  }
-  buffers_.emplace_back(buffer);
-  const std::string_view bytes(buffer, static_cast<std::size_t>(size));
-  // XLogData: start, end, time, data. Keepalive: end, time, whether an answer is wanted.
-  if (bytes[0] == 'w' && bytes.size() >= 25) {
-    TRY(handle(bytes.substr(25)));
-  } else if (bytes[0] == 'k' && bytes.size() >= 18) {
-    // Everything before it has been sent. So the slot moves on while other tables are written and this one is not.
-    if (!inside_) end_ = std::max(end_, load_big<std::uint64_t>(as_bytes(bytes).data() + 1));
-    asked_ = asked_ || bytes[17] != 0;
-  }
-  return true;
+Status PostgresChanges::add_unsure(std::string_view key) {
+  return checkpoint_.unsure.add(key) ? slot_.save(checkpoint_) : Ok{};
 }
 
-Status PostgresChanges::handle(std::string_view bytes) {
-  auto message = pgoutput::decode(bytes);
-  if (!message) return std::move(message).error();
-  if (const auto* begin = std::get_if<pgoutput::Begin>(&*message)) {
-    commit_ = begin->commit;
+Result<std::vector<Change>> PostgresChanges::poll(Duration wait) {
+  if (follows())
+    TRY(receive(wait));
+  else
+    ::poll(nullptr, 0, static_cast<int>(to_millis(wait)));
+  if (frozen_.empty() && (redescribed_ || io::boottime_now() - inspected_ >= inspect_every_)) {
+    TRY(await_visibility());
+    TRY(inspect());
+    redescribed_ = false;
+  }
+  return render();
+}
+
+Status PostgresChanges::receive(Duration wait) {
+  constexpr std::size_t changes_max = 10'000, bytes_max = 8 << 20;
+  if (!stream_.started()) {
+    const auto state = slot_state();
+    if (!state) return state.error();
+    TRY(stream_.start(slot_.name(), state->confirmed));
+  }
+  while (pending_.size() < changes_max && stream_.held_bytes() < bytes_max && !beyond_snapshot_) {
+    auto message = stream_.next(std::exchange(wait, Duration{}));
+    if (!message) return std::move(message).error();
+    if (!*message) break;
+    TRY(handle(std::move(**message)));
+  }
+  return stream_.held_bytes() == 0 && !reached() ? stream_.report(true) : Ok{};
+}
+
+Status PostgresChanges::handle(pgoutput::Message message) {
+  if (const auto* begin = std::get_if<pgoutput::Begin>(&message)) {
+    transaction_ = *begin;
     number_ = 0;
-    inside_ = true;
-  } else if (const auto* commit = std::get_if<pgoutput::Commit>(&*message)) {
-    end_ = commit->end;
-    inside_ = false;
-  } else if (auto* relation = std::get_if<pgoutput::Relation>(&*message)) {
-    sent_ = std::move(*relation);
-  } else if (auto* change = std::get_if<pgoutput::Change>(&*message)) {
-    return add(std::move(*change));
-  } else if (std::holds_alternative<pgoutput::Truncate>(*message)) {
-    return add({});
+    copied_ = begin->commit < checkpoint_.snapshot_lsn && Snapshot(checkpoint_.snapshot).sees(begin->xid);
+    beyond_snapshot_ = !frozen_.empty() && !Snapshot(frozen_).sees(begin->xid);
+    unseen_.insert(begin->xid);
+  } else if (auto* relation = std::get_if<pgoutput::Relation>(&message)) {
+    auto& rows = relations_[relation->id];
+    rows = std::make_shared<ChangeRows>(database_, std::move(*relation));
+    redescribed_ = true;
+  } else if (auto* change = std::get_if<pgoutput::Change>(&message)) {
+    const auto rows = relations_.find(change->relation);
+    if (rows == relations_.end()) return Error{Code::corrupt, "database: a change came before its table's columns"};
+    if (next_is_new()) pending_.push_back({transaction_.commit, number_, rows->second, std::move(*change)});
+  } else if (std::holds_alternative<pgoutput::Truncate>(message) && next_is_new()) {
+    return demand_comparison();
   }
   return Ok{};
 }
 
 // A change has two positions: of the tombstone for its old key, and of the row.
-Status PostgresChanges::add(pgoutput::Change change) {
+bool PostgresChanges::next_is_new() {
   number_ += 2;
-  auto place = position(commit_, number_);
-  if (place <= after_) return Ok{};
+  auto place = position(transaction_.commit, number_);
+  if (copied_ || place <= after_) return false;
   after_ = std::move(place);
-  if (change.before.empty() && change.after.empty()) {
-    compare_ = true;  // TRUNCATE
-    return Ok{};
+  return true;
+}
+
+// A commit reaches the stream before other sessions see it, much earlier with a synchronous standby. Until then the
+// catalog hides its DDL.
+Status PostgresChanges::await_visibility() {
+  for (int tries = 0; !unseen_.empty(); ++tries) {
+    const auto text = database_.value("SELECT pg_current_snapshot()");
+    if (!text) return text.error();
+    std::erase_if(unseen_, [now = Snapshot(*text)](std::uint32_t xid) { return now.sees(xid); });
+    if (unseen_.empty() || !redescribed_) break;
+    if (tries == 100) {
+      continuous_ = false;
+      return demand_comparison();
+    }
+    ::poll(nullptr, 0, 10);
   }
-  if (sent_.columns != described_.columns) {
-    TRY(render());
-    TRY(rows_.describe(sent_, key_, slot_.identity()));
-    // A new column may have a default, which no change tells of.
-    compare_ = !described_.columns.empty();
-    described_ = sent_;
-  }
-  pending_.push_back({commit_, number_, std::move(change)});
   return Ok{};
 }
 
-Status PostgresChanges::render() {
-  std::vector<const pgoutput::Tuple*> tuples;
-  std::deque<std::string> texts;
-  for (auto& [commit, number, change] : pending_) {
-    complete(change);
-    const auto found = rows_.fill(change.after, texts);
-    if (!found) return found.error();
-    if (!*found) change.after.clear();
-    if (!change.before.empty()) tuples.push_back(&change.before);
-    if (!change.after.empty()) tuples.push_back(&change.after);
+Result<std::vector<Change>> PostgresChanges::render() {
+  std::vector<Change> changes(pending_.size());
+  std::map<ChangeRows*, std::vector<ChangeRows::Item>> groups;
+  for (std::size_t i = 0; i < pending_.size(); ++i) {
+    auto& [commit, number, rows, logged] = pending_[i];
+    changes[i].old_position = position(commit, number - 1);
+    changes[i].position = position(commit, number);
+    groups[rows.get()].push_back({&logged, &changes[i]});
   }
-  auto rows = rows_.render(tuples);
-  if (!rows) return std::move(rows).error();
-  auto next = rows->begin();
-  for (const auto& [commit, number, change] : pending_) {
-    std::optional<std::string> old_key;
-    if (!change.before.empty()) old_key = std::move((next++)->key);
-    const bool deleted = change.after.empty();
-    if (old_key && (deleted || *old_key != next->key))
-      ready_.push_back({position(commit, number - 1), std::move(*old_key), std::nullopt});
-    if (deleted) continue;
-    ready_.push_back({position(commit, number), std::move(next->key), std::move(next->json)});
-    ++next;
-  }
+  for (const auto& [rows, items] : groups) TRY(rows->render(checkpoint_, shape_, items));
+  for (const Change& change : changes) continuous_ = continuous_ && change.problem.empty();
   pending_.clear();
+  stream_.release();
+  return changes;
+}
+
+Result<std::string> PostgresChanges::generated(const Change& change) {
+  const Member* member = shape_.member(change.relation);
+  ASSERT(member != nullptr);  // otherwise the change has a problem
+  return compute_generated(database_, *member, change);
+}
+
+Status PostgresChanges::mark() {
+  const auto lsn = database_.value("SELECT pg_current_wal_flush_lsn() - '0/0'");
+  if (!lsn) return lsn.error();
+  mark_ = number_in<std::uint64_t>(*lsn);
   return Ok{};
 }
 
-Result<bool> PostgresChanges::poll(Duration wait, std::size_t changes_max, std::vector<Change>& to) {
-  if (stream_.get() == nullptr || PQtransactionStatus(stream_.get()) != PQTRANS_ACTIVE) TRY(begin_stream());
-  compare_ = false;
-  for (bool waited = false; pending_.size() < changes_max && !compare_;) {
-    const auto more = receive();
-    if (!more) return more.error();
-    if (*more) continue;
-    if (waited || !pending_.empty()) break;
-    pollfd readable{PQsocket(stream_.get()), POLLIN, 0};
-    ::poll(&readable, 1, static_cast<int>(to_millis(wait)));
-    if (PQconsumeInput(stream_.get()) == 0)
-      return Error{Code::io, "database: replication ended: " + stream_.message(nullptr)};
-    waited = true;
+// What a transaction wrote before its table was published is never streamed, so the snapshot has to see it.
+Status PostgresChanges::check_writers() {
+  const std::string& publication = shape_.fingerprint.publication;
+  if (publication == checkpoint_.fingerprint.publication) return Ok{};
+  const auto rows = database_.rows(R"(SELECT virtualtransaction FROM pg_locks WHERE relation = ANY ($1::oid[])
+      AND mode = 'RowExclusiveLock' AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))",
+                                   {shape_.oids()});
+  if (!rows) return rows.error();
+  std::set<std::string> open;
+  for (const auto& row : *rows)
+    if (writers_of_ != publication || writers_.contains(row[0])) open.insert(row[0]);
+  writers_of_ = publication;
+  writers_ = std::move(open);
+  if (writers_.empty()) return Ok{};
+  return Error{Code::locked, "a transaction that wrote to the table before it was published is still open"};
+}
+
+// The lock comes first: to an older snapshot, a truncated or rewritten table looks empty.
+Status PostgresChanges::take_snapshot() {
+  TRY(reading_.connect());
+  TRY(reading_.run(fmt::format(R"(SET statement_timeout = 0; SET lock_timeout = '500ms';
+      SET idle_in_transaction_session_timeout = 0;
+      BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE {} IN ACCESS SHARE MODE)",
+                               shape_.root().name)));
+  const auto text = reading_.value("SELECT pg_current_snapshot()");
+  if (!text) return text.error();
+  const auto fingerprint = read_fingerprint(reading_, followed_);
+  if (!fingerprint) return fingerprint.error();
+  if (*fingerprint != shape_.fingerprint) return Error{Code::locked, "the table is being altered"};
+  std::erase_if(unseen_, [now = Snapshot(*text)](std::uint32_t xid) { return now.sees(xid); });
+  if (!unseen_.empty()) return Error{Code::locked, "a commit waits for a synchronous standby"};
+  frozen_ = *text;
+  return Ok{};
+}
+
+Status PostgresChanges::freeze() {
+  TRY(inspect());
+  TRY(check_writers());
+  if (auto status = take_snapshot(); !status) {
+    reading_.disconnect();
+    return status;
   }
-  TRY(render());
-  buffers_.clear();
-  std::move(ready_.begin(), ready_.end(), std::back_inserter(to));
-  ready_.clear();
-  if (compare_) stream_.disconnect();  // it would time out meanwhile
-  return compare_;
+  // This commit also flushes the asynchronous commits that the snapshot sees.
+  if (follows()) checkpoint_.phase = Phase::stale;
+  TRY(slot_.save(checkpoint_));
+  return mark();
 }
 
-Status PostgresChanges::confirm(bool copied) {
-  if (copied) TRY(slot_.set_copied(origin_));
-  if (stream_.get() == nullptr || PQtransactionStatus(stream_.get()) != PQTRANS_ACTIVE) return Ok{};
-  if (!asked_ && (inside_ || end_ <= confirmed_)) return Ok{};
-  if (!inside_) confirmed_ = std::max(confirmed_, end_);
-  // Standby status update: written, flushed, applied, time, no answer wanted.
-  std::array<std::byte, 34> update{std::byte{'r'}};
-  for (const std::size_t at : {1, 9, 17}) store_big(update.data() + at, confirmed_);
-  if (PQputCopyData(stream_.get(), reinterpret_cast<const char*>(update.data()), update.size()) != 1 ||
-      PQflush(stream_.get()) < 0)
-    return Error{Code::io, "database: replication ended: " + stream_.message(nullptr)};
-  asked_ = false;
-  return Ok{};
+Status PostgresChanges::read(const Row& row) {
+  stream_.stop();  // it would time out meanwhile
+  relations_.clear();
+  // A partition can be attached despite our lock, and would show rows from before it was.
+  return read_rows(reading_, shape_.key,
+                   fmt::format("{} t WHERE t.tableoid = ANY ('{}')", shape_.root().name, shape_.oids()), row);
+}
+
+Status PostgresChanges::compared(const UnsureKeys& except) {
+  reading_.disconnect();
+  checkpoint_ = {Phase::equal,
+                 origin_,
+                 shape_.fingerprint,
+                 shape_.computed(),
+                 std::exchange(frozen_, {}),
+                 mark_,
+                 checkpoint_.void_position,
+                 except};
+  continuous_ = true;
+  beyond_snapshot_ = false;
+  return slot_.save(checkpoint_);
 }
 
 }  // namespace edgelog::connect

@@ -1,39 +1,47 @@
 #pragma once
 // What a source in mode "changes" keeps in PostgreSQL: a publication of its table and a replication slot, both called
-// edgelog_NAME. The publication's comment says with which columns, and from which system and timeline,
-// the topic last had every row.
+// edgelog_NAME. The publication's comment holds the checkpoint.
+#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "connect/adapters/postgres.h"
-#include "connect/core/key_format.h"
+#include "connect/core/table_shape.h"
 
 namespace edgelog::connect {
 
 class PostgresSlot {
  public:
-  PostgresSlot(Postgres& database, const std::string& connector, std::string table);
+  PostgresSlot(Postgres& database, const std::string& connector);
 
   const std::string& name() const { return name_; }
-  // One worker at a time, as long as its connection lives. Code::locked: another one.
+  // One worker at a time, as long as its connection lives. Code::exists: another one has it.
   Status lock();
-  // Code::invalid where the database would not tell the key of a deleted row, or no changes at all.
-  Status check(const std::vector<KeyPart>& key);
-  // Makes what is missing. True: the slot is new, so that nothing before it can be read.
-  Result<bool> prepare();
-  // `origin`: system and timeline.
-  Result<bool> is_copied(const std::string& origin);
-  Status set_copied(const std::string& origin);
-  // Columns by which the table's rows are found.
-  const std::vector<std::string>& identity() const { return identity_; }
+  // Code::invalid if the server cannot have this slot.
+  Status check();
+
+  struct State {
+    bool usable = false;  // slot and publication exist, and the WAL is still there
+    std::uint64_t confirmed = 0;
+    std::int64_t retained_bytes = 0;
+  };
+  Result<State> state();
+
+  // Creates or alters the publication.
+  Status publish(const TableShape& shape);
+  // If `member` is published, stops publishing UPDATE and DELETE, so that PostgreSQL allows them without a replica
+  // identity.
+  Status withdraw(const Member& member);
+  Status create_slot();
+  Status drop_slot();
+  // Drops slot and publication. False if there was neither.
+  Result<bool> remove();
+
+  Result<Checkpoint> load(const TableShape& shape);
+  Status save(const Checkpoint& checkpoint);
 
  private:
-  Result<std::string> value(const std::string& sql, const std::vector<std::string>& parameters);
-  Result<std::string> shape();
-
   Postgres& database_;
-  std::string name_, table_;
-  std::vector<std::string> identity_;
+  std::string name_;
 };
 
 }  // namespace edgelog::connect

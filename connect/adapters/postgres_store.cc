@@ -4,16 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <array>
-#include <charconv>
 
-#include "common/base/bytes.h"
 #include "common/base/log.h"
-#include "connect/adapters/postgres_arrays.h"
+#include "connect/adapters/postgres_rows.h"
 
 namespace edgelog::connect {
 namespace {
-
-constexpr std::size_t copy_chunk = 256 << 10;
 
 struct TypeName {
   const char* name;  // pg_type.typname
@@ -46,68 +42,93 @@ const char* declaration(Type type) {
   switch (type) {
     case Type::float64: return "double precision";
     case Type::boolean: return "boolean";
+    case Type::timestamptz: return "timestamptz";
     case Type::json: return "jsonb";
     default: return "text";
   }
 }
 
-// COPY's text format: https://www.postgresql.org/docs/current/sql-copy.html
-void append_copied(std::string& to, const Cell& cell) {
-  if (cell.data == nullptr) {
-    to += "\\N";
-    return;
+Result<std::vector<Column>> read_columns(Postgres& database, const std::string& table) {
+  const auto rows = database.rows(R"(SELECT a.attname, t.typname, format_type(base.oid, -1), base.modifier,
+      a.atthasdef OR a.attidentity = 'd' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = a.atttypid),
+      a.attgenerated <> '' OR a.attidentity = 'a', t.typcategory IN ('A', 'C'),
+      t.typnamespace = 'pg_catalog'::regnamespace, a.attrelid < 16384 FROM pg_attribute a, )" +
+                                      base_type_sql("a.atttypid", "a.atttypmod") + R"(
+      JOIN pg_type t ON t.oid = base.oid
+      WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum)",
+                                  {database.quoted_table(table)});
+  if (!rows) return rows.error();
+  std::vector<Column> columns;
+  for (const auto& row : *rows) {
+    if (row[8] == "t")
+      return Error{Code::invalid,
+                   fmt::format("{} is a system table: name another with table = \"SCHEMA.TABLE\"", table)};
+    Column column{row[0], row[6] == "t" ? Type::structured : row[7] == "t" ? type_named(row[1]) : Type::other, row[2]};
+    const auto modifier = number_in<std::int64_t>(row[3]);
+    if (column.type == Type::text && modifier > 4) column.characters_max = modifier - 4;
+    column.has_default = row[4] == "t";
+    column.generated = row[5] == "t";
+    columns.push_back(std::move(column));
   }
-  const char* begin = cell.data;
-  const char* const end = cell.data + cell.size;
-  for (const char* at = begin; at != end; ++at) {
-    const char c = *at;
-    if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
-    to.append(begin, at);
-    to += '\\';
-    to += c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : '\\';
-    begin = at + 1;
-  }
-  to.append(begin, end);
-}
-
-std::int64_t integer(const PGresult* result, int row, int column) {
-  std::int64_t value = 0;
-  const std::string_view text = PQgetvalue(result, row, column);
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
+  return columns;
 }
 
 }  // namespace
 
 PostgresStore::PostgresStore(PostgresSettings database, Settings settings)
     : database_(std::move(database)), settings_(std::move(settings)) {
-  settings_.rules.refuses_nul = true;
+  settings_.rules.refuses_nul = settings_.rules.special_values = true;
+  settings_.rules.reserved = {"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"};
 }
 
 Status PostgresStore::connect() {
   if (database_.get() != nullptr && PQstatus(database_.get()) == CONNECTION_OK) return Ok{};
   TRY(database_.connect());
   if (rehearses_) TRY(database_.run("BEGIN"));
-  const auto there = database_.run("SELECT to_regclass('edgelog_offsets') IS NOT NULL");
-  if (!there) return there.error();
-  if (*PQgetvalue(there->get(), 0, 0) == 't') return Ok{};
+  return prepare_offsets();
+}
+
+// DDL waits for its lock behind long queries, and everybody else waits behind it: two seconds at most.
+Status PostgresStore::alter(const std::string& sql, std::string& state) {
+  const auto result =
+      database_.run(fmt::format("{}; SET LOCAL lock_timeout = '2s'; {}; {}", rehearses_ ? "SAVEPOINT edgelog" : "BEGIN",
+                                sql, rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT"),
+                    &state);
+  if (result) return Ok{};
+  back({});
+  return Error{Code::io, result.error().what};
+}
+
+Status PostgresStore::prepare_offsets() {
+  const auto found = database_.value(
+      "SELECT bool_or(attname = 'last_record') FROM pg_attribute WHERE attrelid = to_regclass('edgelog_offsets')");
+  if (!found) return found.error();
+  last_records_ = true;
+  std::string state;
   // Two workers may start at once: CREATE TABLE IF NOT EXISTS alone can fail then.
-  TRY(database_.run(fmt::format(
-      "{}; SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets')); CREATE TABLE IF NOT EXISTS edgelog_offsets "
-      "(connector text, topic text, \"partition\" integer, next bigint NOT NULL, PRIMARY KEY (connector, topic, "
-      "\"partition\")); {}",
-      rehearses_ ? "SAVEPOINT edgelog" : "BEGIN", rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT")));
+  if (found->empty())
+    return alter(R"(SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets'));
+        CREATE TABLE IF NOT EXISTS edgelog_offsets (connector text, topic text, "partition" integer,
+        next bigint NOT NULL, last_record text, PRIMARY KEY (connector, topic, "partition")))",
+                 state);
+  if (*found == "t") return Ok{};
+  const auto added = alter("ALTER TABLE edgelog_offsets ADD COLUMN IF NOT EXISTS last_record text", state);
+  last_records_ = bool(added);
+  if (!added)
+    LOG(warning, "{}: {}; without the column edgelog_offsets.last_record, a recreated topic can go unnoticed",
+        settings_.connector, added.error().what);
   return Ok{};
 }
 
-Result<std::map<Place, std::int64_t>> PostgresStore::offsets() {
-  const auto result = database_.run("SELECT topic, \"partition\", next FROM edgelog_offsets WHERE connector = $1",
-                                    {settings_.connector});
-  if (!result) return result.error();
-  std::map<Place, std::int64_t> offsets;
-  for (int row = 0; row < PQntuples(result->get()); ++row)
-    offsets[{PQgetvalue(result->get(), row, 0), static_cast<std::int32_t>(integer(result->get(), row, 1))}] =
-        integer(result->get(), row, 2);
+Result<std::map<Place, Stored>> PostgresStore::offsets() {
+  const auto rows =
+      database_.rows(fmt::format("SELECT topic, \"partition\", next, {} FROM edgelog_offsets WHERE connector = $1",
+                                 last_records_ ? "last_record" : "NULL"),
+                     {settings_.connector});
+  if (!rows) return rows.error();
+  std::map<Place, Stored> offsets;
+  for (const auto& row : *rows)
+    offsets[{row[0], number_in<std::int32_t>(row[1])}] = {number_in<std::int64_t>(row[2]), row[3]};
   return offsets;
 }
 
@@ -117,42 +138,44 @@ Status PostgresStore::begin_at(const Place& place, std::int64_t offset) {
   return Ok{};
 }
 
-Result<std::vector<Column>> PostgresStore::columns(const std::string& table) {
+Result<std::string> PostgresStore::version(const std::string& table) {
+  return database_.value(R"(SELECT concat(to_regclass($1)::oid,
+      ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum),
+      ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = to_regclass($1) ORDER BY conname),
+      ARRAY(SELECT (xmin, (SELECT xmin FROM pg_proc WHERE oid = tgfoid))
+            FROM pg_trigger WHERE tgrelid = to_regclass($1) ORDER BY tgname)))",
+                         {database_.quoted_table(table)});
+}
+
+Result<Description> PostgresStore::describe(const std::string& table) {
   for (int tries = 0; tries < 2; ++tries) {
-    const auto result = database_.run(
-        "SELECT a.attname, t.typname, format_type(a.atttypid, a.atttypmod), a.atttypmod, a.atthasdef OR a.attidentity "
-        "= 'd', a.attgenerated <> '' OR a.attidentity = 'a' FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid "
-        "WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
-        {database_.quoted_table(table)});
-    if (!result) return result.error();
-    std::vector<Column> columns;
-    for (int row = 0; row < PQntuples(result->get()); ++row) {
-      const auto text = [&](int column) { return std::string(PQgetvalue(result->get(), row, column)); };
-      Column column{text(0), type_named(text(1)), text(2)};
-      const std::int64_t modifier = integer(result->get(), row, 3);
-      if (column.type == Type::text && modifier > 4) column.characters_max = modifier - 4;
-      column.has_default = text(4) == "t";
-      column.generated = text(5) == "t";
-      columns.push_back(std::move(column));
+    auto current = version(table);
+    if (!current) return std::move(current).error();
+    auto columns = read_columns(database_, table);
+    if (!columns) return std::move(columns).error();
+    if (columns->empty()) {
+      TRY(create(table));
+      continue;
     }
-    if (!columns.empty()) {
-      if (settings_.latest) TRY(check_key(table));
-      return columns;
-    }
-    TRY(create(table));
+    if (settings_.latest) TRY(check_key(table));
+    const auto ours =
+        database_.value("SELECT 1 FROM pg_description WHERE objoid = to_regclass($1) AND description = $2",
+                        {database_.quoted_table(table), device_time_comment});
+    if (!ours) return ours.error();
+    return Description{std::move(*columns), std::move(*current), !ours->empty()};
   }
   return Error{Code::not_found, fmt::format("database: table {} has no columns", table)};
 }
 
 Status PostgresStore::create(const std::string& table) {
-  const std::string name = database_.quoted_table(table);
+  const TableRules& names = settings_.rules;
   std::string sql = fmt::format(
-      "{}; SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets')); CREATE TABLE {} ({} text{}, {} timestamptz NOT "
-      "NULL, "
-      "{} jsonb)",
-      rehearses_ ? "SAVEPOINT edgelog" : "BEGIN", name, database_.quoted(settings_.rules.key),
-      settings_.latest ? " PRIMARY KEY" : "", database_.quoted(settings_.rules.at),
-      database_.quoted(settings_.rules.misfits));
+      R"({0}; SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets'));
+      CREATE TABLE {1} ({2} text{3}, {4} timestamptz NOT NULL, {5} jsonb{6}); COMMENT ON COLUMN {1}.{4} IS '{7}')",
+      rehearses_ ? "SAVEPOINT edgelog" : "BEGIN", database_.quoted_table(table), database_.quoted(names.key),
+      settings_.latest ? " PRIMARY KEY" : "", database_.quoted(names.at), database_.quoted(names.misfits),
+      names.add_device_time ? fmt::format(", {} timestamptz, {} text", device_time_column, device_clock_column) : "",
+      device_time_comment);
   for (const std::string& more : settings_.on_create) sql += "; " + more;
   sql += rehearses_ ? "; RELEASE SAVEPOINT edgelog" : "; COMMIT";
   std::string state;
@@ -173,7 +196,7 @@ Status PostgresStore::check_key(const std::string& table) {
       "i.indrelid = to_regclass($1) AND i.indisunique AND i.indpred IS NULL AND i.indnkeyatts = 1 AND a.attname = $2",
       {database_.quoted_table(table), settings_.rules.key});
   if (!result) return result.error();
-  if (integer(result->get(), 0, 0) > 0) return Ok{};
+  if (*PQgetvalue(result->get(), 0, 0) != '0') return Ok{};
   return Error{
       Code::invalid,
       fmt::format("table {} has no unique index on \"{}\", which rows = \"latest\" needs: ALTER TABLE {} ADD "
@@ -188,15 +211,24 @@ Status PostgresStore::add_columns(const std::string& table, const std::vector<Co
         fmt::format("ADD COLUMN IF NOT EXISTS {} {}", database_.quoted(column.name), declaration(column.type)));
     names.push_back(column.name);
   }
-  // The lock for this waits behind long queries, and everybody else behind it: two seconds at most.
-  const auto result = database_.run(fmt::format(
-      "{}; SET LOCAL lock_timeout = '2s'; ALTER TABLE {} {}; {}", rehearses_ ? "SAVEPOINT edgelog" : "BEGIN",
-      database_.quoted_table(table), fmt::join(parts, ", "), rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT"));
-  if (!result) {
-    back({});
-    return Error{Code::io,
-                 fmt::format("add columns {} to table {}: {}", fmt::join(names, ", "), table, result.error().what)};
+  std::string state;
+  const auto status =
+      alter(fmt::format("ALTER TABLE {} {}", database_.quoted_table(table), fmt::join(parts, ", ")), state);
+  // The database's encoding lacks a character of the name, the table has 1,600 columns, or a child has this one.
+  if (state.starts_with("22") || state == "54011" || state == "42701" || state == "42804") {
+    if (columns.size() > 1) {
+      for (const Column& column : columns) TRY(add_columns(table, {column}));
+      return Ok{};
+    }
+    LOG(warning, "{}: {}; the field {} is a misfit", settings_.connector, status.error().what, names.front());
+    settings_.rules.reserved.push_back(names.front());
+    if (settings_.rules.reserved.size() > settings_.rules.columns_max) settings_.rules.add_columns = false;
+    return Ok{};
   }
+  if (!status)
+    return Error{Code::io,
+                 fmt::format("add columns {} to table {}: {}{}", fmt::join(names, ", "), table, status.error().what,
+                             state == "42501" ? "; add them, or set add_columns = false" : "")};
   LOG(info, "{}: added columns {} to table {}", settings_.connector, fmt::join(names, ", "), table);
   return Ok{};
 }
@@ -212,11 +244,12 @@ Outcome PostgresStore::back(Outcome why) {
 // is late.
 Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
   std::string sql = rehearses_ ? "SAVEPOINT edgelog" : "BEGIN";
-  for (const auto& [place, before, after] : advances)
+  for (const auto& [place, before, after, last] : advances)
     sql += fmt::format(
-        "; UPDATE edgelog_offsets SET next = {} WHERE connector = {} AND topic = {} AND \"partition\" = {} AND next = "
-        "{}",
-        after, database_.literal(settings_.connector), database_.literal(place.topic), place.partition, before);
+        "; UPDATE edgelog_offsets SET next = {}{} WHERE connector = {} AND topic = {} AND \"partition\" = {} AND next "
+        "= {}",
+        after, last_records_ && !last.empty() ? ", last_record = " + database_.literal(last) : "",
+        database_.literal(settings_.connector), database_.literal(place.topic), place.partition, before);
   if (PQsendQuery(database_.get(), sql.c_str()) == 0)
     return {Verdict::failed, "database: " + database_.message(nullptr)};
   std::size_t moved = 0;
@@ -237,88 +270,26 @@ Outcome PostgresStore::end(const char* sql) {
   return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database_.judge(result.get());
 }
 
-Outcome PostgresStore::write(const Write& write) {
-  if (database_.get() == nullptr) return {Verdict::failed, "database: not connected"};
-  Outcome outcome = begin(write.advances);
-  if (outcome.verdict == Verdict::written && !write.sheet.rows.empty())
-    outcome = settings_.latest ? upsert(write) : copy(write);
-  if (outcome.verdict == Verdict::written && !write.deleted.empty()) outcome = remove(write);
-  if (outcome.verdict == Verdict::written) outcome = end(rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT");
-  return outcome.verdict == Verdict::written ? outcome : back(std::move(outcome));
-}
-
-Outcome PostgresStore::copy(const Write& write) {
-  std::vector<std::string> names;
-  for (const std::size_t column : write.sheet.columns) names.push_back(database_.quoted(write.columns[column].name));
-  {
-    const PostgresResult result(PQexec(
-        database_.get(),
-        fmt::format("COPY {} ({}) FROM STDIN", database_.quoted_table(write.table), fmt::join(names, ", ")).c_str()));
-    if (PQresultStatus(result.get()) != PGRES_COPY_IN) return database_.judge(result.get());
-  }
-  const auto send = [&] {
-    const bool sent = PQputCopyData(database_.get(), buffer_.data(), static_cast<int>(buffer_.size())) == 1;
-    buffer_.clear();
-    return sent;
-  };
-  buffer_.clear();
-  bool sent = true;
-  const std::size_t width = write.sheet.columns.size();
-  for (std::size_t i = 0; i < write.sheet.rows.size() && sent; ++i) {
-    const Cell* cells = write.sheet.row(i);
-    for (std::size_t column = 0; column < width; ++column) {
-      if (column > 0) buffer_ += '\t';
-      append_copied(buffer_, cells[column]);
-    }
-    buffer_ += '\n';
-    if (buffer_.size() >= copy_chunk) sent = send();
-  }
-  sent = sent && send() && PQputCopyEnd(database_.get(), nullptr) == 1;
-  Outcome outcome;
-  if (!sent) outcome = {Verdict::failed, "database: " + database_.message(nullptr)};
-  while (PostgresResult result{PQgetResult(database_.get())}) {
-    if (PQresultStatus(result.get()) == PGRES_COPY_IN) break;  // the connection is gone
-    if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) outcome = database_.judge(result.get());
-  }
+Outcome PostgresStore::unless_changed(const Write& write, Outcome outcome) {
+  if (write.table.empty()) return outcome;
+  const auto current = version(write.table);
+  if (!current) return outcome.verdict == Verdict::failed ? outcome : Outcome{Verdict::failed, current.error().what};
+  if (*current != write.version) return {Verdict::changed, fmt::format("table {} is being altered", write.table)};
   return outcome;
 }
 
-// One INSERT from an array per column. A batch has each key once: ON CONFLICT cannot change a row twice.
-Outcome PostgresStore::upsert(const Write& write) {
-  std::vector<std::string> names, values, arrays, updates;
-  ArrayParameters parameters;
-  for (std::size_t i = 0; i < write.sheet.columns.size(); ++i) {
-    const Column& column = write.columns[write.sheet.columns[i]];
-    const std::string name = database_.quoted(column.name);
-    const bool doubles = column.type == Type::float64;
-    names.push_back(name);
-    values.push_back(fmt::format("c{}{}", i, doubles ? "" : "::" + column.declared));
-    arrays.push_back(fmt::format("${}::{}[]", i + 1, doubles ? "float8" : "text"));
-    if (column.name != settings_.rules.key) updates.push_back(fmt::format("{0} = EXCLUDED.{0}", name));
-    doubles ? parameters.add_doubles(write.sheet, i) : parameters.add_texts(write.sheet, i);
-  }
-  std::vector<std::string> aliases;
-  for (std::size_t i = 0; i < names.size(); ++i) aliases.push_back(fmt::format("c{}", i));
-  const std::string sql =
-      fmt::format("INSERT INTO {} ({}) SELECT {} FROM unnest({}) AS u({}) ON CONFLICT ({}) DO {}",
-                  database_.quoted_table(write.table), fmt::join(names, ", "), fmt::join(values, ", "),
-                  fmt::join(arrays, ", "), fmt::join(aliases, ", "), database_.quoted(settings_.rules.key),
-                  updates.empty() ? "NOTHING" : fmt::format("UPDATE SET {}", fmt::join(updates, ", ")));
-  const PostgresResult result = parameters.run(database_.get(), sql);
-  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database_.judge(result.get());
-}
-
-Outcome PostgresStore::remove(const Write& write) {
-  std::string declared = "text";
-  for (const Column& column : write.columns)
-    if (column.name == settings_.rules.key) declared = column.declared;
-  ArrayParameters parameters;
-  parameters.add_texts(write.deleted);
-  const PostgresResult result =
-      parameters.run(database_.get(),
-                     fmt::format("DELETE FROM {} WHERE {} = ANY ($1::text[]::{}[])",
-                                 database_.quoted_table(write.table), database_.quoted(settings_.rules.key), declared));
-  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database_.judge(result.get());
+Outcome PostgresStore::write(const Write& write) {
+  if (database_.get() == nullptr) return {Verdict::failed, "database: not connected"};
+  Outcome outcome = begin(write.advances);
+  const auto good = [&] { return outcome.verdict == Verdict::written; };
+  if (good() && !write.deleted.empty()) outcome = delete_rows(database_, write, settings_.rules.key);
+  if (good() && !write.sheet.rows.empty())
+    outcome = settings_.latest ? upsert_rows(database_, write, settings_.rules.key) : append_rows(database_, write);
+  // Writing has locked the table. With outdated types, PostgreSQL may have rounded a value without an error.
+  if (good()) outcome = unless_changed(write, {});
+  if (good() && write.probe) return back(end("SET CONSTRAINTS ALL IMMEDIATE"));
+  if (good()) outcome = end(rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT");
+  return good() ? outcome : unless_changed(write, back(std::move(outcome)));
 }
 
 }  // namespace edgelog::connect

@@ -12,20 +12,15 @@ namespace edgelog::connect {
 
 class PostgresStore : public TableStore {
  public:
-  struct Settings {
-    std::string connector;
-    bool latest = false;
-    std::vector<std::string> on_create;  // run once, after a table was created
-    TableRules rules;
-  };
+  using Settings = StoreSettings;
   PostgresStore(PostgresSettings database, Settings settings);
 
   const TableRules& rules() const override { return settings_.rules; }
   Status connect() override;
   void disconnect() override { database_.disconnect(); }
-  Result<std::map<Place, std::int64_t>> offsets() override;
+  Result<std::map<Place, Stored>> offsets() override;
   Status begin_at(const Place& place, std::int64_t offset) override;
-  Result<std::vector<Column>> columns(const std::string& table) override;
+  Result<Description> describe(const std::string& table) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
   void rehearse() override { rehearses_ = true; }
@@ -34,16 +29,17 @@ class PostgresStore : public TableStore {
   Status create(const std::string& table);
   Status check_key(const std::string& table);
   Outcome begin(const std::vector<Advance>& advances);
-  Outcome copy(const Write& write);
-  Outcome upsert(const Write& write);
-  Outcome remove(const Write& write);
+  Status prepare_offsets();
+  Status alter(const std::string& sql, std::string& state);
+  Result<std::string> version(const std::string& table);
+  Outcome unless_changed(const Write& write, Outcome outcome);
   Outcome end(const char* sql);
   Outcome back(Outcome why);
 
   Postgres database_;
   Settings settings_;
   bool rehearses_ = false;
-  std::string buffer_;  // of COPY, kept for its memory
+  bool last_records_ = false;  // edgelog_offsets has that column
 };
 
 }  // namespace edgelog::connect

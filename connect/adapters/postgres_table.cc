@@ -2,15 +2,16 @@
 
 #include <fmt/format.h>
 
+#include "common/text/utf8.h"
+
 namespace edgelog::connect {
 
 Result<std::vector<KeyPart>> key_parts(Postgres& database, const std::string& table, const std::string& key) {
   if (!key.empty()) return parse_key(key);
   const auto result = database.run(
       "SELECT a.attname FROM pg_index i, unnest(i.indkey::smallint[]) WITH ORDINALITY k(number, place), pg_attribute a "
-      "WHERE i.indrelid = to_regclass($1) AND i.indisprimary AND a.attrelid = i.indrelid AND a.attnum = k.number ORDER "
-      "BY "
-      "k.place",
+      "WHERE i.indrelid = to_regclass($1) AND i.indisprimary AND a.attrelid = i.indrelid AND a.attnum = k.number "
+      "AND k.place <= i.indnkeyatts ORDER BY k.place",
       {database.quoted_table(table)});
   if (!result) return result.error();
   std::vector<std::string> columns;
@@ -30,29 +31,41 @@ std::string key_expression(const Postgres& database, const std::vector<KeyPart>&
   return sql;
 }
 
-Status PostgresTable::read(const Row& row) {
-  TRY(database_.connect());
-  // Reading a large table takes as long as the log takes to accept its rows.
-  TRY(database_.run("SET statement_timeout = 0"));
-  const auto parts = key_parts(database_, table_, key_);
-  if (!parts) return parts.error();
-  const std::string sql = fmt::format("SELECT {}, row_to_json(t)::text FROM {} t",
-                                      key_expression(database_, *parts, "t"), database_.quoted_table(table_));
+std::string_view encoding_problem(std::string_view row) {
+  return text::valid_utf8(row) == row.size() ? "" : "the row has text that is not UTF-8";
+}
+
+Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std::string& from,
+                 const TableReader::Row& row) {
+  // A bare t would mean a column of that name.
+  const std::string sql =
+      fmt::format("SELECT {}, pg_catalog.row_to_json(t.*)::text FROM {}", key_expression(database, key, "t"), from);
   Status status = Ok{};
-  if (PQsendQuery(database_.get(), sql.c_str()) == 0 || PQsetSingleRowMode(database_.get()) == 0)
-    status = Error{Code::io, "database: " + database_.message(nullptr)};
-  while (PostgresResult result{status ? PQgetResult(database_.get()) : nullptr}) {
+  if (PQsendQuery(database.get(), sql.c_str()) == 0 || PQsetSingleRowMode(database.get()) == 0)
+    status = Error{Code::io, "database: " + database.message(nullptr)};
+  while (PostgresResult result{status ? PQgetResult(database.get()) : nullptr}) {
     if (PQresultStatus(result.get()) == PGRES_TUPLES_OK) continue;  // the end
     if (PQresultStatus(result.get()) != PGRES_SINGLE_TUPLE)
-      status = Error{Code::io, "database: " + database_.message(result.get())};
+      status = Error{sqlstate(result.get()).starts_with("42") ? Code::invalid : Code::io,
+                     "database: " + database.message(result.get())};
     else if (PQgetisnull(result.get(), 0, 0) != 0)
-      status = Error{Code::invalid, fmt::format("a row of {} has no value in a column of its key", table_)};
+      status = row({std::nullopt, PQgetvalue(result.get(), 0, 1)});
     else
-      status = row({PQgetvalue(result.get(), 0, 0), static_cast<std::size_t>(PQgetlength(result.get(), 0, 0))},
-                   {PQgetvalue(result.get(), 0, 1), static_cast<std::size_t>(PQgetlength(result.get(), 0, 1))});
+      status = row({PQgetvalue(result.get(), 0, 0), PQgetvalue(result.get(), 0, 1),
+                    encoding_problem(PQgetvalue(result.get(), 0, 1))});
   }
-  if (!status) database_.disconnect();  // what is left of the answer goes with it
+  if (!status) database.disconnect();  // discards the rest of the answer
   return status;
+}
+
+Status PostgresTable::read(const Row& row) {
+  TRY(database_.connect());
+  // Reading a large table takes as long as the log takes to accept its rows. In a deadlock we give up before
+  // PostgreSQL, after a second, picks a victim.
+  TRY(database_.run("SET statement_timeout = 0; SET lock_timeout = '500ms'"));
+  const auto parts = key_parts(database_, table_, key_);
+  if (!parts) return parts.error();
+  return read_rows(database_, *parts, database_.quoted_table(table_) + " t", row);
 }
 
 }  // namespace edgelog::connect

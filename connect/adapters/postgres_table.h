@@ -12,6 +12,11 @@ namespace edgelog::connect {
 Result<std::vector<KeyPart>> key_parts(Postgres& database, const std::string& table, const std::string& key);
 // The SQL of a key for rows of `from`.
 std::string key_expression(const Postgres& database, const std::vector<KeyPart>& parts, const std::string& from);
+// Empty if the row is UTF-8.
+std::string_view encoding_problem(std::string_view row);
+// Streams the rows of `from`, which is SQL that calls its table t. Disconnects after an error.
+Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std::string& from,
+                 const TableReader::Row& row);
 
 class PostgresTable : public TableReader {
  public:

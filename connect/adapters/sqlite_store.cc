@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sqlite3.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,7 +28,7 @@ Type type_declared(std::string declared) {
   return has("NUM") || has("DEC") ? Type::numeric : Type::other;
 }
 
-const char* declaration(Type type) {
+const char* sqlite_declaration(Type type) {
   switch (type) {
     case Type::float64: return "REAL";
     case Type::boolean: return "BOOLEAN";
@@ -35,9 +36,9 @@ const char* declaration(Type type) {
   }
 }
 
-void bind(SqliteStatement& statement, int index, Type type, const Cell& cell) {
+void bind_cell(sqlite::Statement& statement, int index, Type type, const Cell& cell) {
   if (cell.data == nullptr) {
-    sqlite3_bind_null(statement.get(), index);
+    statement.bind_null(index);
   } else if (type == Type::boolean) {
     statement.bind(index, static_cast<std::int64_t>(cell.text() == "true" ? 1 : 0));
   } else if (type == Type::int64) {
@@ -47,7 +48,7 @@ void bind(SqliteStatement& statement, int index, Type type, const Cell& cell) {
   } else if (type == Type::float64) {
     double value = 0;
     std::from_chars(cell.data, cell.data + cell.size, value);
-    sqlite3_bind_double(statement.get(), index, value);
+    statement.bind_real(index, value);
   } else {
     statement.bind(index, cell.text());
   }
@@ -55,180 +56,224 @@ void bind(SqliteStatement& statement, int index, Type type, const Cell& cell) {
 
 }  // namespace
 
-SqliteStore::SqliteStore(std::string path, Settings settings)
-    : path_(std::move(path)), database_(path_), settings_(std::move(settings)) {
+SqliteStore::SqliteStore(std::string path, Settings settings) : path_(std::move(path)), settings_(std::move(settings)) {
   settings_.rules.ignores_case = true;
 }
 
 Status SqliteStore::connect() {
-  if (database_.is_open()) return Ok{};
+  if (database_.handle() != nullptr) return Ok{};
   // A trial makes no file: where there is none, it happens in memory.
-  if (rehearses_ && ::access(path_.c_str(), F_OK) != 0) {
-    const std::size_t slash = path_.rfind('/');
-    const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
-    if (::access(folder.c_str(), W_OK) != 0)
-      return Error{Code::io, fmt::format("sqlite:{}: cannot write to {}: {}", path_, folder, std::strerror(errno))};
-    database_ = Sqlite(":memory:");
-  }
-  TRY(database_.open(SQLITE_OPEN_READWRITE | (rehearses_ ? 0 : SQLITE_OPEN_CREATE)));
-  const auto prepare = [&]() -> Status {
-    // Readers go on while the sink writes. A file that belongs to somebody else stays as it is.
-    auto tables = database_.prepare("SELECT count(*) FROM sqlite_schema");
-    if (!tables) return std::move(tables).error();
-    const bool fresh = tables->step() == SQLITE_ROW && tables->integer(0) == 0;
-    sqlite3_reset(tables->get());
-    if (fresh && !rehearses_) TRY(database_.run("PRAGMA journal_mode = WAL"));
-    TRY(database_.run("PRAGMA synchronous = FULL"));
-    if (rehearses_) TRY(database_.run("BEGIN IMMEDIATE"));
-    return database_.run(
-        "CREATE TABLE IF NOT EXISTS edgelog_offsets (connector TEXT, topic TEXT, \"partition\" INTEGER, next INTEGER "
-        "NOT "
-        "NULL, PRIMARY KEY (connector, topic, \"partition\")) WITHOUT ROWID");
-  };
-  auto status = prepare();
-  if (!status) database_.close();
+  const bool in_memory = rehearses_ && ::access(path_.c_str(), F_OK) != 0;
+  const std::size_t slash = path_.rfind('/');
+  const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
+  if (in_memory && ::access(folder.c_str(), W_OK) != 0)
+    return Error{Code::io, fmt::format("sqlite:{}: cannot write to {}: {}", path_, folder, std::strerror(errno))};
+  auto opened = sqlite::Database::open(in_memory ? ":memory:" : path_, {.busy_timeout_ms = 10'000});
+  if (!opened) return std::move(opened).error();
+  database_ = std::move(*opened);
+  auto status = prepare_offsets();
+  if (!status) disconnect();
   return status;
 }
 
-Result<std::map<Place, std::int64_t>> SqliteStore::offsets() {
-  auto rows = database_.prepare("SELECT topic, \"partition\", next FROM edgelog_offsets WHERE connector = ?");
-  if (!rows) return std::move(rows).error();
-  rows->bind(1, settings_.connector);
-  std::map<Place, std::int64_t> offsets;
-  int code = 0;
-  while ((code = rows->step()) == SQLITE_ROW)
-    offsets[{std::string(rows->text(0)), static_cast<std::int32_t>(rows->integer(1))}] = rows->integer(2);
-  if (code != SQLITE_DONE) return database_.failed("read edgelog_offsets");
+Status SqliteStore::prepare_offsets() {
+  // Readers go on while the sink writes. A file that belongs to somebody else keeps its journal mode.
+  const auto tables = database_.pragma("SELECT count(*) FROM sqlite_schema");
+  if (!tables) return tables.error();
+  if (*tables == 0 && !rehearses_) TRY(database_.execute("PRAGMA journal_mode = WAL"));
+  TRY(database_.execute(R"(PRAGMA synchronous = FULL; BEGIN IMMEDIATE;
+      CREATE TABLE IF NOT EXISTS edgelog_offsets (connector TEXT, topic TEXT, "partition" INTEGER,
+      next INTEGER NOT NULL, PRIMARY KEY (connector, topic, "partition")) WITHOUT ROWID)"));
+  if (!database_.prepare("SELECT last_record FROM edgelog_offsets"))
+    TRY(database_.execute("ALTER TABLE edgelog_offsets ADD COLUMN last_record TEXT"));
+  return rehearses_ ? Ok{} : database_.execute("COMMIT");
+}
+
+Result<std::vector<std::vector<std::string>>> SqliteStore::rows(const char* sql, const std::string& parameter) {
+  auto query = database_.prepare(sql);
+  if (!query) return std::move(query).error();
+  std::vector<std::vector<std::string>> all;
+  auto more = query->bind(1, parameter).step();
+  for (; more && *more; more = query->step()) {
+    all.emplace_back();
+    for (int i = 0; i < sqlite3_column_count(query->handle()); ++i)
+      all.back().emplace_back(
+          query->is_null(i) ? "" : reinterpret_cast<const char*>(sqlite3_column_text(query->handle(), i)));
+  }
+  TRY(more);
+  return all;
+}
+
+Result<std::map<Place, Stored>> SqliteStore::offsets() {
+  const auto found = rows("SELECT topic, \"partition\", next, last_record FROM edgelog_offsets WHERE connector = ?",
+                          settings_.connector);
+  if (!found) return found.error();
+  std::map<Place, Stored> offsets;
+  for (const auto& row : *found)
+    offsets[{row[0], number_in<std::int32_t>(row[1])}] = {number_in<std::int64_t>(row[2]), row[3]};
   return offsets;
 }
 
 Status SqliteStore::begin_at(const Place& place, std::int64_t offset) {
-  auto insert = database_.prepare("INSERT INTO edgelog_offsets VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING");
-  if (!insert) return std::move(insert).error();
-  insert->bind(1, settings_.connector);
-  insert->bind(2, place.topic);
-  insert->bind(3, std::int64_t{place.partition});
-  insert->bind(4, offset);
-  if (insert->step() != SQLITE_DONE) return database_.failed("write edgelog_offsets");
-  return Ok{};
+  auto statement = database_.prepare("INSERT INTO edgelog_offsets VALUES (?, ?, ?, ?, NULL) ON CONFLICT DO NOTHING");
+  if (!statement) return std::move(statement).error();
+  return statement->bind(1, settings_.connector)
+      .bind(2, place.topic)
+      .bind(3, std::int64_t{place.partition})
+      .bind(4, offset)
+      .run();
 }
 
-Result<std::vector<Column>> SqliteStore::columns(const std::string& table) {
+Result<std::string> SqliteStore::version(const std::string& table) {
+  const auto found = rows("SELECT group_concat(sql) FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE", table);
+  if (!found) return found.error();
+  return found->front().front();
+}
+
+Result<Description> SqliteStore::describe(const std::string& table) {
   for (int tries = 0; tries < 2; ++tries) {
-    auto rows = database_.prepare("SELECT name, type, dflt_value IS NOT NULL, hidden > 0 FROM pragma_table_xinfo(?)");
-    if (!rows) return std::move(rows).error();
-    rows->bind(1, table);
-    std::vector<Column> columns;
-    while (rows->step() == SQLITE_ROW) {
-      Column column{std::string(rows->text(0)), type_declared(std::string(rows->text(1))), std::string(rows->text(1))};
-      column.has_default = rows->integer(2) != 0;
-      column.generated = rows->integer(3) != 0;
-      columns.push_back(std::move(column));
-    }
-    if (!columns.empty()) return columns;
+    const auto sql = version(table);
+    if (!sql) return sql.error();
+    // An INTEGER PRIMARY KEY numbers itself.
+    const auto found = rows(
+        "SELECT name, type, dflt_value IS NOT NULL OR pk AND type LIKE 'integer', hidden > 0 FROM "
+        "pragma_table_xinfo(?)",
+        table);
+    if (!found) return found.error();
+    Description description{{}, *sql, sql->find(device_time_comment) != std::string::npos};
+    for (const auto& row : *found)
+      description.columns.push_back({row[0], type_declared(row[1]), row[1], 0, row[2] == "1", row[3] == "1"});
+    if (!description.columns.empty()) return description;
     TRY(create(table));
   }
   return Error{Code::not_found, fmt::format("table {} has no columns", table)};
 }
 
 Status SqliteStore::create(const std::string& table) {
-  TRY(database_.run("SAVEPOINT edgelog"));
-  auto status = database_.run(fmt::format("CREATE TABLE IF NOT EXISTS {} ({} TEXT{}, {} TEXT NOT NULL, {} TEXT)",
-                                          Sqlite::quoted(table), Sqlite::quoted(settings_.rules.key),
-                                          settings_.latest ? " PRIMARY KEY" : "", Sqlite::quoted(settings_.rules.at),
-                                          Sqlite::quoted(settings_.rules.misfits)));
+  const TableRules& names = settings_.rules;
+  TRY(database_.execute("SAVEPOINT edgelog"));
+  auto status = database_.execute(fmt::format(
+      "CREATE TABLE IF NOT EXISTS {} ({} TEXT{}, {} TEXT NOT NULL /* {} */, {} TEXT{})", sqlite::identifier(table),
+      sqlite::identifier(names.key), settings_.latest ? " PRIMARY KEY" : "", sqlite::identifier(names.at),
+      device_time_comment, sqlite::identifier(names.misfits),
+      names.add_device_time ? fmt::format(", {} TEXT, {} TEXT", device_time_column, device_clock_column) : ""));
   for (const std::string& more : settings_.on_create)
-    if (status) status = database_.run(more);
+    if (status) status = database_.execute(more);
   if (!status) {
-    if (!database_.run("ROLLBACK TO edgelog; RELEASE edgelog")) database_.close();
+    if (!database_.execute("ROLLBACK TO edgelog; RELEASE edgelog")) disconnect();
     return status;
   }
-  TRY(database_.run("RELEASE edgelog"));
+  TRY(database_.execute("RELEASE edgelog"));
   LOG(info, "{}: created table {}", settings_.connector, table);
   return Ok{};
 }
 
 Status SqliteStore::add_columns(const std::string& table, const std::vector<Column>& columns) {
+  const auto strict = rows("SELECT 1 FROM pragma_table_list(?) WHERE strict", table);
   for (const Column& column : columns) {
-    TRY(database_.run(fmt::format("ALTER TABLE {} ADD COLUMN {} {}", Sqlite::quoted(table), Sqlite::quoted(column.name),
-                                  declaration(column.type))));
+    // A STRICT table has no BOOLEAN.
+    const Type type = column.type == Type::boolean && strict && !strict->empty() ? Type::text : column.type;
+    TRY(database_.execute(fmt::format("ALTER TABLE {} ADD COLUMN {} {}", sqlite::identifier(table),
+                                      sqlite::identifier(column.name), sqlite_declaration(type))));
     LOG(info, "{}: added column {} to table {}", settings_.connector, column.name, table);
   }
   return Ok{};
 }
 
-Outcome SqliteStore::judge(const std::string& what) const {
-  const std::string reason = database_.failed(what).what;
-  switch (sqlite3_errcode(database_.get())) {
-    case SQLITE_CONSTRAINT:
+Outcome SqliteStore::judge(const Status& status) const {
+  if (status) return {};
+  const std::string& reason = status.error().what;
+  switch (const int code = sqlite3_extended_errcode(database_.handle())) {
+    case SQLITE_CONSTRAINT_UNIQUE:
+    case SQLITE_CONSTRAINT_PRIMARYKEY:
     case SQLITE_MISMATCH:
     case SQLITE_TOOBIG: return {Verdict::rejected, reason};
-    case SQLITE_ERROR:
-    case SQLITE_SCHEMA: return {Verdict::changed, reason};
-    default: return {Verdict::failed, reason};
+    case SQLITE_CONSTRAINT_CHECK: return {Verdict::rejected, reason, Blame::likely_record};
+    case SQLITE_ERROR: return {Verdict::rejected, reason, Blame::either};  // of a function, such as malformed JSON
+    default: return {(code & 0xff) == SQLITE_CONSTRAINT ? Verdict::rejected : Verdict::failed, reason, Blame::either};
   }
 }
 
 Outcome SqliteStore::write(const Write& write) {
-  if (!database_.is_open()) return {Verdict::failed, "the database is not open"};
-  if (!database_.run(rehearses_ ? "SAVEPOINT edgelog" : "BEGIN IMMEDIATE")) return judge("begin a transaction");
+  if (database_.handle() == nullptr) return {Verdict::failed, "the database is not open"};
+  int moved = 0;
+  sqlite3_file_control(database_.handle(), "main", SQLITE_FCNTL_HAS_MOVED, &moved);
+  if (moved != 0) return {Verdict::failed, fmt::format("sqlite:{}: the file was replaced or removed", path_)};
+  if (const auto begun = database_.execute(rehearses_ ? "SAVEPOINT edgelog" : "BEGIN IMMEDIATE"); !begun)
+    return {Verdict::failed, begun.error().what};
   Outcome outcome = move(write.advances);
-  if (outcome.verdict == Verdict::written && !write.sheet.rows.empty()) outcome = insert(write);
-  if (outcome.verdict == Verdict::written && !write.deleted.empty()) outcome = remove(write);
-  if (outcome.verdict == Verdict::written && !database_.run(rehearses_ ? "RELEASE edgelog" : "COMMIT"))
-    outcome = judge("commit");
-  if (outcome.verdict != Verdict::written &&
-      !database_.run(rehearses_ ? "ROLLBACK TO edgelog; RELEASE edgelog" : "ROLLBACK"))
-    database_.close();
+  const auto good = [&] { return outcome.verdict == Verdict::written; };
+  if (const auto current = version(write.table); good() && (!current || *current != write.version))
+    outcome = {Verdict::changed, fmt::format("table {} is being altered", write.table)};
+  if (good() && !write.deleted.empty()) outcome = remove(write);
+  if (good()) outcome = insert(write);
+  if (good() && !write.probe) outcome = judge(database_.execute(rehearses_ ? "RELEASE edgelog" : "COMMIT"));
+  if (good() && !write.probe) return outcome;
+  // RAISE(ROLLBACK) in a trigger has ended the transaction already.
+  if (!rehearses_ && !database_.in_transaction()) return outcome;
+  if (!database_.execute(rehearses_ ? "ROLLBACK TO edgelog; RELEASE edgelog" : "ROLLBACK")) disconnect();
   return outcome;
 }
 
 Outcome SqliteStore::move(const std::vector<Advance>& advances) {
-  auto update = database_.prepare(
-      "UPDATE edgelog_offsets SET next = ? WHERE connector = ? AND topic = ? AND \"partition\" = ? AND next = ?");
+  auto update =
+      database_.prepare(R"(UPDATE edgelog_offsets SET next = ?, last_record = coalesce(nullif(?, ''), last_record)
+      WHERE connector = ? AND topic = ? AND "partition" = ? AND next = ?)");
   if (!update) return {Verdict::failed, update.error().what};
-  for (const auto& [place, before, after] : advances) {
-    update->bind(1, after);
-    update->bind(2, settings_.connector);
-    update->bind(3, place.topic);
-    update->bind(4, std::int64_t{place.partition});
-    update->bind(5, before);
-    if (update->step() != SQLITE_DONE) return {Verdict::failed, database_.failed("write edgelog_offsets").what};
-    if (sqlite3_changes(database_.get()) != 1) return {Verdict::fenced, "the stored offsets have changed"};
+  for (const auto& [place, before, after, last] : advances) {
+    update->bind(1, after).bind(2, last).bind(3, settings_.connector).bind(4, place.topic);
+    update->bind(5, std::int64_t{place.partition}).bind(6, before);
+    if (const auto status = update->run(); !status) return {Verdict::failed, status.error().what};
+    if (database_.changes() != 1) return {Verdict::fenced, "the stored offsets have changed"};
   }
   return {};
 }
 
-Outcome SqliteStore::insert(const Write& write) {
+Result<sqlite::Statement> SqliteStore::prepare_insert(const Write& write, const std::vector<std::size_t>& cells) {
+  const std::string into = fmt::format("INSERT INTO {} AS target", sqlite::identifier(write.table));
+  if (cells.empty()) return database_.prepare(into + " DEFAULT VALUES");
   std::vector<std::string> names, updates;
-  for (const std::size_t column : write.sheet.columns) {
-    names.push_back(Sqlite::quoted(write.columns[column].name));
+  for (const std::size_t cell : cells) {
+    names.push_back(sqlite::identifier(write.columns[write.sheet.columns[cell]].name));
     updates.push_back(fmt::format("{0} = excluded.{0}", names.back()));
   }
-  auto insert = database_.prepare(
-      fmt::format("INSERT INTO {} ({}) VALUES ({}){}", Sqlite::quoted(write.table), fmt::join(names, ", "),
-                  fmt::join(std::vector<std::string>(names.size(), "?"), ", "),
-                  settings_.latest ? fmt::format(" ON CONFLICT ({}) DO UPDATE SET {}",
-                                                 Sqlite::quoted(settings_.rules.key), fmt::join(updates, ", "))
-                                   : ""));
-  if (!insert) return judge("insert");
-  for (std::size_t i = 0; i < write.sheet.rows.size(); ++i) {
-    const Cell* cells = write.sheet.row(i);
-    for (std::size_t column = 0; column < names.size(); ++column)
-      bind(*insert, static_cast<int>(column) + 1, write.columns[write.sheet.columns[column]].type, cells[column]);
-    if (insert->step() != SQLITE_DONE) return judge("insert");
+  std::string sql = fmt::format("{} ({}) VALUES ({})", into, fmt::join(names, ", "),
+                                fmt::join(std::vector<std::string>(names.size(), "?"), ", "));
+  if (settings_.latest)
+    sql += fmt::format(" ON CONFLICT ({}) DO UPDATE SET {}", sqlite::identifier(settings_.rules.key),
+                       fmt::join(updates, ", "));
+  return database_.prepare(sql);
+}
+
+Outcome SqliteStore::insert(const Write& write) {
+  std::map<std::vector<std::size_t>, sqlite::Statement> statements;  // by the cells that are not omitted
+  std::vector<std::size_t> given;
+  for (std::size_t row = 0; row < write.sheet.rows.size(); ++row) {
+    const Cell* cells = write.sheet.row(row);
+    given.clear();
+    for (std::size_t i = 0; i < write.sheet.columns.size(); ++i)
+      if (!cells[i].omitted()) given.push_back(i);
+    sqlite::Statement& statement = statements[given];
+    if (statement.handle() == nullptr) {
+      auto prepared = prepare_insert(write, given);
+      if (!prepared) return {Verdict::failed, prepared.error().what};
+      statement = std::move(*prepared);
+    }
+    int index = 0;
+    for (const std::size_t i : given)
+      bind_cell(statement, ++index, write.columns[write.sheet.columns[i]].type, cells[i]);
+    if (const auto status = statement.run(); !status) return judge(status);
   }
   return {};
 }
 
 Outcome SqliteStore::remove(const Write& write) {
-  auto remove = database_.prepare(
-      fmt::format("DELETE FROM {} WHERE {} = ?", Sqlite::quoted(write.table), Sqlite::quoted(settings_.rules.key)));
-  if (!remove) return judge("delete");
-  for (const std::string_view key : write.deleted) {
-    remove->bind(1, key);
-    if (remove->step() != SQLITE_DONE) return judge("delete");
-  }
+  // Without the table, SQLite takes an unknown name for a string, and a key equal to it would delete every row.
+  auto statement = database_.prepare(fmt::format("DELETE FROM {0} WHERE {0}.{1} = ?", sqlite::identifier(write.table),
+                                                 sqlite::identifier(settings_.rules.key)));
+  if (!statement) return {Verdict::failed, statement.error().what};
+  for (const std::string_view key : write.deleted)
+    if (const auto status = statement->bind(1, key).run(); !status) return judge(status);
   return {};
 }
 

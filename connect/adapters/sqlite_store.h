@@ -4,40 +4,39 @@
 #include <string>
 #include <vector>
 
-#include "connect/adapters/sqlite.h"
+#include "common/sqlite/database.h"
 #include "connect/port/table_store.h"
 
 namespace edgelog::connect {
 
 class SqliteStore : public TableStore {
  public:
-  struct Settings {
-    std::string connector;
-    bool latest = false;
-    std::vector<std::string> on_create;
-    TableRules rules;
-  };
+  using Settings = StoreSettings;
   SqliteStore(std::string path, Settings settings);
 
   const TableRules& rules() const override { return settings_.rules; }
   Status connect() override;
-  void disconnect() override { database_.close(); }
-  Result<std::map<Place, std::int64_t>> offsets() override;
+  void disconnect() override { database_ = {}; }
+  Result<std::map<Place, Stored>> offsets() override;
   Status begin_at(const Place& place, std::int64_t offset) override;
-  Result<std::vector<Column>> columns(const std::string& table) override;
+  Result<Description> describe(const std::string& table) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
   void rehearse() override { rehearses_ = true; }
 
  private:
   Status create(const std::string& table);
-  Outcome judge(const std::string& what) const;
+  Status prepare_offsets();
+  Result<std::vector<std::vector<std::string>>> rows(const char* sql, const std::string& parameter);
+  Result<std::string> version(const std::string& table);
+  Result<sqlite::Statement> prepare_insert(const Write& write, const std::vector<std::size_t>& cells);
+  Outcome judge(const Status& status) const;
   Outcome move(const std::vector<Advance>& advances);
   Outcome insert(const Write& write);
   Outcome remove(const Write& write);
 
   std::string path_;
-  Sqlite database_;
+  sqlite::Database database_;
   Settings settings_;
   bool rehearses_ = false;
 };

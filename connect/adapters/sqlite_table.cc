@@ -1,23 +1,31 @@
 #include "connect/adapters/sqlite_table.h"
 
 #include <fmt/format.h>
+#include <sqlite3.h>
 
 #include <array>
 #include <charconv>
 #include <cmath>
 
-#include "connect/core/json_text.h"
+#include "common/json/writer.h"
+#include "common/text/utf8.h"
 #include "connect/core/key_format.h"
 
 namespace edgelog::connect {
 namespace {
 
-void append_value(std::string& to, const SqliteStatement& row, int column) {
-  switch (sqlite3_column_type(row.get(), column)) {
+// Also for a file in UTF-16.
+std::string_view utf8_of(const sqlite::Statement& row, int column) {
+  const auto* data = reinterpret_cast<const char*>(sqlite3_column_text(row.handle(), column));
+  return {data, static_cast<std::size_t>(sqlite3_column_bytes(row.handle(), column))};
+}
+
+void append_value(std::string& to, const sqlite::Statement& row, int column) {
+  switch (sqlite3_column_type(row.handle(), column)) {
     case SQLITE_NULL: to += "null"; return;
     case SQLITE_INTEGER: to += fmt::format("{}", row.integer(column)); return;
     case SQLITE_FLOAT: {
-      const double value = sqlite3_column_double(row.get(), column);
+      const double value = sqlite3_column_double(row.handle(), column);
       if (!std::isfinite(value)) {
         to += value > 0 ? "\"Infinity\"" : "\"-Infinity\"";
         return;
@@ -32,20 +40,22 @@ void append_value(std::string& to, const SqliteStatement& row, int column) {
       to += '"';
       return;
     }
-    default: append_json_string(to, row.text(column));
+    default: json::append_string(to, utf8_of(row, column));
   }
 }
 
 }  // namespace
 
-Result<std::string> SqliteTable::key_expression() {
+Result<std::string> SqliteTable::key_expression(sqlite::Database& database) {
   std::vector<KeyPart> parts;
   if (key_.empty()) {
-    auto columns = database_.prepare("SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk");
+    auto columns = database.prepare("SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk");
     if (!columns) return std::move(columns).error();
     columns->bind(1, table_);
     std::vector<std::string> names;
-    while (columns->step() == SQLITE_ROW) names.emplace_back(columns->text(0));
+    auto more = columns->step();
+    for (; more && *more; more = columns->step()) names.emplace_back(utf8_of(*columns, 0));
+    TRY(more);
     if (names.empty())
       return Error{Code::invalid,
                    fmt::format("{} does not exist or has no primary key: name the columns that are unique "
@@ -61,7 +71,8 @@ Result<std::string> SqliteTable::key_expression() {
   for (const auto& [is_column, text] : parts) {
     if (!sql.empty()) sql += " || ";
     if (is_column) {
-      sql += fmt::format("CAST({} AS TEXT)", Sqlite::quoted(text));
+      // Without the table, SQLite takes an unknown name for a string.
+      sql += fmt::format("CAST({}.{} AS TEXT)", sqlite::identifier(table_), sqlite::identifier(text));
       continue;
     }
     sql += '\'';
@@ -71,28 +82,40 @@ Result<std::string> SqliteTable::key_expression() {
   return sql;
 }
 
+// The file is opened each time, because another one may have been moved over it.
 Status SqliteTable::read(const Row& row) {
-  TRY(database_.open(SQLITE_OPEN_READONLY));
-  const auto key = key_expression();
+  auto database = sqlite::Database::open(path_, {.access = sqlite::Access::read, .busy_timeout_ms = 10'000});
+  if (!database) return std::move(database).error();
+  const auto key = key_expression(*database);
   if (!key) return key.error();
-  auto rows = database_.prepare(fmt::format("SELECT {}, * FROM {}", *key, Sqlite::quoted(table_)));
+  // Reading from a copy frees the file at once: without WAL, a reader blocks the owner's writes, and the log may be
+  // slow.
+  const auto copied = database->execute(
+      fmt::format("CREATE TEMP TABLE edgelog_copy AS SELECT *, {} FROM main.{}", *key, sqlite::identifier(table_)));
+  if (!copied)
+    return Error{sqlite3_errcode(database->handle()) == SQLITE_ERROR ? Code::invalid : Code::io,
+                 fmt::format("sqlite:{}: read {}: {}", path_, table_, sqlite3_errmsg(database->handle()))};
+  auto rows = database->prepare("SELECT * FROM temp.edgelog_copy");
   if (!rows) return std::move(rows).error();
-  std::string json;
-  int code = 0;
-  while ((code = rows->step()) == SQLITE_ROW) {
-    if (sqlite3_column_type(rows->get(), 0) == SQLITE_NULL)
-      return Error{Code::invalid, fmt::format("a row of {} has no value in a column of its key", table_)};
-    json = "{";
-    for (int column = 1; column < sqlite3_column_count(rows->get()); ++column) {
-      if (column > 1) json += ',';
-      append_json_string(json, sqlite3_column_name(rows->get(), column));
-      json += ':';
-      append_value(json, *rows, column);
+  const int key_column = sqlite3_column_count(rows->handle()) - 1;
+  auto more = rows->step();
+  for (; more && *more; more = rows->step()) {
+    std::string object, problem;
+    for (int column = 0; column < key_column; ++column) {
+      const char* name = sqlite3_column_name(rows->handle(), column);
+      if (sqlite3_column_type(rows->handle(), column) == SQLITE_TEXT &&
+          text::valid_utf8(utf8_of(*rows, column)) != utf8_of(*rows, column).size())
+        problem = fmt::format("the column \"{}\" has text that is not UTF-8", name);
+      object += column == 0 ? '{' : ',';
+      json::append_string(object, name);
+      object += ':';
+      append_value(object, *rows, column);
     }
-    json += '}';
-    TRY(row(rows->text(0), json));
+    object += '}';
+    TRY(row({rows->is_null(key_column) ? std::nullopt : std::optional(utf8_of(*rows, key_column)), object, problem}));
   }
-  return code == SQLITE_DONE ? Status(Ok{}) : Status(database_.failed("read " + table_));
+  TRY(more);
+  return Ok{};
 }
 
 }  // namespace edgelog::connect

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <limits>
 
+#include "common/text/iso8601.h"
+
 namespace edgelog::connect {
 namespace {
 
@@ -102,11 +104,16 @@ std::size_t characters(std::string_view utf8) {
 
 std::optional<std::string_view> fit_time(Type type, const Value& value) {
   if (value.kind != Json::string) return std::nullopt;
-  const auto parts = iso8601(value.text);
+  const auto parts = text::parse_iso8601(value.text);
   if (!parts) return std::nullopt;
+  // The database would round, shift or refuse these.
+  const std::int64_t offset_hours = parts->offset_minutes.value_or(0) / 60;
+  if (parts->date.year < 1 || parts->hour > 23 || parts->second > 59 || parts->fraction.size() > 6 ||
+      offset_hours < -14 || offset_hours > 14 || value.text.find(',') != std::string_view::npos)
+    return std::nullopt;
   // A column without a zone would drop the one that is written; a date would drop the time.
-  if (type == Type::timestamp && parts->zone) return std::nullopt;
-  if (type == Type::date && parts->time) return std::nullopt;
+  if (type == Type::timestamp && parts->offset_minutes) return std::nullopt;
+  if (type == Type::date && parts->has_time) return std::nullopt;
   return value.text;
 }
 
@@ -118,34 +125,6 @@ bool is_uuid(std::string_view text) {
     if (dash ? c != '-' : !(is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'))) return false;
   }
   return true;
-}
-
-// Reads `count` digits at `at`; a value from `least` to `most`.
-bool field(std::string_view text, std::size_t& at, std::size_t count, int least, int most, int& value) {
-  if (at + count > text.size() || !std::all_of(text.begin() + at, text.begin() + at + count, is_digit)) return false;
-  std::from_chars(text.data() + at, text.data() + at + count, value);
-  at += count;
-  return value >= least && value <= most;
-}
-bool skip(std::string_view text, std::size_t& at, std::string_view any_of) {
-  return at < text.size() && any_of.find(text[at]) != std::string_view::npos && (++at, true);
-}
-
-int days_in(int year, int month) {
-  constexpr std::array<int, 12> days{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-  const bool leap = (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-  return days[static_cast<std::size_t>(month - 1)] + (month == 2 && leap ? 1 : 0);
-}
-
-bool read_time(std::string_view text, std::size_t& at) {
-  int part = 0;
-  if (!field(text, at, 2, 0, 23, part) || !skip(text, at, ":") || !field(text, at, 2, 0, 59, part)) return false;
-  if (!skip(text, at, ":")) return true;
-  if (!field(text, at, 2, 0, 59, part)) return false;
-  if (!skip(text, at, ".")) return true;
-  const std::size_t begin = at;
-  while (at < text.size() && is_digit(text[at])) ++at;
-  return at > begin && at - begin <= 6;  // more digits would be rounded
 }
 
 }  // namespace
@@ -161,21 +140,6 @@ bool double_keeps(std::string_view number) {
                                  static_cast<int>(digits.count) - 1);
   const Digits kept = significant({written.data(), static_cast<std::size_t>(end.ptr - written.data())});
   return kept.count == digits.count && kept.text == digits.text;
-}
-
-std::optional<TimeParts> iso8601(std::string_view text) {
-  std::size_t at = 0;
-  int year = 0, month = 0, day = 0, part = 0;
-  if (!field(text, at, 4, 1, 9999, year) || !skip(text, at, "-") || !field(text, at, 2, 1, 12, month) ||
-      !skip(text, at, "-") || !field(text, at, 2, 1, days_in(year, month), day))
-    return std::nullopt;
-  if (at == text.size()) return TimeParts{};
-  if (!skip(text, at, "T ") || !read_time(text, at)) return std::nullopt;
-  if (at == text.size()) return TimeParts{true, false};
-  if (skip(text, at, "Z")) return at == text.size() ? std::optional(TimeParts{true, true}) : std::nullopt;
-  if (!skip(text, at, "+-") || !field(text, at, 2, 0, 14, part)) return std::nullopt;
-  if (at < text.size() && (skip(text, at, ":"), !field(text, at, 2, 0, 59, part))) return std::nullopt;
-  return at == text.size() ? std::optional(TimeParts{true, true}) : std::nullopt;
 }
 
 Type type_of(Json kind) {

@@ -17,10 +17,4 @@ Type type_of(Json kind);
 // Whether a double keeps all digits of a JSON number: "21.50" and "0.1" yes, "9007199254740993" no.
 bool double_keeps(std::string_view number);
 
-// "2024-02-29", with "T" or a space "20:13:08.5", and "Z" or "+02:00": which of the parts are there, if it is one.
-struct TimeParts {
-  bool time = false, zone = false;
-};
-std::optional<TimeParts> iso8601(std::string_view text);
-
 }  // namespace edgelog::connect

@@ -30,4 +30,17 @@ std::vector<KeyPart> key_of(const std::vector<std::string>& columns) {
   return parts;
 }
 
+bool is_ambiguous(const std::vector<KeyPart>& parts, std::string_view key) {
+  for (std::size_t i = 1; i < parts.size(); ++i) {
+    if (parts[i].is_column && parts[i - 1].is_column) return true;
+    if (parts[i].is_column || i + 1 == parts.size()) continue;
+    const char separator = parts[i].text.front();
+    auto extra = std::count(key.begin(), key.end(), separator);
+    for (const auto& [is_column, text] : parts)
+      if (!is_column) extra -= std::count(text.begin(), text.end(), separator);
+    if (extra > 0) return true;
+  }
+  return false;
+}
+
 }  // namespace edgelog::connect

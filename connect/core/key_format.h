@@ -18,5 +18,7 @@ struct KeyPart {
 Result<std::vector<KeyPart>> parse_key(std::string_view format);
 // The columns with "/" between them: what is used without a format, for a primary key.
 std::vector<KeyPart> key_of(const std::vector<std::string>& columns);
+// Whether other column values could give the same key, as ("a/b", "c") and ("a", "b/c") do.
+bool is_ambiguous(const std::vector<KeyPart>& parts, std::string_view key);
 
 }  // namespace edgelog::connect

@@ -1,18 +1,32 @@
 #include "connect/core/mirror.h"
 
-namespace edgelog::connect {
-namespace {
+#include "connect/core/hash.h"
 
-// FNV-1a in 64 bits. Two values of one key with the same hash would hide a change: one in 2^64.
-std::uint64_t hash_of(std::string_view text) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return hash;
+namespace edgelog::connect {
+
+bool Mirror::covers(std::string_view key) const {
+  const std::uint64_t hash = hash_of(key) * 0x9e3779b97f4a7c15;  // FNV's high bits are poor for short keys
+  return hash >= first_ && hash <= last_;
 }
 
-}  // namespace
+bool Mirror::next_range() {
+  if (last_ == UINT64_MAX) return false;
+  first_ = last_ + 1;
+  last_ = UINT64_MAX;
+  entries_.clear();
+  return true;
+}
 
+void Mirror::shrink() {
+  while (entries_.size() > capacity_ && first_ < last_) {
+    last_ = first_ + (last_ - first_) / 2;
+    std::erase_if(entries_, [&](const auto& entry) { return !covers(entry.first); });
+  }
+}
+
+// Two values of one key with the same hash would hide a change: one in 2^64.
 void Mirror::learn(std::string_view key, std::optional<std::string_view> value, bool ours) {
+  if (!covers(key)) return;
   const auto found = entries_.find(key);
   if (!value) {
     if (found != entries_.end()) entries_.erase(found);
@@ -22,6 +36,7 @@ void Mirror::learn(std::string_view key, std::optional<std::string_view> value, 
   entry.hash = hash_of(*value);
   entry.ours = ours;
   entry.holds = true;
+  shrink();
 }
 
 Mirror::Row Mirror::see(std::string_view key, std::string_view value) {
@@ -29,7 +44,9 @@ Mirror::Row Mirror::see(std::string_view key, std::string_view value) {
   Entry& entry = found == entries_.end() ? entries_.emplace(key, Entry{}).first->second : found->second;
   if (entry.seen == pass_) return Row::twice;
   entry.seen = pass_;
-  return entry.holds && entry.hash == hash_of(value) ? Row::same : Row::differs;
+  const bool same = entry.holds && entry.hash == hash_of(value);
+  shrink();
+  return same ? Row::same : Row::differs;
 }
 
 std::vector<std::string> Mirror::gone() const {

@@ -66,8 +66,8 @@ Relation read_relation(Cursor& from) {
   from.take(1);  // replica identity
   const int count = from.integer<std::int16_t>();
   for (int i = 0; i < count && from.good(); ++i) {
-    from.take(1);  // whether it is part of the identity
     ColumnShape column;
+    column.identity = (from.integer<std::uint8_t>() & 1) != 0;
     column.name = from.string();
     column.type = from.integer<std::uint32_t>();
     column.modifier = from.integer<std::int32_t>();
@@ -79,6 +79,7 @@ Relation read_relation(Cursor& from) {
 // Insert: N. Delete: K or O, the row's identity or all of it. Update: one of these where the identity changed, then N.
 Change read_change(char type, Cursor& from) {
   Change change;
+  change.inserted = type == 'I';
   change.relation = from.integer<std::uint32_t>();
   while (!from.done()) {
     Tuple& tuple = from.integer<char>() == 'N' ? change.after : change.before;
@@ -90,7 +91,11 @@ Change read_change(char type, Cursor& from) {
 
 Message read_message(char type, Cursor& from) {
   switch (type) {
-    case 'B': return Begin{from.integer<std::uint64_t>()};
+    case 'B': {
+      const auto commit = from.integer<std::uint64_t>();
+      from.take(8);  // time
+      return Begin{commit, from.integer<std::uint32_t>()};
+    }
     case 'C': {
       from.take(1 + 8);  // flags, position of the commit
       return Commit{from.integer<std::uint64_t>()};

@@ -16,11 +16,13 @@ struct ColumnShape {
   std::string name;
   std::uint32_t type = 0;      // pg_type.oid
   std::int32_t modifier = -1;  // pg_attribute.atttypmod
+  bool identity = false;       // logged for the old row
   bool operator==(const ColumnShape&) const = default;
 };
 
 struct Begin {
   std::uint64_t commit = 0;  // position of the commit in the WAL: transactions arrive in this order
+  std::uint32_t xid = 0;
 };
 struct Commit {
   std::uint64_t end = 0;  // once this is confirmed, the transaction is not sent again
@@ -41,6 +43,7 @@ struct Change {
   std::uint32_t relation = 0;
   Tuple before;  // empty, or the replica identity's columns; all others are null then, unless the identity is FULL
   Tuple after;   // empty: deleted
+  bool inserted = false;
 };
 struct Truncate {
   std::vector<std::uint32_t> relations;

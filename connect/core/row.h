@@ -1,5 +1,6 @@
 #pragma once
 // A record's JSON object as rows of a table see it: names and values as text, views into memory that the batch owns.
+#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,11 +15,23 @@ using Json = json::Kind;
 using json::Field;
 using json::Value;
 
+// 0 if `text` is no number.
+template <class T>
+T number_in(std::string_view text) {
+  T value{};
+  std::from_chars(text.data(), text.data() + text.size(), value);
+  return value;
+}
+
 struct Row {
   std::optional<std::string_view> key;
   std::int64_t at_ms = 0;     // the record's timestamp
   bool deleted = false;       // a tombstone: the record has no value
   std::vector<Field> fields;  // in the record's order; a name that occurs twice counts with its last value
+  std::optional<std::int64_t> device_ms = {};  // header edgelog.time
+  std::string device_clock = {};               // header edgelog.clock
+  bool from_table = false;  // written by a source, so "NaN" and "infinity" are values and not a device's complaint
+  std::uint32_t newer = 0;  // with rows = "latest": how many later rows of the batch have this key
 };
 
 // The types that are told apart when a value is written to a column. `other`: the database judges the text.
@@ -36,15 +49,16 @@ enum class Type : unsigned char {
   timestamp,
   date,
   uuid,
+  structured,  // an array or a composite type
   other
 };
 
 struct Column {
   std::string name;
   Type type = Type::other;
-  std::string declared = {};        // the type in the database's words, for casts and messages
+  std::string declared = {};  // the type in the database's words, without domain and length: a cast to it cuts nothing
   std::int64_t characters_max = 0;  // of varchar(n); 0: no limit
-  bool has_default = false;         // written only when a record has a value for it
+  bool has_default = false;         // written only when a record has the field
   bool generated = false;           // never written
   bool operator==(const Column&) const = default;
 };

@@ -4,23 +4,27 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <map>
+#include <set>
 
-#include "common/base/assert.h"
+#include "common/json/writer.h"
+#include "common/text/iso8601.h"
 #include "connect/core/fit.h"
-#include "connect/core/json_text.h"
 
 namespace edgelog::connect {
 namespace {
 
 constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
 
-std::string folded(std::string_view name, bool ignores_case) {
-  std::string out(name);
-  if (ignores_case)
-    for (char& c : out)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
+// Values of PostgreSQL that JSON can only write as strings.
+bool is_special_value(Type type, std::string_view text) {
+  if (type == Type::float32 || type == Type::float64 || type == Type::numeric)
+    return text == "NaN" || text == "Infinity" || text == "-Infinity";
+  if (type != Type::timestamptz && type != Type::timestamp && type != Type::date) return false;
+  const std::size_t year_digits = text.find_first_not_of("0123456789");
+  return text == "infinity" || text == "-infinity" || text.ends_with(" BC") ||
+         (year_digits > 4 && year_digits < 8 && text[year_digits] == '-');
 }
 
 class Layout {
@@ -28,30 +32,32 @@ class Layout {
   Layout(std::span<const Row> rows, const std::vector<Column>& table, const TableRules& rules, bool whole)
       : rows_(rows), table_(table), rules_(rules) {
     for (std::size_t i = 0; i < table.size(); ++i) positions_.emplace(folded(table[i].name, rules.ignores_case), i);
-    key_ = position(rules.key);
-    at_ = position(rules.at);
-    misfits_ = position(rules.misfits);
     used_.assign(table.size(), false);
-    for (std::size_t i = 0; i < table.size(); ++i)
-      used_[i] = !table[i].generated && (i == key_ || i == at_ || (whole && !table[i].has_default));
+    for (std::size_t i = 0; i < table.size(); ++i) used_[i] = whole && !table[i].generated && !table[i].has_default;
+    key_ = claim(rules.key);
+    at_ = claim(rules.at);
+    misfits_ = claim(rules.misfits);
+    device_time_ = claim(device_time_column);
+    device_clock_ = claim(device_clock_column);
   }
 
   Sheet run() {
     for (const Row& row : rows_) resolve(row);
-    if (!wanted_.empty()) {
-      for (const auto& [name, seen] : wanted_) sheet_.missing.push_back({std::string(name), seen.type()});
-      return std::move(sheet_);
-    }
-    if (misfits_ != nowhere) used_[misfits_] = true;
+    for (const auto& entry : wanted_) sheet_.missing.push_back({std::string(entry.second.name), entry.second.type()});
+    want_device_time();
+    if (!sheet_.missing.empty()) return std::move(sheet_);
     slots_.assign(table_.size(), nowhere);
     for (std::size_t i = 0; i < table_.size(); ++i) {
       if (!used_[i]) continue;
       slots_[i] = sheet_.columns.size();
       sheet_.columns.push_back(i);
+      blank_.push_back(table_[i].has_default && i != key_ ? Cell::omission() : Cell{});
     }
     sheet_.cells.reserve(rows_.size() * sheet_.columns.size());
     const std::size_t* places = places_.data();
     for (std::size_t i = 0; i < rows_.size(); places += rows_[i++].fields.size()) fill(i, places);
+    sheet_.uneven = sheet_.uneven || std::any_of(sheet_.cells.begin(), sheet_.cells.end(),
+                                                 [](const Cell& cell) { return cell.omitted(); });
     return std::move(sheet_);
   }
 
@@ -59,6 +65,7 @@ class Layout {
   // How often a new field had a value of each type. The most frequent one decides, so that one "unavailable" does not
   // make a text of a temperature.
   struct Seen {
+    std::string_view name;
     std::array<std::size_t, 5> counts{};
     Type type() const {
       const auto most = std::max_element(counts.begin(), counts.end());
@@ -71,6 +78,23 @@ class Layout {
     return found == positions_.end() ? nowhere : found->second;
   }
 
+  std::size_t claim(std::string_view name) {
+    special_.push_back(folded(name, rules_.ignores_case));
+    const std::size_t place = position(name);
+    if (place == nowhere || table_[place].generated || claimed_.contains(place)) return nowhere;
+    claimed_.insert(place);
+    used_[place] = true;
+    return place;
+  }
+
+  void want_device_time() {
+    const auto has_one = [](const Row& row) { return row.device_ms || !row.device_clock.empty(); };
+    if (!rules_.add_device_time || std::none_of(rows_.begin(), rows_.end(), has_one)) return;
+    for (const Column& column :
+         {Column{device_time_column, Type::timestamptz}, Column{device_clock_column, Type::text}})
+      if (position(column.name) == nowhere && !is_reserved(column.name)) sheet_.missing.push_back(column);
+  }
+
   // Records of a topic mostly have the same fields in the same order: the place of the last record's is tried first.
   void resolve(const Row& row) {
     if (guesses_.size() < row.fields.size()) guesses_.resize(row.fields.size(), {{}, nowhere});
@@ -80,28 +104,31 @@ class Layout {
       if (place == nowhere || name != field.name) {
         name = field.name;
         place = position(field.name);
-        if (place == key_ || place == at_ || place == misfits_ || (place != nowhere && table_[place].generated))
+        if (claimed_.contains(place) || (place != nowhere && table_[place].generated))
           place = nowhere;  // taken: the field becomes a misfit
       }
       places_.push_back(place);
-      if (field.value.kind == Json::null) continue;
       if (place != nowhere)
         used_[place] = true;
-      else if (may_add(field.name))
-        ++wanted_[field.name].counts[static_cast<std::size_t>(field.value.kind)];
+      else if (field.value.kind != Json::null)
+        want(field);
     }
   }
 
-  bool may_add(std::string_view name) const {
-    const bool fits =
-        !name.empty() && name.size() <= rules_.name_bytes_max && name.find('\0') == std::string_view::npos;
-    return rules_.add_columns && fits && position(name) == nowhere && !is_special(name) &&
-           (wanted_.contains(name) || table_.size() + wanted_.size() < rules_.columns_max);
+  bool is_reserved(std::string_view name) const {
+    return std::find(rules_.reserved.begin(), rules_.reserved.end(), name) != rules_.reserved.end();
   }
-  bool is_special(std::string_view name) const {
-    const std::string plain = folded(name, rules_.ignores_case);
-    return plain == folded(rules_.key, rules_.ignores_case) || plain == folded(rules_.at, rules_.ignores_case) ||
-           plain == folded(rules_.misfits, rules_.ignores_case);
+
+  void want(const Field& field) {
+    const std::string name = folded(field.name, rules_.ignores_case);
+    if (!rules_.add_columns || name.empty() || name.size() > rules_.name_bytes_max ||
+        name.find('\0') != std::string::npos)
+      return;
+    if (positions_.contains(name) || is_reserved(name) ||
+        std::find(special_.begin(), special_.end(), name) != special_.end())
+      return;
+    if (!wanted_.contains(name) && table_.size() + wanted_.size() >= rules_.columns_max) return;
+    ++wanted_.try_emplace(name, Seen{field.name}).first->second.counts[static_cast<std::size_t>(field.value.kind)];
   }
 
   Cell keep(std::string text) {
@@ -109,73 +136,86 @@ class Layout {
     return {kept.data(), kept.size()};
   }
 
-  Cell time(const Row& row) {
-    const Type type = table_[at_].type;
-    if (type == Type::int64 || type == Type::numeric) return keep(fmt::format("{}", row.at_ms));
-    return keep(write_time(row.at_ms, type != Type::timestamp));
+  Cell time(std::size_t column, std::int64_t ms) {
+    const Type type = table_[column].type;
+    if (type == Type::int64 || type == Type::numeric || type == Type::float64) return keep(fmt::format("{}", ms));
+    return keep(write_time(ms, type != Type::timestamp));
+  }
+
+  bool has_nul(std::string_view text) const { return rules_.refuses_nul && text.find('\0') != std::string_view::npos; }
+
+  bool put(std::size_t place, const Value& value, const Row& row, Cell* cells) const {
+    const Column& column = table_[place];
+    auto text = column.type == Type::structured ? value.raw : fit(column, value);
+    if (!text && row.from_table && rules_.special_values && is_special_value(column.type, value.text))
+      text = value.text;
+    cells[slots_[place]] = text ? Cell{text->empty() ? "" : text->data(), text->size()} : Cell{};
+    return text.has_value();
+  }
+
+  // False if the field is a misfit.
+  bool put_field(std::size_t place, const Field& field, const Row& row, Cell* cells) const {
+    const bool null = field.value.kind == Json::null;
+    if (place == nowhere) return null || (key_ != nowhere && field.name == rules_.key && field.value.text == row.key);
+    // Two fields whose names differ in case only share a column; the second one is kept beside it.
+    if (rules_.ignores_case && cells[slots_[place]].data != nullptr) return null;
+    if (null) cells[slots_[place]] = {};
+    return null || put(place, field.value, row, cells);
+  }
+
+  std::optional<Refused> fill_cells(std::size_t index, const std::size_t* places, Cell* cells) {
+    const Row& row = rows_[index];
+    if (key_ != nowhere && row.key && (has_nul(*row.key) || !put(key_, {Json::string, *row.key, *row.key}, row, cells)))
+      return Refused{index, fmt::format("the key does not fit the column \"{}\"", rules_.key), true};
+    if (at_ != nowhere) cells[slots_[at_]] = time(at_, row.at_ms);
+    if (device_time_ != nowhere && row.device_ms) cells[slots_[device_time_]] = time(device_time_, *row.device_ms);
+    if (device_clock_ != nowhere && !row.device_clock.empty())
+      put(device_clock_, {Json::string, row.device_clock, row.device_clock}, row, cells);
+    std::string misfits;
+    for (std::size_t i = 0; i < row.fields.size(); ++i) {
+      const auto& [name, value] = row.fields[i];
+      if (value.kind == Json::string && has_nul(value.text))
+        return Refused{index, fmt::format("the field \"{}\" contains \\u0000, which the database cannot store", name)};
+      if (put_field(places[i], row.fields[i], row, cells)) continue;
+      if (misfits_ == nowhere)
+        return Refused{index,
+                       fmt::format("the field \"{}\" does not fit, and the table has no column \"{}\" to keep it in",
+                                   name, rules_.misfits),
+                       true};
+      ++sheet_.misfits;
+      misfits += misfits.empty() ? '{' : ',';
+      json::append_string(misfits, name);
+      misfits += ':';
+      misfits += value.raw;
+    }
+    if (misfits_ != nowhere) cells[slots_[misfits_]] = misfits.empty() ? Cell{} : keep(misfits + "}");
+    return std::nullopt;
   }
 
   void fill(std::size_t index, const std::size_t* places) {
-    const Row& row = rows_[index];
     const std::size_t begin = sheet_.cells.size();
-    sheet_.cells.resize(begin + sheet_.columns.size());
-    Cell* const cells = sheet_.cells.data() + begin;
-    std::string reason;
-    std::string misfits;
-    const auto refuse = [&](std::string why) {
-      if (reason.empty()) reason = std::move(why);
-    };
-    if (key_ != nowhere && row.key) {
-      const auto text = fit(table_[key_], {Json::string, *row.key, *row.key});
-      if (!text || (rules_.refuses_nul && text->find('\0') != std::string_view::npos))
-        refuse(fmt::format("the key does not fit the column \"{}\"", rules_.key));
-      else
-        cells[slots_[key_]] = {text->data(), text->size()};
-    }
-    if (at_ != nowhere && used_[at_]) cells[slots_[at_]] = time(row);
-    for (std::size_t i = 0; i < row.fields.size(); ++i) {
-      const auto& [name, value] = row.fields[i];
-      if (rules_.refuses_nul && value.kind == Json::string && value.text.find('\0') != std::string_view::npos)
-        refuse(fmt::format("the field \"{}\" contains \\u0000, which the database cannot store", name));
-      const std::size_t place = places[i];
-      Cell* const cell = place == nowhere || slots_[place] == nowhere ? nullptr : &cells[slots_[place]];
-      if (value.kind == Json::null) {
-        if (cell != nullptr) *cell = {};
-        continue;
-      }
-      // Two fields whose names differ in case only share a column; the second one is kept beside it.
-      const bool taken = cell != nullptr && rules_.ignores_case && cell->data != nullptr;
-      const auto text = cell == nullptr || taken ? std::nullopt : fit(table_[place], value);
-      if (text) {
-        *cell = {text->data(), text->size()};
-        continue;
-      }
-      ++sheet_.misfits;
-      misfits += misfits.empty() ? '{' : ',';
-      append_json_string(misfits, name);
-      misfits += ':';
-      misfits += value.raw;
-      if (misfits_ == nowhere)
-        refuse(fmt::format("the field \"{}\" does not fit, and the table has no column \"{}\" to keep it in", name,
-                           rules_.misfits));
-    }
-    if (!misfits.empty() && misfits_ != nowhere) cells[slots_[misfits_]] = keep(misfits + "}");
-    if (reason.empty()) {
-      sheet_.rows.push_back(index);
+    sheet_.cells.insert(sheet_.cells.end(), blank_.begin(), blank_.end());
+    if (auto refused = fill_cells(index, places, sheet_.cells.data() + begin)) {
+      sheet_.cells.resize(begin);
+      sheet_.refused.push_back(std::move(*refused));
       return;
     }
-    sheet_.cells.resize(begin);
-    sheet_.refused.push_back({index, std::move(reason)});
+    sheet_.rows.push_back(index);
+    sheet_.newer.push_back(rows_[index].newer);
+    if (rows_[index].newer > 0) sheet_.uneven = true;
   }
 
   std::span<const Row> rows_;
   const std::vector<Column>& table_;
   const TableRules& rules_;
   std::map<std::string, std::size_t, std::less<>> positions_;
-  std::size_t key_ = nowhere, at_ = nowhere, misfits_ = nowhere;
+  std::size_t key_ = nowhere, at_ = nowhere, misfits_ = nowhere, device_time_ = nowhere, device_clock_ = nowhere;
+  std::vector<std::string> special_;  // names of the columns that hold no field
+  std::set<std::size_t> claimed_;     // their positions
+  std::vector<Cell> blank_;           // a row without fields
   std::vector<std::pair<std::string_view, std::size_t>> guesses_;
   std::vector<std::size_t> places_;  // of every field of every row, one after another
-  std::map<std::string_view, Seen, std::less<>> wanted_;
+  std::map<std::string, Seen, std::less<>> wanted_;
   std::vector<bool> used_;
   std::vector<std::size_t> slots_;
   Sheet sheet_;
@@ -183,28 +223,48 @@ class Layout {
 
 }  // namespace
 
+std::string folded(std::string_view name, bool ignores_case) {
+  std::string out(name);
+  if (ignores_case)
+    for (char& c : out)
+      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return out;
+}
+
+std::vector<Sheet> split(const Sheet& sheet) {
+  std::map<std::pair<std::uint32_t, std::vector<std::size_t>>, Sheet, std::greater<>> parts;
+  for (std::size_t row = 0; row < sheet.rows.size(); ++row) {
+    std::vector<std::size_t> columns;
+    const std::span cells(sheet.row(row), sheet.columns.size());
+    for (std::size_t i = 0; i < cells.size(); ++i)
+      if (!cells[i].omitted()) columns.push_back(sheet.columns[i]);
+    Sheet& part = parts[{sheet.newer[row], columns}];
+    part.columns = std::move(columns);
+    part.rows.push_back(sheet.rows[row]);
+    for (const Cell& cell : cells)
+      if (!cell.omitted()) part.cells.push_back(cell);
+  }
+  std::vector<Sheet> sheets;
+  for (auto& entry : parts) sheets.push_back(std::move(entry.second));
+  return sheets;
+}
+
 Sheet lay_out(std::span<const Row> rows, const std::vector<Column>& table, const TableRules& rules, bool whole) {
   return Layout(rows, table, rules, whole).run();
 }
 
+std::optional<std::int64_t> time_in(std::string_view text) {
+  std::int64_t ms = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
+  if (error != std::errc{} || end != text.data() + text.size() || ms < time_ms_min || ms > time_ms_max)
+    return std::nullopt;
+  return ms;
+}
+
 std::string write_time(std::int64_t milliseconds, bool zone) {
-  // Days since 1970 to a date: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms", civil_from_days.
-  std::int64_t days = milliseconds / 86'400'000, rest = milliseconds % 86'400'000;
-  if (rest < 0) {
-    rest += 86'400'000;
-    --days;
-  }
-  days += 719'468;
-  const std::int64_t era = (days >= 0 ? days : days - 146'096) / 146'097;
-  const std::int64_t day_of_era = days - era * 146'097;
-  const std::int64_t year_of_era = (day_of_era - day_of_era / 1'460 + day_of_era / 36'524 - day_of_era / 146'096) / 365;
-  const std::int64_t day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const std::int64_t month_from_march = (5 * day_of_year + 2) / 153;
-  const std::int64_t day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-  const std::int64_t month = month_from_march < 10 ? month_from_march + 3 : month_from_march - 9;
-  const std::int64_t year = year_of_era + era * 400 + (month <= 2 ? 1 : 0);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}{}", year, month, day, rest / 3'600'000,
-                     rest / 60'000 % 60, rest / 1'000 % 60, rest % 1'000, zone ? "Z" : "");
+  std::string written = text::format_iso8601(WallMillis{milliseconds});
+  if (!zone) written.pop_back();
+  return written;
 }
 
 }  // namespace edgelog::connect

@@ -15,6 +15,9 @@
 
 namespace edgelog::connect {
 
+inline constexpr const char* device_time_column = "edgelog_time";
+inline constexpr const char* device_clock_column = "edgelog_clock";
+
 // The columns that hold no field of the record, and limits of the database.
 struct TableRules {
   std::string key = "key";          // the record's key
@@ -22,20 +25,27 @@ struct TableRules {
   std::string misfits = "misfits";  // fields that did not fit, as one JSON object
   std::size_t columns_max = 1'000;
   std::size_t name_bytes_max = 63;
-  bool ignores_case = false;  // of names: SQLite
-  bool refuses_nul = false;   // in text: PostgreSQL
-  bool add_columns = true;    // for new fields; otherwise they are misfits
+  bool ignores_case = false;               // of names: SQLite
+  bool refuses_nul = false;                // in text: PostgreSQL
+  bool special_values = false;             // has NaN and infinite times: PostgreSQL
+  bool add_columns = true;                 // for new fields; otherwise they are misfits
+  bool add_device_time = false;            // its columns, once a record has one
+  std::vector<std::string> reserved = {};  // names that the database does not take for a column
 };
 
 struct Cell {
   const char* data = nullptr;  // nullptr: NULL
   std::size_t size = 0;
   std::string_view text() const { return {data, size}; }
+  // The record lacks the field, and the column has a default.
+  static Cell omission() { return {nullptr, 1}; }
+  bool omitted() const { return data == nullptr && size == 1; }
 };
 
 struct Refused {
   std::size_t row;
   std::string reason;
+  bool misfit = false;  // another table could take it
 };
 
 struct Sheet {
@@ -44,6 +54,8 @@ struct Sheet {
   std::vector<std::size_t> rows;     // positions in the input, of the records that are written
   std::vector<Cell> cells;           // columns.size() for each of them
   std::vector<Refused> refused;      // records that cannot be written
+  std::vector<std::uint32_t> newer;  // Row::newer of each row
+  bool uneven = false;               // cells are omitted or keys repeat, so one plain statement cannot write it
   std::uint64_t misfits = 0;
   std::deque<std::string> texts;  // what cells refer to and did not stand in a record
 
@@ -53,6 +65,16 @@ struct Sheet {
 // `whole`: each row replaces all that the table knows of its key, so columns without a value become NULL; those with a
 // default belong to the table's owner and stay. Cells refer to `rows` and to the sheet.
 Sheet lay_out(std::span<const Row> rows, const std::vector<Column>& table, const TableRules& rules, bool whole);
+
+// Sheets that are not uneven, in an order that keeps the order of each key. They refer to `sheet`.
+std::vector<Sheet> split(const Sheet& sheet);
+
+// The name as the database compares it.
+std::string folded(std::string_view name, bool ignores_case);
+
+inline constexpr std::int64_t time_ms_min = -62'135'596'800'000, time_ms_max = 253'402'300'799'999;
+// Decimal milliseconds since 1970, within the years 1 to 9999.
+std::optional<std::int64_t> time_in(std::string_view text);
 
 // "2022-10-09T20:13:08.123Z"
 std::string write_time(std::int64_t milliseconds, bool zone);

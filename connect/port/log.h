@@ -12,4 +12,9 @@ using rdkafka::Place;
 using rdkafka::Positions;
 using rdkafka::Record;
 
+inline constexpr const char* dead_letter_topic = "edgelog.connect.dead-letters";
+// On each record of a source, with its name. A source deletes only keys that it wrote.
+inline constexpr const char* source_header = "edgelog.source";
+inline constexpr const char* position_header = "edgelog.position";
+
 }  // namespace edgelog::connect

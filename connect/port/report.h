@@ -16,6 +16,7 @@ struct Report {
   Counter fenced;        // batches that another worker had written already
   Gauge lag;             // records that wait in the log
   Gauge waiting;         // seconds since the connector last worked; 0 while it does
+  Gauge retained_wal;    // bytes that PostgreSQL keeps for the replication slot
 
   // "running", "waiting", "standby" or "stopped", and the reason. Called on the connector's thread.
   std::function<void(const std::string& state, const std::string& reason)> state = [](const auto&, const auto&) {};

@@ -14,9 +14,22 @@
 
 namespace edgelog::connect {
 
+struct Stored {
+  std::int64_t next = 0;
+  std::string last_record = {};  // "OFFSET:HASH", which tells a topic from an earlier one of its name; may be empty
+  bool operator==(const Stored&) const = default;
+};
+
+struct Description {
+  std::vector<Column> columns;
+  std::string version;       // changes with the table's columns, constraints and triggers
+  bool device_time = false;  // the sink created the table, and may add the device's time
+};
+
 struct Advance {
   Place place;
   std::int64_t before = 0, after = 0;  // the stored offset now, and the one to store
+  std::string last_record = {};        // empty: unchanged
 };
 
 enum class Verdict : unsigned char {
@@ -26,18 +39,38 @@ enum class Verdict : unsigned char {
   changed,   // the table is not as it was described
   failed,    // the database cannot do it now
 };
+// Whose fault a rejection is.
+enum class Blame : unsigned char {
+  record,         // a value that its type does not take, or a duplicate
+  likely_record,  // a CHECK, or a field without a column
+  either,         // NOT NULL, a foreign key, a trigger: the table may refuse every record
+};
 struct Outcome {
   Verdict verdict = Verdict::written;
   std::string reason = {};
+  Blame blame = Blame::record;
 };
 
 struct Write {
   const std::string& table;
   const std::vector<Column>& columns;  // of the table
+  const std::string& version;
   const Sheet& sheet;
-  const std::vector<std::string_view>& deleted;  // keys; for rows = "latest"
+  const std::vector<std::string_view>& deleted;  // keys; deleted before the rows are written
   const std::vector<Advance>& advances;
+  bool probe = false;  // roll back even if it succeeds
 };
+
+struct StoreSettings {
+  std::string connector;
+  bool latest = false;
+  std::vector<std::string> on_create;  // run once, after a table was created
+  TableRules rules;
+};
+
+// A comment on the time column of a table that the sink creates.
+inline constexpr const char* device_time_comment =
+    "Timestamp of the record. The time of the device, once a record has one, is in edgelog_time.";
 
 class TableStore {
  public:
@@ -46,11 +79,12 @@ class TableStore {
   // Opens a connection where none is open, and makes the table of offsets.
   virtual Status connect() = 0;
   virtual void disconnect() = 0;
-  virtual Result<std::map<Place, std::int64_t>> offsets() = 0;
+  virtual Result<std::map<Place, Stored>> offsets() = 0;
   // Stores the first offset of a partition, unless there is one.
   virtual Status begin_at(const Place& place, std::int64_t offset) = 0;
-  // The columns of the table, which is created if it does not exist.
-  virtual Result<std::vector<Column>> columns(const std::string& table) = 0;
+  // Creates the table if it does not exist.
+  virtual Result<Description> describe(const std::string& table) = 0;
+  // A column that the table can never have becomes a reserved name of rules().
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;
   // From connect() on, everything is one transaction, which disconnect() takes back.

@@ -10,8 +10,6 @@
 
 namespace edgelog::connect {
 
-inline constexpr const char* dead_letter_topic = "edgelog.connect.dead-letters";
-
 class DeadLetters {
  public:
   DeadLetters(LogWriter& writer, std::string connector) : writer_(writer), connector_(std::move(connector)) {}

@@ -5,12 +5,12 @@
 namespace edgelog::connect {
 namespace {
 
-constexpr Duration ask_every = seconds(1);
+constexpr Duration ask_every = seconds(1), quiet_max = seconds(10);
 
 }  // namespace
 
 Health::Health(LogReader& reader, Report& report, Clock clock)
-    : reader_(reader), report_(report), clock_(std::move(clock)), worked_(clock_()) {}
+    : reader_(reader), report_(report), clock_(std::move(clock)), worked_(clock_()), moved_(worked_) {}
 
 void Health::worked(bool good) {
   if (good) worked_ = clock_();
@@ -20,11 +20,12 @@ void Health::worked(bool good) {
 void Health::idle(const std::string& topic) {
   if (!reader_.assigned().empty()) return worked(false);
   // Nothing is read that could show that the log is back, so that a standby has to ask.
-  if (!reader_.trouble().empty() && clock_() - asked_ >= ask_every) {
+  if (reader_.joined() && !reader_.trouble().empty() && clock_() - asked_ >= ask_every) {
     asked_ = clock_();
     static_cast<void>(reader_.ends({topic, 0}));
   }
   const std::string trouble = reader_.trouble();
+  if (trouble.empty() && !reader_.joined()) return;
   worked(trouble.empty());
   if (trouble.empty())
     report_.state("standby", "no partitions are assigned to this worker");
@@ -32,17 +33,29 @@ void Health::idle(const std::string& topic) {
     report_.state("waiting", trouble);
 }
 
+// On a quiet topic no record shows that the log is gone or back, so this asks.
+std::string Health::why_stuck() {
+  if (std::exchange(positions_, reader_.positions()) != reader_.positions()) moved_ = clock_();
+  const std::string trouble = reader_.trouble();
+  const bool quiet = clock_() - moved_ >= quiet_max;
+  if (trouble.empty() && !quiet) return {};
+  const bool behind = reader_.lag() > 0;
+  const auto at_end = reader_.at_end();
+  if (!at_end) return at_end.error().what;
+  if (*at_end && !behind) moved_ = clock_();
+  if (*at_end) return behind && quiet ? "records wait behind a producer's open transaction" : "";
+  if (!trouble.empty()) fetch_trouble_ = trouble;
+  return clock_() - moved_ >= seconds(15) ? "the log has records that cannot be fetched. " + fetch_trouble_ : "";
+}
+
 void Health::running(const std::string& stopped) {
   report_.lag.set(reader_.lag());
-  // On a quiet topic no record shows that the log is back; at_end() asks it.
-  const bool reachable = reader_.trouble().empty() || reader_.at_end();
-  worked(stopped.empty() && reachable);
-  if (!stopped.empty())
-    report_.state("stopped", stopped);
-  else if (!reachable)
-    report_.state("waiting", reader_.trouble());
+  const std::string stuck = why_stuck();
+  worked(stopped.empty() && stuck.empty());
+  if (stopped.empty())
+    report_.state(stuck.empty() ? "running" : "waiting", stuck);
   else
-    report_.state("running", "");
+    report_.state("stopped", stopped);
 }
 
 }  // namespace edgelog::connect

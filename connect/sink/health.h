@@ -21,12 +21,16 @@ class Health {
   void running(const std::string& stopped);
 
  private:
+  std::string why_stuck();
   void worked(bool good);
 
   LogReader& reader_;
   Report& report_;
   Clock clock_;
   Instant worked_;
+  std::string fetch_trouble_;
+  Positions positions_;
+  Instant moved_;    // when they last changed, or were known to be at the end
   Instant asked_{};  // when a standby last asked the log whether its trouble is over
 };
 

@@ -25,18 +25,26 @@ std::string header_value(std::string_view key) {
   return out;
 }
 
-// The server objects to this record. Any other answer, such as 401 or 404, is about every record: a token or a URL.
-bool refuses_record(int status) {
-  return status == 400 || status == 409 || status == 413 || status == 415 || status == 422 || status == 431;
-}
-
 }  // namespace
 
-void WebhookSink::run(const std::atomic<bool>& stop) {
-  while (!stop) step();
+// Only these answers are about one record. Others, such as 401, 404 or 415, are about every record.
+bool WebhookSink::gives_up(const Webhook::Reply& reply, const Place& place) {
+  constexpr int conflicts_max = 12;  // about seven minutes
+  const bool repeated = !failing_.try_emplace(place, 0).second;
+  // To a repeated Idempotency-Key, 409 means that the first request is still being processed.
+  if (reply.status == 409) return (!repeated && reply.retry_after == Duration{}) || ++failing_[place] > conflicts_max;
+  return reply.status == 400 || reply.status == 413 || reply.status == 422 || reply.status == 431;
 }
 
-void WebhookSink::step() {
+Status WebhookSink::run(const std::atomic<bool>& stop) {
+  while (!stop) {
+    TRY(reader_.usable());
+    step(stop);
+  }
+  return Ok{};
+}
+
+void WebhookSink::step(const std::atomic<bool>& stop) {
   if (generation_ != reader_.generation()) {
     if (clock_() < retry_ || reader_.assigned().empty()) {
       records_.clear();
@@ -50,15 +58,24 @@ void WebhookSink::step() {
   records_.clear();
   reader_.poll(records_at_once, bytes_at_once, turn, records_);
   if (generation_ != reader_.generation()) return;
+  const Positions before = next_;
   Status status = Ok{};
   for (const Record& record : records_) {
-    status = deliver(record);
+    if (failing_.empty()) report_.state("running", "");
+    status = stop ? Error{Code::closed, "stopping"} : deliver(record);
     if (!status) break;
     next_[reader_.place(record.place)] = record.offset + 1;
+    failing_.erase(reader_.place(record.place));
+    if (failing_.empty()) backoff_.succeeded();
   }
-  if (!records_.empty()) reader_.commit({next_.begin(), next_.end()});
+  if (status) next_ = reader_.positions();  // passes fences and transaction markers
+  if (next_ != before) reader_.commit({next_.begin(), next_.end()});
+  if (stop) return;
   if (!status) return pause(status.error().what, asked_);
-  backoff_.succeeded();
+  // Retention or another worker may have taken the failing record.
+  if (!failing_.empty())
+    if (const auto at_end = reader_.at_end(); !at_end || !*at_end) return;
+  failing_.clear();
   health_.running("");
 }
 
@@ -79,6 +96,7 @@ Status WebhookSink::begin() {
     if (start.missing > 0) report_.missing.add(static_cast<std::uint64_t>(start.missing));
     next_[place] = start.stopped ? ends->first : start.offset;
   }
+  std::erase_if(failing_, [&](const auto& entry) { return !next_.contains(entry.first); });
   return reader_.read_from({next_.begin(), next_.end()});
 }
 
@@ -87,7 +105,10 @@ Status WebhookSink::deliver(const Record& record) {
   std::vector<Header> headers{{"Idempotency-Key", fmt::format("{}-{}-{}", place.topic, place.partition, record.offset)},
                               {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
   if (record.key) headers.emplace_back("X-Kafka-Key", header_value(*record.key));
-  const auto reply = webhook_.post(record.value.value_or("null"), headers);
+  constexpr std::size_t key_bytes_max = 64 << 10;  // servers drop the connection instead of answering
+  const auto reply = headers.back().second.size() > key_bytes_max
+                         ? Webhook::Reply{431, "(not sent: the key is too long for a header)"}
+                         : webhook_.post(record.value.value_or("null"), headers);
   if (reply.status >= 200 && reply.status < 300) {
     report_.records.add();
     return Ok{};
@@ -95,7 +116,7 @@ Status WebhookSink::deliver(const Record& record) {
   const std::string reason =
       reply.status == 0 ? reply.reason : fmt::format("the webhook answered {} {}", reply.status, reply.reason);
   asked_ = reply.retry_after;
-  if (!refuses_record(reply.status)) return Error{Code::io, reason};
+  if (!gives_up(reply, place)) return Error{Code::io, reason};
   TRY(dead_letters_.add(record, place, "TASK_PUT", reason));
   report_.dead_letters.add();
   LOG(warning, "{}: {}-{} offset {}: {}; the record went to {}", name_, place.topic, place.partition, record.offset,

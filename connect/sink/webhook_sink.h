@@ -33,10 +33,12 @@ class WebhookSink {
         clock_(std::move(clock)),
         health_(reader, report, clock_) {}
 
-  void run(const std::atomic<bool>& stop);
-  void step();
+  // Until `stop` is set, or the reader has to be replaced.
+  Status run(const std::atomic<bool>& stop);
 
  private:
+  void step(const std::atomic<bool>& stop);
+  bool gives_up(const Webhook::Reply& reply, const Place& place);
   Status begin();
   // Ok when the record is delivered or is a dead letter.
   Status deliver(const Record& record);
@@ -54,6 +56,7 @@ class WebhookSink {
   Instant retry_{};
   Duration asked_{};  // how long the server wants to be left alone
   std::map<Place, std::int64_t> next_;
+  std::map<Place, int> failing_;  // partitions whose next record has failed, and how often with 409
   std::vector<Record> records_;
 };
 

@@ -1,36 +1,52 @@
 #include "connect/source/changes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/log.h"
 
 namespace edgelog::connect {
 namespace {
 
-constexpr Duration turn = milliseconds(200), lock_every = seconds(2);
-constexpr std::size_t changes_at_once = 10'000, rows_max = 20'000'000;
-constexpr std::int64_t tail = 1'000;  // records at the topic's end that are searched for a position
-constexpr const char* position_header = "edgelog.position";
+constexpr std::int64_t position_tail = 1'000;  // offsets at the topic's end that are searched first
 
 }  // namespace
 
 Changes::Changes(std::string name, std::string topic, LogReader& reader, LogWriter& writer, ChangeLog& log,
-                 TableReader& table, Report& report)
+                 RowCache& cache, Report& report, Clock clock, const std::atomic<bool>& stop)
     : name_(std::move(name)),
       topic_(std::move(topic)),
       reader_(reader),
-      writer_(writer),
       log_(log),
-      table_(table),
+      cache_(cache),
       report_(report),
-      comparison_(name_, topic_, rows_max, reader, writer) {}
+      clock_(std::move(clock)),
+      stop_(stop),
+      scan_(name_, topic_, reader, report, stop),
+      outbox_(name_, topic_, writer, report),
+      comparison_(SIZE_MAX, scan_, outbox_),
+      writer_(log, outbox_) {
+  scan_.keep_alive = [this] { return log_.keep_alive(); };
+  outbox_.refused = [this](const Outbox::Letter& letter) {
+    comparison_.note_refused(letter);
+    return log_.add_unsure(letter.key.value_or(""));
+  };
+}
 
-Status Changes::run(const std::atomic<bool>& stop) {
-  TRY(wait_for_lock(stop));
-  if (stop) return Ok{};
-  auto last = last_position();
-  if (!last) return std::move(last).error();
-  const auto opened = log_.open(*last);
+Status Changes::run() {
+  TRY(open());
+  while (!stop_) {
+    TRY(log_.needs_comparison() && clock_() >= next_comparison_ ? compare() : step());
+    TRY(watch_topic());
+  }
+  return Ok{};
+}
+
+Status Changes::open() {
+  const auto last = last_position();
+  if (!last) return last.error();
+  report_.state("starting", "opening the replication slot; a new one waits for all open transactions");
+  const auto opened = log_.open(ordered_ ? *last : "");
   if (!opened) return opened.error();
   position_ = opened->position;
   if (opened->lost) {
@@ -40,77 +56,101 @@ Status Changes::run(const std::atomic<bool>& stop) {
     report_.missing.add();
     LOG(warning, "{}: {}", name_, note_);
   }
-  if (opened->copy) TRY(copy(stop));
-  while (!stop) TRY(step(stop));
-  return Ok{};
-}
-
-Status Changes::wait_for_lock(const std::atomic<bool>& stop) {
-  while (!stop) {
-    const auto locked = log_.lock();
-    if (locked || locked.error().code != Code::locked) return locked;
-    report_.state("standby", locked.error().what);
-    reader_.poll(1, 1, lock_every, records_);  // nothing is assigned: this only waits
-  }
-  return Ok{};
+  // The topic may be new, or may now take rows that were too large.
+  return last->empty() || !log_.unsure().empty() ? log_.demand_comparison() : Ok{};
 }
 
 Result<std::string> Changes::last_position() {
-  const auto places = reader_.partitions(topic_);
-  if (!places) return places.error();
-  // Records of several partitions are not in one order, so that the last one says nothing of the others.
-  if (places->size() > 1) return std::string();
-  const auto ends = reader_.ends(places->front());
-  if (!ends) return ends.error();
-  TRY(reader_.read_from({{places->front(), std::max(ends->first, ends->end - tail)}}));
   std::string last;
-  for (bool end = false; !end;) {
-    records_.clear();
-    reader_.poll(tail, 8 << 20, turn, records_);
-    for (const Record& record : records_)
-      if (reader_.header(record, source_header) == name_)
-        if (auto position = reader_.header(record, position_header); !position.empty()) last = std::move(position);
-    const auto at_end = reader_.at_end();
-    if (!at_end) return at_end.error();
-    end = *at_end;
+  for (const auto tail : {std::optional(position_tail), std::optional<std::int64_t>()}) {
+    TRY(scan_.begin(tail));
+    ordered_ = reader_.positions().size() == 1;
+    TRY(scan_.catch_up([&](const Record& record) -> Status {
+      if (scan_.is_ours(record)) last = reader_.header(record, position_header);
+      return Ok{};
+    }));
+    if (!last.empty()) break;
   }
-  records_.clear();
+  TRY(scan_.end());
   return last;
 }
 
-Status Changes::copy(const std::atomic<bool>& stop) {
-  report_.state("running", "comparing the table with the topic");
-  TRY(comparison_.begin());
-  for (bool all = false; !all;) {
-    if (stop) return Ok{};
-    const auto caught_up = comparison_.catch_up();
-    if (!caught_up) return caught_up.error();
-    all = *caught_up;
-  }
-  const auto written = comparison_.write(table_, {{position_header, position_}});
-  if (!written) return written.error();
-  comparison_.clear();
-  TRY(reader_.read_from({}));
-  report_.records.add(*written);
-  return log_.confirm(true);
+Status Changes::step() {
+  if (stop_) return Error{Code::closed, "stopping"};
+  auto changes = log_.poll(milliseconds(100));
+  if (!changes) return std::move(changes).error();
+  if (writer_.cache() == nullptr && std::any_of(changes->begin(), changes->end(), ChangeWriter::needs_cache))
+    TRY(load_cache());
+  if (!changes->empty()) position_ = changes->back().position;
+  for (Change& change : *changes) TRY(writer_.write(std::move(change)));
+  TRY(outbox_.flush());
+  TRY(log_.confirm());
+  if (!blocked_.empty()) return scan_.progress("waiting", blocked_);
+  report_.waiting.set(0);
+  report_.state("running", note_.empty() ? comparison_.note() : note_);
+  return Ok{};
 }
 
-Status Changes::step(const std::atomic<bool>& stop) {
-  changes_.clear();
-  const auto compare = log_.poll(turn, changes_at_once, changes_);
-  if (!compare) return compare.error();
-  for (const Change& change : changes_)
-    TRY(writer_.send(topic_, change.key, change.json, {{source_header, name_}, {position_header, change.position}}));
-  if (!changes_.empty()) {
-    TRY(writer_.flush());
-    position_ = changes_.back().position;
-    report_.records.add(changes_.size());
-  }
-  if (*compare) return copy(stop);
-  TRY(log_.confirm(false));
-  report_.waiting.set(0);
-  report_.state("running", note_);
+Status Changes::step_until_reached() {
+  while (!log_.reached()) TRY(step());
   return Ok{};
+}
+
+Status Changes::load_cache() {
+  mirrored_ = false;
+  TRY(cache_.clear());
+  TRY(scan_.begin());
+  TRY(scan_.catch_up([&](const Record& record) -> Status {
+    if (!record.key) return Ok{};
+    if (!record.value || !scan_.is_ours(record) || log_.unsure().contains(*record.key))
+      return cache_.erase(*record.key);
+    // With several partitions, changes are repeated after a restart, and a record can be newer than the change.
+    return cache_.put(*record.key, *record.value, ordered_ ? "" : reader_.header(record, position_header));
+  }));
+  writer_.use(cache_);
+  return scan_.end();
+}
+
+// The backlog and the topic are read first, so that the snapshot and its lock are held only briefly.
+Status Changes::compare() {
+  TRY(log_.mark());
+  TRY(step_until_reached());
+  const Instant begin = clock_();
+  const auto read_topic = [&](bool patient) -> Status {
+    if (!std::exchange(mirrored_, true)) TRY(comparison_.begin());
+    return comparison_.catch_up(patient);
+  };
+  TRY(read_topic(true));
+  if (const auto frozen = log_.freeze(); !frozen) {
+    if (frozen.error().code != Code::locked) return frozen;
+    blocked_ = "cannot compare the table yet: " + frozen.error().what;
+    next_comparison_ = clock_() + milliseconds(500);
+    return Ok{};
+  }
+  blocked_.clear();
+  TRY(step_until_reached());
+  TRY(read_topic(false));
+  report_.state("running", "comparing the table with the topic");
+  if (writer_.cache() != nullptr) TRY(cache_.clear());
+  TRY(comparison_.write(log_, position_, writer_.cache()));
+  TRY(log_.compared(comparison_.unsure()));
+  mirrored_ = false;
+  // Comparisons take at most half of the time.
+  next_comparison_ = clock_() + std::min(clock_() - begin, seconds(600));
+  return comparison_.end();
+}
+
+// Notices a log that is gone while the table is quiet, and a topic that was deleted.
+Status Changes::watch_topic() {
+  if (clock_() - watched_ < seconds(5) || mirrored_) return Ok{};
+  watched_ = clock_();
+  std::vector<Record> none;
+  reader_.poll(1'000, 1, Duration{}, none);  // serves the client's callbacks
+  const auto places = reader_.partitions(topic_);
+  if (!places) return places.error();
+  const auto ends = reader_.ends({topic_, 0});
+  if (!ends) return ends.error();
+  return ends->end < std::exchange(topic_end_, ends->end) ? log_.demand_comparison() : Ok{};
 }
 
 }  // namespace edgelog::connect

@@ -3,43 +3,52 @@
 // it; after a kill, the topic's last record says what need not be written again. Where changes cannot tell everything,
 // such as at the first start, the table is compared with the topic. One thread: run().
 #include <atomic>
+#include <cstdint>
+#include <functional>
 #include <string>
-#include <vector>
 
-#include "connect/port/change_log.h"
-#include "connect/port/log.h"
-#include "connect/port/report.h"
-#include "connect/port/table_reader.h"
+#include "connect/source/change_writer.h"
 #include "connect/source/comparison.h"
 
 namespace edgelog::connect {
 
 class Changes {
  public:
-  Changes(std::string name, std::string topic, LogReader& reader, LogWriter& writer, ChangeLog& log, TableReader& table,
-          Report& report);
+  using Clock = std::function<Instant()>;
+  Changes(std::string name, std::string topic, LogReader& reader, LogWriter& writer, ChangeLog& log, RowCache& cache,
+          Report& report, Clock clock, const std::atomic<bool>& stop);
 
   // Until `stop` is set, or with the reason why it has to begin again.
-  Status run(const std::atomic<bool>& stop);
+  Status run();
 
  private:
-  Status wait_for_lock(const std::atomic<bool>& stop);
-  // Of the topic's last record that has one.
+  Status open();
+  // Of our last record in the topic; empty if there is none.
   Result<std::string> last_position();
-  Status copy(const std::atomic<bool>& stop);
-  Status step(const std::atomic<bool>& stop);
+  Status step();
+  Status step_until_reached();
+  Status load_cache();
+  Status compare();
+  Status watch_topic();
 
   std::string name_, topic_;
   LogReader& reader_;
-  LogWriter& writer_;
   ChangeLog& log_;
-  TableReader& table_;
+  RowCache& cache_;
   Report& report_;
+  Clock clock_;
+  const std::atomic<bool>& stop_;
+  TopicScan scan_;
+  Outbox outbox_;
   Comparison comparison_;
-  std::string position_;  // of the last change in the topic
-  std::string note_;      // for the status page, while all is well
-  std::vector<Change> changes_;
-  std::vector<Record> records_;
+  ChangeWriter writer_;
+  bool ordered_ = true;    // the topic has one partition, so its last record has the highest position
+  bool mirrored_ = false;  // the reader is in use for a comparison
+  std::string position_;   // of the last change in the topic
+  std::string note_;       // for the status page, while all is well
+  std::string blocked_;    // why a comparison cannot begin
+  Instant next_comparison_{}, watched_{};
+  std::int64_t topic_end_ = 0;
 };
 
 }  // namespace edgelog::connect

@@ -1,60 +1,74 @@
 #include "connect/source/source.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "common/base/log.h"
 
 namespace edgelog::connect {
-namespace {
-
-constexpr Duration turn = milliseconds(200);
-constexpr std::size_t records_at_once = 10'000, bytes_at_once = 8 << 20;
-
-}  // namespace
 
 Source::Source(SourceSettings settings, LogReader& reader, LogWriter& writer, TableReader& table, Report& report,
-               Clock clock)
+               Clock clock, const std::atomic<bool>& stop)
     : settings_(std::move(settings)),
       reader_(reader),
       table_(table),
       report_(report),
       clock_(std::move(clock)),
-      comparison_(settings_.name, settings_.topic, settings_.rows_max, reader, writer),
-      worked_(clock_()) {}
-
-void Source::run(const std::atomic<bool>& stop) {
-  while (!stop) step();
+      stop_(stop),
+      scan_(settings_.name, settings_.topic, reader, report, stop),
+      outbox_(settings_.name, settings_.topic, writer, report),
+      comparison_(settings_.rows_max, scan_, outbox_),
+      worked_(clock_()) {
+  outbox_.refused = [this](const Outbox::Letter& letter) -> Status {
+    comparison_.note_refused(letter);
+    return Ok{};
+  };
 }
 
-void Source::step() {
-  const auto& assigned = reader_.assigned();
-  const bool leads =
-      std::any_of(assigned.begin(), assigned.end(), [](const Place& place) { return place.partition == 0; });
-  if (!leads || clock_() < next_) {
-    records_.clear();
-    reader_.poll(records_at_once, bytes_at_once, turn, records_);
-    comparison_.learn(records_);
-    if (!leads) report_.state("standby", "another worker copies this table");
-    return;
+Status Source::run() {
+  while (!stop_) {
+    TRY(reader_.usable());
+    const auto& assigned = reader_.assigned();
+    const bool leads =
+        std::any_of(assigned.begin(), assigned.end(), [](const Place& place) { return place.partition == 0; });
+    if (!leads || clock_() < next_) {
+      TRY(idle(leads));
+      continue;
+    }
+    const auto status = compare();
+    working_ = bool(status);
+    if (!status && !stop_) pause(status.error().what);
   }
+  return Ok{};
+}
+
+Status Source::idle(bool leads) {
+  if (leads && working_) report_.state("running", comparison_.note());
+  if (!leads && !reader_.trouble().empty()) {
+    // Fails if the log is down or the topic was deleted; the restart creates it again.
+    TRY(reader_.ends({settings_.topic, 0}));
+  }
+  if (!leads && reader_.joined()) {
+    report_.waiting.set(0);
+    report_.state("standby", "another worker copies this table");
+  }
+  std::vector<Record> records;
+  reader_.poll(10'000, 8 << 20, milliseconds(100), records);
+  for (const Record& record : records) TRY(comparison_.learn(record));
+  return Ok{};
+}
+
+Status Source::compare() {
   if (generation_ != reader_.generation()) {
-    const std::uint64_t generation = reader_.generation();
-    if (const auto status = comparison_.begin(); !status) return pause(status.error().what);
-    generation_ = generation;
+    TRY(comparison_.begin());
+    generation_ = reader_.generation();
   }
-  const auto all = comparison_.catch_up();
-  if (!all) return pause(all.error().what);
-  if (!*all || generation_ != reader_.generation()) return;
-  const auto written = comparison_.write(table_);
-  if (!written) return pause(written.error().what);
-  report_.records.add(*written);
+  TRY(comparison_.catch_up());
+  TRY(comparison_.write(table_));
   backoff_.succeeded();
   worked_ = clock_();
   next_ = worked_ + settings_.every;
   report_.waiting.set(0);
-  report_.state("running", "");
+  return Ok{};
 }
 
 void Source::pause(const std::string& reason) {

@@ -25,13 +25,15 @@ struct SourceSettings {
 class Source {
  public:
   using Clock = std::function<Instant()>;
-  Source(SourceSettings settings, LogReader& reader, LogWriter& writer, TableReader& table, Report& report,
-         Clock clock);
+  Source(SourceSettings settings, LogReader& reader, LogWriter& writer, TableReader& table, Report& report, Clock clock,
+         const std::atomic<bool>& stop);
 
-  void run(const std::atomic<bool>& stop);
-  void step();
+  // Until `stop` is set, or the reader or the topic has to be opened again.
+  Status run();
 
  private:
+  Status idle(bool leads);
+  Status compare();
   void pause(const std::string& reason);
 
   SourceSettings settings_;
@@ -40,11 +42,14 @@ class Source {
   Report& report_;
   Clock clock_;
   worker::Backoff backoff_;
+  const std::atomic<bool>& stop_;
+  TopicScan scan_;
+  Outbox outbox_;
   Comparison comparison_;
   std::uint64_t generation_ = 0;
-  Instant next_{};    // the next comparison
-  Instant worked_{};  // when the last one succeeded
-  std::vector<Record> records_;
+  Instant next_{};        // the next comparison
+  Instant worked_{};      // when the last one succeeded
+  bool working_ = false;  // the last one succeeded
 };
 
 }  // namespace edgelog::connect

@@ -15,8 +15,12 @@ Connector::Connector(std::string kind, std::string name, std::string from, std::
   report_.state = [this](const std::string& state, const std::string& reason) { job_.set_state(state, reason); };
 }
 
-void Connector::list_metrics(MetricList& list) const {
-  const MetricList::Labels labels{{"connector", name()}};
+void Connector::list_metrics(MetricList& list, bool with_kind) const {
+  MetricList::Labels labels{{"connector", name()}};
+  if (with_kind) labels.emplace_back("kind", kind());
+  if (kind() == "source")
+    list.add("edgelog_connect_retained_wal_bytes", "WAL that PostgreSQL keeps for the replication slot.",
+             report_.retained_wal, labels);
   list.add("edgelog_connect_records_total", "Records that were written to their destination.", report_.records, labels);
   list.add("edgelog_connect_lag_records", "Records in the log that are not written yet.", report_.lag, labels);
   list.add("edgelog_connect_dead_letters_total", "Records that could not be written and went to the dead-letter topic.",

@@ -21,7 +21,8 @@ class Connector {
   const std::string& to() const { return to_; }
   const Report& report() const { return report_; }
   worker::JobStatus status() const { return job_.status(); }
-  void list_metrics(MetricList& list) const;
+  // `with_kind` adds a label, for a source that has the name of a sink.
+  void list_metrics(MetricList& list, bool with_kind) const;
 
  private:
   std::string from_, to_;

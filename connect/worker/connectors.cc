@@ -2,13 +2,17 @@
 
 #include <fmt/ranges.h>
 
+#include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/rdkafka/reader.h"
 #include "common/rdkafka/writer.h"
+#include "common/worker/wait.h"
 #include "connect/adapters/http_webhook.h"
+#include "connect/adapters/instance_id.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/adapters/postgres_store.h"
 #include "connect/adapters/postgres_table.h"
+#include "connect/adapters/sqlite_cache.h"
 #include "connect/adapters/sqlite_store.h"
 #include "connect/adapters/sqlite_table.h"
 #include "connect/sink/sink.h"
@@ -19,65 +23,113 @@
 namespace edgelog::connect {
 namespace {
 
-Status run_sink(const rdkafka::KafkaSettings& kafka, const SinkConfig& config, Report& report,
-                const std::atomic<bool>& stop) {
-  auto writer = rdkafka::KafkaWriter::open(kafka);
-  if (!writer) return std::move(writer).error();
-  auto reader = rdkafka::KafkaReader::open(kafka, "connect-" + config.name, config.topics);
-  if (!reader) return std::move(reader).error();
-  DeadLetters dead_letters(**writer, config.name);
-  if (!config.webhook.empty()) {
-    HttpWebhook webhook(config.webhook, config.headers_file, config.timeout);
-    WebhookSink sink(config.name, config.topics.front(), **reader, dead_letters, webhook, report, io::boottime_now);
-    sink.run(stop);
-    return Ok{};
+using rdkafka::KafkaReader;
+using rdkafka::KafkaSettings;
+using rdkafka::KafkaWriter;
+
+// Runs `work` as a static member of the connector's group. Containers that share a kernel and a host name get the
+// same id; the one that is fenced continues as a dynamic member.
+Status as_member(const KafkaSettings& kafka, const std::string& kind, const std::string& name,
+                 const std::vector<std::string>& topics, const std::function<Status(LogReader&)>& work) {
+  const InstanceId id(fmt::format("{} {} {}", kind, name, fmt::join(kafka.brokers, ",")));
+  for (bool dynamic = id.text().empty();; dynamic = true) {
+    KafkaSettings settings = kafka;
+    if (!dynamic) settings.properties.insert(settings.properties.begin(), {"group.instance.id", id.text()});
+    const auto reader = KafkaReader::open(settings, "connect-" + name, topics);
+    if (!reader) return reader.error();
+    auto status = work(**reader);
+    if (status || status.error().code != Code::locked || dynamic) return status;
+    LOG(info, "{}: {}; joining without a group.instance.id", name, status.error().what);
   }
-  const auto store = make_store(config);
-  Sink sink(sink_settings(config), **reader, dead_letters, *store, report, io::boottime_now);
-  sink.run(stop);
-  return Ok{};
 }
 
-Status run_changes(const rdkafka::KafkaSettings& kafka, const SourceConfig& config, Report& report,
-                   const std::atomic<bool>& stop) {
-  auto writer = rdkafka::KafkaWriter::open(kafka, {{"enable.gapless.guarantee", "true"}, {"message.timeout.ms", "0"}});
+Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& report, const std::atomic<bool>& stop) {
+  auto writer = KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
-  TRY((*writer)->ensure_topic(config.topic, true));
-  auto reader = rdkafka::KafkaReader::open_alone(kafka);
-  if (!reader) return std::move(reader).error();
-  const auto table = make_table(config);
-  PostgresChanges log({config.database.url, config.database.password_file}, config.name, config.table, config.key);
-  return Changes(config.name, config.topic, **reader, **writer, log, *table, report).run(stop);
+  DeadLetters dead_letters(**writer, config.name);
+  return as_member(kafka, "sink", config.name, config.topics, [&](LogReader& reader) {
+    if (config.webhook.empty())
+      return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
+    HttpWebhook webhook(config.webhook, config.headers_file, config.timeout, stop);
+    return WebhookSink(config.name, config.topics.front(), reader, dead_letters, webhook, report, io::boottime_now)
+        .run(stop);
+  });
 }
 
-Status run_source(const rdkafka::KafkaSettings& kafka, const SourceConfig& config, Report& report,
+// The database comes first: the owner's table is protected even while the log is down.
+Status follow_changes(KafkaSettings kafka, const SourceConfig& config, Report& report, const std::atomic<bool>& stop) {
+  PostgresChanges log(changes_settings(config), report.retained_wal);
+  for (Status claimed = log.claim(); !claimed; claimed = log.claim()) {
+    const auto& [code, reason] = claimed.error();
+    if (stop || (code != Code::exists && code != Code::invalid)) return claimed;
+    if (code == Code::exists) report.waiting.set(0);
+    report.state(code == Code::exists ? "standby" : "waiting", reason);
+    worker::wait_for(changes_settings(config).inspect_every, stop);
+  }
+  auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
+  if (!writer) return std::move(writer).error();
+  if (const auto status = (*writer)->ensure_topic(config.topic, true); !status)
+    return Error{Code::io, status.error().what};
+  // This reader never waits for new records, and its other requests queue behind a fetch.
+  kafka.properties.emplace_back("fetch.wait.max.ms", "20");
+  auto reader = KafkaReader::open_alone(kafka);
+  if (!reader) return std::move(reader).error();
+  SqliteCache cache;
+  return Changes(config.name, config.topic, **reader, **writer, log, cache, report, io::boottime_now, stop).run();
+}
+
+// A table that is being migrated is tried again without backoff.
+Status run_changes(const KafkaSettings& kafka, const SourceConfig& config, Report& report,
+                   const std::atomic<bool>& stop) {
+  for (;;) {
+    auto status = follow_changes(kafka, config, report, stop);
+    if (status || stop || (status.error().code != Code::invalid && status.error().code != Code::locked)) return status;
+    report.state("waiting", status.error().what);
+    worker::wait_for(milliseconds(500), stop);
+  }
+}
+
+Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report& report,
                   const std::atomic<bool>& stop) {
   if (config.changes) return run_changes(kafka, config, report, stop);
-  auto writer = rdkafka::KafkaWriter::open(kafka);
+  auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
   TRY((*writer)->ensure_topic(config.topic, true));
-  auto reader = rdkafka::KafkaReader::open(kafka, "connect-" + config.name, {config.topic});
-  if (!reader) return std::move(reader).error();
-  const auto table = make_table(config);
-  Source source({config.name, config.topic, config.every}, **reader, **writer, *table, report, io::boottime_now);
-  source.run(stop);
-  return Ok{};
+  return as_member(kafka, "source", config.name, {config.topic}, [&](LogReader& reader) {
+    return Source({config.name, config.topic, config.every}, reader, **writer, *make_table(config), report,
+                  io::boottime_now, stop)
+        .run();
+  });
 }
 
-template <class Settings>
-Settings store_settings(const SinkConfig& config) {
+StoreSettings store_settings(const SinkConfig& config) {
   TableRules rules;
   rules.key = config.key_column;
   rules.at = config.time_column;
   rules.misfits = config.misfits_column;
   rules.add_columns = config.add_columns;
+  rules.add_device_time = config.device_time.value_or(false);
   return {config.name, config.latest, config.on_create, rules};
 }
 
 }  // namespace
 
 // The rest of a webhook's URL may be a secret.
-std::string server_of(const std::string& url) { return url.substr(0, url.find('/', url.find("://") + 3)); }
+std::string server_of(const std::string& url) {
+  const std::size_t host = url.find("://") + 3;
+  std::string server = url.substr(0, url.find_first_of("/?#", host));
+  if (const std::size_t user = server.rfind('@'); user != std::string::npos) server.erase(host, user + 1 - host);
+  return server;
+}
+
+PostgresChanges::Settings changes_settings(const SourceConfig& config) {
+  return {{config.database.url, config.database.password_file, true},
+          config.name,
+          config.table,
+          config.key,
+          config.topic,
+          std::min(config.every, seconds(1))};
+}
 
 SinkSettings sink_settings(const SinkConfig& config) {
   SinkSettings settings;
@@ -87,20 +139,22 @@ SinkSettings sink_settings(const SinkConfig& config) {
   settings.latest = config.latest;
   settings.batch_records = static_cast<std::size_t>(config.batch);
   settings.linger = config.linger;
+  settings.unwrap = config.unwrap;
+  settings.device_time = config.device_time.value_or(true);
+  settings.blame_records = config.blame_records;
   return settings;
 }
 
 std::unique_ptr<TableReader> make_table(const SourceConfig& config) {
   if (config.database.sqlite()) return std::make_unique<SqliteTable>(config.database.path(), config.table, config.key);
-  return std::make_unique<PostgresTable>(PostgresSettings{config.database.url, config.database.password_file},
+  return std::make_unique<PostgresTable>(PostgresSettings{config.database.url, config.database.password_file, true},
                                          config.table, config.key);
 }
 
 std::unique_ptr<TableStore> make_store(const SinkConfig& config) {
-  if (config.database.sqlite())
-    return std::make_unique<SqliteStore>(config.database.path(), store_settings<SqliteStore::Settings>(config));
+  if (config.database.sqlite()) return std::make_unique<SqliteStore>(config.database.path(), store_settings(config));
   return std::make_unique<PostgresStore>(PostgresSettings{config.database.url, config.database.password_file},
-                                         store_settings<PostgresStore::Settings>(config));
+                                         store_settings(config));
 }
 
 Connectors make_connectors(const ConnectConfig& config, http::Readiness& readiness) {

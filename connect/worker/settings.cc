@@ -31,6 +31,9 @@ constexpr const char* sample = R"TOML(
 # time_column = "at"
 # misfits_column = "misfits"               # JSON of the fields that did not fit their column
 # add_columns = true                       # for new fields; false: they are misfits
+# device_time = true                       # add edgelog_time and edgelog_clock; default: to new tables only
+# envelope = "none"                        # "kafka-connect": unwrap {"schema": ..., "payload": ...}
+# if_all_refused = "wait"                  # "dead-letter": give records up even if the table accepts none
 # on_create = ["CREATE INDEX ON climate (at)"]     # SQL that runs once, when the table was created
 # batch = 10000                            # records per transaction at most
 # linger = "50ms"                          # how long a batch waits for more records
@@ -102,6 +105,12 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
   sink.time_column = table.text("time_column", sink.time_column);
   sink.misfits_column = table.text("misfits_column", sink.misfits_column);
   sink.add_columns = table.boolean("add_columns", true);
+  if (table.has("device_time")) sink.device_time = table.boolean("device_time", true);
+  sink.unwrap = table.choice("envelope", "none", {"none", "kafka-connect"}) != "none";
+  sink.blame_records = table.choice("if_all_refused", "wait", {"wait", "dead-letter"}) != "wait";
+  for (const std::string& target : sink.table.empty() ? sink.topics : std::vector{sink.table})
+    if (target.substr(target.find('.') + 1) == "edgelog_offsets")
+      table.refuse("table", "another name than edgelog_offsets, which holds the offsets");
   sink.on_create = table.texts("on_create", {});
   sink.batch = table.integer("batch", sink.batch, {1, 100'000});
   sink.linger = table.duration("linger", sink.linger);
@@ -147,15 +156,32 @@ Status read_connectors(const config::Table& root, ConnectConfig& config) {
   return rdkafka::check_properties(config.kafka);
 }
 
+// --remove-source is a command and not a setting: it must not be possible in the file.
+std::vector<const char*> without_removal(int argc, const char* const* argv, ConnectConfig& config) {
+  std::vector<const char*> rest;
+  for (int i = 0; i < argc; ++i) {
+    const std::string_view word = argv[i];
+    if (word == "--remove-source")
+      config.removes = i + 1 < argc ? argv[++i] : "";
+    else if (word.starts_with("--remove-source="))
+      config.removes = word.substr(word.find('=') + 1);
+    else
+      rest.push_back(argv[i]);
+  }
+  return rest;
+}
+
 }  // namespace
 
 std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig& config) {
-  config::Settings settings({"edgelog-connect",
-                             "Copies topics to databases and webhooks, and tables to topics.",
-                             {"edgelog-connect --config connect.toml",
-                              "edgelog-connect --config connect.toml --check-config   tries log and databases, and "
-                              "changes neither",
-                              "edgelog-connect --print-config > connect.toml           every setting, with examples"}});
+  config::Settings settings(
+      {"edgelog-connect",
+       "Copies topics to databases and webhooks, and tables to topics.",
+       {"edgelog-connect --config connect.toml",
+        "edgelog-connect --config connect.toml --check-config   tries log and databases, and "
+        "changes neither",
+        "edgelog-connect --config connect.toml --remove-source NAME   drops its replication slot and publication",
+        "edgelog-connect --print-config > connect.toml           every setting, with examples"}});
   settings.add("brokers", config.brokers, "host:port of the log's brokers, one is enough", "where ./run up has them");
   settings.add("admin", config.admin, "host:port of the status page, /readyz and /metrics",
                "loopback: safe by default");
@@ -168,7 +194,8 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
     config.admin_endpoint = *admin;
     return Ok{};
   });
-  const auto code = settings.start(argc, argv);
+  const auto arguments = without_removal(argc, argv, config);
+  const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data());
   config.checks = code == 0 && settings.checked();
   return config.checks ? std::nullopt : code;
 }

@@ -23,7 +23,8 @@ struct SinkConfig {
   DatabaseSettings database;  // or
   std::string webhook, headers_file;
   std::string table, key_column = "key", time_column = "at", misfits_column = "misfits";
-  bool latest = false, add_columns = true;
+  bool latest = false, add_columns = true, unwrap = false, blame_records = false;
+  std::optional<bool> device_time;  // nothing: only in tables that the sink has created
   std::vector<std::string> on_create;
   std::int64_t batch = 10'000;
   Duration linger = milliseconds(50);
@@ -45,7 +46,8 @@ struct ConnectConfig {
   std::vector<std::pair<std::string, std::string>> kafka;  // librdkafka's properties
   std::vector<SinkConfig> sinks;
   std::vector<SourceConfig> sources;
-  bool checks = false;  // --check-config: try everything, change nothing
+  std::optional<std::string> removes;  // --remove-source
+  bool checks = false;                 // --check-config: try everything, change nothing
 };
 
 // The code to exit with, if the program shall not run.

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "connect/core/json_text.h"
+#include "common/json/writer.h"
 #include "connect/core/sheet.h"
 
 namespace edgelog::connect {
@@ -16,7 +16,7 @@ table{border-collapse:collapse}th,td{text-align:left;padding:.45rem .9rem;border
 td.n{text-align:right;font-variant-numeric:tabular-nums}.running{color:#116329}.standby,.starting{color:#57606a}
 .waiting{color:#9a6700}.stopped{color:#a40e26}td.why{max-width:40rem}
 </style><h1>edgelog-connect</h1><table><tr><th>Connector<th>From<th>To<th>State<th>Since (UTC)<th>Records<th>Waiting in the log
-<th>Misfits<th>Dead letters<th>Reason</tr>
+<th>Misfits<th>Dead letters<th>WAL held back<th>Reason</tr>
 )";
 
 }  // namespace
@@ -28,11 +28,13 @@ std::string status_html(const Connectors& connectors) {
     const Report& report = connector->report();
     out += fmt::format(
         "<tr><td>{}<td>{}<td>{}<td class=\"{}\">{}<td>{}<td class=\"n\">{}<td class=\"n\">{}<td class=\"n\">{}<td "
-        "class=\"n\">{}<td class=\"why\">{}</tr>\n",
+        "class=\"n\">{}<td class=\"n\">{}<td class=\"why\">{}</tr>\n",
         http::escape_html(connector->name()), http::escape_html(connector->from()), http::escape_html(connector->to()),
         status.state, status.state,
         status.since.value() == 0 ? "" : write_time(status.since.value(), false).substr(0, 19), report.records.value(),
-        report.lag.value(), report.misfits.value(), report.dead_letters.value(), http::escape_html(status.reason));
+        report.lag.value(), report.misfits.value(), report.dead_letters.value(),
+        report.retained_wal.value() == 0 ? "" : fmt::format("{} MiB", report.retained_wal.value() >> 20),
+        http::escape_html(status.reason));
   }
   return out + "</table><p><a href=\"/status\">JSON</a> · <a href=\"/metrics\">metrics</a></p></html>\n";
 }
@@ -44,7 +46,7 @@ std::string status_json(const Connectors& connectors) {
     const Report& report = connector->report();
     const auto text = [&](const char* name, std::string_view value) {
       out += fmt::format("\"{}\":", name);
-      append_json_string(out, value);
+      json::append_string(out, value);
       out += ',';
     };
     out += out.back() == '}' ? ",{" : "{";
@@ -54,9 +56,11 @@ std::string status_json(const Connectors& connectors) {
     text("to", connector->to());
     text("state", status.state);
     text("reason", status.reason);
-    out += fmt::format("\"since_ms\":{},\"records\":{},\"lag\":{},\"misfits\":{},\"dead_letters\":{},\"missing\":{}}}",
-                       status.since.value(), report.records.value(), report.lag.value(), report.misfits.value(),
-                       report.dead_letters.value(), report.missing.value());
+    out += fmt::format(
+        "\"since_ms\":{},\"records\":{},\"lag\":{},\"misfits\":{},\"dead_letters\":{},\"missing\":{},\"retained_wal_"
+        "bytes\":{}}}",
+        status.since.value(), report.records.value(), report.lag.value(), report.misfits.value(),
+        report.dead_letters.value(), report.missing.value(), report.retained_wal.value());
   }
   return out + "]}\n";
 }

@@ -1,11 +1,11 @@
 #include "connect/worker/trial.h"
 
 #include <algorithm>
-#include <fstream>
 #include <set>
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/sink/sink.h"
 #include "connect/worker/connectors.h"
@@ -33,8 +33,7 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
   auto places = places_of(log, config.topics);
   if (!places) return say(config.name, places.error());
   if (!config.webhook.empty()) {
-    if (!config.headers_file.empty() && !std::ifstream(config.headers_file))
-      return say(config.name, {Code::invalid, fmt::format("headers_file {} cannot be read", config.headers_file)});
+    if (const auto lines = read_header_lines(config.headers_file); !lines) return say(config.name, lines.error());
     std::printf("%s: the topics exist; nothing was sent to the webhook\n", config.name.c_str());
     return 0;
   }
@@ -69,13 +68,18 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
 
 int try_source(const SourceConfig& config) {
   if (config.changes) {
-    PostgresChanges log({config.database.url, config.database.password_file}, config.name, config.table, config.key);
+    Gauge retained_wal;
+    PostgresChanges log(changes_settings(config), retained_wal);
     if (const auto status = log.check(); !status) return say(config.name, status.error());
   }
   const auto table = make_table(config);
   std::set<std::string, std::less<>> keys;
   const Instant begin = io::boottime_now();
-  const auto status = table->read([&](std::string_view key, std::string_view) -> Status {
+  const auto status = table->read([&](const TableRow& row) -> Status {
+    if (!row.key)
+      return Error{Code::invalid, fmt::format("a row of {} has no value in a column of its key", config.table)};
+    const std::string_view key = *row.key;
+    if (!row.problem.empty()) return Error{Code::invalid, fmt::format("key {}: {}", key, row.problem)};
     if (!keys.emplace(key).second)
       return Error{Code::invalid,
                    fmt::format("two rows have the key \"{}\": key = \"...\" has to name columns that are "

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <cstdio>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -75,12 +76,19 @@ class TrialStore : public TableStore {
   const TableRules& rules() const override { return store_.rules(); }
   Status connect() override { return store_.connect(); }
   void disconnect() override { store_.disconnect(); }
-  Result<std::map<Place, std::int64_t>> offsets() override { return store_.offsets(); }
+  Result<std::map<Place, Stored>> offsets() override {
+    auto all = store_.offsets();
+    // Without it, records that are stored already are tried too.
+    if (all)
+      for (auto& entry : *all) entry.second.last_record.clear();
+    return all;
+  }
   Status begin_at(const Place& place, std::int64_t offset) override { return store_.begin_at(place, offset); }
-  Result<std::vector<Column>> columns(const std::string& table) override {
-    auto columns = store_.columns(table);
-    if (columns) std::printf("  table %s: %zu columns\n", table.c_str(), columns->size());
-    return columns;
+  Result<Description> describe(const std::string& table) override {
+    auto description = store_.describe(table);
+    if (description && described_.insert(table).second)
+      std::printf("  table %s: %zu columns\n", table.c_str(), description->columns.size());
+    return description;
   }
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override {
     std::vector<std::string> names;
@@ -111,6 +119,7 @@ class TrialStore : public TableStore {
   }
 
   TableStore& store_;
+  std::set<std::string> described_;
   int shown_ = 0;
 };
 

@@ -1,30 +1,35 @@
 #!/usr/bin/env python3
 """edgelog-connect beside Apache Kafka's Connect with a JDBC sink: same broker, topic and PostgreSQL, in turn.
 
-  ./run bench connect                     appends and upserts, 5 rounds of 200,000 records
+  ./run bench connect                     appends and upserts, 3 rounds of 300,000 records
   ./run bench connect --rounds 1 --records 50000
 
-Kafka Connect is tuned: 5,000 records a poll and rewritten batches. Times run from the first row, or the first change of a row,
+One Kafka Connect process runs all rounds, and is warmed until they stop improving.
+It is tuned: 5,000 records a poll and rewritten batches. Times run from the first row, or the first change of a row,
 to the last, so that no start is measured. Memory is the peak resident size of the worker. Needs a JRE and Maven."""
 import argparse
 import itertools
-import statistics
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'bench'))
 from procs import Process, Trouble, has_librdkafka, json_line, programs, raise_when_stopped, say
 
 if not has_librdkafka():
     sys.exit('install python3-confluent-kafka')
 
+import psycopg2
 from databases import Postgres
 from house import generated
 from kafka_connect import COLUMNS, KafkaConnect, Unavailable, jars
+from rounds import Figure, warm_up
 from world import World, free_port
 
+GOALS = {'appended': 2, 'latest': 3}  # times Kafka Connect
 NUMBERS = itertools.count()  # each run is a consumer group of its own
 
 
@@ -40,49 +45,74 @@ def peak_mb(process: Process) -> float:
     return next(int(line.split()[1]) for line in lines if line.startswith('VmHWM:')) / 1024
 
 
-def timed(postgres: Postgres, process: Process, topic: str, latest: bool, total: int) -> float:
+def timed(postgres: Postgres, process: Process, topic: str, total: int) -> float:
     """Records per second between the first sight of rows and the last record."""
-    done = f'SELECT coalesce(max(n) + 1, 0)::bigint FROM {topic}' if latest else f'SELECT count(*) FROM {topic}'
+    progress = f'SELECT coalesce(max(n) + 1, 0) FROM {topic}'
+    # Reading a growing table again and again would take the processor from the sink.
+    last_pages = f" WHERE ctid >= (SELECT format('(%s,0)', greatest(pg_relation_size('{topic}') / 8192 - 70, 0))::tid)"
     first: tuple[float, int] | None = None
     begin = time.monotonic()
-    while time.monotonic() < begin + 300:
-        process.must_run()
-        count, now = int(postgres.value(done)), time.monotonic()
-        if count and first is None:
-            first = (now, count)
-        if count >= total and first:
-            return (total - first[1]) / max(now - first[0], 0.001)
-        if first is None and now > begin + 60:
-            break
-        time.sleep(0.05)
+    with closing(psycopg2.connect(postgres.url)) as connection, connection.cursor() as cursor:
+        connection.autocommit = True
+        while (now := time.monotonic()) < begin + 300:
+            process.must_run()
+            cursor.execute(progress + last_pages * bool(first and topic == 'appended'))
+            count = int(cursor.fetchone()[0])
+            if count >= total:
+                if first is None:
+                    raise Trouble(f'{process.name} was done at first sight: raise --records')
+                return (total - first[1]) / (now - first[0])
+            if count and first is None:
+                first = (now, count)
+            time.sleep(0.015)
     raise Trouble(f'{process.name} did not write {total} records:\n{process.tail()}')
 
 
-def one(world: World, postgres: Postgres, who: str, latest: bool, total: int) -> tuple[float, float]:
-    topic, key = ('latest', 'PRIMARY KEY') if latest else ('appended', '')
-    postgres.sql(f'DROP TABLE IF EXISTS {topic}; CREATE TABLE {topic} (key text {key}, {COLUMNS}); CHECKPOINT')
-    if who == 'edgelog':
-        worker = world.worker(f'[sink.bench-{next(NUMBERS)}]\ntopics = ["{topic}"]\ndatabase = "{postgres.url}"\n'
-                              f'rows = "{"latest" if latest else "all"}"\n')
-        process = worker.start().process
-    else:
+def one(world: World, postgres: Postgres, peer: KafkaConnect | None, topic: str, total: int) -> tuple[float, float]:
+    """Rate and memory of the peer, or without one of edgelog-connect."""
+    latest, name = topic == 'latest', f'bench-{next(NUMBERS)}'
+    postgres.sql(f'DROP TABLE IF EXISTS {topic}; CREATE TABLE {topic} (key text {"PRIMARY KEY" * latest}, {COLUMNS}); CHECKPOINT')
+    if peer:
         # Its driver speaks TCP only.
-        url = f'jdbc:postgresql://127.0.0.1:{postgres.settings["port"]}/postgres?user=edgelog'
-        peer = KafkaConnect(world.data / f'kafka-connect-{next(NUMBERS)}', world.brokers, topic, url, latest)
-        process = peer.process.start()
-    try:
-        rate = timed(postgres, process, topic, latest, total)
-        return rate, peak_mb(process)
-    finally:
+        peer.add(name, topic, f'jdbc:postgresql://127.0.0.1:{postgres.settings["port"]}/postgres?user=edgelog', latest)
+        process = peer.process
+    else:
+        process = world.worker(f'[sink.{name}]\ntopics = ["{topic}"]\ndatabase = "{postgres.url}"\n'
+                               f'rows = "{"latest" if latest else "all"}"\n').start().process
+    rate, memory = timed(postgres, process, topic, total), peak_mb(process)
+    if peer:
+        peer.request('DELETE', name)
+    else:
         process.stop()
+    if int(postgres.value(f'SELECT count(*) FROM {topic}')) != (1000 if latest else total):
+        raise Trouble(f'{process.name} wrote a wrong number of rows')
+    say(f'  {topic} {"kafka-connect" if peer else "edgelog"}: {rate:,.0f} records/s, {memory:.0f} MB')
+    return rate, memory
+
+
+def compare(world: World, postgres: Postgres, peer: KafkaConnect, topic: str, args: argparse.Namespace) -> dict[str, object]:
+    world.create(topic)
+    world.produce(topic, records(args.records, topic == 'latest'))
+    warm = warm_up(lambda: one(world, postgres, peer, topic, args.records)[0])
+    results: dict[str, list[tuple[float, float]]] = {'edgelog': [], 'kafka-connect': []}
+    for turn in range(args.rounds):
+        for who in sorted(results, reverse=bool(turn % 2)):
+            results[who].append(one(world, postgres, None if who == 'edgelog' else peer, topic, args.records))
+    rates = {who: Figure([rate for rate, _ in runs]) for who, runs in results.items()}
+    ratio = Figure([ours[0] / theirs[0] for ours, theirs in zip(*results.values(), strict=True)])
+    say(f'{topic}: {rates["edgelog"]:,.0f} records/s against {rates["kafka-connect"]:,.0f}: {ratio:.2f} times; '
+        f'goal {GOALS[topic]}: {"met" if ratio.median >= GOALS[topic] else "MISSED"}')
+    return {**{who: {'records_per_s': round(rates[who].median), 'peak_mb': round(max(memory for _, memory in runs))}
+               for who, runs in results.items()},
+            'ratio': round(ratio.median, 2), 'ratios': [round(value, 2) for value in ratio.values], 'warm_rounds': len(warm)}
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog='./run bench connect', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
-    parser.add_argument('--rounds', type=int, default=5)
-    parser.add_argument('--records', type=int, default=200_000)
+    parser.add_argument('--rounds', type=int, default=3)
+    parser.add_argument('--records', type=int, default=300_000)
     parser.add_argument('--only', choices=['appended', 'latest'], help='one kind of table')
     args = parser.parse_args()
     raise_when_stopped()
@@ -92,20 +122,13 @@ def main() -> int:
         figures: dict[str, object] = {}
         port = free_port()
         with Postgres({'listen_addresses': '127.0.0.1', 'port': str(port)}) as postgres, World(str(where)) as world:
-            for topic in [args.only] if args.only else ['appended', 'latest']:
-                latest = topic == 'latest'
-                world.create(topic)
-                world.produce(topic, records(args.records, latest))
-                results: dict[str, list[tuple[float, float]]] = {'edgelog': [], 'kafka-connect': []}
-                for turn in range(args.rounds):
-                    for who in sorted(results, reverse=bool(turn % 2)):
-                        results[who].append(one(world, postgres, who, latest, args.records))
-                        say(f'  {topic} {who}: {results[who][-1][0]:,.0f} records/s, {results[who][-1][1]:.0f} MB')
-                ratios = [ours[0] / theirs[0] for ours, theirs in zip(*results.values(), strict=True)]
-                figures[topic] = {
-                    **{who: {'records_per_s': round(statistics.median(rate for rate, _ in runs)),
-                             'peak_mb': round(max(memory for _, memory in runs))} for who, runs in results.items()},
-                    'ratio': round(statistics.median(ratios), 2), 'ratios': [round(ratio, 2) for ratio in ratios]}
+            peer = KafkaConnect(world.data / 'kafka-connect', world.brokers)
+            try:
+                peer.start()
+                for topic in [args.only] if args.only else GOALS:
+                    figures[topic] = compare(world, postgres, peer, topic, args)
+            finally:
+                peer.process.stop()
         json_line(figures)
         return 0
     except (Trouble, Unavailable) as why:

@@ -55,6 +55,7 @@ class Postgres:
 
     def __init__(self, settings: dict[str, str] | None = None) -> None:
         self.programs = find_postgres()
+        self.psql = shutil.which('psql', path=self.programs) or 'psql'  # Debian's in PATH is a slow wrapper
         # Short, since a socket's path may have 107 bytes.
         self.directory = Path(tempfile.mkdtemp(prefix='edgelog-pg-'))
         os.chmod(self.directory, 0o755)
@@ -83,12 +84,12 @@ class Postgres:
         return self
 
     def answers(self) -> bool:
-        return subprocess.run(['psql', '-XAtq', self.url, '-c', 'SELECT 1'], stdout=subprocess.DEVNULL,
+        return subprocess.run([self.psql, '-XAtq', self.url, '-c', 'SELECT 1'], stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL, check=False).returncode == 0
 
     def sql(self, text: str) -> list[list[str]]:
         """Rows of one or more statements, as text."""
-        done = subprocess.run(['psql', '-XAtq', '-F', '\x1f', '-v', 'ON_ERROR_STOP=1', self.url], input=text,
+        done = subprocess.run([self.psql, '-XAtq', '-F', '\x1f', '-v', 'ON_ERROR_STOP=1', self.url], input=text,
                               capture_output=True, text=True, check=False)
         if done.returncode:
             raise Trouble(f'psql: {done.stderr.strip()}')

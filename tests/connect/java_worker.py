@@ -31,9 +31,11 @@ def the_java_worker_runs_on_our_log(world: World, postgres: Postgres) -> None:
         world.wait(lambda: get(f'{admin}/connectors')[0] == 200, 'its REST interface answers', 120)
         postgres.sql(f'CREATE TABLE climate (key text, {COLUMNS})')
         world.create('climate')
+        world.produce('climate', [(None, None)], headers={'edgelog.fence': '1'})
         world.produce('climate', [('a', {'n': n, 'name': 'Küche'}) for n in range(100)])
         config = {'connector.class': 'JdbcSink', 'topics': 'climate', 'tasks.max': '1',
                   'url': f'jdbc:postgresql://127.0.0.1:{postgres.settings["port"]}/postgres?user=edgelog'}
+        config |= json.loads('{' + (ROOT / 'docs/kafka-connect.md').read_text().split('```')[3] + '}')  # drops fences
         request = urllib.request.Request(f'{admin}/connectors/climate/config', json.dumps(config).encode(),
                                          {'Content-Type': 'application/json'}, method='PUT')
         with urllib.request.urlopen(request, timeout=60) as reply:

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import urllib.request
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -57,28 +58,31 @@ def jars() -> str:
 
 
 class KafkaConnect:
-    """One worker with one sink, tuned: 5,000 records a poll instead of 500, and rewritten batches."""
+    """One worker whose sinks come and go, tuned: 5,000 records a poll instead of 500, and rewritten batches."""
 
-    def __init__(self, data: Path, brokers: str, topic: str, url: str, latest: bool) -> None:
+    def __init__(self, data: Path, brokers: str) -> None:
         data.mkdir(parents=True)
         self.admin = f'http://127.0.0.1:{free_port()}'
         worker = {'bootstrap.servers': brokers, 'listeners': self.admin, 'offset.storage.file.filename': data / 'offsets',
                   'key.converter': 'org.apache.kafka.connect.storage.StringConverter',
                   'value.converter': 'org.apache.kafka.connect.json.JsonConverter', 'value.converter.schemas.enable': 'false',
-                  'connector.client.config.override.policy': 'All', 'offset.flush.interval.ms': 10000}
-        sink = {'name': data.name, 'connector.class': 'JdbcSink', 'tasks.max': 1, 'topics': topic, 'latest': str(latest).lower(),
-                'url': url + '&reWriteBatchedInserts=true', 'consumer.override.auto.offset.reset': 'earliest',
-                'consumer.override.max.poll.records': 5000, 'consumer.override.max.partition.fetch.bytes': 4 << 20}
-        for name, values in (('worker', worker), ('sink', sink)):
-            (data / f'{name}.properties').write_text(''.join(f'{key}={value}\n' for key, value in values.items()))
+                  'connector.client.config.override.policy': 'All', 'offset.flush.interval.ms': 10000,
+                  'plugin.discovery': 'only_scan'}
+        (data / 'worker.properties').write_text(''.join(f'{key}={value}\n' for key, value in worker.items()))
         self.process = Process('kafka-connect', [
             'java', '-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', jars(),
-            'org.apache.kafka.connect.cli.ConnectStandalone', data / 'worker.properties', data / 'sink.properties'], data / 'log')
+            'org.apache.kafka.connect.cli.ConnectStandalone', data / 'worker.properties'], data / 'log')
 
     def start(self) -> None:
         self.process.start()
-        wait_until(lambda: 'RUNNING' in self.status(), 'Kafka Connect runs', 120, [self.process])
+        wait_until(lambda: get(f'{self.admin}/connectors')[0] == 200, 'Kafka Connect runs', 300, [self.process])
 
-    def status(self) -> str:
-        code, text = get(f'{self.admin}/connectors?expand=status')
-        return json.dumps(json.loads(text)) if code == 200 else ''
+    def add(self, name: str, topic: str, url: str, latest: bool) -> None:
+        sink = {'connector.class': 'JdbcSink', 'tasks.max': 1, 'topics': topic, 'latest': str(latest).lower(),
+                'url': url + '&reWriteBatchedInserts=true', 'consumer.override.auto.offset.reset': 'earliest',
+                'consumer.override.max.poll.records': 5000, 'consumer.override.max.partition.fetch.bytes': 4 << 20}
+        self.request('PUT', f'{name}/config', json.dumps(sink).encode())
+
+    def request(self, method: str, path: str, body: bytes | None = None) -> None:
+        urllib.request.urlopen(urllib.request.Request(f'{self.admin}/connectors/{path}', body,
+                                                      {'Content-Type': 'application/json'}, method=method), timeout=120).close()

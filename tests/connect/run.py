@@ -6,6 +6,7 @@
   tests/connect/run.py --bin build/quick/bin two_workers_share_the_partitions
 """
 import argparse
+import importlib.util
 import multiprocessing
 import os
 import sys
@@ -17,21 +18,25 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
 from procs import has_librdkafka, raise_when_stopped, say
 
-if not has_librdkafka():
-    say('SKIPPED: no python3-confluent-kafka')
+if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
+    say('SKIPPED: no python3-confluent-kafka or python3-psycopg2')
     sys.exit(77)
 
 import changes
 import house
 import java_worker
 import kills
+import lifecycle
+import sink_tables
 import sinks
+import source_tables
 import sources
 import webhooks
 from databases import Postgres, find_postgres
 from world import World, free_port
 
-SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *kills.ALL]
+SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
+             *kills.ALL]
 LONG = [*java_worker.ALL]  # only when named, or with --full
 
 

@@ -1,7 +1,9 @@
 """A topic to a URL: a server of ours answers as real ones do."""
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from email.utils import formatdate
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from databases import Postgres
@@ -10,10 +12,13 @@ from world import World
 
 
 class Hook(ThreadingHTTPServer):
-    """Answers with the next of `answers`, then 204; keeps what it accepted and what it was asked."""
+    """Answers with the next of `answers`, then 204; keeps what it accepted and what it was asked.
 
-    def __init__(self, answers: list[int]) -> None:
+    A text is sent as the head of the answer; an empty one lets the request time out."""
+
+    def __init__(self, answers: list[int | str]) -> None:
         self.answers, self.accepted, self.seen = answers, [], []
+        self.requests = []
         super().__init__(('127.0.0.1', 0), Answer)
 
 
@@ -25,6 +30,10 @@ class Answer(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers['Content-Length'])).decode()
         status = self.server.answers.pop(0) if self.server.answers else 204
         self.server.seen.append((self.headers['Idempotency-Key'], status))
+        self.server.requests.append((self.path, self.headers.get_all('Content-Type')))
+        if isinstance(status, str):
+            self.wfile.write(f'HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n'.encode() if status else b'')
+            return
         if status < 300:
             self.server.accepted.append((body, dict(self.headers)))
         self.send_response(status)
@@ -36,7 +45,7 @@ class Answer(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def hook(answers: list[int]) -> Iterator[Hook]:
+def hook(answers: list[int | str]) -> Iterator[Hook]:
     with Hook(answers) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server
@@ -69,4 +78,28 @@ def a_webhook_gets_every_record_in_order(world: World, _: Postgres) -> None:
         assert 'alarms' in shown and 'geheim' not in shown and 'hidden-path' not in shown
 
 
-ALL = [a_webhook_gets_every_record_in_order]
+def unusual_answers_lose_no_record(world: World, _: Postgres) -> None:
+    world.create('alarms')
+    world.produce('alarms', [('a', {'n': n}) for n in range(5)])
+    headers = world.data / 'headers'
+    headers.write_text('Bearer geheim\n')
+    later = f'429 Wait\r\nRetry-After: {formatdate(time.time() + 3600, usegmt=True)}'
+    with hook(['', 409, 204, 415, 204, '102 Processing\r\n\r\nHTTP/1.1 200 OK', '200 ' + 'x' * 100_000, later]) as server:
+        worker = world.worker(f'[sink.alarms]\ntopics = ["alarms"]\nheaders_file = "{headers}"\ntimeout = "4s"\n'
+                              f'url = "http://127.0.0.1:{server.server_port}?token=geheim&q=a+b,c"\n')
+        code, said = worker.check()
+        assert code == 2 and 'headers:1' in said and 'geheim' not in said, (code, said)
+        headers.write_text('content-type: text/plain\r\n')
+        worker.start()
+        world.wait(lambda: 'retrying in 600 s' in worker.process.log.read_text(), 'Retry-After is followed')
+        assert ''.join(key[-1] for key, _ in server.seen) == '00011234' and not world.dead_letters('alarms')
+        assert server.requests[0] == ('/?token=geheim&q=a+b,c', ['text/plain']), server.requests
+        assert 'geheim' not in get(worker.admin + '/status')[1]
+    with hook([204, '']) as server:
+        worker = world.worker('[sink.slow]\ntopics = ["alarms"]\ntimeout = "100s"\n'
+                              f'url = "http://127.0.0.1:{server.server_port}"\n').start()
+        world.expect(lambda: (len(server.seen), worker.state('slow')), (2, 'running'))
+        assert worker.process.stop(patience=30) == 0 and len(server.seen) == 2
+
+
+ALL = [a_webhook_gets_every_record_in_order, unusual_answers_lose_no_record]

@@ -12,11 +12,16 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
 from procs import Process, Trouble, get, metrics, ready, wait_until
 
+RESERVED: list[socket.socket] = []
+
 
 def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(('127.0.0.1', 0))
-        return int(probe.getsockname()[1])
+    """Stays bound, so that the kernel gives it to nobody else. A server with SO_REUSEADDR can still listen on it."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(('127.0.0.1', 0))
+    RESERVED.append(holder)
+    return int(holder.getsockname()[1])
 
 
 class Worker:
@@ -41,12 +46,15 @@ class Worker:
     def state(self, name: str) -> str:
         return str(self.connectors().get(name, {}).get('state', ''))
 
+    def reason(self, name: str) -> str:
+        return str(self.connectors().get(name, {}).get('reason', ''))
+
     def metric(self, what: str, name: str) -> float:
         return metrics(self.admin).get(f'edgelog_connect_{what}{{connector="{name}"}}', 0)
 
-    def check(self) -> tuple[int, str]:
-        """--check-config: exit code and what it says."""
-        done = subprocess.run([*self.process.command, '--check-config'], stdout=subprocess.PIPE,
+    def check(self, flag: str = '--check-config') -> tuple[int, str]:
+        """Runs a command: exit code and what it says."""
+        done = subprocess.run([*self.process.command, flag], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
         return done.returncode, done.stdout
 
@@ -61,7 +69,7 @@ class World:
                                          self.brokers, '--admin', f'127.0.0.1:{self.admin}',
                                          '--group-session-timeout-min', '1s'], self.data / 'broker.log')
         self.workers: list[Worker] = []
-        self._producer = None
+        self._producer = self._consumer = None
 
     def start_broker(self) -> None:
         self.broker.start()
@@ -77,13 +85,14 @@ class World:
         admin = AdminClient({'bootstrap.servers': self.brokers})
         admin.create_topics([NewTopic(topic, partitions, 1, config=config)])[topic].result(30)
 
-    def produce(self, topic: str, records: Iterable[tuple[str | bytes | None, object]], partition: int = -1) -> int:
+    def produce(self, topic: str, records: Iterable[tuple[str | bytes | None, object]], partition: int = -1,
+                headers: dict[str, str] | None = None) -> int:
         """Keys and values; what is neither text nor bytes becomes JSON. Returns when all are durable."""
         from confluent_kafka import Producer
         if self._producer is None:
             self._producer = Producer({'bootstrap.servers': self.brokers, 'enable.idempotence': True, 'linger.ms': 20,
                                        'queue.buffering.max.messages': 1_000_000, 'message.timeout.ms': 120_000,
-                                       'message.max.bytes': 10_000_000})
+                                       'message.max.bytes': 10_000_000, 'log_level': 2})
         count, failed = 0, []
 
         def delivered(error: object, _: object) -> None:
@@ -93,7 +102,7 @@ class World:
             value = event if event is None or isinstance(event, str | bytes) else json.dumps(event, ensure_ascii=False)
             while True:
                 try:
-                    self._producer.produce(topic, value, key, partition, on_delivery=delivered)
+                    self._producer.produce(topic, value, key, partition, on_delivery=delivered, headers=headers or {})
                     break
                 except BufferError:
                     self._producer.poll(0.1)
@@ -103,33 +112,43 @@ class World:
             raise Trouble(f'not produced: {failed[:3]}')
         return count
 
+    def forget_producer(self) -> None:
+        self._producer = None
+
     def read(self, topic: str) -> list[tuple[str | None, bytes | None, dict[str, str]]]:
         """Every record of a topic: key, value, headers. Partition by partition."""
-        from confluent_kafka import Consumer, TopicPartition
-        consumer = Consumer({'bootstrap.servers': self.brokers, 'group.id': 'test-reader', 'enable.auto.commit': False,
-                             'auto.offset.reset': 'earliest'})
+        from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+        if self._consumer is None:
+            self._consumer = Consumer({'bootstrap.servers': self.brokers, 'group.id': 'test-reader', 'enable.auto.commit': False,
+                                       'enable.partition.eof': True, 'fetch.wait.max.ms': 10, 'log_level': 2})
         records = []
-        found = consumer.list_topics(topic, 10).topics[topic]
-        for partition in found.partitions:
-            end = consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[1]
-            consumer.assign([TopicPartition(topic, partition, 0)])
-            while consumer.position([TopicPartition(topic, partition)])[0].offset < end:
-                message = consumer.poll(10)
-                if message is None:
-                    if consumer.get_watermark_offsets(TopicPartition(topic, partition), 10)[0] == end:
-                        break
-                    raise Trouble(f'{topic}-{partition} cannot be read to its end, {end}')
-                if message.error():
-                    raise Trouble(str(message.error()))
+        for partition in self._consumer.list_topics(topic, 30).topics[topic].partitions:
+            self._consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING)])
+            while (message := self._consumer.poll(30)) is not None and not message.error():
                 key = message.key()
                 records.append((None if key is None else key.decode(errors='replace'), message.value(),
-                                {name: (value or b'').decode(errors='replace')
-                                 for name, value in message.headers() or []}))
-        consumer.close()
+                                {name: (value or b'').decode(errors='replace') for name, value in message.headers() or []}))
+            self._consumer.unassign()
+            if message is None or message.error().code() != KafkaError._PARTITION_EOF:
+                raise Trouble(f'{topic}-{partition} cannot be read to its end')
         return records
 
+    def dead_letters(self, connector: str) -> list[tuple[str | None, str]]:
+        """Keys and reasons."""
+        return [(key, headers['__connect.errors.exception.message'])
+                for key, _, headers in self.read('edgelog.connect.dead-letters')
+                if headers['__connect.errors.connector.name'] == connector]
+
     def wait(self, true_when: Callable[[], bool], what: str, seconds: float = 60) -> None:
-        wait_until(true_when, what, seconds, [worker.process for worker in self.workers if worker.process.running()])
+        # Most conditions start a program or read a topic, so they are asked only five times a second.
+        wait_until(lambda: true_when() or time.sleep(0.2), what, seconds,
+                   [worker.process for worker in self.workers if worker.process.running()])
+
+    def expect(self, read: Callable[[], object], wanted: object) -> None:
+        try:
+            self.wait(lambda: read() == wanted, f'expected {wanted!r:.1500}')
+        except Trouble as why:
+            raise Trouble(f'got {read()!r:.1500}; {why}') from None
 
     def __enter__(self) -> 'World':
         self.start_broker()
@@ -138,6 +157,9 @@ class World:
     def __exit__(self, kind: object, *_: object) -> None:
         for worker in self.workers:
             worker.process.stop()
+        if self._consumer is not None:
+            self._consumer.close()
+        self.forget_producer()
         self.broker.stop()
         if kind is None:
             shutil.rmtree(self.data, ignore_errors=True)

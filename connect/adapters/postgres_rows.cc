@@ -1,0 +1,176 @@
+#include "connect/adapters/postgres_rows.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "connect/adapters/postgres_arrays.h"
+
+namespace edgelog::connect {
+namespace {
+
+constexpr std::size_t copy_chunk = 256 << 10;
+
+// COPY's text format: https://www.postgresql.org/docs/current/sql-copy.html
+void append_copied(std::string& to, const Cell& cell) {
+  if (cell.data == nullptr) {
+    to += "\\N";
+    return;
+  }
+  const char* begin = cell.data;
+  const char* const end = cell.data + cell.size;
+  for (const char* at = begin; at != end; ++at) {
+    const char c = *at;
+    if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
+    to.append(begin, at);
+    to += '\\';
+    to += c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : '\\';
+    begin = at + 1;
+  }
+  to.append(begin, end);
+}
+
+Outcome outcome_of(const Postgres& database, const PostgresResult& result) {
+  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database.judge(result.get());
+}
+
+std::string column_list(const Postgres& database, const Write& write, const Sheet& sheet) {
+  std::vector<std::string> names;
+  for (const std::size_t column : sheet.columns) names.push_back(database.quoted(write.columns[column].name));
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+// SQL that turns `text` into a value for the column. Assigning it checks the length and the domain.
+std::string converted(const Column& column, const std::string& text) {
+  if (column.type != Type::structured) return fmt::format("{}::{}", text, column.declared);
+  return fmt::format(R"((SELECT v FROM json_to_record(('{{"v":' || {} || '}}')::json) AS r(v {})))", text,
+                     column.declared);
+}
+
+Outcome copy_rows(Postgres& database, const Write& write) {
+  {
+    const PostgresResult result(
+        PQexec(database.get(), fmt::format("COPY {} ({}) FROM STDIN", database.quoted_table(write.table),
+                                           column_list(database, write, write.sheet))
+                                   .c_str()));
+    if (PQresultStatus(result.get()) != PGRES_COPY_IN) return database.judge(result.get());
+  }
+  std::string buffer;
+  const auto send = [&] {
+    const bool sent = PQputCopyData(database.get(), buffer.data(), static_cast<int>(buffer.size())) == 1;
+    buffer.clear();
+    return sent;
+  };
+  bool sent = true;
+  const std::size_t width = write.sheet.columns.size();
+  for (std::size_t i = 0; i < write.sheet.rows.size() && sent; ++i) {
+    const Cell* cells = write.sheet.row(i);
+    for (std::size_t column = 0; column < width; ++column) {
+      if (column > 0) buffer += '\t';
+      append_copied(buffer, cells[column]);
+    }
+    buffer += '\n';
+    if (buffer.size() >= copy_chunk) sent = send();
+  }
+  sent = sent && send() && PQputCopyEnd(database.get(), nullptr) == 1;
+  Outcome outcome;
+  if (!sent) outcome = {Verdict::failed, "database: " + database.message(nullptr)};
+  while (PostgresResult result{PQgetResult(database.get())}) {
+    if (PQresultStatus(result.get()) == PGRES_COPY_IN) break;  // the connection is gone
+    if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) outcome = database.judge(result.get());
+  }
+  return outcome;
+}
+
+// One INSERT from an array per column. With a `key`, each key may occur once: ON CONFLICT cannot change a row twice.
+Outcome insert_arrays(Postgres& database, const Write& write, const Sheet& sheet, const std::string& key) {
+  std::vector<std::string> values, arrays, aliases, updates;
+  ArrayParameters parameters;
+  for (std::size_t i = 0; i < sheet.columns.size(); ++i) {
+    const Column& column = write.columns[sheet.columns[i]];
+    const bool doubles = column.type == Type::float64;
+    aliases.push_back(fmt::format("c{}", i));
+    values.push_back(converted(column, aliases.back()));
+    arrays.push_back(fmt::format("${}::{}[]", i + 1, doubles ? "float8" : "text"));
+    if (column.name != key) updates.push_back(fmt::format("{0} = EXCLUDED.{0}", database.quoted(column.name)));
+    doubles ? parameters.add_doubles(sheet, i) : parameters.add_texts(sheet, i);
+  }
+  // The alias allows a table called "excluded".
+  std::string sql = fmt::format("INSERT INTO {} AS target ({}) SELECT {} FROM unnest({}) AS u({})",
+                                database.quoted_table(write.table), column_list(database, write, sheet),
+                                fmt::join(values, ", "), fmt::join(arrays, ", "), fmt::join(aliases, ", "));
+  if (!key.empty())
+    sql += fmt::format(" ON CONFLICT ({}) DO {}{}", database.quoted(key), updates.empty() ? "NOTHING" : "UPDATE SET ",
+                       fmt::join(updates, ", "));
+  return outcome_of(database, parameters.run(database.get(), sql));
+}
+
+// VALUES is the only form that can say DEFAULT for one row and not for the next.
+Outcome insert_values(Postgres& database, const Write& write, std::size_t begin, std::size_t end) {
+  const Sheet& sheet = write.sheet;
+  std::string sql = fmt::format("INSERT INTO {} ({}) VALUES ", database.quoted_table(write.table),
+                                column_list(database, write, sheet));
+  std::vector<const char*> values;
+  std::vector<int> sizes;
+  for (std::size_t row = begin; row < end; ++row) {
+    sql += row == begin ? "(" : ",(";
+    for (std::size_t i = 0; i < sheet.columns.size(); ++i) {
+      const Cell& cell = sheet.row(row)[i];
+      if (cell.data == nullptr) {
+        sql += cell.omitted() ? "DEFAULT," : "NULL,";
+        continue;
+      }
+      values.push_back(cell.data);
+      sizes.push_back(static_cast<int>(cell.size));
+      sql += converted(write.columns[sheet.columns[i]], fmt::format("${}::text", values.size())) + ",";
+    }
+    sql.back() = ')';
+  }
+  const std::vector<int> binary(values.size(), 1);
+  return outcome_of(database, PostgresResult(PQexecParams(database.get(), sql.c_str(), static_cast<int>(values.size()),
+                                                          nullptr, values.data(), sizes.data(), binary.data(), 0)));
+}
+
+}  // namespace
+
+Outcome append_rows(Postgres& database, const Write& write) {
+  constexpr std::size_t cells_per_statement = 4'000;
+  const Sheet& sheet = write.sheet;
+  if (sheet.columns.empty()) {
+    const std::string sql = fmt::format("INSERT INTO {} SELECT FROM generate_series(1, {})",
+                                        database.quoted_table(write.table), sheet.rows.size());
+    return outcome_of(database, PostgresResult(PQexec(database.get(), sql.c_str())));
+  }
+  if (!sheet.uneven) {
+    const bool structured = std::any_of(sheet.columns.begin(), sheet.columns.end(),
+                                        [&](std::size_t i) { return write.columns[i].type == Type::structured; });
+    return structured ? insert_arrays(database, write, sheet, "") : copy_rows(database, write);
+  }
+  Outcome outcome;
+  const std::size_t step = cells_per_statement / sheet.columns.size();
+  for (std::size_t row = 0; row < sheet.rows.size() && outcome.verdict == Verdict::written; row += step)
+    outcome = insert_values(database, write, row, std::min(row + step, sheet.rows.size()));
+  return outcome;
+}
+
+Outcome upsert_rows(Postgres& database, const Write& write, const std::string& key) {
+  if (!write.sheet.uneven) return insert_arrays(database, write, write.sheet, key);
+  for (const Sheet& part : split(write.sheet))
+    if (auto outcome = insert_arrays(database, write, part, key); outcome.verdict != Verdict::written) return outcome;
+  return {};
+}
+
+Outcome delete_rows(Postgres& database, const Write& write, const std::string& key) {
+  std::string declared = "text";
+  for (const Column& column : write.columns)
+    if (column.name == key) declared = column.declared;
+  ArrayParameters parameters;
+  parameters.add_texts(write.deleted);
+  return outcome_of(
+      database,
+      parameters.run(database.get(), fmt::format("DELETE FROM {} WHERE {} = ANY ($1::text[]::{}[])",
+                                                 database.quoted_table(write.table), database.quoted(key), declared)));
+}
+
+}  // namespace edgelog::connect

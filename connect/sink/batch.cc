@@ -1,0 +1,80 @@
+#include "connect/sink/batch.h"
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace edgelog::connect {
+
+void Batch::read(std::span<const Record* const> records, const std::vector<Column>& table, const TableRules& rules) {
+  std::size_t bytes = 0;
+  for (const Record* record : records) bytes += record->value.value_or("").size();
+  json_.clear(bytes, records.size());
+  envelope_.clear();
+  count_ = 0;
+  deleted_.clear();
+  bad_.clear();
+  if (!latest_) {
+    // A tombstone is a row too: it says when the key was deleted.
+    for (const Record* record : records) add_row(*record, opened(record->key), opened(record->value));
+    return;
+  }
+  std::vector<std::string> kept;
+  for (const Column& column : table)
+    if (column.has_default && !column.generated) kept.push_back(folded(column.name, rules.ignores_case));
+  read_latest(records, kept, rules.ignores_case);
+  std::reverse(rows_.begin(), rows_.begin() + static_cast<std::ptrdiff_t>(count_));
+}
+
+Row* Batch::add_row(const Record& record, Text key, Text value) {
+  if (count_ == rows_.size()) rows_.emplace_back();
+  Row& row = rows_[count_];
+  row.fields.clear();
+  if (const Status status = value ? json_.read(*value, row.fields) : Ok{}; !status) {
+    bad_.emplace_back(&record, status.error().what);
+    return nullptr;
+  }
+  row.key = key;
+  row.at_ms = record.at_ms;
+  row.device_ms = time_in(reader_.header(record, "edgelog.time"));
+  row.device_clock = reader_.header(record, "edgelog.clock");
+  row.from_table = !reader_.header(record, source_header).empty();
+  ++count_;
+  return &row;
+}
+
+// From the newest record to the oldest: what is overwritten in the same batch is not even parsed. But `kept` columns
+// keep their value when a record lacks the field, so an older record counts if it is the last to set one.
+void Batch::read_latest(std::span<const Record* const> records, const std::vector<std::string>& kept,
+                        bool ignores_case) {
+  struct Key {
+    std::uint32_t rows = 0;
+    bool done = false;
+    std::vector<std::string_view> unset;
+  };
+  std::unordered_map<std::string_view, Key> keys(records.size());
+  for (std::size_t i = records.size(); i-- > 0;) {
+    const Text key = opened(records[i]->key);
+    if (!key) {
+      bad_.emplace_back(records[i], "the record has no key, and rows = \"latest\" needs one");
+      continue;
+    }
+    auto& [count, done, unset] = keys[*key];
+    if (done) continue;
+    const Text value = opened(records[i]->value);
+    done = !value;
+    if (done) deleted_.push_back(*key);
+    Row* row = done ? nullptr : add_row(*records[i], key, value);
+    if (row == nullptr) continue;
+    if (count == 0) unset.assign(kept.begin(), kept.end());
+    const std::size_t before = unset.size();
+    for (const Field& field : row->fields)
+      if (!unset.empty()) std::erase(unset, folded(field.name, ignores_case));
+    if (count == 0 || unset.size() < before)
+      row->newer = count++;
+    else
+      --count_;
+    done = unset.empty();
+  }
+}
+
+}  // namespace edgelog::connect

@@ -1,0 +1,193 @@
+#include "connect/sink/table_writer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+
+#include "common/base/log.h"
+#include "connect/core/hash.h"
+
+namespace edgelog::connect {
+namespace {
+
+constexpr std::size_t refusals_in_a_row = 20, probes_max = 32;
+
+}  // namespace
+
+std::string signature_of(const Record& record) {
+  const auto seed = static_cast<std::uint64_t>(record.at_ms);
+  return fmt::format("{}:{:x}", record.offset,
+                     hash_of(record.value.value_or(""), hash_of(record.key.value_or(""), seed)));
+}
+
+TableWriter::TableWriter(const SinkSettings& settings, const LogReader& reader, DeadLetters& dead_letters,
+                         TableStore& store, Report& report, Positions& stored, std::function<bool()> going_on)
+    : settings_(settings),
+      reader_(reader),
+      dead_letters_(dead_letters),
+      store_(store),
+      report_(report),
+      stored_(stored),
+      going_on_(std::move(going_on)),
+      batch_(reader, settings.latest, settings.unwrap) {}
+
+Status TableWriter::write(const std::vector<Record>& records) {
+  Table* last = nullptr;
+  for (const Record& record : records) {
+    const std::string& name = settings_.table.empty() ? reader_.place(record.place).topic : settings_.table;
+    if (last == nullptr || last->name != name) last = &tables_.try_emplace(name, Table{name}).first->second;
+    last->records.push_back(&record);
+  }
+  Status status = Ok{};
+  for (auto& [name, table] : tables_) {
+    const Records all = table.records;
+    for (std::size_t at = 0; at < all.size() && status; at += settings_.batch_records)
+      status = write_part(table, all.subspan(at, std::min(settings_.batch_records, all.size() - at)));
+    table.records.clear();
+    if (!status) table.known = false;
+  }
+  return status;
+}
+
+Status TableWriter::write_part(Table& table, Records records) {
+  for (int changes = 0; going_on_();) {
+    const Outcome outcome = try_write(table, records, false);
+    switch (outcome.verdict) {
+      case Verdict::written: return Ok{};
+      case Verdict::failed: return Error{Code::io, outcome.reason};
+      case Verdict::fenced: return Error{Code::exists, outcome.reason};
+      case Verdict::changed:
+        table.known = false;
+        if (++changes > 5) return Error{Code::io, outcome.reason};
+        continue;
+      case Verdict::rejected:
+        if (records.size() == 1) {
+          TRY(blame(table, records, outcome));
+          continue;  // the record is skipped now, and its offset stored
+        }
+        TRY(write_part(table, records.first(records.size() / 2)));
+        return write_part(table, records.subspan(records.size() / 2));
+    }
+  }
+  return Error{Code::closed, "stopping"};
+}
+
+// A constraint or trigger may refuse every record. Then the table is at fault, and no record is given up.
+Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
+  if (outcome.blame == Blame::record || settings_.blame_records) return refuse(*record.front(), outcome.reason);
+  const Records later =
+      Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
+  if (table.credit == 0 && outcome.blame == Blame::likely_record && later.size() < 2 && table.doubts < 2) {
+    ++table.doubts;
+    return refuse(*record.front(), outcome.reason);
+  }
+  if (table.credit == 0) {
+    const auto accepts = accepts_any(table, later);
+    if (!accepts) return accepts.error();
+    if (!*accepts)
+      return Error{
+          Code::invalid,
+          fmt::format(
+              "{}; table {} accepts none of the waiting records: repair it, or set if_all_refused = \"dead-letter\"",
+              outcome.reason, table.name)};
+    table.credit = later.size();
+  }
+  --table.credit;
+  return refuse(*record.front(), outcome.reason);
+}
+
+// Tries the newest record, then a sample of the others.
+Result<bool> TableWriter::accepts_any(Table& table, Records records) {
+  const std::size_t step = records.size() / probes_max + 1, shift = searches_++ % step;
+  for (std::size_t back = 0; back < records.size(); back += back == 0 ? shift + 1 : step) {
+    const Outcome outcome = try_write(table, records.subspan(records.size() - 1 - back, 1), true);
+    if (outcome.verdict == Verdict::written && !batch_.rows().empty()) return true;
+    if (outcome.verdict == Verdict::changed) return Error{Code::io, outcome.reason};
+  }
+  return false;
+}
+
+Status TableWriter::refuse(const Record& record, const std::string& reason) {
+  const Place& place = reader_.place(record.place);
+  // The database refuses even the transaction without this record.
+  if (dead_.contains({place, record.offset})) return Error{Code::io, reason};
+  TRY(dead_letters_.add(record, place, "TASK_PUT", reason));
+  dead_.insert({place, record.offset});
+  report_.dead_letters.add();
+  LOG(warning, "{}: {}-{} offset {}: {}; the record went to {}", settings_.name, place.topic, place.partition,
+      record.offset, reason, dead_letter_topic);
+  return going_on_() ? Status(Ok{}) : Error{Code::closed, "stopping"};
+}
+
+std::vector<Advance> TableWriter::advances(Records records) const {
+  std::map<std::uint32_t, const Record*> last;
+  for (const Record* record : records) last[record->place] = record;
+  std::vector<Advance> moves;
+  for (const auto& [index, record] : last) {
+    const Place& place = reader_.place(index);
+    moves.push_back({place, stored_.at(place), record->offset + 1, signature_of(*record)});
+  }
+  // In one order, so that two workers cannot wait for each other's rows.
+  std::sort(moves.begin(), moves.end(), [](const auto& a, const auto& b) { return a.place < b.place; });
+  return moves;
+}
+
+Status TableWriter::describe(Table& table) {
+  auto description = store_.describe(table.name);
+  if (!description) return std::move(description).error();
+  if (description->version != table.description.version) table.credit = 0;
+  table.description = std::move(*description);
+  table.known = true;
+  return Ok{};
+}
+
+Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
+  if (const Status status = table.known ? Ok{} : describe(table); !status)
+    return {Verdict::failed, status.error().what};
+  std::vector<const Record*> alive;
+  for (const Record* record : records)
+    if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
+  TableRules rules = store_.rules();
+  if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
+  batch_.read(alive, table.description.columns, rules);
+  sheet = lay_out(batch_.rows(), table.description.columns, rules, settings_.latest);
+  if (sheet.missing.empty() && sheet.refused.empty()) return {};
+  if (sheet.missing.empty() && records.size() > 1) return {Verdict::rejected};
+  // The owner may have altered the table since it was described.
+  const std::string version = table.description.version;
+  Status status = describe(table);
+  const bool same = version == table.description.version;
+  if (status && same && !sheet.missing.empty()) status = store_.add_columns(table.name, sheet.missing);
+  if (!status) return {Verdict::failed, status.error().what};
+  if (!same || !sheet.missing.empty()) return {Verdict::changed, fmt::format("table {} is being altered", table.name)};
+  const Refused& refused = sheet.refused.front();
+  return {Verdict::rejected, refused.reason, refused.misfit ? Blame::likely_record : Blame::record};
+}
+
+Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
+  Sheet sheet;
+  if (auto outcome = lay_out_rows(table, records, sheet); outcome.verdict != Verdict::written) return outcome;
+  const Description& description = table.description;
+  if (probe) return store_.write({table.name, description.columns, description.version, sheet, {}, {}, true});
+  for (const auto& [record, reason] : batch_.bad())
+    if (auto status = refuse(*record, reason); !status) return {Verdict::failed, status.error().what};
+  const auto moves = advances(records);
+  auto outcome = store_.write({table.name, description.columns, description.version, sheet, batch_.deleted(), moves});
+  if (outcome.verdict != Verdict::written) return outcome;
+  const std::size_t dead = dead_.size();
+  for (const Advance& move : moves) {
+    stored_[move.place] = move.after;
+    dead_.erase(dead_.lower_bound({move.place, 0}), dead_.lower_bound({move.place, move.after}));
+  }
+  if (!sheet.rows.empty()) {
+    table.credit = refusals_in_a_row;
+    table.doubts = 0;
+  }
+  report_.records.add(records.size() - std::min(records.size(), dead - dead_.size()));
+  report_.misfits.add(sheet.misfits);
+  return outcome;
+}
+
+}  // namespace edgelog::connect

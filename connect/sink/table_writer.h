@@ -1,0 +1,79 @@
+#pragma once
+// Writes records to their tables, and decides whose fault a refusal is: a bad record becomes a dead letter, a bad table
+// makes the sink wait. One thread.
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "connect/port/report.h"
+#include "connect/port/table_store.h"
+#include "connect/sink/batch.h"
+#include "connect/sink/dead_letters.h"
+
+namespace edgelog::connect {
+
+struct SinkSettings {
+  std::string name;
+  std::vector<std::string> topics;
+  std::string table;    // empty: each topic has a table of its name
+  bool latest = false;  // one row per key, instead of one per record
+  std::size_t batch_records = 10'000;
+  std::size_t batch_bytes = 8 << 20;
+  Duration linger = milliseconds(50);
+  bool unwrap = false;         // Kafka Connect's envelope
+  bool device_time = true;     // in tables that the sink has created
+  bool blame_records = false;  // also when the table refuses all of them
+};
+
+// Stored::last_record.
+std::string signature_of(const Record& record);
+
+class TableWriter {
+ public:
+  // `stored`: the offsets in the database, which it moves. `going_on` is called for each transaction; false stops.
+  TableWriter(const SinkSettings& settings, const LogReader& reader, DeadLetters& dead_letters, TableStore& store,
+              Report& report, Positions& stored, std::function<bool()> going_on);
+
+  // Code::exists: the database has other offsets. Code::invalid: a table refuses every record.
+  Status write(const std::vector<Record>& records);
+
+ private:
+  using Records = std::span<const Record* const>;
+  struct Table {
+    std::string name;
+    Description description = {};
+    bool known = false;
+    std::size_t credit = 0;                   // how many refusals are blamed on records; an accepted row renews it
+    int doubts = 0;                           // records that were blamed without credit since then
+    std::vector<const Record*> records = {};  // of the batch under way
+  };
+
+  // Halves the records until the one that the database refuses is alone.
+  Status write_part(Table& table, Records records);
+  Outcome try_write(Table& table, Records records, bool probe);
+  Outcome lay_out_rows(Table& table, Records records, Sheet& sheet);
+  Status describe(Table& table);
+  Status blame(Table& table, Records record, const Outcome& outcome);
+  Result<bool> accepts_any(Table& table, Records records);
+  Status refuse(const Record& record, const std::string& reason);
+  std::vector<Advance> advances(Records records) const;
+
+  const SinkSettings& settings_;
+  const LogReader& reader_;
+  DeadLetters& dead_letters_;
+  TableStore& store_;
+  Report& report_;
+  Positions& stored_;
+  std::function<bool()> going_on_;
+  Batch batch_;
+  std::map<std::string, Table> tables_;
+  std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
+  std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
+};
+
+}  // namespace edgelog::connect

@@ -1,0 +1,125 @@
+"""Sinks on the tables that people really have. Each scenario runs many sinks in one worker."""
+import sqlite3
+from contextlib import closing
+from functools import partial
+
+from databases import Postgres
+from sinks import count, sink
+from world import Worker, World
+
+OURS = 'at timestamptz, misfits jsonb'
+
+
+def fill(world: World, **topics: list[tuple[str, object]]) -> None:
+    for topic, records in topics.items():
+        world.create(topic)
+        world.produce(topic, records)
+
+
+def written(world: World, worker: Worker, **records: int) -> None:
+    world.expect(lambda: {name: one['records'] for name, one in worker.connectors().items() if name in records}, records)
+
+
+def file_sink(world: World, topic: str, more: str = '') -> str:
+    return f'[sink.file]\ntopics = ["{topic}"]\ndatabase = "sqlite:{world.data}/sink.db"\n{more}\n'
+
+
+def in_file(world: World, sql: str) -> list[tuple[object, ...]]:
+    with closing(sqlite3.connect(world.data / 'sink.db', timeout=30)) as database:
+        return database.execute(sql).fetchall()
+
+
+def a_row_does_not_depend_on_its_batch(world: World, postgres: Postgres) -> None:
+    fire = {'alarm': 'fire'}
+    fill(world, doors=[('a', fire), ('a', {'alarm': None}), ('b', {}), ('c', fire), ('c', {}), ('d', fire), ('d', None),
+                       ('d', {})])
+    config = file_sink(world, 'doors', 'rows = "latest"')
+    in_file(world, "CREATE TABLE doors (key TEXT PRIMARY KEY, alarm TEXT DEFAULT 'none')")
+    for batch in (1, 9):
+        for rows, key in (('all', ''), ('latest', 'PRIMARY KEY')):
+            postgres.sql(f"CREATE TABLE {rows}{batch} (id serial, key text {key}, alarm text DEFAULT 'none')")
+            config += sink(postgres, 'doors', f'{rows}{batch}', table=f'{rows}{batch}', rows=rows, batch=batch)
+    written(world, world.worker(config).start(), all1=8, all9=8, latest1=8, latest9=8, file=8)
+    alarms = "SELECT string_agg(coalesce(alarm, '-'), ' ' ORDER BY {}) FROM {}"
+    for batch in (1, 9):
+        assert postgres.value(alarms.format('id', f'all{batch}')) == 'fire - none fire none fire none none'
+        assert postgres.value(alarms.format('key', f'latest{batch}')) == '- none fire none'
+    assert in_file(world, 'SELECT alarm FROM doors ORDER BY key') == [(None,), ('none',), ('fire',), ('none',)]
+
+
+def no_name_collides_and_no_value_is_cut(world: World, postgres: Postgres) -> None:
+    postgres.sql(f"""CREATE DOMAIN code AS varchar(2); CREATE TABLE ids (id int PRIMARY KEY, v int);
+        CREATE TABLE excluded (key varchar(6) PRIMARY KEY, {OURS}, c0 code, list int[])""")
+    fill(world, boxes=[('a', {'xmin': 10, 'xmax': 20, 'Temp': 1}), ('b', {'temp': 2})],
+         excluded=[('room-1', {'c0': 'long', 'list': [1, 2]})], ids=[('01', {'v': 1}), ('1', {'id': 1, 'v': 2})])
+    worker = world.worker(sink(postgres, 'boxes', 'boxes') + sink(postgres, 'excluded', 'cut', rows='latest') +
+                          sink(postgres, 'ids', 'ids', rows='latest', key_column='id') + file_sink(world, 'boxes')).start()
+    written(world, worker, boxes=2, cut=1, ids=2, file=2)
+    world.produce('excluded', [('room-12', None)])
+    written(world, worker, cut=2)
+    assert postgres.value("SELECT misfits FROM boxes WHERE key = 'a'") == '{"xmax": 20, "xmin": 10}'
+    assert postgres.sql('SELECT key, c0, list, misfits FROM excluded') == [['room-1', '', '{1,2}', '{"c0": "long"}']]
+    assert postgres.sql('TABLE ids') == [['1', '2']]
+    assert in_file(world, 'SELECT temp FROM boxes') == [(1,), (2,)]
+
+
+def a_bad_table_discards_no_record(world: World, postgres: Postgres) -> None:
+    postgres.sql(f"""CREATE TABLE parts (key text, {OURS}, n int) PARTITION BY RANGE (at);
+        CREATE TABLE needs (n int, site text NOT NULL); CREATE TABLE closed (n int CONSTRAINT never CHECK (false));
+        CREATE TABLE picky (n int CHECK (n = 4)); CREATE TABLE altered (key text PRIMARY KEY, {OURS}, n float8, seen text)""")
+    fill(world, five=[(str(n), {'n': n}) for n in range(5)], altered=[('a', {'n': 1})])
+    faults = {'parts': 'no partition', 'needs': 'not-null', 'closed': 'never'}
+    worker = world.worker(''.join(sink(postgres, 'five', name, table=name) for name in [*faults, 'picky']) +
+                          sink(postgres, 'five', 'lossy', table='needs', if_all_refused='dead-letter') +
+                          sink(postgres, 'altered', 'altered', rows='latest')).start()
+    world.wait(lambda: all(text in worker.reason(name) for name, text in faults.items()), 'they say why they wait')
+    world.expect(lambda: [len(world.dead_letters(name)) for name in ('picky', 'lossy')], [4, 5])
+    written(world, worker, altered=1, picky=1)
+    postgres.sql("""CREATE TABLE rest PARTITION OF parts DEFAULT; ALTER TABLE needs ALTER site SET DEFAULT 'a';
+        ALTER TABLE closed DROP CONSTRAINT never; ALTER TABLE altered ALTER seen TYPE timestamptz USING NULL""")
+    world.produce('altered', [('a', {'seen': '2026-01-01T00:00:00Z'})])
+    written(world, worker, altered=2)
+    postgres.sql('ALTER TABLE altered ALTER n TYPE int')
+    world.produce('altered', [('a', {'n': 1.5})])
+    world.expect(lambda: postgres.sql('SELECT n, misfits FROM altered'), [['', '{"n": 1.5}']])
+    for name in faults:
+        world.expect(partial(count, postgres, name), 5)
+
+
+def a_recreated_topic_is_noticed(world: World, postgres: Postgres) -> None:
+    from confluent_kafka.admin import AdminClient
+    fill(world, climate=[('a', {'n': n}) for n in range(3)])
+    worker = world.worker(sink(postgres)).start()
+    written(world, worker, climate=3)
+    worker.process.stop()
+    admin = AdminClient({'bootstrap.servers': world.brokers})
+    admin.delete_topics(['climate'])['climate'].result(30)
+    world.forget_producer()
+    fill(world, climate=[('a', {'n': n}) for n in range(5)])
+    worker.start()
+    world.expect(lambda: worker.state('climate'), 'stopped')
+    postgres.sql(worker.reason('climate').rpartition(': ')[2])
+    world.expect(lambda: count(postgres, 'climate'), 8)
+
+
+def analysts_get_the_time_of_the_measurement(world: World, postgres: Postgres) -> None:
+    postgres.sql(f'CREATE TABLE kept (key text, {OURS}, t float8); CREATE TABLE opted (LIKE kept)')
+    price = {'field': 'price', 'name': 'org.apache.kafka.connect.data.Decimal', 'parameters': {'scale': '2'}}
+    day = {'field': 'day', 'name': 'org.apache.kafka.connect.data.Date'}
+    fill(world, climate=[], wrapped=[('{"schema":{},"payload":"k"}',
+                                      {'schema': {'fields': [price, day]}, 'payload': {'price': '+y4=', 'day': 365, 'n': 1}})])
+    world.produce('climate', [('a', {'t': 19.5})], headers={'edgelog.time': '1608458400000', 'edgelog.clock': 'ok'})
+    worker = world.worker(sink(postgres) + sink(postgres, name='kept', table='kept') + file_sink(world, 'climate') +
+                          sink(postgres, name='opted', table='opted', device_time=True) +
+                          sink(postgres, 'wrapped', 'wrapped', envelope='kafka-connect')).start()
+    written(world, worker, climate=1, kept=1, opted=1, file=1, wrapped=1)
+    for name in ('climate', 'opted'):
+        assert postgres.sql(f"SELECT edgelog_time = '2020-12-20 10:00Z', edgelog_clock, at > '2024-01-01' FROM {name}") == \
+            [['t', 'ok', 't']]
+    assert len(postgres.sql('TABLE kept')[0]) == 4
+    assert in_file(world, 'SELECT edgelog_time, edgelog_clock FROM climate') == [('2020-12-20T10:00:00.000Z', 'ok')]
+    assert postgres.sql('SELECT key, price, day, n FROM wrapped') == [['k', '-12.34', '1971-01-01', '1']]
+
+
+ALL = [a_row_does_not_depend_on_its_batch, no_name_collides_and_no_value_is_cut, a_bad_table_discards_no_record,
+       a_recreated_topic_is_noticed, analysts_get_the_time_of_the_measurement]
