@@ -35,6 +35,19 @@ gateway::Bridge::Events to_readiness(http::Readiness& readiness) {
   return events;
 }
 
+client::LinkOptions link_options(const io::KafkaSecurity& security, http::Readiness& readiness) {
+  for (const std::string& warning : security.warnings) LOG(warning, "{}", warning);
+  client::LinkOptions options;
+  options.client_id = "edgelog-gateway";
+  options.login = security.login;
+  options.access = [&readiness, shown = std::string()](const std::string& trouble) mutable {
+    if (trouble == shown) return;
+    shown = trouble;
+    to_readiness(readiness).state("access", trouble);
+  };
+  return options;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -48,10 +61,10 @@ int main(int argc, char** argv) {
 
   io::Loop loop;
   http::Readiness readiness;
-  io::TcpClient links(loop);
+  io::TcpClient links(loop, {.tls = io::make_tls(config.security.tls)});
   client::ClientOptions options;
   options.bootstrap = config.bootstrap;
-  options.link.client_id = "edgelog-gateway";
+  options.link = link_options(config.security, readiness);
   client::Client* client_alarm = nullptr;
   gateway::Bridge* bridge_alarm = nullptr;
   io::LoopTimer client_timer(loop, [&] { client_alarm->on_alarm(); });

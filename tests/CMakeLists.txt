@@ -62,6 +62,8 @@ edgelog_script(e2e.full_disk LABEL e2e TIMEOUT 600
   COMMAND ${PYTHON3} tests/e2e/faults.py --bin ${CMAKE_BINARY_DIR}/bin broker_disk_full agent_disk_full)
 edgelog_script(e2e.apache_kafka.cluster LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/run.py --short --log apache-kafka --nodes 3 --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.kafka_logins LABEL full TIMEOUT 900
+  COMMAND ${PYTHON3} tests/e2e/kafka_logins.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(power_cuts LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/power_cuts.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.soak LABEL full TIMEOUT 5400
   COMMAND ${PYTHON3} tests/e2e/soak.py --bin ${CMAKE_BINARY_DIR}/bin --minutes 60)

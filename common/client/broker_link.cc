@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/wire/api_versions.h"
 #include "common/wire/header.h"
+#include "common/wire/sasl_authenticate.h"
 
 namespace edgelog::client {
 using wire::ErrorCode;
@@ -63,16 +64,51 @@ void BrokerLink::learn_versions(LinkId id, Bytes frame) {
       correlation_id != last_correlation_id_ || !wire::decode(frame, 0, response) ||
       response.error_code != ErrorCode::none)
     return lose("no answer to ApiVersions", false);
-  Ready ready{id, {}};
+  auto& connecting = std::get<Connecting>(state_);
   for (const auto& range : response.apis)
-    ready.spoken[range.api_key] = wire::only(range.min_version, range.max_version);
-  state_ = std::move(ready);
+    connecting.spoken[range.api_key] = wire::only(range.min_version, range.max_version);
+  if (!options_.login) return become_ready({});
+  const auto theirs = connecting.spoken.find(wire::sasl_authenticate_api.key);
+  if (theirs == connecting.spoken.end() || theirs->second.last < 0)
+    return lose_access("this port takes no SASL login: check security.protocol");
+  connecting.deadline = timer_.now() + options_.connect_timeout;
+  connecting.login.emplace(*options_.login, options_.client_id,
+                           std::min(theirs->second.last, wire::sasl_authenticate_api.last));
+  links_.send(id, connecting.login->first_request());
+}
+
+void BrokerLink::continue_login(Bytes frame) {
+  auto& connecting = std::get<Connecting>(state_);
+  auto next = connecting.login->take(frame);
+  if (!next) return lose_access(fmt::format("login of \"{}\" failed: {}", options_.login->user, next.error().what));
+  if (next->empty()) return become_ready(connecting.login->lifetime());
+  links_.send(connecting.link, std::move(*next));
+}
+
+void BrokerLink::become_ready(Duration lifetime) {
+  auto& connecting = std::get<Connecting>(state_);
+  const Instant renew_at = lifetime.value() > 0 ? timer_.now() + Duration{lifetime.value() / 4 * 3} : never;
+  state_ = Ready{connecting.link, std::move(connecting.spoken), renew_at};
   owner_.link_ready(*this);
   pump();
 }
 
+// A broker closes a connection that sends a request after its login has ended. Reconnecting first fails no request.
+void BrokerLink::renew_login() {
+  const auto* connection = std::get_if<Ready>(&state_);
+  if (!connection || timer_.now() < connection->renew_at || !in_flight_.empty() || waiting_.empty()) return;
+  links_.close(connection->link);
+  dial();
+}
+
+void BrokerLink::lose_access(const std::string& reason) {
+  if (options_.access) options_.access(fmt::format("broker {}:{}: {}", address_.host, address_.port, reason));
+  lose(reason, false);
+}
+
 void BrokerLink::received(LinkId id, Bytes frame) {
-  if (std::holds_alternative<Connecting>(state_)) return learn_versions(id, frame);
+  if (const auto* connecting = std::get_if<Connecting>(&state_))
+    return connecting->login ? continue_login(frame) : learn_versions(id, frame);
   ASSERT(ready() && *link() == id);  // C1
   if (in_flight_.empty()) return lose("an answer that nobody asked for", false);
   InFlight call = std::move(in_flight_.front());
@@ -84,6 +120,8 @@ void BrokerLink::received(LinkId id, Bytes frame) {
   }
   in_flight_.pop_front();
   failures_ = 0;
+  if (options_.access) options_.access({});
+  std::get<Ready>(state_).answered = true;
   call.done(ErrorCode::none, call.version, frame);
   pump();
   owner_.link_moved(*this);
@@ -96,7 +134,14 @@ void BrokerLink::receiving(LinkId) {
 
 void BrokerLink::closed(LinkId id, const std::string& reason) {
   ASSERT(link() && *link() == id);  // C1
+  // A port that requires SASL answers ApiVersions, and closes the connection at the next request.
+  const auto* connection = std::get_if<Ready>(&state_);
+  const bool wants_login = connection && !connection->answered && !in_flight_.empty() && !options_.login &&
+                           connection->spoken.contains(wire::sasl_authenticate_api.key);
   state_ = Idle{};
+  if (wants_login)
+    return lose_access(reason + " at the first request: if this port requires a login, set security.protocol");
+  if (reason.starts_with(not_encrypted) || reason == expects_tls) return lose_access(reason);
   lose(reason, false);
 }
 
@@ -142,7 +187,7 @@ void BrokerLink::tell(std::vector<Failed>& failed) {
 
 void BrokerLink::pump() {
   const auto* connection = std::get_if<Ready>(&state_);
-  if (!connection || held()) return;
+  if (!connection || held() || timer_.now() >= connection->renew_at) return;
   while (!waiting_.empty() && in_flight_.size() < options_.in_flight_max &&
          links_.unsent(connection->link) < options_.unsent_bytes_max) {
     Call call = std::move(waiting_.front());
@@ -180,7 +225,10 @@ void BrokerLink::tick() {
     if (wanted_) dial();
   }
   if (auto* connecting = std::get_if<Connecting>(&state_); connecting && connecting->deadline <= now)
-    return lose(connecting->asked ? "no answer to ApiVersions in time" : "no connection in time", true);
+    return lose(connecting->login   ? "no answer to the login in time"
+                : connecting->asked ? "no answer to ApiVersions in time"
+                                    : "no connection in time",
+                true);
   for (const InFlight& call : in_flight_)
     if (call.deadline <= now) return lose("no answer in time", true);
   std::vector<Failed> failed = std::exchange(refused_, {});
@@ -193,6 +241,7 @@ void BrokerLink::tick() {
     call = waiting_.erase(call);
   }
   tell(failed);
+  renew_login();
   pump();
 }
 

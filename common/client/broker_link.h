@@ -1,13 +1,14 @@
 #pragma once
 // One connection to one broker: dials when something is to be said, asks which versions the broker speaks
-// (ApiVersions v0, which every broker answers), sends requests in the order of call(), and matches answers,
-// which come in the same order. Whatever goes wrong with a connection ends it, and with it all that is
-// under way: whether that took effect is not known. Then it pauses, longer from failure to failure.
-// Owner's thread only.
+// (ApiVersions v0, which every broker answers), logs in if it has credentials, sends requests in the order of call(),
+// and matches answers, which come in the same order. Whatever goes wrong with a connection ends it, and with it all
+// that is under way: whether that took effect is not known. Then it pauses, longer from failure to failure. Owner's
+// thread only.
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "common/base/bytes.h"
 #include "common/base/prng.h"
 #include "common/base/time.h"
+#include "common/client/login.h"
 #include "common/port/links.h"
 #include "common/port/timer.h"
 #include "common/wire/codec.h"
@@ -30,6 +32,9 @@ struct LinkOptions {
   std::size_t in_flight_max = 64;          // requests sent and unanswered
   std::size_t unsent_bytes_max = 8 << 20;  // beyond it requests wait
   Duration receiving_grace{};              // no request times out this soon after a part of an answer arrived
+  std::optional<sasl::Credentials> login = {};
+  // Why a broker could not be used, if TLS or the login is the cause. Empty once a broker answers.
+  std::function<void(const std::string&)> access = {};
 };
 
 // error: 0, or a Kafka code that stands for what happened to the request as a whole (network_exception,
@@ -93,14 +98,19 @@ class BrokerLink final : public LinkEvents {
   struct Pausing {
     Instant until;
   };
+  using Spoken = std::map<std::int16_t, wire::Versions>;
   struct Connecting {
     LinkId link;
     Instant deadline;
     bool asked = false;  // connected; ApiVersions is under way
+    Spoken spoken = {};
+    std::optional<Login> login = {};  // follows ApiVersions
   };
   struct Ready {
     LinkId link;
-    std::map<std::int16_t, wire::Versions> spoken;
+    Spoken spoken;
+    Instant renew_at;  // the login ends soon: later requests wait for a new connection
+    bool answered = false;
   };
   struct InFlight {
     const wire::Api* api;
@@ -117,6 +127,10 @@ class BrokerLink final : public LinkEvents {
   void dial();
   void lose(const std::string& reason, bool late);
   void learn_versions(LinkId link, Bytes frame);
+  void continue_login(Bytes frame);
+  void become_ready(Duration lifetime);
+  void lose_access(const std::string& reason);
+  void renew_login();
   void pump();
   void send(Call& call);
   static void tell(std::vector<Failed>& failed);

@@ -23,6 +23,8 @@ void make_room(Buffer& begun, std::size_t more) {
   if (length > 0) begun.reserve(static_cast<std::size_t>(length) + prefix_bytes + read_bytes_max);
 }
 
+bool is_tls_alert(Bytes data) { return as_text(data).starts_with("\x15\x03"); }  // RFC 8446, 5.1
+
 std::string why_ended(const Stream& stream, const char* otherwise) {
   const std::string trouble = stream.trouble();
   return trouble.empty() ? otherwise : std::string(not_encrypted) + ": " + trouble;
@@ -113,7 +115,7 @@ bool TcpClient::State::read_once(const LinkPtr& link) {
     const Bytes data = whole.empty() ? fresh : Bytes(whole);
     const auto used = take_frames(link, data);
     if (link->gone) return false;
-    if (!used) return fail(link, "frame too long"), false;
+    if (!used) return fail(link, is_tls_alert(data) ? std::string(expects_tls) : "frame too long"), false;
     if (*used < data.size()) link->events.receiving(link->id);
     if (*used == 0 && !whole.empty()) {
       link->pending = std::move(whole);

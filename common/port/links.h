@@ -21,6 +21,7 @@ struct Address {
 
 // How the reason of closed() begins when TLS failed, for example because the peer has another key.
 inline constexpr std::string_view not_encrypted = "no encrypted connection";
+inline constexpr std::string_view expects_tls = "this port expects TLS: turn TLS on here, or use another port";
 
 class LinkEvents {
  public:

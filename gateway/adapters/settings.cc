@@ -10,6 +10,32 @@
 namespace edgelog::gateway {
 namespace {
 
+constexpr const char* kafka_sample = R"toml(# [kafka]                                  # how to reach the brokers
+# "security.protocol" = "sasl_ssl"         # or plaintext, ssl, sasl_plaintext
+# "ssl.ca.location" = "/etc/edgelog/kafka-ca.pem"    # default: the system's CAs
+# "ssl.certificate.location" = "/etc/edgelog/gateway-kafka.pem"    # if the brokers require one
+# "ssl.key.location" = "/etc/edgelog/gateway-kafka.key"
+# "sasl.mechanism" = "SCRAM-SHA-512"       # or SCRAM-SHA-256, PLAIN
+# "sasl.username" = "gateway"
+# "sasl.password_file" = "/etc/edgelog/gateway.kafka-password"
+)toml";
+
+Status resolve_security(GatewayConfig& config) {
+  if (!config.kafka_config.empty()) TRY(config::read_kafka_file(config.kafka_config, config.kafka));
+  auto security = io::read_kafka_security(config.kafka);
+  if (!security) return security.error();
+  config.security = std::move(*security);
+  return Ok{};
+}
+
+void describe_security(config::Settings& settings, GatewayConfig& config) {
+  settings.add("kafka_config", config.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
+               "programs can share one; its properties replace those of the gateway's own [kafka] table");
+  settings.nested(kafka_sample, [&config](const config::Table& root) {
+    return config::read_kafka(root.table("kafka"), config.kafka);
+  });
+}
+
 Status bad(const char* key, const Error& error) { return Error{Code::invalid, fmt::format("{}: {}", key, error.what)}; }
 
 Status read_topics(GatewayConfig& config) {
@@ -66,6 +92,7 @@ Status resolve(GatewayConfig& config) {
                              config.mqtt_ca_file, config.mqtt_certificate_file, config.mqtt_key_file};
   if (auto trouble = io::check_tls_files(config.mqtt_options.tls); !trouble.empty())
     return Error{Code::invalid, "mqtt_" + trouble};
+  TRY(resolve_security(config));
   if (auto status = read_topics(config); !status) return status;
   if (auto status = judge_bounds(config); !status) return status;
   config.bridge.topics.partitions = static_cast<std::int32_t>(config.partitions);
@@ -130,6 +157,7 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
       .add("in_hand_bytes_max", config.in_hand_bytes_max, "bytes of batches that wait for the log, of all agents",
            "beyond it batches are dropped, and the agents send them again")
       .range = {1 << 20, std::int64_t{16} << 30};
+  describe_security(settings, config);
   settings.check([&config] { return resolve(config); });
   return settings.start(argc, argv);
 }

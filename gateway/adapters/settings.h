@@ -3,8 +3,10 @@
 #include <string>
 #include <vector>
 
+#include "common/config/kafka.h"
 #include "common/config/settings.h"
 #include "common/mqtt/io/mqtt_client.h"
+#include "common/net/kafka_security.h"
 #include "gateway/bridge/bridge.h"
 
 namespace edgelog::gateway {
@@ -24,12 +26,15 @@ struct GatewayConfig {
   std::int64_t replication = replication_of_cluster;
   config::ByteSize batch_bytes_max{768 * 1024};
   config::ByteSize in_hand_bytes_max{64 << 20};
+  std::string kafka_config;
+  config::KafkaProperties kafka;
 
   // Made of the above by read_config(), once all is known to be good.
   std::vector<Address> bootstrap;
   config::Endpoint admin_endpoint;
   io::MqttOptions mqtt_options;
   BridgeConfig bridge;
+  io::KafkaSecurity security;
 };
 
 // Gives the code to exit with where the program shall not run.
