@@ -58,7 +58,7 @@ ssize_t Connection::retry(short event, Transfer transfer) {
 }
 
 ssize_t Connection::read(char* to, std::size_t size) {
-  failed_ = failed_ || bytes_left_ == 0;
+  failed_ = failed_ || bytes_left_ == 0 || !flush();
   if (failed_) return -1;
   if (unread_.empty()) {
     const ssize_t received = retry(POLLIN, [this] {
@@ -75,11 +75,27 @@ ssize_t Connection::read(char* to, std::size_t size) {
   return static_cast<ssize_t>(taken);
 }
 
-ssize_t Connection::write(const char* from, std::size_t size) {
-  size = std::min<std::size_t>(size, 1 << 20);
+ssize_t Connection::send_some(std::string_view bytes) {
+  const std::size_t size = std::min<std::size_t>(bytes.size(), 1 << 20);
   return retry(POLLOUT, [&] {
-    return tls_ ? SSL_write(tls_.get(), from, static_cast<int>(size)) : ::send(socket_, from, size, MSG_NOSIGNAL);
+    return tls_ ? SSL_write(tls_.get(), bytes.data(), static_cast<int>(size)) : ::send(socket_, bytes.data(), size, MSG_NOSIGNAL);
   });
+}
+
+ssize_t Connection::write(const char* from, std::size_t size) {
+  constexpr std::size_t unsent_bytes_max = 1400;
+  if (unsent_.size() + size > unsent_bytes_max) return flush() ? send_some({from, size}) : -1;
+  unsent_.append(from, size);
+  return static_cast<ssize_t>(size);
+}
+
+bool Connection::flush() {
+  while (!unsent_.empty()) {
+    const ssize_t sent = send_some(unsent_);
+    if (sent < 0) return false;
+    unsent_.erase(0, static_cast<std::size_t>(sent));
+  }
+  return true;
 }
 
 void Connection::discard_input() {

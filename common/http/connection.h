@@ -28,6 +28,8 @@ class Connection {
   // Both return -1 after an error and beyond what is allowed.
   ssize_t read(char* to, std::size_t size);
   ssize_t write(const char* from, std::size_t size);
+  // Small writes wait for this or the next read, so that head and body of an answer share a packet.
+  bool flush();
   // Whether a read has failed. cpp-httplib takes that for the end of a chunked body.
   bool failed() const { return failed_; }
   // Closing a socket with unread input resets it, and the client may lose the answer (RFC 9112, section 9.6).
@@ -37,13 +39,15 @@ class Connection {
  private:
   template <class Transfer>
   ssize_t retry(short event, Transfer transfer);
+  ssize_t send_some(std::string_view bytes);
   bool wait(short event) const;
 
   int socket_;
   io::TlsSession tls_;
   std::chrono::steady_clock::time_point deadline_;
   std::size_t bytes_left_ = 0;
-  std::array<char, 16 << 10> buffer_{};
+  std::array<char, 16 << 10> buffer_;  // not cleared: a small request touches one page
+  std::string unsent_;
   std::string_view unread_;
   bool failed_ = false;
 };

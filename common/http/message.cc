@@ -31,6 +31,12 @@ Answer error(int status, std::string_view message) {
   return {status, "application/json", body + "}\n"};
 }
 
+Answer unavailable(std::string_view message) {
+  Answer answer = error(503, message);
+  answer.headers.emplace_back("Retry-After", "5");
+  return answer;
+}
+
 std::string escape_html(std::string_view text) {
   constexpr std::string_view special = "<>&\"'";
   constexpr std::string_view entities[] = {"&lt;", "&gt;", "&amp;", "&quot;", "&#39;"};

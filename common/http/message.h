@@ -36,6 +36,8 @@ struct Answer {
 
 // {"error": message}
 Answer error(int status, std::string_view message);
+// 503, with Retry-After.
+Answer unavailable(std::string_view message);
 
 // Safe as the text of an element and inside a quoted attribute.
 std::string escape_html(std::string_view text);

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <optional>
 
+#include "common/http/body_budget.h"
 #include "common/http/connection.h"
 #include "common/http/pool.h"
 
@@ -15,6 +16,8 @@ namespace edgelog::http {
 namespace {
 
 constexpr std::size_t head_bytes_max = 32 << 10;
+constexpr std::size_t small_body_bytes_max = 64 << 10;  // larger ones need a share of the budget
+constexpr std::chrono::seconds budget_patience{10};
 constexpr Duration idle_step = milliseconds(50);
 constexpr int idle_seconds_max = 5, idle_steps_per_second = 20;
 
@@ -144,6 +147,7 @@ class Server::Engine final : private httplib::Server {
   }
 
   const ServerOptions options_;
+  mutable BodyBudget budget_{2 * options_.body_bytes_max};
   std::mutex tls_mutex_;
   std::optional<io::TlsContext> tls_;
   Pool pool_{options_.threads};
@@ -197,7 +201,7 @@ bool Server::Engine::process_and_close_socket(socket_t socket) {
     connection.allow_bytes(head_bytes_max);
     Exchange exchange(connection);
     current_exchange = &exchange;
-    const bool answered = process(*this, exchange);
+    const bool answered = process(*this, exchange) && connection.flush();
     current_exchange = nullptr;
     if (answered && !exchange.read_whole) connection.discard_input();
     if (!answered || exchange.last) break;
@@ -242,11 +246,22 @@ Answer Server::Engine::answer_body(Exchange& exchange, const httplib::ContentRea
   bool too_large = std::strtoull(length.c_str(), nullptr, 10) > options_.body_bytes_max;
   std::string& body = exchange.request.body;
   exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
+  const bool exact = exchange.request.header("content-encoding").empty() && exchange.request.header("transfer-encoding").empty();
+  const std::size_t bytes_max = exact ? std::strtoull(length.c_str(), nullptr, 10) : options_.body_bytes_max;
+  BodyBudget::Share share(budget_);
+  bool busy = false;
   exchange.read_whole = !too_large && read([&](const char* data, std::size_t size) {
     too_large = body.size() + size > options_.body_bytes_max;
-    if (!too_large) body.append(data, size);
-    return !too_large;
+    if (too_large) return false;
+    if (body.size() + size > small_body_bytes_max && !share.held()) {
+      busy = !share.take(bytes_max, budget_patience);
+      if (busy) return false;
+      body.reserve(bytes_max);
+    }
+    body.append(data, size);
+    return true;
   });
+  if (busy) return unavailable("too many large requests at once");
   if (too_large) {
     const std::string size = body.empty() && exchange.request.header("content-encoding").empty() ? length : "";
     return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
