@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/adapters/log_input_tables.h"
 #include "edge-agent/adapters/log_rows.h"
 #include "edge-agent/adapters/log_sql.h"
 #include "edge-agent/agent/gap_record.h"
@@ -155,6 +156,9 @@ Status LogApply::perform(const PutRecent& op) {
       .bind(5, static_cast<std::int64_t>(op.row.payload_hash))
       .run();
 }
+
+Status LogApply::perform(const PutReceipts& op) { return write_receipts(store_.database(), op); }
+Status LogApply::perform(const PutBirth& op) { return write_birth(store_.database(), op.row); }
 
 Status LogApply::perform(const InsertEvents& op) {
   ASSERT(next_run_ < work_->runs.size());

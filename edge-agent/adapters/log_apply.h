@@ -48,6 +48,8 @@ class LogApply {
   Status perform(const PutBatch&);
   Status perform(const DeleteBatch&);
   Status perform(const SetAside&);
+  Status perform(const PutReceipts&);
+  Status perform(const PutBirth&);
 
   Status put_state(int kind, StreamId stream, std::int64_t id, Bytes row);
   Status delete_state(int kind, StreamId stream, std::int64_t first, std::int64_t last);

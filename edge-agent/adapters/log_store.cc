@@ -11,6 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/adapters/log_input_tables.h"
 #include "edge-agent/adapters/log_rows.h"
 #include "edge-agent/adapters/log_sql.h"
 #include "edge-agent/adapters/run_blob.h"
@@ -230,6 +231,7 @@ Result<Persisted> LogStore::read_all() {
   TRY(read_runs(out));
   TRY(read_batches(out));
   TRY(read_sources(out));
+  TRY(read_input_tables(database_, out));
   add_gap_events(out);
   return out;
 }

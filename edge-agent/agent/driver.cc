@@ -185,7 +185,17 @@ void Driver::tell_usage() {
   core_.step(ports_.clock(), Usage{usage.log_bytes, usage.short_of_space}, effects_);
 }
 
+void Driver::report_drops() {
+  const std::uint64_t dropped = core_.counts().events_dropped;
+  if (dropped == drops_reported_ || now().now < next_drop_report_) return;
+  LOG(warning, "dropped {} events ({} since the start); the topic edgelog.gaps names them and the reason",
+      dropped - drops_reported_, dropped);
+  drops_reported_ = dropped;
+  next_drop_report_ = now().now + seconds(10);
+}
+
 void Driver::tend() {
+  report_drops();
   ports_.log.tend();
   tell_usage();
   settle();

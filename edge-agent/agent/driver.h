@@ -45,6 +45,12 @@ class Driver {
 
   // One message. `message.events` is filled in here from `contents`. Call settle() after the last of a burst.
   Taking take(Taken& message, std::span<const Content> contents);
+  // The stream of a Kafka topic. Nothing: there are too many streams.
+  std::optional<StreamId> stream(std::string_view topic) { return core_.stream(topic); }
+  // As in Agent.
+  Outcome begin_group(std::span<const TakenEvent> events) { return core_.begin_group(events); }
+  void end_group(const std::optional<Receipt>& receipt) { core_.end_group(now(), receipt, effects_); }
+  void keep_birth(BirthRow row) { core_.keep_birth(std::move(row)); }
   void device_says(const DeviceSays& says);
   // Inlet::durable(ticket) will be called once everything taken so far is durable; at once if it is.
   void when_durable(Inlet& input, std::uint64_t ticket);
@@ -105,6 +111,7 @@ class Driver {
   void keep(BatchBytes batch);
   void forget(const Transaction& transaction);
   void tell_usage();
+  void report_drops();
   void resume_inputs();
   bool is_there(const Inlet* input) const;
 
@@ -128,6 +135,8 @@ class Driver {
   std::size_t refused_publishes_ = 0;                // to be told to the core as handed over
   bool disk_full_ = false, short_of_space_ = false;
   std::uint64_t bytes_published_ = 0;
+  std::uint64_t drops_reported_ = 0;
+  Instant next_drop_report_{};
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -58,7 +58,10 @@ Buffer Sealer::finish(const BatchRow& row) {
   how.producer_id = row.producer;
   how.producer_epoch = uplink::event_epoch;
   how.base_sequence = Sequence{row.sequence < 0 ? 0 : static_cast<std::int32_t>(row.sequence & 0x7fffffff)};
-  return builder_.finish(how, compressor_);
+  Buffer batch = builder_.finish(how, compressor_);
+  constexpr std::size_t reused_bytes_max = 1 << 20;
+  if (builder_.plain_bytes() > reused_bytes_max) builder_ = record::BatchBuilder();
+  return batch;
 }
 
 Result<Buffer> Sealer::seal(const BatchRow& row, std::span<const RunPart> parts, const Marking& marking) {

@@ -4,6 +4,7 @@
 
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/flow.h"
+#include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/state.h"
@@ -74,6 +75,7 @@ void Agent::step(Moment moment, const Connected&, Effects& out) {
   state.connected = true;
   state.listed = false;
   state.handed = 0;
+  state.large_transfer = {};
   for (auto& [id, stream] : state.streams) {
     stream->known = false;  // rule 4
     stream->window.resend_all();
@@ -94,6 +96,7 @@ void Agent::step(Moment, const Crowd& in, Effects&) {
 }
 
 void Agent::step(Moment moment, const HandedOver&, Effects& out) {
+  note_handed_over(parts_->state, moment.now);
   State& state = parts_->state;
   if (state.handed > 0) --state.handed;
   parts_->go_on(moment, out);
@@ -134,6 +137,28 @@ void Agent::step(Moment moment, const Tick&, Effects& out) { parts_->go_on(momen
 
 void Agent::step(Moment moment, const Input& input, Effects& out) {
   std::visit([&](const auto& in) { step(moment, in, out); }, input);
+}
+
+Outcome Agent::begin_group(std::span<const TakenEvent> events) {
+  const Outcome room = room_for_group(parts_->state, events);
+  if (room != Outcome::blocked) parts_->state.group = room;
+  return room;
+}
+
+void Agent::end_group(Moment moment, const std::optional<Receipt>& receipt, Effects& out) {
+  State& state = parts_->state;
+  if (receipt) state.receipts.add(*receipt);
+  state.group.reset();
+  commit_round(state, moment.now, out);
+}
+
+std::optional<std::uint32_t> Agent::find_receipt(std::uint64_t key) const { return parts_->state.receipts.find(key); }
+
+void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
+
+bool Agent::is_busy() const {
+  const State& state = parts_->state;
+  return state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max;
 }
 
 Instant Agent::deadline() const {

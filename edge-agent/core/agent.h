@@ -62,6 +62,18 @@ class Agent {
   void step(Moment, const Tick&, Effects&);
   void step(Moment, const Input&, Effects&);
 
+  // The messages between these two calls share a transaction and one decision about room. `events`: what they will add.
+  // Returns what would become of them; unless that is `blocked`, the group is open.
+  Outcome begin_group(std::span<const TakenEvent> events);
+  // `receipt`: for a group that stored something.
+  void end_group(Moment, const std::optional<Receipt>& receipt, Effects&);
+  // The content hash of the receipt for `key`, which may not be durable yet.
+  std::optional<std::uint32_t> find_receipt(std::uint64_t key) const;
+  // Stores it with the next transaction.
+  void keep_birth(BirthRow row);
+  // Every message is blocked until a commit has finished.
+  bool is_busy() const;
+
   // When Tick is due; `never` if nothing is waited for.
   Instant deadline() const;
 

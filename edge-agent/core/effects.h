@@ -50,6 +50,16 @@ struct PutGap {
   GapRow row;
 };
 
+// Appends receipts, the last of which has the number `end` - 1, and deletes those below `keep_from`.
+struct PutReceipts {
+  std::vector<Receipt> receipts;
+  std::int64_t end = 0, keep_from = 0;
+};
+// A node's birth also deletes the births of its devices. A birth without metrics leaves no row.
+struct PutBirth {
+  BirthRow row;
+};
+
 // Events that were taken: the driver has their payloads. [first, last].
 struct InsertEvents {
   StreamId stream;
@@ -98,7 +108,7 @@ struct SetAside {
 
 using Op =
     std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource, DeleteSource,
-                 PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch, DeleteBatch, SetAside>;
+                 PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch, DeleteBatch, SetAside, PutReceipts, PutBirth>;
 
 struct Transaction {
   std::int64_t id = 0;

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/sealing.h"
 
@@ -39,6 +40,7 @@ void publish(State& state, Moment moment, Stream& stream, std::uint64_t number, 
   stream.window.sent(number, moment.now);
   batch.sent_at = moment.now;
   ++state.handed;
+  note_published(state, batch.row);
   out.push_back(PublishBatch{stream.row.topic, stream.row.partition, batch.row});
 }
 
@@ -105,6 +107,11 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
   if (stream.lanes.front().row.must_resolve)
     return begin_recovery(state, moment, stream, {"events of the id were dropped"});
   set_limit(state, moment.now, stream);
+  if (has_large_batch(state, stream)) {
+    stream.window.set_limit(1);
+    stream.waits_for = oversize_trouble(state, stream);
+    if (large_batch_turn(state, stream) > moment.now) return;
+  }
   if (!send_again(state, moment, stream, out)) return;
   while (stream.window.has_room() && has_room(state) && mark_next(state, moment, stream)) {
   }
@@ -295,6 +302,7 @@ Instant pump_due(const State& state, const Stream& stream) {
   if (stream.lanes.empty()) return never;
   const Lane& lane = stream.lanes.front();
   Instant due = stream.window.deadline();
+  if (const Instant turn = large_batch_turn(state, stream); turn != Instant{}) return std::max(turn, due);
   if (!stream.window.has_room()) return due;
   if (in_flight(stream) < lane.batches.size() || lane.row.must_resolve) return Instant{};
   if (lane.empty() && !lane.is_current) return stream.lanes.size() > 1 ? Instant{} : due;

@@ -38,6 +38,7 @@ struct Taken {
   std::uint64_t payload_hash = 0;  // of the message; numbered without incarnation
   bool awaited = false;            // its sender waits until it is durable: many of these are committed at once
   std::vector<TakenEvent> events;
+  bool restarts = false;  // a numbered source counts from this number again, whatever it sent before
 };
 
 // What became of a Taken, at once. The driver keeps the payloads of what was taken until the transaction that

@@ -76,6 +76,7 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   state.journal.add(PutMeta{state.meta});
   state.urgent = true;
   state.sources.open(persisted);
+  state.receipts.open(persisted);
   open_streams(state, persisted);
   open_queues(state, persisted);
   gaps_stream(state);

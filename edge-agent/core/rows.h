@@ -2,6 +2,7 @@
 // What the agent's log remembers, row by row, as the core knows it: docs/formats.md, "The agent's log".
 // Payload bytes are the driver's; here an event is (stream, index) with a size and a timestamp.
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -146,6 +147,19 @@ struct ProducerRow {
   bool stranger = false;
 };
 
+// Says that the events of a request with an idempotency key are stored: hashes of the key and of the content.
+struct Receipt {
+  std::uint64_t key = 0;
+  std::uint32_t content = 0;
+};
+
+// The metrics that a Sparkplug node or one of its devices has announced. The core only stores them.
+struct BirthRow {
+  std::string input, node;
+  std::string device;   // empty: the node itself
+  std::string metrics;  // encoded by agent/sparkplug_births.h
+};
+
 struct MetaRow {
   std::int64_t opening = 0;      // how often this log was opened
   std::int64_t source_used = 0;  // the greatest SourceRow::used
@@ -163,6 +177,9 @@ struct Persisted {
   std::vector<GapRow> gaps;
   std::vector<SourceRow> sources;
   std::vector<RecentRow> recents;
+  std::deque<Receipt> receipts;   // oldest first
+  std::int64_t receipts_end = 0;  // number of the next receipt
+  std::vector<BirthRow> births;
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
 };
 

@@ -61,7 +61,7 @@ const Sources::Incarnation* Sources::find(const SourceName& source, const std::s
 }
 
 Sources::Verdict Sources::judge(const Taken& in) const {
-  if (in.kind == SourceKind::plain) return {};
+  if (in.kind == SourceKind::plain || in.restarts) return {};
   const Incarnation* known = find(in.source, in.incarnation);
   if (in.kind == SourceKind::ring) {
     const std::int64_t last = known == nullptr ? 0 : known->last;

@@ -10,10 +10,17 @@
 #include "edge-agent/core/agent.h"
 #include "edge-agent/core/clock.h"
 #include "edge-agent/core/journal.h"
+#include "edge-agent/core/receipts.h"
 #include "edge-agent/core/sources.h"
 #include "edge-agent/core/stream.h"
 
 namespace edgelog::agent {
+
+// The large batch in the transport. The MQTT server takes publishes in order.
+struct LargeTransfer {
+  StreamId stream;
+  std::uint32_t publishes_left = 0;  // it and those ahead of it; 0: there is none
+};
 
 struct State {
   State(const Config& c, std::uint64_t seed) : config(c), random(seed) {}
@@ -24,6 +31,7 @@ struct State {
   CloudClock clock;
   Counts counts;
   Sources sources;
+  Receipts receipts{config.receipts_max};
   MetaRow meta;
   std::map<StreamId, std::unique_ptr<Stream>> streams;
   std::map<std::string, StreamId, std::less<>> by_topic;
@@ -37,6 +45,7 @@ struct State {
   std::map<std::string, uplink::TopicEntry> topics;
   Duration memory{0};        // of the log for a producer id; 0: not told
   std::uint32_t handed = 0;  // publishes that the MQTT server has not taken yet
+  LargeTransfer large_transfer;
   // Each opening begins anywhere: an answer to another life's question must not pass for one to ours.
   std::int64_t last_look_id = 0;
 
@@ -48,6 +57,7 @@ struct State {
   std::int64_t log_bytes = 0;       // on disk, as Usage told it last
   std::int64_t log_dropped_in = 0;  // the transaction with what the log's bound dropped last
   bool urgent = false;              // a decision waits for its transaction: no linger
+  std::optional<Outcome> group;  // between begin_group() and end_group(): what becomes of its messages
   std::uint32_t awaited = 0;        // messages whose senders wait until they are durable
   std::vector<Assigned> assigned;   // of the last Taken
 

@@ -116,6 +116,7 @@ struct Stream {
   bool known = false;             // the log knows the lane's id: a batch of it succeeded since connecting (rule 4)
   bool listed = true;             // the gateways list its topic
   std::string waits_for;          // nothing is sent, and why
+  Instant large_answer_due{};     // a large batch is not sent again before
   Instant next_age_check{};
   struct Mark {
     Instant at;

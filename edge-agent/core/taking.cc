@@ -106,7 +106,8 @@ Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdi
   for (const TakenEvent& event : in.events) {
     Stream& stream = state.stream(event.stream);
     seal_full(state, moment, stream, current_lane(state, stream));
-    enforce_bytes(state, moment, stream);
+    // A message with several events may overfill a stream. One that blocks must not drop older events for that.
+    if (stream.settings.when_full == WhenFull::drop_oldest) enforce_bytes(state, moment, stream);
   }
   state.awaited += in.awaited ? 1 : 0;
   state.new_since = std::min(state.new_since, moment.now);
@@ -134,7 +135,7 @@ Taking take(State& state, Moment moment, const Taken& in) {
     state.new_since = std::min(state.new_since, moment.now);
     return outcome(repeat ? Outcome::repeat : Outcome::out_of_order);
   }
-  const Outcome room = room_for(state, in);
+  const Outcome room = state.group ? *state.group : room_for(state, in);
   if (room == Outcome::blocked || room == Outcome::later) {
     ++state.counts.blocked;
     return outcome(room, "the stream is full");
@@ -145,6 +146,18 @@ Taking take(State& state, Moment moment, const Taken& in) {
   drop_newest(state, moment, in);
   state.awaited += in.awaited ? 1 : 0;
   return outcome(Outcome::dropped, "the stream is full");
+}
+
+Outcome room_for_group(const State& state, std::span<const TakenEvent> events) {
+  const std::int32_t overhead = state.config.event_overhead;
+  std::map<StreamId, std::int64_t> totals;
+  for (const TakenEvent& event : events) totals[event.stream] += event.bytes + overhead;
+  Taken whole;
+  for (const auto& [stream, total] : totals) {
+    const std::int64_t bytes = std::min(total, state.streams.at(stream)->settings.bytes_max);
+    whole.events.push_back({stream, static_cast<std::int32_t>(bytes - overhead)});
+  }
+  return room_for(state, whole);
 }
 
 void device_says(State& state, Moment moment, const DeviceSays& in) {
@@ -176,8 +189,9 @@ void commit_round(State& state, Instant now, Effects& out) {
   state.sources.emit_confirmations(now, out);
   if (state.journal.under_way()) return state.journal.retry(now, out);
   if (!state.journal.empty()) state.new_since = std::min(state.new_since, now);
-  if (round_due(state) > now) return;
+  if (state.group || round_due(state) > now) return;  // A10
   std::vector<Op> head;
+  state.receipts.collect(head);
   for (auto& [id, stream] : state.streams) {
     if (stream->dirty) head.push_back(PutStream{stream->row});
     stream->dirty = false;

@@ -61,6 +61,8 @@ struct Applying {
     if (op.incarnation.empty())
       std::erase_if(store.recents_, [&](const auto& entry) { return entry.first.first == op.source; });
   }
+  void operator()(const PutReceipts&) {}  // no simulated device speaks HTTP or Sparkplug
+  void operator()(const PutBirth&) {}
   void operator()(const PutRecent& op) { store.recents_[{op.row.source, op.row.slot}] = op.row; }
 
   void operator()(const PutGap& op) {
