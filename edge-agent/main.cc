@@ -13,6 +13,7 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/data_folder.h"
 #include "edge-agent/adapters/drain.h"
+#include "edge-agent/adapters/inputs/http_input.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/adapters/mqtt_input.h"
 #include "edge-agent/adapters/mqtt_proxy.h"
@@ -21,6 +22,7 @@
 #include "edge-agent/adapters/status_board.h"
 #include "edge-agent/adapters/stdin_input.h"
 #include "edge-agent/adapters/topic_probe.h"
+#include "edge-agent/adapters/try_command.h"
 
 namespace edgelog::agent {
 namespace {
@@ -48,7 +50,7 @@ void keep_memory_small() {
 class AgentProcess {
  public:
   explicit AgentProcess(AgentConfig config)
-      : config_(std::move(config)), parser_(static_cast<std::size_t>(config_.message_bytes_max)) {}
+      : config_(std::move(config)), parser_(static_cast<std::size_t>(config_.message_bytes_max.value())) {}
 
   int run() {
     if (auto status = open(); !status) {
@@ -60,26 +62,26 @@ class AgentProcess {
     loop_.on_stop_signal([this] { stop(); });
     uplink_->start(*driver_);
     for (auto& input : mqtt_inputs_) input->start();
+    if (auto status = start_listeners(); !status) {
+      LOG(error, "{}", status.error().what);
+      return EXIT_FAILURE;
+    }
     if (stdin_input_) stdin_input_->start();
-    for (auto& input : socket_inputs_)
-      if (auto status = input->start(); !status) {
-        LOG(error, "{}", status.error().what);
-        return EXIT_FAILURE;
-      }
-    for (auto& proxy : proxies_)
-      if (auto status = proxy->start(); !status) {
-        LOG(error, "{}", status.error().what);
-        return EXIT_FAILURE;
-      }
     tick();
     driver_->settle();
     loop_.run();
-    const bool stored = !drain_ || stdin_input_->report();
     const bool complete = !drain_ || drain_->report();
-    return stored && complete && !(stdin_input_ && stdin_input_->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;
+    return complete && !(stdin_input_ && stdin_input_->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;
   }
 
  private:
+  Status start_listeners() {
+    for (auto& input : socket_inputs_) TRY(input->start());
+    for (auto& input : http_inputs_) TRY(input->start());
+    for (auto& proxy : proxies_) TRY(proxy->start());
+    return Ok{};
+  }
+
   Status open() {
     auto folder = DataFolder::open(config_.data);
     if (!folder) return std::move(folder).error();
@@ -109,11 +111,13 @@ class AgentProcess {
     uplink.tls = config_.uplink_tls;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
+    const std::vector<BirthRow> births = std::move(opened->persisted.births);
     driver_ =
         std::make_unique<Driver>(config_.core, std::move(opened->persisted), system_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     for (InputConfig& input : config_.inputs) open_input(input);
+    for (Intake& intake : intakes_) intake.restore(births);
     const config::Endpoint& admin = config_.admin_endpoint;
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
@@ -122,11 +126,14 @@ class AgentProcess {
 
   void open_input(InputConfig& input) {
     Intake& intake = intakes_.emplace_back(
-        IntakeOptions{input.name, config_.site, config_.id, static_cast<std::size_t>(config_.message_bytes_max),
+        IntakeOptions{input.name, config_.site, config_.id, static_cast<std::size_t>(config_.message_bytes_max.value()),
                       config_.dead_letters, input.kind == "mqtt"},
         std::move(input.mapping), *driver_,
         [this](Bytes document, JsonObject& out) { return parser_.parse(document, out); });
     if (input.kind == "mqtt-proxy") return open_proxy(input, intake);
+    if (input.kind == "http")
+      return board_->add(intake,
+                         *http_inputs_.emplace_back(std::make_unique<HttpInput>(loop_, input.http, intake, *driver_)));
     const MqttInput* mqtt = nullptr;
     if (input.kind == "mqtt") {
       MqttInputOptions options{{}, input.filters, input.session_expiry};
@@ -139,11 +146,11 @@ class AgentProcess {
       mqtt = mqtt_inputs_.emplace_back(std::make_unique<MqttInput>(loop_, options, session_notes_, intake, *driver_))
                  .get();
     } else if (input.kind == "stdin") {
-      if (config_.inputs.size() == 1)
-        drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, config_.drain, [this] { stop(); });
       stdin_input_ = std::make_unique<StdinInput>(loop_, intake, *driver_, [this] {
         if (drain_) drain_->begin();
       });
+      if (config_.inputs.size() == 1)
+        drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, *stdin_input_, config_.drain, [this] { stop(); });
     }
     if (input.kind == "socket")
       socket_inputs_.push_back(std::make_unique<SocketInput>(loop_, input.path, intake, *driver_));
@@ -195,6 +202,9 @@ class AgentProcess {
     for (auto& input : mqtt_inputs_) input->stop();
     for (auto& input : socket_inputs_) input->stop();
     for (auto& proxy : proxies_) proxy->stop();
+    for (auto& input : http_inputs_) input->stop();
+    if (stdin_input_) stdin_input_->stop();
+    driver_->publish_heartbeat();  // edgelog.fleet keeps the last one
     uplink_->say_goodbye();
     ticker_.wake_at(io::boottime_now());
   }
@@ -215,6 +225,7 @@ class AgentProcess {
   std::unique_ptr<Drain> drain_;
   std::vector<std::unique_ptr<SocketInput>> socket_inputs_;
   std::vector<std::unique_ptr<MqttProxy>> proxies_;
+  std::vector<std::unique_ptr<HttpInput>> http_inputs_;
   std::unique_ptr<StatusBoard> board_;  // its thread reads the counters of all above: it goes first
   io::Alarm ticker_{loop_, [this] { tick(); }};
   Instant next_heartbeat_{}, give_up_ = never;
@@ -227,14 +238,15 @@ class AgentProcess {
 
 int main(int argc, char** argv) {
   using namespace edgelog;
+  if (argc > 1 && std::string_view(argv[1]) == "try") return agent::run_try_command(argc - 1, argv + 1);
   agent::keep_memory_small();
   agent::AgentConfig config;
   config::Settings settings(
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
-       {"edgelog-agent --config agent.toml",
-        "edgelog-agent --id edge-1 --stdin plain-json --drain 5m < events.jsonl"}});
+       {"edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
+        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
   return agent::AgentProcess(std::move(config)).run();

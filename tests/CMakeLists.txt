@@ -57,6 +57,9 @@ edgelog_script(e2e.growing LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/gr
 edgelog_script(e2e.moving LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.moving.java LABEL full TIMEOUT 600
   COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin --java)
+edgelog_script(e2e.posting LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/posting.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.posting.long LABEL full TIMEOUT 1800
+  COMMAND ${PYTHON3} tests/e2e/posting.py --bin ${CMAKE_BINARY_DIR}/bin --posts 100000 --kills 10 -k kills)
 edgelog_script(e2e.import LABEL e2e COMMAND ${PYTHON3} tests/e2e/import_test.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.full_disk LABEL e2e TIMEOUT 600
   COMMAND ${PYTHON3} tests/e2e/faults.py --bin ${CMAKE_BINARY_DIR}/bin broker_disk_full agent_disk_full)

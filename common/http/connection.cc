@@ -78,7 +78,8 @@ ssize_t Connection::read(char* to, std::size_t size) {
 ssize_t Connection::send_some(std::string_view bytes) {
   const std::size_t size = std::min<std::size_t>(bytes.size(), 1 << 20);
   return retry(POLLOUT, [&] {
-    return tls_ ? SSL_write(tls_.get(), bytes.data(), static_cast<int>(size)) : ::send(socket_, bytes.data(), size, MSG_NOSIGNAL);
+    return tls_ ? SSL_write(tls_.get(), bytes.data(), static_cast<int>(size))
+                : ::send(socket_, bytes.data(), size, MSG_NOSIGNAL);
   });
 }
 

@@ -246,7 +246,8 @@ Answer Server::Engine::answer_body(Exchange& exchange, const httplib::ContentRea
   bool too_large = std::strtoull(length.c_str(), nullptr, 10) > options_.body_bytes_max;
   std::string& body = exchange.request.body;
   exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
-  const bool exact = exchange.request.header("content-encoding").empty() && exchange.request.header("transfer-encoding").empty();
+  const bool exact =
+      exchange.request.header("content-encoding").empty() && exchange.request.header("transfer-encoding").empty();
   const std::size_t bytes_max = exact ? std::strtoull(length.c_str(), nullptr, 10) : options_.body_bytes_max;
   BodyBudget::Share share(budget_);
   bool busy = false;

@@ -35,6 +35,14 @@ class Lines {
   // False: more bytes are needed, or this was the end.
   bool next(Line& line);
 
+  // Instead of next(), for a format that is not made of lines: all text since the last call, with its line ends and
+  // unchecked. Valid until the next call of feed() or end().
+  std::string_view take_text() {
+    const std::string_view text = std::string_view(buffer_).substr(begin_);
+    begin_ = searched_ = buffer_.size();
+    return text;
+  }
+
   bool is_utf16() const { return form_ == Form::utf16_little || form_ == Form::utf16_big; }
 
  private:

@@ -23,7 +23,7 @@ constexpr std::size_t inputs_max = 32;
 
 constexpr const char* inputs_sample = R"toml([[input]]
 name = "site"                # in metrics, and part of what names a device; may not change while devices number
-kind = "mqtt"                # mqtt-proxy (devices connect to it), mqtt (it subscribes), stdin or socket
+kind = "mqtt"                # mqtt-proxy (devices connect to it), mqtt (it subscribes), http, stdin or socket
 mapping = "plain-json"       # one that ships, by its name (docs/mappings.md: zigbee2mqtt, tasmota, shelly...), or a path
 host = "127.0.0.1"           # of the site's MQTT server
 port = 1883
@@ -35,14 +35,17 @@ port = 1883
 # session_expiry = "1d"      # how long the server keeps messages for an agent that is away
 # path = "/run/edgelog/agent.sock"   # of a socket
 # time_zone = "Europe/Amsterdam"     # of devices that send local times (Tasmota); "localtime": this machine's
+# token_file = "http.token"  # http: devices send it as a bearer token; user and password_file ask for a basic login.
+                             # listen is where they post; certificate_file and key_file turn on TLS
+# files = "skip"             # http: "keep" adds the pictures of a multipart body to its event
+# body_bytes_max = "16MiB"   # http: the largest request; each event in it is limited by message_bytes_max
 
 [stream.doors]
 linger = "0s"                # a batch waits this long for more events; 0s: only while another one is on its way
 bytes = "256MiB"             # unacknowledged events, at most; when_full says what then happens
 age = "400d"                 # of what was never published, counted anew when the agent starts
 priority = 10                # the greater goes first
-when_full = "block"          # drop-oldest, drop-newest or block. The default is block where an input speaks MQTT: devices
-                             # or the site's server keep what is not acknowledged; else drop-oldest
+when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest
 )toml";
 
 // MQTT 5, 4.7: a wildcard stands for whole levels, '#' for the last ones.
@@ -80,12 +83,12 @@ void read_proxy(const Table& table, InputConfig& input) {
 
 void read_input(const Table& table, AgentConfig& config) {
   InputConfig input;
-  input.kind = table.choice("kind", "mqtt", {"mqtt", "mqtt-proxy", "stdin", "socket"});
+  input.kind = table.choice("kind", "mqtt", {"mqtt", "mqtt-proxy", "http", "stdin", "socket"});
   input.name = table.text("name", input.kind);
   for (const auto& other : config.inputs)
     if (other.name == input.name)
       table.refuse("name", fmt::format("a name that no other input has, not '{}'", input.name));
-  const std::string mapping = table.text("mapping", "plain-json");
+  const std::string mapping = table.text("mapping", input.kind == "http" ? "json" : "plain-json");
   auto found = find_mapping(mapping);
   if (found)
     input.mapping = std::move(*found);
@@ -108,6 +111,7 @@ void read_input(const Table& table, AgentConfig& config) {
   input.filters = without_covered(input.filters);
   if (input.kind == "mqtt-proxy") read_proxy(table, input);
   input.session_expiry = table.duration("session_expiry", input.session_expiry);
+  if (input.kind == "http") input.http = read_http_options(table, {input.user, input.password});
   input.path = table.text("path", "");
   if (input.kind == "socket" && input.path.empty()) table.refuse("path", "the path of the socket");
   if (const std::string zone = table.text("time_zone", ""); !zone.empty()) {
@@ -126,8 +130,7 @@ StreamSettings read_stream(const Table& table, const StreamSettings& defaults) {
   stream.bytes_max = table.bytes("bytes", config::ByteSize{stream.bytes_max}).value();
   stream.age_max = table.duration("age", stream.age_max);
   stream.priority = static_cast<std::int32_t>(table.integer("priority", stream.priority, {-1000, 1000}));
-  const std::string usual = stream.when_full == WhenFull::block ? "block" : "drop-oldest";
-  const std::string full = table.choice("when_full", usual, {"drop-oldest", "drop-newest", "block"});
+  const std::string full = table.choice("when_full", "block", {"drop-oldest", "drop-newest", "block"});
   stream.when_full = full == "block"         ? WhenFull::block
                      : full == "drop-newest" ? WhenFull::drop_newest
                                              : WhenFull::drop_oldest;
@@ -141,10 +144,7 @@ Status read_lists(const Table& root, AgentConfig& config) {
   const auto inputs = root.tables("input");
   if (inputs.size() > inputs_max) root.refuse("input", fmt::format("at most {} inputs", inputs_max));
   for (const Table& input : inputs) read_input(input, config);
-  // MQTT keeps what is not acknowledged, at the device or at the site's server: a full log makes them wait.
-  const auto by_mqtt = [](const InputConfig& one) { return one.kind == "mqtt-proxy" || one.kind == "mqtt"; };
-  if (std::any_of(config.inputs.begin(), config.inputs.end(), by_mqtt))
-    config.core.defaults.when_full = WhenFull::block;
+  config.core.defaults.when_full = WhenFull::block;  // every kind of input can make its sender wait
   for (const auto& [name, table] : root.named_tables("stream")) {
     if (!uplink::valid_topic(name)) root.refuse("stream", fmt::format("a Kafka topic, not '{}'", name));
     config.core.streams[name] = read_stream(table, config.core.defaults);
@@ -158,6 +158,20 @@ void raise_log_bound(std::int64_t& bytes) {
   if (bytes >= least) return;
   LOG(warning, "log_bytes_max: {} is too small; using {}", bytes, least);
   bytes = least;
+}
+
+Status apply_size_limits(AgentConfig& config) {
+  const std::int64_t message = config.message_bytes_max.value();
+  config.core.log_bytes_max = config.log_bytes_max.value();
+  raise_log_bound(config.core.log_bytes_max);
+  // Inputs stop an eighth below the log's bound, and what is under way then must still fit.
+  constexpr std::int64_t messages_per_log_min = 32;
+  if (config.core.log_bytes_max < messages_per_log_min * message)
+    return Error{Code::invalid,
+                 fmt::format("log_bytes_max: expected at least {} times message_bytes_max", messages_per_log_min)};
+  // A dead letter has up to 16 KiB of payload, each byte of which may take six. An event also has a key and headers.
+  config.core.event_bytes_max = static_cast<std::int32_t>(std::max<std::int64_t>(message + (4 << 10), 128 << 10));
+  return Ok{};
 }
 
 Status check(AgentConfig& config) {
@@ -202,7 +216,7 @@ Status check(AgentConfig& config) {
                                               input.mapping.name, config.site, stream)};
   if (config.drain.value() > 0 && (config.inputs.size() != 1 || config.inputs[0].kind != "stdin"))
     return Error{Code::invalid, "drain: expected stdin as the only input; other inputs never end"};
-  raise_log_bound(config.core.log_bytes_max);
+  TRY(apply_size_limits(config));
   const auto at_once = [](StreamSettings& stream) {
     if (stream.linger.value() == 0) stream.linger = until_answered;
   };
@@ -213,8 +227,6 @@ Status check(AgentConfig& config) {
   config.core.round_bytes = 512 << 10;
   config.core.pending_bytes_max = 2 << 20;
   config.core.agent = config.id;
-  // A dead letter has up to 16 KiB of payload, each byte of which may take six.
-  config.core.event_bytes_max = static_cast<std::int32_t>(std::max<std::int64_t>(config.message_bytes_max, 128 << 10));
   return Ok{};
 }
 
@@ -263,19 +275,27 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
                "with it the server needs no password: ID.pem");
   settings.add("uplink.key_file", config.uplink_tls.key_file, "the certificate's private key, in PEM format", "ID.key");
   settings
-      .add("message_bytes_max", config.message_bytes_max, "largest message that an input takes, in bytes",
-           "under every limit on the way: Mosquitto's packet size, the topic's max.message.bytes")
-      .range = {64, 900 << 10};
+      .add("message_bytes_max", config.message_bytes_max, "largest message that an input takes",
+           "under every limit on the way: Mosquitto's packet size, the topic's max.message.bytes; docs/inputs.md says "
+           "how to raise them")
+      .range = message_bytes_range;
+  settings
+      .add("idempotency_keys_max", config.core.receipts_max,
+           "how many of the newest Idempotency-Key headers are remembered", "16 bytes of memory each: 2 MiB")
+      .range = {1, 1 << 24};
   settings.add("dead_letters", config.dead_letters, "whether what cannot be read goes to edgelog.dead-letters",
                "nothing is dropped in silence; without, it is counted, and a numbered device goes on behind it");
-  settings.add("stdin", config.stdin_mapping,
-               "a mapping: read stdin too, one JSON object per line; the agent exits when all of it is stored here",
-               "empty: stdin is not read");
-  settings.add("drain", config.drain,
-               "after stdin ends, wait at most this long until the log has every event; exit code 1 if it does not",
-               "0: do not wait; the agent sends the rest when it runs again");
+  settings.add(
+      "stdin", config.stdin_mapping,
+      "a mapping: read stdin too, JSON objects or an array of them; the agent exits when all of it is stored here",
+      "empty: stdin is not read");
+  settings.add(
+      "drain", config.drain,
+      "wait at most this long for room while reading stdin, and afterwards until the log has every event; exit code 1 "
+      "if it does not",
+      "0: wait for room without limit, and not for the log; the agent sends the rest when it runs again");
   settings
-      .add("log_bytes_max", config.core.log_bytes_max, "bound of the log on disk in bytes, all streams",
+      .add("log_bytes_max", config.log_bytes_max, "bound of the log on disk, all streams",
            "a small machine's spare space; below 64 MiB, which leave room beside the WAL, what is set aside, and "
            "sources, it is taken for that")
       .range = {1 << 20, std::int64_t{1} << 50};

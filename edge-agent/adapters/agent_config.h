@@ -6,16 +6,21 @@
 #include "common/config/quantity.h"
 #include "common/config/settings.h"
 #include "common/mqtt/io/mqtt_options.h"
+#include "edge-agent/adapters/inputs/http_input_options.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/server_ring.h"
 #include "edge-agent/core/config.h"
 
 namespace edgelog::agent {
 
+// A gateway takes MQTT packets of up to 16 MiB.
+inline constexpr config::Range message_bytes_range{64, 15 << 20};
+
 struct InputConfig {
   std::string name;
-  std::string kind;  // mqtt, mqtt-proxy, stdin, socket
+  std::string kind;  // mqtt, mqtt-proxy, http, stdin, socket
   Mapping mapping;
+  HttpInputOptions http;
   std::string host, user, password;  // of the site's MQTT server
   std::uint16_t port = 0;
   config::Endpoint listen = {};  // of a proxy
@@ -31,7 +36,7 @@ struct AgentConfig {
   io::TlsOptions uplink_tls;
   std::vector<std::string> uplink_servers;
   std::vector<ServerName> servers;  // of uplink_servers or uplink_host
-  std::int64_t message_bytes_max = 512 << 10;
+  config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{Config{}.log_bytes_max};
   bool dead_letters = true;
   Duration linger{0};
   std::string stdin_mapping;

@@ -1,35 +1,43 @@
 #pragma once
-// The end of an import: after the last line of stdin is durable here, waits until the cloud's log has every event, and
-// reports progress. Loop thread.
+// Watches an import from stdin: reports progress, waits until the cloud's log has every event, and gives the verdict.
+// Loop thread.
 #include <cstdint>
 #include <functional>
 #include <string>
 
 #include "common/io/loop.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
+#include "edge-agent/adapters/stdin_input.h"
 
 namespace edgelog::agent {
 
 class Drain {
  public:
-  // `patience`: how long begin() waits at most; 0: not at all. `done`: called once, when the waiting is over.
-  Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, Duration patience, std::function<void()> done);
+  // `patience`: how long to wait for the cloud after the last line, and for room before it. 0: no wait after the last
+  // line, and no limit before it. `done`: called once, when the import is over.
+  Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, const StdinInput& input, Duration patience,
+        std::function<void()> done);
+  // All of stdin is durable here.
   void begin();
-  // Says how many events the log does not have. False: some are missing although they were waited for.
+  // Logs the verdict, with the counts in the last line. False: an event was lost or refused, or did not arrive in time.
   bool report() const;
 
  private:
   std::uint64_t missing() const;
   std::string trouble() const;  // why events do not get through; empty: nothing is known
   void check();
+  void report_progress() const;
 
   const Driver& driver_;
   const MqttUplink& uplink_;
+  const StdinInput& input_;
   Duration patience_;
   std::function<void()> done_;
   std::string why_;  // trouble() at the end of the waiting
   io::Alarm alarm_;
-  Instant give_up_{}, next_progress_{};
+  bool reading_ = true;
+  Tally checked_, reported_;  // at the last check, and the last report of progress
+  Instant give_up_ = never, next_progress_{};
 };
 
 }  // namespace edgelog::agent

@@ -5,24 +5,18 @@
 #include <algorithm>
 #include <cstring>
 
+#include "edge-agent/agent/json_text.h"
+
 namespace edgelog::agent {
 namespace {
 
 namespace ondemand = simdjson::ondemand;
 
-constexpr std::size_t fields_max = 256;
-constexpr int depth_max = 8;
-constexpr std::size_t names_bytes_max = 16 << 10;
+constexpr std::size_t fields_max = 4096;
+constexpr int depth_max = 32;
+constexpr std::size_t names_bytes_max = 256 << 10;
+constexpr std::size_t reused_buffer_bytes_max = 1 << 20;
 constexpr std::string_view not_json = "not valid JSON", not_utf8 = "not valid UTF-8";
-
-// Devices end a payload with the NUL of its C string, and editors begin a file with a byte-order mark.
-std::string_view trimmed(std::string_view text) {
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
-  const std::size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
-  const std::size_t last = text.find_last_not_of(std::string_view(" \t\r\n\0", 5));
-  return last == std::string_view::npos ? std::string_view{} : text.substr(begin, last + 1 - begin);
-}
 
 bool is_plain_text(std::string_view text) {
   return std::none_of(text.begin(), text.end(), [](char c) {
@@ -48,7 +42,7 @@ std::string_view raw_string(const char* begin) {
 
 struct JsonParser::State {
   // A mended payload may be longer than what came.
-  explicit State(std::size_t max) : parser(6 * max + 64), bytes_max(max) {}
+  explicit State(std::size_t max) : parser(6 * max + 64), bytes_max(max) { names.reserve(names_bytes_max); }
 
   ondemand::parser parser;
   std::size_t bytes_max;
@@ -61,7 +55,7 @@ struct JsonParser::State {
   std::string_view parse(std::string_view json);
   std::string_view parse_bare(std::string_view text);
   std::string_view walk_object(ondemand::object object, std::string_view prefix, int depth);
-  std::string_view walk_array(ondemand::array array, int depth);
+  std::string_view walk_array(ondemand::array array, std::string_view prefix, int depth);
   std::string_view walk_value(ondemand::value value, JsonField& field, int depth);
   std::string_view scalar(ondemand::value& value, JsonField& field);
   std::string_view join(std::string_view prefix, std::string_view name);
@@ -105,35 +99,31 @@ std::string_view JsonParser::State::scalar(ondemand::value& value, JsonField& fi
 std::string_view JsonParser::State::walk_value(ondemand::value value, JsonField& field, int depth) {
   ondemand::json_type type{};
   if (value.type().get(type)) return not_json;
-  const char* begin = value.raw_json_token().data();
-  if (type == ondemand::json_type::object || type == ondemand::json_type::array) {
-    if (depth >= depth_max) return "more than 8 levels";
-    std::string_view reason;
-    if (type == ondemand::json_type::object) {
-      field.kind = JsonKind::object;
-      const std::size_t self = out->fields.size();
-      const bool listed = field.name.data() != nullptr;
-      if (listed) out->fields.push_back(field);
-      ondemand::object object;
-      if (value.get_object().get(object)) return not_json;
-      reason = walk_object(object, field.name, depth + 1);
-      if (reason.empty() && listed) out->fields[self].raw = out->fields[self].text = from(begin);
-      return reason;
-    }
-    field.kind = JsonKind::array;
-    ondemand::array array;
-    if (value.get_array().get(array)) return not_json;
-    if (reason = walk_array(array, depth + 1); !reason.empty()) return reason;
-    field.raw = field.text = from(begin);
-  } else {
+  const bool listed = field.name.data() != nullptr;
+  if (type != ondemand::json_type::object && type != ondemand::json_type::array) {
     field.kind = type == ondemand::json_type::string    ? JsonKind::string
                  : type == ondemand::json_type::number  ? JsonKind::number
                  : type == ondemand::json_type::boolean ? JsonKind::boolean
                                                         : JsonKind::null;
-    if (auto reason = scalar(value, field); !reason.empty()) return reason;
+    const std::string_view reason = scalar(value, field);
+    if (listed) out->fields.push_back(field);
+    return reason;
   }
-  if (field.name.data() != nullptr) out->fields.push_back(field);
-  return {};
+  if (depth >= depth_max) return "more than 32 levels";
+  const char* begin = value.raw_json_token().data();
+  const std::size_t self = out->fields.size();
+  field.kind = type == ondemand::json_type::object ? JsonKind::object : JsonKind::array;
+  if (listed) out->fields.push_back(field);
+  std::string_view reason;
+  if (field.kind == JsonKind::object) {
+    ondemand::object object;
+    reason = value.get_object().get(object) ? not_json : walk_object(object, field.name, depth + 1);
+  } else {
+    ondemand::array array;
+    reason = value.get_array().get(array) ? not_json : walk_array(array, field.name, depth + 1);
+  }
+  if (reason.empty() && listed) out->fields[self].raw = out->fields[self].text = from(begin);
+  return reason;
 }
 
 std::string_view JsonParser::State::walk_object(ondemand::object object, std::string_view prefix, int depth) {
@@ -147,18 +137,23 @@ std::string_view JsonParser::State::walk_object(ondemand::object object, std::st
     if (inner.unescaped_key().get(field.name)) return not_json;
     field.depth = depth;
     if (depth > 1) field.name = prefix.data() == nullptr ? std::string_view{} : join(prefix, field.name);
-    if (out->fields.size() >= fields_max) return "more than 256 fields";
+    if (out->fields.size() >= fields_max) return "more than 4096 fields";
     if (auto reason = walk_value(inner.value(), field, depth); !reason.empty()) return reason;
   }
   return {};
 }
 
-// Elements have no names and are checked only.
-std::string_view JsonParser::State::walk_array(ondemand::array array, int depth) {
+// Only elements at the wanted positions get a name and become fields. The others are just checked.
+std::string_view JsonParser::State::walk_array(ondemand::array array, std::string_view prefix, int depth) {
+  std::size_t position = 0;
   for (auto element : array) {
     ondemand::value value;
     if (std::move(element).get(value)) return not_json;
     JsonField field;
+    field.depth = depth;
+    if (!prefix.empty() && std::count(out->positions.begin(), out->positions.end(), position) > 0)
+      field.name = join(prefix, std::to_string(position));
+    ++position;
     if (auto reason = walk_value(value, field, depth); !reason.empty()) return reason;
   }
   return {};
@@ -189,7 +184,7 @@ std::string_view JsonParser::State::parse_bare(std::string_view text) {
                     is_json_number(text);
   if (!json && !is_plain_text(text)) return not_json;
   std::string value;
-  if (!replace_missing_values(text, value) || value != "null") {
+  if (!replace_missing_values(text, value) || (value != "null" && text.front() != '[')) {
     value.clear();
     if (json)
       value = text;
@@ -201,18 +196,17 @@ std::string_view JsonParser::State::parse_bare(std::string_view text) {
   return parse(mended);
 }
 
-JsonParser::JsonParser(std::size_t bytes_max) : state_(std::make_unique<State>(bytes_max)) {
-  state_->names.reserve(names_bytes_max);
-}
+JsonParser::JsonParser(std::size_t bytes_max) : state_(std::make_unique<State>(bytes_max)) {}
 JsonParser::~JsonParser() = default;
 
 std::string_view JsonParser::parse(Bytes document, JsonObject& out) {
+  if (state_->padded.capacity() > reused_buffer_bytes_max) state_ = std::make_unique<State>(state_->bytes_max);
   State& s = *state_;
   s.out = &out;
   out.fields.clear();
   out.bare = false;
   if (document.size() > s.bytes_max) return "too large";
-  const std::string_view text = trimmed(as_text(document));
+  const std::string_view text = trim_payload(as_text(document));
   if (text.empty()) return as_text(document).find('\0') == std::string_view::npos ? "empty" : not_json;
   if (text.front() != '{') return s.parse_bare(text);
   const std::string_view reason = s.parse(text);

@@ -16,8 +16,8 @@ class JsonParser {
   explicit JsonParser(std::size_t bytes_max);
   ~JsonParser();
 
-  // An empty view, or why the document is refused (static text): empty, not UTF-8, not JSON, more than 256 fields,
-  // more than 8 levels. A byte-order mark and NULs at the end are no part of it; what is missing or no number (nan) is
+  // An empty view, or why the document is refused (static text): empty, not UTF-8, not JSON, more than 4096 fields,
+  // more than 32 levels. A byte-order mark and NULs at the end are no part of it; what is missing or no number (nan) is
   // null; a bare value (21.5, ON) is the field `value` of an object that is marked so.
   std::string_view parse(Bytes document, JsonObject& out);
 

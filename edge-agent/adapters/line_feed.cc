@@ -1,65 +1,75 @@
 #include "edge-agent/adapters/line_feed.h"
 
+#include <utility>
+
 #include "common/base/log.h"
-#include "common/text/utf8.h"
 
 namespace edgelog::agent {
-namespace {
-
-// Exports are often one array with an object a line: [{"a":1}, then {"a":2}, and {"a":3}].
-std::string_view without_array(std::string_view text) {
-  const auto is_object = [](std::string_view t) { return t.starts_with('{') && t.ends_with('}'); };
-  if (text == "[" || text == "]" || text == ",") return {};
-  std::string_view inner = text;
-  if (inner.starts_with('[')) inner = text::trim(inner.substr(1));
-  if (inner.ends_with(']') || inner.ends_with(',')) inner = text::trim(inner.substr(0, inner.size() - 1));
-  return is_object(inner) ? inner : text;
-}
-
-// What may be wrong with all lines is said once, with its remedy; the intake names each line that it refuses.
-void explain(const std::string& input, const text::Line& line, std::string_view whole) {
-  if (line.column > 0)
-    LOG(warning, "{}:{}:{}: {}; save the file as UTF-8", input, line.number, line.column, line.fault);
-  else if (!whole.starts_with('{') || !whole.ends_with('}'))
-    LOG(warning, "{}:{}: a line must be one JSON object, as `jq -c {}` writes it", input, line.number,
-        whole.starts_with('[') ? "'.[]'" : ".");
-}
-
-}  // namespace
 
 void LineFeed::feed(std::string_view bytes) {
-  text_.feed(bytes);
+  documents_.feed(bytes);
   go_on();
 }
 
-// A line that is no text or too long is delivered too: it becomes a dead letter with its reason.
-bool LineFeed::deliver() {
-  const std::string_view whole = text::trim(line_.text), text = without_array(whole);
-  if (whole.empty()) return true;
-  if (!text.empty()) {
-    intake_.set_line(line_.number);
-    const std::uint64_t refused = intake_.counts().refused.value();
-    const Outcome outcome = intake_.deliver(line_topic, as_bytes(text), false);
-    if (refused == 0 && intake_.counts().refused.value() > 0) explain(intake_.options().input, line_, whole);
-    if (outcome == Outcome::blocked || outcome == Outcome::later) return false;  // a line does not come again
-  }
-  ++lines_;
+// The intake names every document that it refuses. This adds, once, the remedy for what may be wrong with all of them.
+void LineFeed::advise(const JsonDocument& document) const {
+  if (document.bytes > document.text.size()) return;
+  const std::string& input = intake_.options().input;
+  text::Lines lines(document.bytes);
+  lines.feed(document.text);
+  lines.end();
+  for (text::Line line; lines.next(line);)
+    if (line.column > 0) {
+      LOG(warning, "{}:{}:{}: {}; save the file as UTF-8", input, document.line + line.number - 1, line.column,
+          line.fault);
+      return;
+    }
+  if (!document.text.starts_with('{'))
+    LOG(warning, "{}:{}: expected JSON objects, one after another or in an array", input, document.line);
+  else if (intake_.refusal() == "no device name" && intake_.mapping().name.ends_with("json"))
+    LOG(warning, "{}:{}: each object needs \"stream\" and \"device\"; if a list in it holds the events, use `jq .NAME`",
+        input, document.line);
+}
+
+bool LineFeed::deliver(const JsonDocument& document) {
+  intake_.set_line(document.line);
+  const Outcome outcome = intake_.deliver(line_topic, as_bytes(document.text), false, document.bytes);
+  if (outcome == Outcome::blocked || outcome == Outcome::later) return false;
+  tally_ += intake_.tally();
+  if (intake_.refusal().empty()) return true;
+  last_refusal_ = fmt::format("line {}: {}", document.line, intake_.refusal());
+  if (intake_.counts().refused.value() == 1) advise(document);
   return true;
 }
 
 bool LineFeed::go_on() {
-  while (blocked_ || text_.next(line_)) {
-    blocked_ = !deliver();
-    if (blocked_) return false;
+  while (waiting_ != nullptr || (waiting_ = documents_.next()) != nullptr) {
+    lines_ = waiting_->lines_before;
+    if (!deliver(*waiting_)) return false;
+    waiting_ = nullptr;
   }
+  lines_ = documents_.lines_done();
   return true;
 }
 
 bool LineFeed::finish() {
   if (!go_on()) return false;
-  if (!ended_) text_.end();
-  ended_ = true;
-  return go_on();
+  if (!std::exchange(ended_, true)) documents_.end();
+  if (!go_on()) return false;
+  if (!std::exchange(finished_, true) && documents_.cut_off()) {
+    ++tally_.refused;
+    last_refusal_ = "the array has no closing ]: the input is cut off";
+    LOG(warning, "{}: {}", intake_.options().input, last_refusal_);
+  }
+  return true;
+}
+
+std::string LineFeed::answer(std::uint64_t durable_lines) const {
+  std::string line = fmt::format("{{\"durable\":{}", durable_lines);
+  if (tally_.refused > 0) line += fmt::format(",\"refused\":{}", tally_.refused);
+  if (tally_.dropped > 0) line += fmt::format(",\"dropped\":{}", tally_.dropped);
+  if (!last_refusal_.empty()) append_json_string(line += ",\"error\":", last_refusal_);
+  return line + "}\n";
 }
 
 }  // namespace edgelog::agent

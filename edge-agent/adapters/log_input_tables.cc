@@ -52,9 +52,11 @@ Status write_receipts(Database& database, const PutReceipts& op) {
 
 Status write_birth(Database& database, const BirthRow& row) {
   const std::string_view input = row.input, node = row.node, device = row.device;
-  TRY(database.execute("CREATE TABLE IF NOT EXISTS births (input TEXT, node TEXT, device TEXT, metrics BLOB, "
+  TRY(
+      database.execute("CREATE TABLE IF NOT EXISTS births (input TEXT, node TEXT, device TEXT, metrics BLOB, "
                        "crc INTEGER, PRIMARY KEY (input, node, device))"));
-  TRY(run_once(database, "DELETE FROM births WHERE input = ?1 AND node = ?2 AND ?3 IN (device, '')", input, node, device));
+  TRY(run_once(database, "DELETE FROM births WHERE input = ?1 AND node = ?2 AND ?3 IN (device, '')", input, node,
+               device));
   if (row.metrics.empty()) return Ok{};
   return run_once(database, "INSERT INTO births VALUES (?1, ?2, ?3, ?4, row_crc(?1, ?2, ?3, ?4))", input, node, device,
                   as_bytes(row.metrics));

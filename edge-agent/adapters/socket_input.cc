@@ -27,7 +27,8 @@ constexpr int ticket_bits = 40;  // of lines; above them the connection's number
 
 struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
   struct Connection {
-    Connection(std::uint64_t n, local::socket s, Intake& intake) : number(n), socket(std::move(s)), feed(intake) {}
+    Connection(std::uint64_t n, local::socket s, Intake& intake)
+        : number(n), socket(std::move(s)), feed(intake, true) {}
     std::uint64_t number;
     local::socket socket;
     LineFeed feed;
@@ -87,11 +88,14 @@ void SocketInput::State::read(const Ref& c) {
 
 // What was fed is delivered as far as the driver takes it; the next bytes are read when all of it is.
 void SocketInput::State::advance(const Ref& c) {
+  const std::uint64_t refused = c->feed.tally().refused;
   const bool done = c->ended ? c->feed.finish() : c->feed.go_on();
   driver.settle();
   if (c->feed.lines() > c->asked) {
     c->asked = c->feed.lines();
     driver.when_durable(*owner, c->number << ticket_bits | c->asked);
+  } else if (c->feed.tally().refused > refused) {
+    answer(c, c->feed.answer(c->durable));
   }
   if (done) read(c);
   close_if_done(c);
@@ -174,7 +178,7 @@ void SocketInput::durable(std::uint64_t ticket) {
   if (found == state_->connections.end()) return;
   const auto lines = ticket & ((std::uint64_t{1} << ticket_bits) - 1);
   found->second->durable = lines;
-  state_->answer(found->second, fmt::format("{{\"durable\":{}}}\n", lines));
+  state_->answer(found->second, found->second->feed.answer(lines));
 }
 
 void SocketInput::resume() {

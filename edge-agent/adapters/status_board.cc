@@ -109,6 +109,13 @@ void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
                mqtt->sessions_lost(), labels);
 }
 
+void StatusBoard::add(const Intake& intake, const HttpInput& input) {
+  add(intake, nullptr);
+  inputs_.back().trouble = &input.trouble();
+  metrics_.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: the log or the disk is full.",
+               input.turned_away(), {{"input", intake.options().input}});
+}
+
 void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
   add(intake, nullptr);
   inputs_.back().trouble = &proxy.trouble();

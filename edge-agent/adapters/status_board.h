@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/http/admin.h"
+#include "edge-agent/adapters/inputs/http_input.h"
 #include "edge-agent/adapters/mqtt_input.h"
 #include "edge-agent/adapters/mqtt_proxy.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
@@ -19,6 +20,7 @@ class StatusBoard {
   StatusBoard(std::string agent, std::string version, Driver& driver, EventLog& log, MqttUplink& uplink);
   void add(const Intake& intake, const MqttInput* mqtt);  // `mqtt`: null for other inputs
   void add(const Intake& intake, const MqttProxy& proxy);
+  void add(const Intake& intake, const HttpInput& input);
   // Binds the admin port. Adding is over.
   Status start(const std::string& host, std::uint16_t port);
   std::uint16_t port() const { return http_->port(); }

@@ -117,7 +117,7 @@ void StdinInput::chunk(std::string bytes, bool end, bool failed) {
 }
 
 void StdinInput::advance() {
-  if (busy_) return;
+  if (busy_ || stopped_) return;
   busy_ = true;
   while (feed_.go_on() && !reader_->chunks.empty()) {
     const auto [bytes, end] = std::move(reader_->chunks.front());
@@ -140,12 +140,8 @@ void StdinInput::advance() {
 
 void StdinInput::durable(std::uint64_t lines) {
   durable_ = lines;
-  answer(fmt::format("{{\"durable\":{}}}\n", lines));
-  if (!finished_ || lines != feed_.lines() || !ended_) return;
-  if (const auto refused = intake_.counts().refused.value(); refused > 0)
-    LOG(warning, "stdin: {} of {} lines were refused{}", refused, lines,
-        intake_.options().dead_letters ? "; they are in the topic edgelog.dead-letters" : "");
-  std::exchange(ended_, nullptr)();
+  answer(feed_.answer(lines));
+  if (finished_ && lines == feed_.lines() && ended_) std::exchange(ended_, nullptr)();
 }
 
 bool StdinInput::report() const {

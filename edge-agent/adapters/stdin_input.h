@@ -15,6 +15,10 @@ class StdinInput : public Inlet {
   StdinInput(io::Loop& loop, Intake& intake, Driver& driver, std::function<void()> ended);
   ~StdinInput() override;
   void start();
+  void stop() { stopped_ = true; }              // takes nothing more
+  bool waits() const { return !feed_.idle(); }  // for room in the log
+  const Tally& tally() const { return feed_.tally(); }
+  const Intake& intake() const { return intake_; }
   bool failed() const { return failed_; }  // stdin could not be read to its end
   // False, with a warning, if the agent stops before all of stdin is durable here.
   bool report() const;
@@ -34,7 +38,7 @@ class StdinInput : public Inlet {
   std::function<void()> ended_;
   LineFeed feed_;
   std::shared_ptr<Reader> reader_;
-  bool at_end_ = false, finished_ = false, failed_ = false, busy_ = false;
+  bool at_end_ = false, finished_ = false, failed_ = false, busy_ = false, stopped_ = false;
   std::uint64_t asked_ = 0, durable_ = 0;  // lines
 };
 

@@ -84,6 +84,9 @@ bool read(std::string_view text, TimeFormat format, std::int64_t& ms, bool& loca
     case TimeFormat::any:
       if (iso8601(text, ms, local)) return true;
       local = false;
+      // Microseconds have 16 digits and nanoseconds 19 from 2001 to 2286; their first 13 are the milliseconds.
+      if ((text.size() == 16 || text.size() == 19) && text.find_first_not_of("0123456789") == std::string_view::npos)
+        text = text.substr(0, 13);
       if (!number(text, 0, ms)) return false;
       return (ms < seconds_below && ms > -seconds_below) ? number(text, 3, ms) : true;
   }

@@ -10,7 +10,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t payload_max = 16 << 10, detail_max = 256;
+constexpr std::size_t detail_max = 256;
 
 void member(std::string& out, std::string_view name, std::string_view text) {
   if (out.size() > 1) out += ',';
@@ -65,8 +65,8 @@ std::string dead_letter_value(const DeadLetter& letter) {
   if (!detail.empty() && is_utf8(detail)) member(out, "detail", detail);
   member(out, "input", letter.input);
   if (is_utf8(letter.topic)) member(out, "topic", letter.topic);
-  member(out, "bytes", static_cast<std::int64_t>(letter.payload.size()));
-  const Bytes kept = letter.payload.first(std::min(letter.payload.size(), payload_max));
+  member(out, "bytes", static_cast<std::int64_t>(std::max(letter.payload.size(), letter.whole_bytes)));
+  const Bytes kept = letter.payload.first(std::min(letter.payload.size(), dead_letter_payload_max));
   if (is_utf8(as_text(kept)))
     member(out, "payload", as_text(kept));
   else

@@ -11,11 +11,14 @@ namespace edgelog::agent {
 
 std::string gap_value(std::string_view agent, const Gap& gap);
 
+inline constexpr std::size_t dead_letter_payload_max = 16 << 10;
+
 // What an input could not make an event of. The payload is cut at 16 KiB, `detail` at 256 bytes; what is not UTF-8
 // stands in base64.
 struct DeadLetter {
   std::string_view agent, input, topic, reason, detail;
   Bytes payload;
+  std::size_t whole_bytes = 0;  // where `payload` is only the beginning
 };
 std::string dead_letter_value(const DeadLetter& letter);
 

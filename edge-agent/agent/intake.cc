@@ -3,128 +3,154 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <iterator>
+#include <algorithm>
 #include <utility>
 
 #include "common/uplink/names.h"
 #include "edge-agent/agent/gap_record.h"
+#include "edge-agent/agent/payload_hash.h"
 
 namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t confirm_topics_max = 100'000;
-constexpr std::size_t topic_max = 1024;
+constexpr std::size_t dead_letter_topic_max = 1024;
+constexpr std::size_t event_headers_bytes_max = 160;
 
-// FNV-1a: tells a repeat from another message with the same number, no more.
-std::uint64_t hash_of(Bytes bytes) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const std::byte b : bytes) hash = (hash ^ std::to_integer<std::uint64_t>(b)) * 0x100000001b3;
-  return hash;
-}
-
-void set_number(std::string& text, std::int64_t number) {
-  text.clear();
-  fmt::format_to(std::back_inserter(text), "{}", number);
-}
+bool must_wait(Outcome outcome) { return outcome == Outcome::blocked || outcome == Outcome::later; }
 
 }  // namespace
 
+Tally& Tally::operator+=(const Tally& more) {
+  stored += more.stored;
+  repeated += more.repeated;
+  refused += more.refused;
+  dropped += more.dropped;
+  ignored += more.ignored;
+  return *this;
+}
+
 Intake::Intake(IntakeOptions options, Mapping mapping, Driver& driver, Parse parse)
     : options_(std::move(options)),
-      mapping_(std::move(mapping)),
+      translator_(std::move(mapping), options_.site, options_.message_bytes_max, std::move(parse)),
       driver_(driver),
-      parse_(std::move(parse)),
-      republished_(mapping_.republished),
+      republished_(translator_.mapping().republished),
       started_(driver.now().now) {
-  message_.source.input = options_.input;
-  message_.awaited = options_.awaited;
+  taken_.source.input = options_.input;
+  taken_.awaited = options_.awaited;
 }
 
-Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained) {
-  counts_.messages.add();
-  counts_.bytes.add(payload.size());
-  mapped_.numbered = false;
-  mapped_.device.clear();
-  if (topic.size() > topic_max || !is_utf8(topic)) {
-    counts_.unknown_topics.add();
-    return take_dead_letter({}, payload, "topic too long or not UTF-8", {});
-  }
-  if (topic == mapping_.republished.topic) republished_.watch(as_text(payload), retained, driver_.now());
-  const TopicRule* rule = mapping_.match(topic, captures_, true);
-  if (rule == nullptr) return take_unknown(topic, payload);
-  topics_.matched();
-  if (rule->ignore && rule->bare.empty()) {
-    counts_.ignored.add();
-    return Outcome::repeat;
-  }
-  if (retained && !mapping_.snapshots) {
-    counts_.snapshots.add();
-    return Outcome::repeat;
-  }
-  // A single value that is gone: its topic was cleared.
-  if (payload.empty() && !rule->bare.empty()) {
-    counts_.ignored.add();
-    return Outcome::repeat;
-  }
-  mapping_.name_device(*rule, {options_.site, topic, &captures_, nullptr}, mapped_);
-  if (payload.size() > options_.message_bytes_max) return take_dead_letter(topic, payload, "too large", {});
-  if (const auto reason = read(rule, topic, payload); !reason.empty())
-    return take_dead_letter(topic, payload, reason, {});
-  if (rule == nullptr) return take_unknown(topic, payload);
-  if (!rule->ignore) return map(*rule, topic, payload);
-  counts_.ignored.add();
-  return Outcome::repeat;
+void Intake::restore(std::span<const BirthRow> births) {
+  for (const BirthRow& row : births)
+    if (row.input == options_.input) translator_.sparkplug().births().restore(row);
 }
 
-std::string_view Intake::read(const TopicRule*& rule, std::string_view topic, Bytes payload) {
-  if (rule->sparkplug) {
-    if (const auto reason = sparkplug_.decode(topic, payload, decoded_); !reason.empty()) return reason;
-    return parse_(as_bytes(decoded_), object_);
+Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes) {
+  if (topic == mapping().republished.topic) republished_.watch(as_text(payload), retained, driver_.now());
+  const Payload payloads[] = {{payload, whole_bytes}};
+  const std::span<Translated> messages = translate(topic, payloads, retained);
+  const bool list = !messages.front().element.empty();
+  const Outcome outcome = list ? begin_group(messages) : take_single(messages.front());
+  if (list && outcome != Outcome::blocked) {
+    for (Translated& message : messages) take(message);
+    driver_.end_group(std::nullopt);
   }
-  if (const auto reason = parse_(payload, object_); !reason.empty()) return reason;
-  if (rule->bare.empty()) return {};
-  if (!object_.bare) {
-    rule = mapping_.match(topic, captures_);
-    return {};
-  }
-  bare_name_.clear();
-  bare_raw_name_.clear();
-  if (!rule->bare.render({options_.site, topic, &captures_, nullptr}, bare_name_)) return {};
-  append_json_string(bare_raw_name_, bare_name_);
-  object_.fields.front().name = bare_name_;
-  object_.fields.front().raw_name = bare_raw_name_;
-  return {};
+  finish(payloads, outcome);
+  return outcome;
 }
 
-Outcome Intake::map(const TopicRule& rule, std::string_view topic, Bytes payload) {
-  mapping_.apply(rule, {options_.site, topic, &captures_, &object_}, driver_.core().best_time(driver_.now()), mapped_);
-  learn_confirm_topic();
-  switch (mapped_.verdict) {
-    case Mapped::Verdict::ignored: counts_.ignored.add(); return Outcome::repeat;
-    case Mapped::Verdict::refused: return take_dead_letter(topic, payload, mapped_.reason, mapped_.detail);
-    case Mapped::Verdict::events: {
-      const bool kept = !mapping_.republished.topic.empty();
-      if (kept && republished_.repeats(mapped_.device, object_, driver_.now())) {
-        counts_.snapshots.add();
-        return Outcome::repeat;
-      }
-      const Outcome outcome = take_events(payload);
-      if (outcome == Outcome::refused) return take_dead_letter(topic, payload, refusal_, {});
-      if (kept && outcome == Outcome::taken) republished_.taken(mapped_.device);
-      return outcome;
+bool Intake::deliver_request(std::string_view topic, std::span<const Payload> payloads,
+                             const std::optional<Receipt>& receipt) {
+  const std::span<Translated> messages = translate(topic, payloads, false);
+  const bool known = receipt && driver_.core().find_receipt(receipt->key);
+  const Outcome room = known ? Outcome::repeat : begin_group(messages);
+  if (known) {
+    for (const Translated& message : messages) {
+      tally_.repeated += message.count;
+      if (message.verdict == Mapped::Verdict::refused) note_refusal(message);
     }
+  } else if (room != Outcome::blocked) {
+    if (room == Outcome::taken)
+      for (Translated& message : messages) take(message);
+    driver_.end_group(tally_.stored > 0 ? receipt : std::nullopt);
+  }
+  finish(payloads, room);
+  return known || room == Outcome::taken;
+}
+
+std::span<Translated> Intake::translate(std::string_view topic, std::span<const Payload> payloads, bool retained) {
+  topic_ = topic.size() <= dead_letter_topic_max ? topic : std::string_view{};
+  tally_ = {};
+  refusal_.clear();
+  const auto messages = translator_.translate(topic, payloads, retained, driver_.core().best_time(driver_.now()));
+  if (messages.front().reason == reason_no_rule || topic_.empty()) {
+    counts_.unknown_topics.add();
+    seen(topic);
+  } else {
+    topics_.matched();
+  }
+  for (BirthRow& row : translator_.sparkplug().births().take_changes()) {
+    row.input = options_.input;
+    driver_.keep_birth(std::move(row));
+  }
+  return messages;
+}
+
+void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
+  translator_.release();
+  if (outcome == Outcome::blocked) return;  // counted when it comes again
+  counts_.messages.add(payloads.size());
+  for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
+}
+
+Outcome Intake::begin_group(std::span<const Translated> messages) {
+  std::vector<TakenEvent> events;
+  const auto add = [&](std::string_view topic, std::size_t bytes) {
+    if (const auto stream = driver_.stream(topic))
+      events.push_back({*stream, static_cast<std::int32_t>(bytes + event_headers_bytes_max)});
+  };
+  for (const Translated& message : messages) {
+    for (std::size_t i = 0; i < message.count; ++i)
+      add(message.events[i].stream, message.key.size() + message.events[i].value.size());
+    if (message.verdict == Mapped::Verdict::refused && options_.dead_letters)
+      add(uplink::dead_letter_topic, std::min(message.source_bytes().size(), dead_letter_payload_max));
+  }
+  return driver_.begin_group(events);
+}
+
+// Leaves out the states that a bridge publishes again when it starts.
+Outcome Intake::take_single(Translated& message) {
+  const bool bridged = message.verdict == Mapped::Verdict::events && !mapping().republished.topic.empty();
+  if (bridged && republished_.repeats(message.device, translator_.last_parsed(), driver_.now())) {
+    message.verdict = Mapped::Verdict::ignored;
+    message.snapshot = true;
+  }
+  const Outcome outcome = take(message);
+  if (bridged && tally_.stored > 0) republished_.taken(message.device);
+  return outcome;
+}
+
+Outcome Intake::take(Translated& message) {
+  learn_confirm_topic(message);
+  switch (message.verdict) {
+    case Mapped::Verdict::events: return take_events(message);
+    case Mapped::Verdict::refused: return take_refused(message);
+    case Mapped::Verdict::ignored:
+      (message.snapshot ? counts_.snapshots : counts_.ignored).add();
+      ++tally_.ignored;
+      return Outcome::repeat;
     case Mapped::Verdict::notice: break;
   }
-  driver_.device_says({{options_.input, mapped_.device},
-                       mapped_.source.incarnation,
-                       mapped_.notice.confirmed_through,
-                       mapped_.notice.lost_through});
+  driver_.device_says({{options_.input, message.device},
+                       message.source.incarnation,
+                       message.notice.confirmed_through,
+                       message.notice.lost_through});
   return Outcome::taken;
 }
 
 bool Intake::wants(std::string_view topic) {
-  if (topic == mapping_.republished.topic) return true;
-  const TopicRule* rule = mapping_.match(topic, captures_, true);
+  if (topic == mapping().republished.topic) return true;
+  const TopicRule* rule = mapping().match(topic, captures_, true);
   if (rule == nullptr) {
     counts_.unknown_topics.add();
     seen(topic);
@@ -132,14 +158,8 @@ bool Intake::wants(std::string_view topic) {
   return rule != nullptr && (!rule->ignore || !rule->bare.empty());
 }
 
-Outcome Intake::take_unknown(std::string_view topic, Bytes payload) {
-  counts_.unknown_topics.add();
-  seen(topic);
-  return take_dead_letter(topic, payload, "no rule for this topic", {});
-}
-
 void Intake::seen(std::string_view topic) {
-  if (mapping_.match(topic, captures_, true) == nullptr) topics_.unmatched(topic);
+  if (mapping().match(topic, captures_, true) == nullptr) topics_.unmatched(topic);
 }
 
 bool Intake::wants_topics() const { return !topics_.full() && topics_.none_for_a_minute(started_, driver_.now().now); }
@@ -150,100 +170,106 @@ std::string Intake::trouble() const {
   return fmt::format(
       "no message fits the mapping {}, which reads {}; topics seen: {}. Name the mapping of these devices, or write "
       "one",
-      mapping_.name, fmt::join(mapping_.filters(), ", "), seen);
+      mapping().name, fmt::join(mapping().filters(), ", "), seen);
 }
 
 // Whatever became of the delivery: a device with a ring is told where it stands also when what it says is refused.
-void Intake::learn_confirm_topic() {
-  if (mapping_.source.kind != SourceKind::ring || mapped_.device.empty() || mapped_.confirm.empty()) return;
-  const auto known = confirm_topics_.find(mapped_.device);
+void Intake::learn_confirm_topic(const Mapped& message) {
+  if (mapping().source.kind != SourceKind::ring || message.device.empty() || message.confirm.empty()) return;
+  const auto known = confirm_topics_.find(message.device);
   if (known == confirm_topics_.end()) {
     if (confirm_topics_.size() >= confirm_topics_max) confirm_topics_.erase(confirm_topics_.begin());
-    confirm_topics_.emplace(mapped_.device, mapped_.confirm);
-  } else if (known->second != mapped_.confirm) {
-    known->second = mapped_.confirm;
+    confirm_topics_.emplace(message.device, message.confirm);
+  } else if (known->second != message.confirm) {
+    known->second = message.confirm;
   }
 }
 
-void Intake::make_headers() {
-  headers_.clear();
-  if (mapped_.time.at) {
-    set_number(time_text_, mapped_.time.at->value());
-    headers_.push_back({header_time, time_text_});
-  }
-  if (mapped_.time.trust != ClockTrust::none) headers_.push_back({header_clock, name_of(mapped_.time.trust)});
-  if (!mapped_.numbered) return;
-  if (!mapped_.source.incarnation.empty()) headers_.push_back({header_boot, mapped_.source.incarnation});
-  set_number(number_text_, mapped_.source.number);
-  headers_.push_back({header_number, number_text_});
+void Intake::note_clock(const Mapped& message) {
+  const ClockTrust trust = message.time.trust;
+  if (trust != ClockTrust::unset && trust != ClockTrust::ahead && trust != ClockTrust::unreadable) return;
+  counts_.clocks_off.add();
+  if (counts_.clocks_off.value() == 1)
+    LOG(warning, "input {}: {} gives a time that is {}; its events say so in a header", options_.input, message.device,
+        name_of(trust));
 }
 
-Outcome Intake::take_events(Bytes payload) {
-  const ClockTrust trust = mapped_.time.trust;
-  if (trust == ClockTrust::unset || trust == ClockTrust::ahead || trust == ClockTrust::unreadable) {
-    counts_.clocks_off.add();
-    if (counts_.clocks_off.value() == 1)
-      LOG(warning, "input {}: {} gives a time that is {}; its events say so in a header", options_.input,
-          mapped_.device, name_of(trust));
-  }
-  make_headers();
+Outcome Intake::take_events(Translated& message) {
+  const auto headers = headers_.of(message);
   contents_.clear();
-  for (std::size_t i = 0; i < mapped_.count; ++i)
-    contents_.push_back({mapped_.events[i].stream, mapped_.key, mapped_.events[i].value, headers_});
-  return offer(contents_, payload);
+  for (std::size_t i = 0; i < message.count; ++i)
+    contents_.push_back({message.events[i].stream, message.key, message.events[i].value, headers});
+  const Outcome outcome = offer(message, contents_);
+  switch (outcome) {
+    case Outcome::taken:
+      note_clock(message);
+      tally_.stored += message.count;
+      break;
+    case Outcome::repeat: tally_.repeated += message.count; break;
+    case Outcome::dropped: tally_.dropped += message.count; break;
+    case Outcome::refused: message.refuse(offer_refusal_); return take_refused(message);
+    case Outcome::out_of_order: ++tally_.refused; break;  // no dead letter: the device's ring still has it
+    case Outcome::blocked:
+    case Outcome::later: break;
+  }
+  return outcome;
 }
 
-Outcome Intake::offer(std::span<const Content> contents, Bytes payload) {
-  const SourceMark& mark = mapped_.source;
-  message_.kind = mapped_.numbered ? mark.kind : SourceKind::plain;
-  message_.source.device = mapped_.source.name.empty() || !mapped_.numbered ? mapped_.device : mapped_.source.name;
-  message_.incarnation = mapped_.numbered ? mark.incarnation : std::string();
-  message_.number = mapped_.numbered ? mark.number : 0;
-  message_.modulus = mapping_.source.modulus;
-  message_.payload_hash = mapped_.numbered && mark.incarnation.empty() ? hash_of(payload) : 0;
-  const Taking taking = driver_.take(message_, contents);
-  if (taking.outcome == Outcome::refused) refusal_ = taking.reason;
+Outcome Intake::offer(const Translated& message, std::span<const Content> contents) {
+  const SourceMark& mark = message.source;
+  taken_.kind = message.numbered ? mark.kind : SourceKind::plain;
+  taken_.source.device = mark.name.empty() || !message.numbered ? message.device : mark.name;
+  taken_.incarnation = message.numbered ? mark.incarnation : std::string();
+  taken_.number = message.numbered ? mark.number : 0;
+  taken_.restarts = message.restarts;
+  taken_.modulus = mapping().source.modulus;
+  taken_.payload_hash = message.numbered && mark.incarnation.empty() ? hash_payload(message.source_bytes()) : 0;
+  const Taking taking = driver_.take(taken_, contents);
+  if (taking.outcome == Outcome::refused) offer_refusal_ = taking.reason;
   return taking.outcome;
 }
 
-Outcome Intake::offer_dead_letter(std::string_view key, std::string_view value, Bytes payload) {
-  make_headers();
-  const Content content{uplink::dead_letter_topic, key, value, headers_};
-  return offer({&content, 1}, payload);
-}
-
-// Without any event: its device goes on behind it.
-Outcome Intake::take_number(Bytes payload) { return mapped_.numbered ? offer({}, payload) : Outcome::refused; }
-
-// Under its own number where that could be read: the device goes on.
-Outcome Intake::take_dead_letter(std::string_view topic, Bytes payload, std::string_view reason,
-                                 std::string_view detail) {
-  counts_.refused.add();
-  complain(topic, reason, detail);
-  if (!options_.dead_letters) return take_number(payload);
-  const std::string value = dead_letter_value({options_.agent, options_.input, topic, reason, detail, payload});
-  const bool named = !mapped_.device.empty();
-  const std::string key = named ? mapped_.key : options_.site;
-  mapped_.time = {};
-  const Outcome outcome = offer_dead_letter(key, value, payload);
-  if (outcome != Outcome::refused || !mapped_.numbered) return outcome;
-  const char* refusal = refusal_;
-  if (const Outcome number = take_number(payload); number != Outcome::refused) {
-    complain(topic, "no dead letter can be made of it", refusal);
-    return number;
+// A refused message uses up its number, even without a dead letter, so that its device can go on.
+Outcome Intake::take_refused(Translated& message) {
+  Outcome outcome = options_.dead_letters ? offer_dead_letter(message) : Outcome::refused;
+  if (outcome == Outcome::refused && message.numbered) outcome = offer(message, {});
+  if (outcome == Outcome::refused && message.numbered && options_.dead_letters) {
+    message.numbered = false;  // the number itself was refused
+    outcome = offer_dead_letter(message);
   }
-  mapped_.numbered = false;  // it is the number that does not do
-  return offer_dead_letter(key, value, payload);
+  if (must_wait(outcome)) return outcome;
+  counts_.refused.add();
+  complain(note_refusal(message));
+  return outcome;
 }
 
-void Intake::complain(std::string_view topic, std::string_view reason, std::string_view detail) {
+Outcome Intake::offer_dead_letter(Translated& message) {
+  const std::string value = dead_letter_value({options_.agent, options_.input, topic_, message.reason, message.detail,
+                                               message.source_bytes(), message.payload.whole_bytes});
+  message.time = {};
+  const Content content{uplink::dead_letter_topic, message.device.empty() ? options_.site : message.key, value,
+                        headers_.of(message)};
+  const Outcome outcome = offer(message, {&content, 1});
+  if (outcome == Outcome::refused) complain(fmt::format("cannot store the dead letter: {}", offer_refusal_));
+  return outcome;
+}
+
+std::string Intake::note_refusal(const Mapped& message) {
+  std::string_view detail = message.detail == topic_ ? "" : std::string_view(message.detail).substr(0, 128);
+  while (!is_utf8(detail)) detail.remove_suffix(1);
+  std::string text = fmt::format("{}{}{}", message.reason, detail.empty() ? "" : " ", detail);
+  ++tally_.refused;
+  if (refusal_.empty()) refusal_ = text;
+  return text;
+}
+
+void Intake::complain(std::string_view text) {
   std::uint64_t suppressed = 0;
   if (!complaints_.pass(driver_.now().now, suppressed)) return;
   const std::string more = suppressed == 0 ? "" : fmt::format(" ({} more were not logged)", suppressed);
   const std::string place = line_ > 0 ? fmt::format("{}:{}", options_.input, line_)
-                                      : fmt::format("input {}: {}", options_.input, topic.substr(0, 128));
-  if (detail == topic) detail = {};
-  LOG(warning, "{}: {}{}{}{}", place, reason, detail.empty() ? "" : " ", detail.substr(0, 128), more);
+                                      : fmt::format("input {}: {}", options_.input, topic_.substr(0, 128));
+  LOG(warning, "{}: {}{}", place, text, more);
 }
 
 std::string_view Intake::confirm_topic(std::string_view device) const {

@@ -11,10 +11,11 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "edge-agent/agent/driver.h"
+#include "edge-agent/agent/event_headers.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/republished.h"
-#include "edge-agent/agent/sparkplug.h"
+#include "edge-agent/agent/translator.h"
 
 namespace edgelog::agent {
 
@@ -31,17 +32,37 @@ struct IntakeOptions {
   bool awaited = false;  // whoever sends waits until it is durable: many of them are committed at once
 };
 
+// What became of messages.
+struct Tally {
+  std::uint64_t stored = 0;    // events; one message may make several
+  std::uint64_t repeated = 0;  // stored before
+  std::uint64_t refused = 0;   // dead letters
+  std::uint64_t dropped = 0;   // by a full stream
+  std::uint64_t ignored = 0;   // as the mapping says
+
+  Tally& operator+=(const Tally& more);
+  bool operator==(const Tally&) const = default;
+};
+
 class Intake {
  public:
-  // Parses a JSON object: the reason for its refusal, or an empty view. json_parser.h in the adapters.
-  using Parse = std::function<std::string_view(Bytes, JsonObject&)>;
+  using Parse = ParseJson;
 
   Intake(IntakeOptions options, Mapping mapping, Driver& driver, Parse parse);
+  // Takes the births of this input from those that the log holds.
+  void restore(std::span<const BirthRow> births);
 
-  // One delivery. blocked: offer the very same again when the inlet is told to resume; later: likewise, unless the
-  // device sends it again by itself; everything else is done with it. `retained`: a snapshot of MQTT. The caller
-  // settles the driver after the last of a burst.
-  Outcome deliver(std::string_view topic, Bytes payload, bool retained);
+  // One delivery. blocked: nothing of it is stored; offer it again when the inlet resumes. later: likewise, unless the
+  // device sends it again by itself. `retained`: a snapshot of MQTT. `whole_bytes`: as in Payload. The caller settles
+  // the driver after the last of a burst.
+  Outcome deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes = 0);
+  // The payloads of one request, in one transaction with its receipt. If the receipt is known, they count as repeated.
+  // False: a stream has no room for them, and nothing is stored.
+  bool deliver_request(std::string_view topic, std::span<const Payload> payloads,
+                       const std::optional<Receipt>& receipt);
+  // About the last delivery: what became of its messages, and why the first was refused (empty: none was).
+  const Tally& tally() const { return tally_; }
+  std::string_view refusal() const { return refusal_; }
   // Whether deliver() has a use for what comes on this topic: it may be an event, or tell that a bridge has started.
   bool wants(std::string_view topic);
   // Messages about the next deliveries name this line of a text input; 0: their topic.
@@ -56,54 +77,47 @@ class Intake {
   // A topic that was seen at the input's server, where the mapping's own filters may fit nothing.
   void seen(std::string_view topic);
 
-  const Mapping& mapping() const { return mapping_; }
+  const Mapping& mapping() const { return translator_.mapping(); }
   const IntakeCounts& counts() const { return counts_; }
   const IntakeOptions& options() const { return options_; }
 
  private:
-  // Parses the payload into object_, under the rule that fits its form. The reason for its refusal, or an empty view.
-  std::string_view read(const TopicRule*& rule, std::string_view topic, Bytes payload);
-  Outcome map(const TopicRule& rule, std::string_view topic, Bytes payload);
-  Outcome take_unknown(std::string_view topic, Bytes payload);
-  void learn_confirm_topic();
-  Outcome take_events(Bytes payload);
-  Outcome take_dead_letter(std::string_view topic, Bytes payload, std::string_view reason, std::string_view detail);
-  Outcome offer(std::span<const Content> contents, Bytes payload);
-  Outcome offer_dead_letter(std::string_view key, std::string_view value, Bytes payload);
-  Outcome take_number(Bytes payload);
-  void make_headers();
-  void complain(std::string_view topic, std::string_view reason, std::string_view detail);
+  std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained);
+  void finish(std::span<const Payload> payloads, Outcome outcome);
+  Outcome begin_group(std::span<const Translated> messages);
+  Outcome take_single(Translated& message);
+  Outcome take(Translated& message);
+  Outcome take_events(Translated& message);
+  Outcome take_refused(Translated& message);
+  Outcome offer_dead_letter(Translated& message);
+  Outcome offer(const Translated& message, std::span<const Content> contents);
+  void learn_confirm_topic(const Mapped& message);
+  void note_clock(const Mapped& message);
+  std::string note_refusal(const Mapped& message);
+  void complain(std::string_view text);
 
   IntakeOptions options_;
-  Mapping mapping_;
+  Translator translator_;
   Driver& driver_;
-  Parse parse_;
-  Sparkplug sparkplug_;
   Republished republished_;
   SeenTopics topics_;
   Instant started_;
   IntakeCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
   std::uint64_t line_ = 0;
-  // Reused from delivery to delivery.
+  // Of the delivery at hand.
+  std::string_view topic_;
+  Tally tally_;
+  std::string refusal_;
   Captures captures_;
-  JsonObject object_;
-  Mapped mapped_;
-  Taken message_;
+  Taken taken_;
   std::vector<Content> contents_;
-  std::vector<EventHeader> headers_;
-  std::string time_text_, number_text_, decoded_, bare_name_, bare_raw_name_;
-  const char* refusal_ = "";                                        // why offer() refused
+  EventHeaders headers_;
+  const char* offer_refusal_ = "";
   std::map<std::string, std::string, std::less<>> confirm_topics_;  // by device
 };
 
 // The confirmation that a device with a ring gets: {"boot":7,"through":12}.
 std::string confirmation(std::string_view incarnation, std::int64_t through);
-
-// Names of the headers that events carry: docs/formats.md, "Events".
-inline constexpr std::string_view header_time = "edgelog.time";
-inline constexpr std::string_view header_clock = "edgelog.clock";
-inline constexpr std::string_view header_boot = "edgelog.boot";
-inline constexpr std::string_view header_number = "edgelog.number";
 
 }  // namespace edgelog::agent

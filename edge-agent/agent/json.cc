@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "edge-agent/agent/json_text.h"
+
 namespace edgelog::agent {
 namespace {
 
@@ -42,6 +44,13 @@ bool is_json_number(std::string_view text) {
     if (!digits(text, at)) return false;
   }
   return at == text.size();
+}
+
+const JsonField* JsonObject::find(std::string_view name) const {
+  for (const JsonField& field : fields)
+    if (field.name == name) return &field;
+  if (name.find('[') != std::string_view::npos) return find(dotted_path(name));
+  return outer == nullptr ? nullptr : outer->find(name);
 }
 
 bool replace_missing_values(std::string_view json, std::string& out) {

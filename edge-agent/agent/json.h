@@ -28,12 +28,12 @@ struct JsonField {
 struct JsonObject {
   std::vector<JsonField> fields;
   bool bare = false;  // the payload was no object but a value, which is the field `value` here
-  // The first of that name: JSON leaves open what a second one means, and we keep what came first.
-  const JsonField* find(std::string_view name) const {
-    for (const auto& field : fields)
-      if (field.name == name) return &field;
-    return nullptr;
-  }
+  // For the parser: the elements at these positions of every list become fields too, "gateways.0.rssi".
+  std::vector<std::size_t> positions = {};
+  const JsonObject* outer = nullptr;  // for an element of a list: the fields around the list
+
+  // The first field of that name, here or else in `outer`. "a[0].b" also finds "a.0.b".
+  const JsonField* find(std::string_view name) const;
 };
 
 // Whether `text` is a number as RFC 8259 writes it.

@@ -85,6 +85,13 @@ bool Template::needs_payload() const {
   return std::any_of(parts_.begin(), parts_.end(), [](const Part& p) { return p.kind == Part::Kind::field; });
 }
 
+std::vector<std::string> Template::fields() const {
+  std::vector<std::string> names;
+  for (const Part& part : parts_)
+    if (part.kind == Part::Kind::field) names.push_back(part.text);
+  return names;
+}
+
 std::string Template::sample() const {
   std::string out;
   for (const Part& part : parts_) out += part.kind == Part::Kind::literal ? part.text : "x";
@@ -213,7 +220,7 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
   if (out.confirm.empty() && out.source.kind == SourceKind::ring) out.source.kind = SourceKind::numbered;
   read_time(payload, now, out);
   if (is_notice(payload)) return read_notice(payload, out);
-  if (rule.inside.empty() && rule.split.empty()) {
+  if (payload.outer != nullptr || (rule.inside.empty() && rule.split.empty())) {
     make_events(rule, inputs, out);
   } else {
     for (const JsonObject& part : parts_of(rule, payload)) {

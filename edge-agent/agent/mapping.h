@@ -24,6 +24,7 @@ class Template {
   static Result<Template> parse(std::string_view text);
   bool empty() const { return parts_.empty(); }
   bool needs_payload() const;
+  std::vector<std::string> fields() const;  // of the payload, that it names
   // With "x" for every name: what can be said of the result before there is a message.
   std::string sample() const;
   // The first {topic.NAME} that `pattern` does not have; empty: none.
@@ -51,6 +52,7 @@ struct ValueRule {
   std::string field, or_field;                           // of the payload; the second where the first is absent
   std::optional<JsonKind> kind;                          // anything else is refused; null counts as absent
   std::vector<std::pair<std::string, std::string>> map;  // text -> JSON; what is not listed is refused
+  std::string fallback;                                  // JSON, for an absent field; empty: it is left out
   Template text;                                         // instead of a field
 };
 
@@ -70,13 +72,18 @@ struct TopicRule {
   TopicPattern pattern;
   bool ignore = false;
   Template device;
-  Template confirm;              // MQTT topic on which a ring source is answered
-  Template bare;                 // not empty: for payloads that are no object; the name of the field that they become
-  bool sparkplug = false;        // the payload is Sparkplug B's, not JSON
-  std::string inside;            // events are made of this object of the payload
-  std::string split, split_raw;  // each object there is a message of its own; the field for its name, and in quotes
-  std::vector<std::string> common;  // fields that each of them gets
+  Template confirm;        // MQTT topic on which a ring source is answered
+  Template bare;           // not empty: for payloads that are no object; the name of the field that they become
+  bool sparkplug = false;  // the payload is Sparkplug B's, not JSON
+  bool binary = false;     // the payload is any bytes; it becomes {"bytes":N,"base64":"..."}
+  std::vector<std::string> columns;  // not empty: the payload is these fields, separated by commas
+  std::string each;                  // this list of the payload holds the messages
+  std::string inside;                // events are made of this object of the payload
+  std::string split, split_raw;      // each object there is a message of its own; the field for its name, and in quotes
+  std::vector<std::string> common;   // fields that each of them gets
   std::vector<EventRule> events;
+
+  bool takes_lists() const { return !each.empty() || !split.empty(); }
 };
 
 struct SourceRule {
@@ -144,6 +151,8 @@ class Mapping {
   TimeRule time;
   RepublishRule republished;
   bool snapshots = false;  // retained deliveries are events too
+
+  std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
 
   // The first rule whose pattern fits, or nothing. `bare`: also one for payloads that are no JSON object.
   const TopicRule* match(std::string_view topic, Captures& captures, bool bare = false) const;

@@ -7,6 +7,7 @@
 
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
+#include "edge-agent/agent/mapping_lists.h"
 
 namespace edgelog::agent {
 namespace {
@@ -58,6 +59,8 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   if (!rule.text.empty()) return rule;
   rule.field = table.required_text("field");
   rule.or_field = table.text("or", "");
+  if (table.has("default"))
+    if (const auto fallback = table.scalar("default")) rule.fallback = to_json(*fallback);
   rule.kind = kind_of(table.choice("kind", "any", kind_names));
   const Table map = table.table("map");
   if (map.present())
@@ -106,7 +109,11 @@ TopicRule read_topic(const Table& table) {
   rule.device = read_template(table, "device", named ? "{topic.device}" : "", known);
   rule.confirm = read_template(table, "confirm", "", known);
   rule.bare = read_template(table, "bare", "", known);
-  rule.sparkplug = table.choice("payload", "json", {"json", "sparkplug"}) == "sparkplug";
+  const std::string form = table.choice("payload", "json", {"json", "sparkplug", "binary"});
+  rule.sparkplug = form == "sparkplug";
+  rule.binary = form == "binary";
+  rule.columns = table.texts("columns", {});
+  rule.each = table.text("each", "");
   rule.inside = table.text("inside", "");
   rule.split = table.text("split", "");
   append_json_string(rule.split_raw, rule.split);
@@ -175,8 +182,8 @@ void check_whole(const Table& root, const Mapping& mapping) {
     const bool several =
         std::any_of(rule.events.begin(), rule.events.end(), [](const EventRule& e) { return e.go_on; });
     // A numbered source's number stands for one event: two from one delivery could not both be the next.
-    if ((several || !rule.split.empty()) && mapping.source.kind != SourceKind::plain)
-      root.refuse("topic", fmt::format("no go_on or split with a numbered source ('{}')", rule.pattern.text()));
+    if ((several || rule.takes_lists()) && mapping.source.kind != SourceKind::plain)
+      root.refuse("topic", fmt::format("no each, go_on or split with a numbered source ('{}')", rule.pattern.text()));
     if (mapping.source.kind == SourceKind::ring && !rule.ignore && rule.confirm.empty())
       root.refuse("topic", fmt::format("a confirm topic for a source with a ring ('{}')", rule.pattern.text()));
   }
@@ -196,6 +203,7 @@ Result<Mapping> read_mapping(const config::Document& document) {
   mapping.time = read_time(root.table("time"));
   mapping.republished = read_republished(root.table("republished"));
   for (const Table& topic : root.tables("topic")) mapping.topics.push_back(read_topic(topic));
+  mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
   TRY(document.finish());
   return mapping;

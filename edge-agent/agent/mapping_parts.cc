@@ -45,7 +45,8 @@ std::vector<JsonObject> parts_of(const TopicRule& rule, const JsonObject& payloa
       common.fields.insert(common.fields.end(), fields.begin() + static_cast<std::ptrdiff_t>(at),
                            fields.begin() + static_cast<std::ptrdiff_t>(end_of(fields, at)));
     } else if (fields[at].kind != JsonKind::object) {
-      others.fields.push_back(fields[at]);
+      others.fields.insert(others.fields.end(), fields.begin() + static_cast<std::ptrdiff_t>(at),
+                           fields.begin() + static_cast<std::ptrdiff_t>(end_of(fields, at)));
     } else if (end_of(fields, at) > at + 1) {  // an empty one says nothing
       JsonField name{rule.split, rule.split_raw, fields[at].raw_name, fields[at].name, JsonKind::string, 1};
       parts.emplace_back().fields.push_back(name);

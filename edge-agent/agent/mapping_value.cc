@@ -1,6 +1,9 @@
 #include "edge-agent/agent/mapping_value.h"
 
 #include <algorithm>
+#include <functional>
+
+#include "edge-agent/agent/json_text.h"
 
 namespace edgelog::agent {
 namespace {
@@ -26,10 +29,27 @@ class ValueWriter {
     }
     const JsonField* field = find(part.field);
     if (field == nullptr && !part.or_field.empty()) field = find(part.or_field);
-    if (field == nullptr) return {};
+    if (field != nullptr) return converted(part, field);
+    if (part.fallback.empty()) return {};
+    begin(part.name);
+    value_ += part.fallback;
+    return {};
+  }
+
+  ValueFault converted(const ValueRule& part, const JsonField* field) {
     std::string_view json = field->raw;
+    std::string quoted;
+    JsonKind kind = field->kind;
+    if (part.kind == JsonKind::string && (kind == JsonKind::number || kind == JsonKind::boolean)) {
+      append_json_string(quoted, field->raw);
+      json = quoted;
+      kind = JsonKind::string;
+    } else if (part.kind == JsonKind::number && is_numeric(*field)) {
+      json = field->text;
+      kind = JsonKind::number;
+    }
     ValueFault fault;
-    if (part.kind && field->kind != *part.kind) fault = {"wrong type", part.field};
+    if (part.kind && kind != *part.kind) fault = {"wrong type", part.field};
     if (fault.reason.empty() && !part.map.empty()) {
       const auto entry =
           std::find_if(part.map.begin(), part.map.end(), [&](const auto& e) { return e.first == field->text; });
@@ -42,13 +62,13 @@ class ValueWriter {
     if (!fault.reason.empty()) return rule_.rest && !listed(rule_.has, part.field) ? ValueFault{} : fault;
     begin(part.name);
     value_ += json;
-    done_[index_of(field)] = true;
+    mark_done(field);
     return {};
   }
 
   void leave_out(const std::vector<std::string>& names) {
     for (const JsonField& field : fields_)
-      if (listed(names, field.name)) done_[index_of(&field)] = true;
+      if (listed(names, field.name)) mark_done(&field);
   }
 
   // What is not done yet, of the object whose members begin at `at`. Returns where that ends.
@@ -61,7 +81,7 @@ class ValueWriter {
       const auto from = done_.begin() + static_cast<std::ptrdiff_t>(at);
       const bool touched = std::find(from, done_.begin() + static_cast<std::ptrdiff_t>(end), true) !=
                            done_.begin() + static_cast<std::ptrdiff_t>(end);
-      if (!touched)
+      if (!touched || (field.kind == JsonKind::array && !done_[at]))  // a list keeps all of its elements
         whole(field);
       else if (!done_[at])
         part_of(field, at + 1);
@@ -71,13 +91,22 @@ class ValueWriter {
   }
 
  private:
-  std::size_t index_of(const JsonField* field) const { return static_cast<std::size_t>(field - fields_.data()); }
+  // `field` may belong to the object around a list, which is never written as a whole.
+  void mark_done(const JsonField* field) {
+    const std::less<> before;
+    if (!before(field, fields_.data()) && before(field, fields_.data() + fields_.size()))
+      done_[static_cast<std::size_t>(field - fields_.data())] = true;
+  }
+
+  bool is_numeric(const JsonField& field) const {
+    return field.kind == JsonKind::string && listed(rule_.numeric, field.name) && is_json_number(field.text);
+  }
 
   // Null counts as absent, also for `rest`.
   const JsonField* find(std::string_view name) {
     const JsonField* field = inputs_.payload->find(name);
     if (field == nullptr || field->kind != JsonKind::null) return field;
-    done_[index_of(field)] = true;
+    mark_done(field);
     return nullptr;
   }
 
@@ -97,8 +126,7 @@ class ValueWriter {
 
   void whole(const JsonField& field) {
     begin_own(field);
-    const bool bare = field.kind == JsonKind::string && is_json_number(field.text) && listed(rule_.numeric, field.name);
-    value_ += bare ? field.text : field.raw;
+    value_ += is_numeric(field) ? field.text : field.raw;
   }
 
   void part_of(const JsonField& field, std::size_t members) {
@@ -133,6 +161,7 @@ ValueFault write_value(const EventRule& rule, const Template::Inputs& inputs, co
     writer.others(0);
   }
   value += '}';
+  join_lines(value);
   return {};
 }
 

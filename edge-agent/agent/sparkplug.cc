@@ -1,23 +1,22 @@
 #include "edge-agent/agent/sparkplug.h"
 
-#include <array>
-
+#include "edge-agent/agent/payload_hash.h"
 #include "edge-agent/agent/protobuf.h"
 #include "edge-agent/agent/sparkplug_value.h"
 
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t nodes_max = 10'000, metrics_max = 200'000;
+constexpr std::size_t nodes_max = 10'000;
+constexpr std::uint64_t seq_modulus = 256;
 constexpr std::string_view malformed = "not a Sparkplug B payload";
 
-// Fields of Payload and of Metric.
+// Fields of Payload.
 enum : std::uint32_t { payload_timestamp = 1, payload_metrics = 2, payload_seq = 3, payload_uuid = 4 };
-enum : std::uint32_t { metric_name = 1, metric_alias = 2, metric_datatype = 4 };
 
 struct Address {
   std::string_view type;
-  std::string node;  // GROUP/NODE: its devices count with it
+  SparkplugBirths::Owner owner;
 };
 
 // spBv1.0/GROUP/TYPE/NODE[/DEVICE]
@@ -28,77 +27,77 @@ Address address_of(std::string_view topic) {
     level = topic.substr(0, slash);
     topic = slash == std::string_view::npos ? std::string_view{} : topic.substr(slash + 1);
   }
-  return {levels[2], std::string(levels[1]) + "/" + std::string(levels[3])};
+  return {levels[2], {std::string(levels[1]) + "/" + std::string(levels[3]), std::string(topic)}};
+}
+
+struct PayloadHead {
+  std::optional<std::uint64_t> timestamp, seq;
+  std::string_view refusal;
+};
+
+PayloadHead write_payload(Bytes payload, const std::function<void(SparkplugMetric&)>& visit, SparkplugWriter& out) {
+  PayloadHead head;
+  ProtobufReader fields(payload);
+  while (head.refusal.empty() && fields.next()) {
+    if (fields.field() == payload_timestamp) head.timestamp = fields.number();
+    if (fields.field() == payload_seq) head.seq = fields.number();
+    if (fields.field() == payload_uuid && fields.text() == "SPBV1.0_COMPRESSED")
+      head.refusal = "compressed Sparkplug payload";
+    if (fields.field() == payload_metrics && !out.metric(fields.bytes(), visit)) head.refusal = malformed;
+  }
+  if (fields.malformed()) head.refusal = malformed;
+  if (head.timestamp) out.number("timestamp", *head.timestamp);
+  if (head.seq) out.number("seq", *head.seq);
+  return head;
 }
 
 }  // namespace
 
-// A node that has not been heard for longest would be the better one to forget; this many are never there.
-Sparkplug::Node& Sparkplug::node_of(std::string_view name) {
-  const auto found = nodes_.find(name);
-  if (found != nodes_.end()) return found->second;
-  if (nodes_.size() >= nodes_max) {
-    metrics_ -= nodes_.begin()->second.types.size();
-    nodes_.erase(nodes_.begin());
+bool Sparkplug::is_node_birth(std::string_view topic) { return address_of(topic).type == "NBIRTH"; }
+
+std::optional<std::uint64_t> Sparkplug::Count::place(std::uint64_t next_seq, std::uint32_t hash) {
+  const std::uint64_t behind = (seq - next_seq) % seq_modulus;
+  if (behind < window && behind <= number) {
+    const std::uint32_t seen = hashes[(number - behind) % window];
+    if (seen == hash) return number - behind;
+    if (seen == 0 || behind == 0) return std::nullopt;  // overtaken, or from a node that does not count
   }
-  return nodes_[std::string(name)];
+  for (std::uint64_t ahead = seq_modulus - behind; ahead > 0; --ahead) hashes[++number % window] = 0;
+  hashes[number % window] = hash;
+  seq = next_seq;
+  return number;
 }
 
-void Sparkplug::learn(Node& node, std::string_view type, Bytes payload) {
-  if (type == "NBIRTH") {
-    metrics_ -= node.types.size();
-    node = Node{};
-  }
-  ProtobufReader fields(payload);
-  while (fields.next()) {
-    if (fields.field() == payload_timestamp && type == "NBIRTH") node.birth = fields.number();
-    if (fields.field() != payload_metrics) continue;
-    Metric metric;
-    std::uint64_t alias = 0;
-    bool has_alias = false;
-    ProtobufReader parts(fields.bytes());
-    while (parts.next()) {
-      if (parts.field() == metric_name) metric.name = parts.text();
-      if (parts.field() == metric_datatype) metric.type = static_cast<std::uint32_t>(parts.number());
-      if (parts.field() == metric_alias) {
-        alias = parts.number();
-        has_alias = true;
-      }
-    }
-    if (metric.name.empty() || (metrics_ >= metrics_max && !node.types.contains(metric.name))) continue;
-    metrics_ += node.types.insert_or_assign(metric.name, metric.type).second ? 1 : 0;
-    if (has_alias && (node.by_alias.size() < node.types.size() || node.by_alias.contains(alias)))
-      node.by_alias[alias] = std::move(metric);
-  }
+void Sparkplug::restart_count(const std::string& node, std::uint64_t birth, std::uint64_t seq, std::uint32_t hash) {
+  if (counts_.size() >= nodes_max && !counts_.contains(node)) counts_.erase(counts_.begin());
+  counts_[node] = Count{birth, seq, 0, {hash}};
 }
 
 std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::string& json) {
   const Address address = address_of(topic);
-  Node& node = node_of(address.node);
-  if (address.type.ends_with("BIRTH")) learn(node, address.type, payload);
-
+  const bool is_birth = address.type.ends_with("BIRTH");
+  const SparkplugBirth* known = is_birth ? nullptr : births_.find(address.owner);
+  SparkplugBirth announced;
+  const auto visit = [&](SparkplugMetric& metric) {
+    if (is_birth) announced.add(metric);
+    if (known != nullptr) known->complete(metric);
+  };
   SparkplugWriter out(json, address.type);
-  ProtobufReader fields(payload);
-  while (fields.next()) {
-    if (fields.field() == payload_timestamp) out.number("timestamp", fields.number());
-    if (fields.field() == payload_uuid && fields.text() == "SPBV1.0_COMPRESSED") return "compressed Sparkplug payload";
-    if (fields.field() == payload_metrics && !out.metric(fields.bytes(), [&](SparkplugMetric& metric) {
-          const auto known = metric.has_alias ? node.by_alias.find(metric.alias) : node.by_alias.end();
-          if (metric.name.empty() && known != node.by_alias.end()) metric.name = known->second.name;
-          if (const auto type = node.types.find(metric.name); metric.type == 0 && type != node.types.end())
-            metric.type = type->second;
-        }))
-      return malformed;
-    if (fields.field() != payload_seq) continue;
-    const auto seq = static_cast<std::int64_t>(fields.number() & 0xff);
-    out.number("seq", fields.number());
-    if (node.birth == 0) continue;
-    node.number += node.seq < 0 ? 0 : (seq - node.seq + 256) % 256;
-    node.seq = seq;
-    out.number("birth", node.birth);
-    out.number("number", static_cast<std::uint64_t>(node.number));
-  }
-  if (fields.malformed()) return malformed;
+  const PayloadHead head = write_payload(payload, visit, out);
+  if (!head.refusal.empty()) return head.refusal;
+  if (is_birth) births_.learn(address.owner, std::move(announced));
+  if (known != nullptr && known->restored) out.flag("birthRestored");
+
+  const std::string& node = address.owner.first;
+  const auto hash = static_cast<std::uint32_t>((hash_payload(payload) ^ hash_payload(as_bytes(topic))) >> 16) | 1;
+  if (address.type == "NBIRTH") counts_.erase(node);
+  if (address.type == "NBIRTH" && head.seq) restart_count(node, head.timestamp.value_or(0), *head.seq, hash);
+  // NDEATH is the node's will: it was written before the birth, so a `seq` in it means nothing.
+  if (const auto count = counts_.find(node); count != counts_.end() && head.seq && address.type != "NDEATH")
+    if (const auto number = count->second.place(*head.seq, hash)) {
+      out.number("birth", count->second.birth);
+      out.number("number", *number);
+    }
   out.finish();
   return {};
 }

@@ -7,12 +7,15 @@
 // Metrics that come by alias or without a type get both from the birth of their edge node or device. `seq` goes round
 // at 256, so that a hole may have any size: `number` counts on from the birth, which is `birth`. Both are there once a
 // birth was seen. Driver's thread.
+#include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "common/base/bytes.h"
+#include "edge-agent/agent/sparkplug_births.h"
 
 namespace edgelog::agent {
 
@@ -20,25 +23,23 @@ class Sparkplug {
  public:
   // `topic`: spBv1.0/GROUP/TYPE/NODE[/DEVICE]. An empty view, or why the payload is refused (static text).
   std::string_view decode(std::string_view topic, Bytes payload, std::string& json);
+  static bool is_node_birth(std::string_view topic);
+  SparkplugBirths& births() { return births_; }
 
  private:
-  struct Metric {
-    std::string name;
-    std::uint32_t type = 0;
-  };
-  // What an edge node said at its birth, and its devices at theirs.
-  struct Node {
-    std::uint64_t birth = 0;
-    std::int64_t seq = -1, number = 0;
-    std::map<std::uint64_t, Metric> by_alias;
-    std::map<std::string, std::uint32_t, std::less<>> types;
-  };
+  // The messages of a node and its devices since the node's birth.
+  struct Count {
+    static constexpr std::uint64_t window = 32;  // a message may be overtaken by fewer than this many
+    std::uint64_t birth = 0, seq = 0, number = 0;
+    std::array<std::uint32_t, window> hashes{};  // of the last payloads, by number; 0: that one is missing
 
-  Node& node_of(std::string_view name);
-  void learn(Node& node, std::string_view type, Bytes payload);
+    // The number of a message. Nothing: it is new, but its number is used up.
+    std::optional<std::uint64_t> place(std::uint64_t next_seq, std::uint32_t hash);
+  };
+  void restart_count(const std::string& node, std::uint64_t birth, std::uint64_t seq, std::uint32_t hash);
 
-  std::map<std::string, Node, std::less<>> nodes_;
-  std::size_t metrics_ = 0;  // of all nodes
+  SparkplugBirths births_;
+  std::map<std::string, Count, std::less<>> counts_;  // by node
 };
 
 }  // namespace edgelog::agent

@@ -41,7 +41,7 @@ enum : std::uint32_t {
   type_double = 10
 };
 enum : std::uint32_t { type_int8_array = 22, type_boolean_array = 32, type_string_array = 33, type_date_array = 34 };
-constexpr int templates_max = 1;  // in one another: JSON is taken up to 8 levels
+constexpr int templates_max = 1;  // in one another; deeper ones stay in base64
 
 void text(std::string& out, std::string_view value) {
   if (is_utf8(value))
@@ -166,6 +166,8 @@ bool data_set(std::string& out, Bytes message) {
     }
     if (fields.field() == column_types && fields.bytes().empty())
       types.push_back(static_cast<std::uint32_t>(fields.number()));
+    if (fields.field() == column_types)  // packed: every type fits one byte
+      for (const std::byte type : fields.bytes()) types.push_back(std::to_integer<std::uint32_t>(type));
     if (fields.field() != rows) continue;
     lines += lines.size() == 1 ? "" : ",";
     if (!row(lines, types, fields.bytes())) return false;
@@ -205,7 +207,7 @@ using Complete = std::function<void(SparkplugMetric&)>;
 bool write_metric(std::string& out, Bytes message, const Complete& complete, int templates);
 
 // {"templateRef":"Motor","metrics":[...],"parameters":[...]}
-bool write_template(std::string& out, Bytes message, int templates) {
+bool write_template(std::string& out, Bytes message, const Complete& complete, int templates) {
   enum : std::uint32_t { version = 1, metrics = 2, parameters = 3, reference = 4, is_definition = 5 };
   enum : std::uint32_t { parameter_name = 1, parameter_type = 2, first_value = 3 };
   std::string members = "[", given = "{";
@@ -222,7 +224,7 @@ bool write_template(std::string& out, Bytes message, int templates) {
     }
     if (fields.field() == metrics) {
       members += members.size() == 1 ? "" : ",";
-      if (!write_metric(members, fields.bytes(), {}, templates + 1)) return false;
+      if (!write_metric(members, fields.bytes(), complete, templates + 1)) return false;
     }
     if (fields.field() != parameters) continue;
     std::uint32_t type = 0;
@@ -240,8 +242,17 @@ bool write_template(std::string& out, Bytes message, int templates) {
   return !fields.malformed();
 }
 
+// Whether an integer field is negative under one of the signed types.
+bool may_be_negative(const ProtobufReader& field) {
+  enum : std::uint32_t { int_value = 10, long_value = 11 };
+  const auto width = std::bit_width(field.number());
+  if (field.field() == int_value) return width == 8 || width == 16 || width >= 32;
+  return field.field() == long_value && width == 64;
+}
+
 // The value of a metric, which stands in one of the fields 10 to 18.
-bool metric_value(std::string& out, std::uint32_t type, const ProtobufReader& field, int templates) {
+bool metric_value(std::string& out, std::uint32_t type, const ProtobufReader& field, const Complete& members,
+                  int templates) {
   enum : std::uint32_t { first_value = 10, bytes = 16, dataset = 17, template_instance = 18 };
   switch (field.field()) {
     case bytes:
@@ -252,7 +263,7 @@ bool metric_value(std::string& out, std::uint32_t type, const ProtobufReader& fi
       return true;
     case dataset: return data_set(out, field.bytes());
     case template_instance:
-      if (templates < templates_max) return write_template(out, field.bytes(), templates);
+      if (templates < templates_max) return write_template(out, field.bytes(), members, templates);
       append_json_string(out, base64(field.bytes()));
       return true;
     default:
@@ -274,7 +285,11 @@ bool write_metric(std::string& out, Bytes message, const Complete& complete, int
     metric.has_alias = true;
   }
   if (all.malformed() || !is_utf8(metric.name)) return false;
-  if (complete) complete(metric);
+  complete(metric);
+  const Complete members = [&](SparkplugMetric& member) {
+    member.instance = metric.name;
+    complete(member);
+  };
   const auto number = [&out](std::string_view key, std::uint64_t value) {
     name(out, key);
     fmt::format_to(std::back_inserter(out), "{}", value);
@@ -302,8 +317,12 @@ bool write_metric(std::string& out, Bytes message, const Complete& complete, int
       if (!properties(out, fields.bytes())) return false;
     }
     if (fields.field() < first_value || fields.field() > last_value) continue;
+    if (metric.type == 0 && may_be_negative(fields)) {
+      number("rawValue", fields.number());
+      continue;
+    }
     value.clear();
-    if (!metric_value(value, metric.type, fields, templates)) return false;
+    if (!metric_value(value, metric.type, fields, members, templates)) return false;
   }
   name(out, "value");
   out.append(value).append(1, '}');
@@ -321,6 +340,11 @@ SparkplugWriter::SparkplugWriter(std::string& json, std::string_view type) : jso
 void SparkplugWriter::number(std::string_view key, std::uint64_t value) {
   name(json_, key);
   fmt::format_to(std::back_inserter(json_), "{}", value);
+}
+
+void SparkplugWriter::flag(std::string_view key) {
+  name(json_, key);
+  json_ += "true";
 }
 
 bool SparkplugWriter::metric(Bytes message, const std::function<void(SparkplugMetric&)>& complete) {

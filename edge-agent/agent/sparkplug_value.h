@@ -12,6 +12,7 @@ namespace edgelog::agent {
 
 struct SparkplugMetric {
   std::string_view name;
+  std::string_view instance;  // for a member of a template: the name of the metric that holds it
   std::uint32_t type = 0;
   std::uint64_t alias = 0;
   bool has_alias = false;
@@ -22,6 +23,7 @@ class SparkplugWriter {
   SparkplugWriter(std::string& json, std::string_view type);
 
   void number(std::string_view name, std::uint64_t value);
+  void flag(std::string_view name);
   // Adds one Metric. `complete` fills in what its birth said. False: malformed.
   bool metric(Bytes message, const std::function<void(SparkplugMetric&)>& complete);
   void finish();

@@ -43,7 +43,7 @@ struct Config {
   Duration ahead_max = seconds(600);   // a record's timestamp before the cloud's clock: more shows a wrong clock
   Duration commit_retry = seconds(1);
   std::int32_t large_batch_bytes = 768 << 10;  // batches above it travel one at a time (large_batches.h)
-  std::int64_t receipts_max = 131'072;       // idempotency keys remembered; the oldest go
+  std::int64_t receipts_max = 131'072;         // idempotency keys remembered; the oldest go
   std::uint32_t streams_max = 256;
   std::uint32_t sources_max = 100'000;  // (device, incarnation) rows kept; the longest idle go
   std::uint32_t incarnations_max = 8;   // kept per device

@@ -106,9 +106,9 @@ struct SetAside {
   std::int16_t error;
 };
 
-using Op =
-    std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource, DeleteSource,
-                 PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch, DeleteBatch, SetAside, PutReceipts, PutBirth>;
+using Op = std::variant<PutMeta, PutStream, PutOrigin, DeleteOrigin, PutProducer, DeleteProducer, PutSource,
+                        DeleteSource, PutRecent, PutGap, InsertEvents, DeleteEvents, Seal, Reseal, PutBatch,
+                        DeleteBatch, SetAside, PutReceipts, PutBirth>;
 
 struct Transaction {
   std::int64_t id = 0;

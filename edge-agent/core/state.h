@@ -57,7 +57,7 @@ struct State {
   std::int64_t log_bytes = 0;       // on disk, as Usage told it last
   std::int64_t log_dropped_in = 0;  // the transaction with what the log's bound dropped last
   bool urgent = false;              // a decision waits for its transaction: no linger
-  std::optional<Outcome> group;  // between begin_group() and end_group(): what becomes of its messages
+  std::optional<Outcome> group;     // between begin_group() and end_group(): what becomes of its messages
   std::uint32_t awaited = 0;        // messages whose senders wait until they are durable
   std::vector<Assigned> assigned;   // of the last Taken
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import socket
 import subprocess
 import sys
 import tempfile
@@ -14,14 +15,14 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
-from procs import Stack, Trouble, find_mosquitto, has_librdkafka, port_is_free  # noqa: E402
+from procs import Stack, Trouble, find_mosquitto, has_librdkafka, port_is_free, wait_until  # noqa: E402
 
 AGENT, TOPIC = 'import-1', 'events'
 SECONDS = 120  # for one import on a busy machine
 
 
-def events(count: int) -> str:
-    return ''.join(json.dumps({'stream': TOPIC, 'device': 'Büro', 'i': i}, ensure_ascii=False) + '\n' for i in range(count))
+def events(count: int, topic: str = TOPIC) -> str:
+    return ''.join(json.dumps({'stream': topic, 'device': 'Büro', 'i': i}, ensure_ascii=False) + '\n' for i in range(count))
 
 
 class Import(unittest.TestCase):
@@ -34,7 +35,8 @@ class Import(unittest.TestCase):
         cls.addClassCleanup(cls.folder.cleanup)
         base = next(base for base in range(12_000, 32_000, 1_000)
                     if all(port_is_free(base + more) for more in (0, 100, 200, 300)))
-        cls.stack = Stack(cls.bin, Path(cls.folder.name) / 'cloud', base, [AGENT], [f'{TOPIC}:1'])
+        cls.stack = Stack(cls.bin, Path(cls.folder.name) / 'cloud', base, [AGENT],
+                          [f'{topic}:1' for topic in (TOPIC, 'small', 'arrays')])
         cls.addClassCleanup(cls.stack.stop)
         cls.stack.start()
 
@@ -46,9 +48,9 @@ class Import(unittest.TestCase):
              *flags], input=stdin, capture_output=True, timeout=SECONDS)
         return subprocess.CompletedProcess(ended.args, ended.returncode, ended.stdout.decode(), ended.stderr.decode())
 
-    def imported(self) -> list[int]:
+    def imported(self, topic: str = TOPIC) -> list[int]:
         from verify import read_topic
-        return [json.loads(value)['i'] for _, _, _, value, _ in read_topic(self.stack.brokers, TOPIC)]
+        return [json.loads(value)['i'] for _, _, _, value, _ in read_topic(self.stack.brokers, topic)]
 
     def test_drain_ends_when_the_log_has_everything(self) -> None:
         sent = 0
@@ -94,15 +96,88 @@ class Import(unittest.TestCase):
         self.assertEqual(agent.returncode, 1, errors)
         self.assertIn('only its first 50 lines, without blank ones, are stored', errors)
 
+    def config(self, text: str) -> tuple[str, str]:
+        path = Path(self.folder.name) / 'agent.toml'
+        path.write_text(text)
+        return '--config', str(path)
+
+    def test_a_file_larger_than_its_stream_waits_for_room(self) -> None:
+        from verify import read_topic
+        ended = self.run_agent('waits', events(3000, 'small').encode(), '--drain', '100s', '--log-bytes-max', '2GiB',
+                               *self.config('[stream.small]\nbytes = "32KiB"'))
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertIn('3000 stored, 0 repeated, 0 refused, 0 dropped', ended.stderr.splitlines()[-1])
+        self.assertEqual(self.imported('small'), list(range(3000)))
+
+        def backlog() -> list[int]:
+            states = [json.loads(value) for _, _, _, value, _ in read_topic(self.stack.brokers, 'edgelog.fleet')]
+            return [s['backlog'] for state in states[-1:] for s in state.get('streams', []) if s['topic'] == 'small']
+        wait_until(lambda: backlog() == [0], 'the last heartbeat shows no backlog', SECONDS)
+
+    def test_drain_limits_the_wait_for_room(self) -> None:
+        ended = self.run_agent('stuck', events(3000).encode(), '--drain', '100ms',
+                               *self.config('[stream.events]\nbytes = "32KiB"'), port=1)
+        self.assertEqual(ended.returncode, 1, ended.stderr)
+        lines = json.loads(ended.stdout.splitlines()[-1])['durable']
+        self.assertIn(f'only its first {lines} lines', ended.stderr)
+        self.assertIn(f'stdin: {lines} stored, 0 repeated, 0 refused, 0 dropped', ended.stderr)
+
+    def test_drops_are_counted_and_fail(self) -> None:
+        for policy in ('drop-oldest', 'drop-newest'):
+            ended = self.run_agent(policy, events(3000).encode(),
+                                   *self.config(f'[stream.events]\nbytes = "32KiB"\nwhen_full = "{policy}"'), port=1)
+            self.assertEqual(ended.returncode, 1, ended.stderr)
+            stored = int(ended.stderr.rpartition('stdin: ')[2].split()[0])
+            self.assertIn(f'0 refused, {3000 - stored} dropped', ended.stderr)
+
+    def test_arrays_are_read_in_any_layout(self) -> None:
+        objects = [json.loads(line) for line in events(50, 'arrays').splitlines()]
+        text = json.dumps(objects, indent=2) + json.dumps(objects)
+        ended = self.run_agent('arrays', text.encode(), '--drain', '100s', '--message-bytes-max', '1KiB')
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertEqual(self.imported('arrays'), list(range(50)) * 2)
+        self.assertEqual(self.run_agent('half an array', text[:-1].encode(), port=1).returncode, 1)
+
+    def test_repeats_are_counted_and_explained(self) -> None:
+        lines = ''.join(f'{{"stream":"people","device":"lobby","n":{n}}}\n' for n in (3, 3, 7, 3))
+        ended = self.run_agent('repeats', lines.encode(), port=1)
+        self.assertIn('takes the field "n" for a sequence number', ended.stderr)
+        self.assertIn('2 stored, 2 repeated', ended.stderr.splitlines()[-1])
+
+    def test_a_socket_tells_its_sender_of_a_refusal(self) -> None:
+        path = f'{self.folder.name}/socket'
+        command = [str(self.bin / 'edgelog-agent'), '--id', AGENT, '--data', f'{path}.data', '--uplink-port', '1',
+                   *self.config(f'[[input]]\nkind = "socket"\npath = "{path}"')]
+        agent = subprocess.Popen(command, stderr=subprocess.DEVNULL)
+        self.addCleanup(agent.wait)
+        self.addCleanup(agent.kill)
+        with socket.socket(socket.AF_UNIX) as client, client.makefile() as answers:
+            wait_until(lambda: client.connect_ex(path) == 0, 'the socket listens', SECONDS)
+            client.sendall(b'{"a":"' + b'x' * 2_000_000 + b'"}\n')
+            self.assertEqual(json.loads(answers.readline()), {
+                'durable': 1, 'refused': 1, 'error': 'line 1: too large (2000008 bytes; message_bytes_max is 524288)'})
+
+    def test_try_shows_each_event_or_why_there_is_none(self) -> None:
+        lines = ('zigbee2mqtt/front door {\n  "contact": false\n}\nzigbee2mqtt/front door/availability online\n'
+                 'zigbee2mqtt/hall {"contact":\nother/topic (null)\n')
+        ended = subprocess.run([self.bin / 'edgelog-agent', 'try', '--mapping', 'zigbee2mqtt'], input=lines, text=True,
+                               capture_output=True, timeout=SECONDS)
+        event, ignored, broken, unknown = map(json.loads, ended.stdout.splitlines())
+        self.assertEqual((event['stream'], event['key'], event['value']), ('doors', 'SITE/front door', {'open': True}))
+        self.assertIn('ignored', ignored)
+        self.assertEqual(broken['refused'], 'not valid JSON')
+        self.assertEqual(unknown['refused'], 'no rule for this topic; the mapping reads zigbee2mqtt/#')
+        self.assertEqual(ended.returncode, 1)
+
     def test_bad_lines_are_named(self) -> None:
         lines = events(3).splitlines()
         lines.insert(1, '{"stream": "events", "device":')
         lines += ['', '```'] + ['no JSON'] * 100
         ended = self.run_agent('bad', '\r\n'.join(lines).encode(), port=1)
-        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertEqual(ended.returncode, 1, ended.stderr)
         self.assertIn('stdin:2: not valid JSON', ended.stderr)
         self.assertIn('stdin:6: not a JSON object', ended.stderr)
-        self.assertIn('stdin: 102 of 105 lines were refused', ended.stderr)
+        self.assertIn('stdin: 3 stored, 0 repeated, 102 refused, 0 dropped', ended.stderr.splitlines()[-1])
         self.assertLess(ended.stderr.count('not a JSON object'), 20)
 
 

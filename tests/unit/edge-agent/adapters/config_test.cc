@@ -32,10 +32,10 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
   EXPECT_NE(complaint("log_bytes_max = 1024\n").find("log_bytes_max"), std::string::npos);
 }
 
-TEST(AgentConfig, AFullStreamBlocksWhereMqttKeepsWhatIsNotAcknowledged) {
+TEST(AgentConfig, AFullStreamBlocksUnlessItIsToldToDrop) {
   const std::string proxy = "[[input]]\nkind = 'mqtt-proxy'\nlisten = '127.0.0.1:1'\nserver = '127.0.0.1:2'\n";
   const std::pair<std::string, WhenFull> usual[] = {
-      {"", WhenFull::drop_oldest}, {"[[input]]\nkind = 'mqtt'\n", WhenFull::block}, {proxy, WhenFull::block}};
+      {"", WhenFull::block}, {"[[input]]\nkind = 'mqtt'\n", WhenFull::block}, {proxy, WhenFull::block}};
   for (const auto& [input, expected] : usual) {
     AgentConfig config;
     EXPECT_EQ(read(input + "[stream.doors]\nwhen_full = 'drop-newest'\n[stream.climate]\npriority = 1\n", config), "");
@@ -57,7 +57,7 @@ TEST(AgentConfig, WhatCanNeverWorkIsRefusedByItsKey) {
   refused("[[input]]\nkind = 'stdin'\n[[input]]\nkind = 'stdin'\nname = 'b'\n", "kind: expected one input at most");
   refused("stdin = 'nordwijk'\n", "stdin: expected one with a rule for the topic 'line'");
   refused("[[input]]\nhost = ''\n", "host: expected the host");
-  refused("[[input]]\nmapping = 'zigbee'\n", "tasmota, zigbee2mqtt, or the path of a file, got \"zigbee\"");
+  refused("[[input]]\nmapping = 'zigbee'\n", "zigbee2mqtt, or the path of a file, got \"zigbee\"");
   refused(
       "[[input]]\nmapping = 'zigbee2mqtt'\nfilters = ['z2m/#']\n",
       "filters: expected filters for topics that the mapping 'zigbee2mqtt' has rules for (zigbee2mqtt/#), not 'z2m/#'");

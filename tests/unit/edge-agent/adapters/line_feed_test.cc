@@ -43,7 +43,7 @@ std::vector<std::string> documents(const std::string& bytes, std::size_t chunk) 
   LineFeed feed(intake);
   for (std::size_t at = 0; at < bytes.size(); at += chunk) feed.feed(std::string_view(bytes).substr(at, chunk));
   EXPECT_TRUE(feed.finish());
-  EXPECT_GE(feed.lines(), all.size());
+  EXPECT_EQ(feed.tally().refused, all.size());
   return all;
 }
 
@@ -64,7 +64,45 @@ TEST(LineFeed, AnArrayWithAnObjectALineIsItsObjects) {
   for (const std::string& text :
        {"[" + a + ",\n" + b + "]\n", "[\n  " + a + ",\n  " + b + "\n]\n", "[\n" + a + "\n,\n" + b + "]"})
     EXPECT_THAT(documents(text, 4096), ElementsAre(a, b)) << text;
-  EXPECT_THAT(documents("[1,2]\n[" + a + "," + b + "]\n", 4096), ElementsAre("[1,2]", a + "," + b));
+  EXPECT_THAT(documents("[1,2]\n[" + a + "," + b + "]\n", 4096), ElementsAre("[1,2]", a, b));
+}
+
+TEST(LineFeed, IndentedObjectsAreReadWhole) {
+  const std::string a = "{\n  \"t\": [\n    {\n      \"x\": \"}\\\"]\"\n    }\n  ]\n}",
+                    flat = "{\n\"t\": [\n{},\n{}\n]\n}";
+  const std::string by_hand = "{\"a\": 1,\n \"b\": 2}";
+  for (const std::size_t chunk : {1u, 4096u}) {
+    EXPECT_THAT(documents("[\n" + a + ",\n" + flat + ", null,\n" + by_hand + "\n]", chunk),
+                ElementsAre(a, flat, "null", by_hand));
+    EXPECT_THAT(documents(a + "\n" + a + a, chunk), ElementsAre(a, a, a));
+  }
+}
+
+TEST(LineFeed, ABrokenObjectDoesNotCostTheNextOne) {
+  for (const std::string broken : {"{\"a\":", "{\"a\":\"cut", "{\"a\":[1,", "{", "{\"a\":1}}", "text"})
+    EXPECT_THAT(documents(broken + "\n{\"b\":2}\n", 1), ElementsAre(broken, "{\"b\":2}"));
+  const std::string lost_quote = "{\n \"a\": \"x,\n \"list\": [\n  {\"inner\": 1}\n ]\n}";
+  EXPECT_THAT(documents(lost_quote + "\n{}", 1), ElementsAre(lost_quote, "{}"));
+}
+
+TEST(JsonDocuments, OnlyAnElementIsLimitedAndItsTrueSizeIsKnown) {
+  JsonDocuments array(10, false);
+  array.feed("[{\"a\":1},{\"a\":\"" + std::string(100, 'x') + "\"},{\"a\":3},");
+  EXPECT_EQ(array.next()->text, "{\"a\":1}");
+  const JsonDocument large = *array.next();
+  EXPECT_EQ(large.bytes, 108u);
+  EXPECT_EQ(large.text.size(), 10u);
+  EXPECT_EQ(array.next()->text, "{\"a\":3}");
+  EXPECT_EQ(array.next(), nullptr);
+  EXPECT_TRUE(array.cut_off());
+}
+
+TEST(JsonDocuments, ASenderThatWaitsHearsOfABrokenLineAtOnce) {
+  JsonDocuments lines(100, true);
+  lines.feed("\n{\"a\":\n");
+  EXPECT_EQ(lines.next()->line, 2u);
+  EXPECT_EQ(lines.next(), nullptr);
+  EXPECT_EQ(lines.lines_done(), 1u);
 }
 
 }  // namespace

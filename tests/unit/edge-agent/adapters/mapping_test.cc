@@ -223,8 +223,9 @@ TEST(JsonParser, RefusesWhatIsNotJson) {
   JsonObject object;
   for (const char* bad : {"", "  ", "{", "{\"a\":tru}", "{\"a\":01}", "{\"a\":1,}", "{\"a\":1}x", "{\"a\":{\"b\":nul}}",
                           "{\"a\":[1,{\"b\":+1}]}", "{\"a\":\"\\q\"}", "{a:1}", "{\"a\":\"\xff\"}", "{\"a\":\"x\ny\"}",
-                          "{\"a\" 1}", "{\"a\":[[[[[[[[[1]]]]]]]]]}", "{\"a\":nullx}", "{\"a\":1 2}"})
+                          "{\"a\" 1}", "{\"a\":nullx}", "{\"a\":1 2}"})
     EXPECT_NE(parser.parse(as_bytes(bad), object), "") << bad;
+  EXPECT_EQ(parser.parse(as_bytes(std::string(32, '[') + std::string(32, ']')), object), "more than 32 levels");
   EXPECT_EQ(parser.parse(as_bytes("{}"), object), "");
   EXPECT_EQ(parser.parse(as_bytes(R"({"a":{"b":[1,2], "c\"d":"x\u00e9"} ,"z":-0.50E+7})"), object), "");
   ASSERT_NE(object.find("a.c\"d"), nullptr);

@@ -1,11 +1,13 @@
 // Sparkplug B payloads as the specification's chapter 6 gives them, encoded here field by field.
 #include "edge-agent/agent/sparkplug.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <bit>
 
 #include "edge-agent/adapters/json_parser.h"
+#include "tests/unit/edge-agent/adapters/driver_bench.h"
 
 namespace edgelog::agent {
 namespace {
@@ -100,7 +102,7 @@ TEST(Sparkplug, WithoutABirthAnAliasStaysAndNothingIsCounted) {
 TEST(Sparkplug, TheNumberCountsOnWhereSeqGoesRound) {
   Host host;
   host.decode("spBv1.0/g/NBIRTH/n", host.birth());
-  for (const auto& [seq, number] : {std::pair{200, 200}, {255, 255}, {0, 256}, {0, 256}, {150, 406}, {149, 661}}) {
+  for (const auto& [seq, number] : {std::pair{200, 200}, {255, 255}, {0, 256}, {0, 256}, {150, 406}, {100, 612}}) {
     const std::string json = host.decode("spBv1.0/g/NDATA/n", Message{}.number(3, static_cast<std::uint64_t>(seq)));
     EXPECT_NE(json.find("\"number\":" + std::to_string(number) + ","), std::string::npos) << json;
   }
@@ -138,6 +140,86 @@ TEST(Sparkplug, ValuesOfEveryKind) {
        R"("value":{"templateRef":"Motor","metrics":[{"name":"RPM","dataType":"Int32","value":7}],"parameters":{"Index":4}}})",
        R"({"name":"good","dataType":"String","properties":{"Quality":192},"isHistorical":true,"value":"x"})"})
     EXPECT_NE(json.find(part), std::string::npos) << part << "\n" << json;
+}
+
+using ::testing::HasSubstr;
+
+Message holding(const Message& one_metric) { return Message{}.with(2, one_metric); }
+
+TEST(Sparkplug, DevicesThatShareAMetricsNameKeepTheirOwnAliasAndType) {
+  Host host;
+  for (std::uint64_t i = 1; i <= 4; ++i)
+    host.decode("spBv1.0/g/DBIRTH/n/" + std::to_string(i), holding(metric("Temp", i, int32)));
+  host.decode("spBv1.0/g/DBIRTH/n/small", holding(metric("Temp", 1, int8)));
+  for (std::uint64_t i = 1; i <= 4; ++i) {
+    const std::string topic = "spBv1.0/g/DDATA/n/" + std::to_string(i);
+    EXPECT_THAT(host.decode(topic, holding(metric("", i, 0).number(10, 0xfffffffb))),
+                HasSubstr(R"("name":"Temp","alias":)" + std::to_string(i) + R"(,"dataType":"Int32","value":-5)"));
+    EXPECT_THAT(host.decode(topic, holding(metric("Temp", 0, 0).number(10, 1000))), HasSubstr("\"value\":1000"));
+  }
+}
+
+TEST(Sparkplug, MembersOfATemplateGetTheirTypeFromTheBirth) {
+  Host host;
+  host.decode("spBv1.0/g/NBIRTH/n", holding(metric("motor", 1, 19).with(18, holding(metric("RPM", 0, int8)))));
+  EXPECT_THAT(host.decode("spBv1.0/g/NDATA/n",
+                          holding(metric("", 1, 0).with(18, holding(metric("RPM", 0, 0).number(10, 251))))),
+              HasSubstr("\"value\":-5"));
+}
+
+TEST(Sparkplug, AnIntegerOfUnknownSignIsNotPassedOffAsAValue) {
+  Host host;
+  EXPECT_THAT(host.decode("spBv1.0/g/NDATA/n", holding(metric("", 8, 0).number(10, 0xfffffffb))),
+              HasSubstr(R"({"alias":8,"rawValue":4294967291,"value":null})"));
+  EXPECT_THAT(host.decode("spBv1.0/g/NDATA/n", holding(metric("", 8, 0).number(10, 1000))),
+              HasSubstr("\"value\":1000"));
+}
+
+TEST(Sparkplug, BirthsSurviveARestartUntilTheNodeIsBornAgain) {
+  Bench b("sparkplug");
+  const auto after_restart = [&](std::uint64_t seed) {
+    b.stored();
+    b.open("sparkplug", {.agent = "edge-1"}, true, seed);
+    b.deliver("spBv1.0/g/DDATA/n/d", holding(metric("", 3, 0).number(10, 0xfffffffb)).bytes);
+    return b.stored().at(0);
+  };
+  b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
+  b.deliver("spBv1.0/g/DBIRTH/n/d", holding(metric("Temp", 3, int32)).bytes);
+  EXPECT_THAT(after_restart(1),
+              HasSubstr(R"("birthRestored":true,"metrics":[{"name":"Temp","alias":3,"dataType":"Int32","value":-5})"));
+  b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
+  EXPECT_THAT(after_restart(2), HasSubstr("rawValue"));
+}
+
+// A birth, then data with these `seq` and a new value each.
+void play_node(Bench& b, std::initializer_list<std::uint64_t> seqs) {
+  b.deliver("spBv1.0/g/NBIRTH/n", Host{}.birth().bytes);
+  std::uint64_t value = 0;
+  for (const std::uint64_t seq : seqs)
+    b.deliver("spBv1.0/g/NDATA/n", holding(metric("", 8, 0).number(10, ++value)).number(3, seq).bytes);
+}
+
+TEST(Sparkplug, EveryBirthBeginsANewCountWhateverItsTimestamp) {
+  Bench b("sparkplug");
+  play_node(b, {1, 2, 3});
+  play_node(b, {1, 2, 3});
+  EXPECT_EQ(b.stored().size(), 8u);
+  EXPECT_EQ(b.driver->core().counts().gaps, 0u);
+}
+
+TEST(Sparkplug, SwappedMessagesAreStoredAndCostOneNumber) {
+  Bench b("sparkplug");
+  play_node(b, {1, 3, 2, 4});
+  EXPECT_EQ(b.stored().size(), 5u);
+  const auto gaps = b.log->store->read_all()->gaps;
+  ASSERT_EQ(gaps.size(), 1u);
+  EXPECT_EQ(gaps[0].gap.count, 1);
+}
+
+TEST(Sparkplug, ANodeThatNeverCountsLosesNothing) {
+  Bench b("sparkplug");
+  play_node(b, {0, 0, 0});
+  EXPECT_EQ(b.stored().size(), 4u);
 }
 
 TEST(Sparkplug, WhatIsNoPayloadIsRefused) {

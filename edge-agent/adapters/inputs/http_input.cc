@@ -1,0 +1,188 @@
+#include "edge-agent/adapters/inputs/http_input.h"
+
+#include <fmt/format.h>
+#include <openssl/sha.h>
+
+#include <future>
+
+#include "common/base/log.h"
+#include "edge-agent/adapters/inputs/posted_body.h"
+#include "edge-agent/agent/payload_hash.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t http_threads_max = 128;
+constexpr Duration upload_timeout = seconds(60), http_trouble_lasts = seconds(15);
+
+std::string_view topic_of_path(std::string_view path) {
+  while (path.starts_with('/')) path.remove_prefix(1);
+  while (path.ends_with('/')) path.remove_suffix(1);
+  return path.empty() ? line_topic : path;
+}
+
+// OpenSSL's current interface would load its providers, which take 1.7 MB.
+std::uint64_t hash_key(std::string_view key) {
+  std::byte digest[SHA256_DIGEST_LENGTH];
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  SHA256_CTX context;
+  SHA256_Init(&context);
+  SHA256_Update(&context, key.data(), key.size());
+  SHA256_Final(reinterpret_cast<unsigned char*>(digest), &context);
+#pragma GCC diagnostic pop
+  return load_big<std::uint64_t>(digest);
+}
+
+// The content is hashed after decoding, since a retry may use another multipart boundary.
+Receipt receipt_for(std::string_view input, std::string_view topic, std::string_view key,
+                    std::span<const Payload> payloads) {
+  if (key.size() > 2 && key.starts_with('"') && key.ends_with('"')) key = key.substr(1, key.size() - 2);
+  std::uint64_t content = 0;
+  for (const Payload& payload : payloads) content = 31 * content + hash_payload(payload.bytes);
+  return {hash_key(fmt::format("{}\n{}\n{}", input, topic, key)), static_cast<std::uint32_t>(content ^ content >> 32)};
+}
+
+http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_t files_skipped) {
+  http::Answer answer;
+  answer.body = fmt::format(R"({{"stored":{},"repeated":{},"refused":{})", tally.stored, tally.repeated, tally.refused);
+  if (tally.ignored > 0) answer.body += fmt::format(",\"ignored\":{}", tally.ignored);
+  if (files_skipped > 0) answer.body += fmt::format(",\"files_skipped\":{}", files_skipped);
+  if (!refusal.empty()) append_json_string(answer.body += ",\"error\":", refusal);
+  answer.body += "}\n";
+  const bool too_large = refusal.starts_with(reason_too_large) || refusal.starts_with("larger than");
+  if (tally.refused > 0) answer.status = too_large ? 413 : refusal == reason_no_rule ? 404 : 400;
+  return answer;
+}
+
+}  // namespace
+
+struct HttpInput::Post {
+  std::string_view topic;
+  const PostedBody& body;
+  std::optional<Receipt> receipt = {};
+  std::uint64_t ticket = 0;
+  http::Answer once_durable = {};
+  std::promise<http::Answer> promise = {};
+
+  // Wakes the server thread, which destroys this object.
+  void answer(http::Answer with) { std::promise(std::move(promise)).set_value(std::move(with)); }
+};
+
+HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, Driver& driver)
+    : loop_(loop),
+      options_(std::move(options)),
+      intake_(intake),
+      driver_(driver),
+      server_({.purpose = "input " + intake.options().input,
+               .threads = http_threads_max,
+               .body_bytes_max = options_.body_bytes_max,
+               .client_timeout = upload_timeout,
+               .certificate_file = options_.certificate_file,
+               .key_file = options_.key_file}) {
+  for (const char* method : {"POST", "PUT"})
+    server_.route(method, "/*", [this](const http::Request& request) { return handle(request); }, options_.login);
+  driver_.add_input(intake_.options().input, *this);
+}
+
+HttpInput::~HttpInput() {
+  stop();
+  for (Post* post : committing_) post->answer(http::unavailable("the agent stopped before the events were durable"));
+  server_.stop();
+  driver_.remove_input(intake_.options().input);
+}
+
+Status HttpInput::start() {
+  TRY(server_.start(options_.host, options_.port));
+  const std::string& name = intake_.options().input;
+  const bool tls = !options_.certificate_file.empty();
+  LOG(info, "input {}: listening for {} on {}:{}", name, tls ? "HTTPS" : "HTTP", options_.host, server_.port());
+  if (http::is_loopback(options_.host)) return Ok{};
+  if (options_.login.password.empty() && options_.login.token.empty())
+    LOG(warning, "input {}: anyone who reaches the port can post events; set token_file, or user and password_file",
+        name);
+  else if (!tls)
+    LOG(warning, "input {}: logins cross the network unencrypted; set certificate_file and key_file", name);
+  return Ok{};
+}
+
+void HttpInput::stop() {
+  const std::lock_guard lock(mutex_);
+  stopped_ = true;
+  for (Post* post : std::exchange(arrived_, {})) queued_.push_back(post);
+  for (Post* post : std::exchange(queued_, {})) post->answer(http::unavailable("the agent is stopping"));
+}
+
+// The intake's mapping and options never change, so this thread may read them.
+http::Answer HttpInput::handle(const http::Request& request) {
+  const std::string_view topic = topic_of_path(request.path);
+  Captures captures;
+  PostedBody body(
+      {intake_.options().message_bytes_max, options_.keep_files, intake_.mapping().match(topic, captures, true)});
+  if (const Status read = body.read(request); !read) return http::error(400, read.error().what);
+  if (body.payloads().empty()) return answer_for({}, {}, 0);  // an empty array
+  Post post{topic, body};
+  if (const std::string_view key = request.header("idempotency-key"); !key.empty())
+    post.receipt = receipt_for(intake_.options().input, topic, key, body.payloads());
+  auto answer = post.promise.get_future();
+  return enqueue(post) ? answer.get() : http::unavailable("the agent is stopping");
+}
+
+bool HttpInput::enqueue(Post& post) {
+  const std::lock_guard lock(mutex_);
+  if (stopped_) return false;
+  arrived_.push_back(&post);
+  if (arrived_.size() == 1) loop_.post([this] { take_arrived(); });
+  return true;
+}
+
+void HttpInput::take_arrived() {
+  {
+    const std::lock_guard lock(mutex_);
+    queued_.insert(queued_.end(), arrived_.begin(), arrived_.end());
+    arrived_.clear();
+  }
+  const std::size_t before = committing_.size();
+  for (; !queued_.empty() && (driver_.disk_full() || !driver_.core().is_busy()); queued_.pop_front())
+    take(*queued_.front());
+  if (committing_.size() == before) return driver_.settle();
+  driver_.when_durable(*this, last_ticket_);
+  driver_.hurry();
+}
+
+// A repeat waits for a commit too: its first copy may not be durable yet.
+void HttpInput::take(Post& post) {
+  if (driver_.disk_full()) return turn_away(post, "the agent's disk is full");
+  const auto stored_content = post.receipt ? driver_.core().find_receipt(post.receipt->key) : std::nullopt;
+  if (stored_content && *stored_content != post.receipt->content)
+    return post.answer(
+        http::error(422, "this Idempotency-Key was used for another body; give each request its own key"));
+  if (!intake_.deliver_request(post.topic, post.body.payloads(), post.receipt))
+    return turn_away(post, "the agent's log is full until the cloud takes its events");
+  post.once_durable = answer_for(intake_.tally(), intake_.refusal(), post.body.files_skipped());
+  post.ticket = ++last_ticket_;
+  committing_.push_back(&post);
+}
+
+void HttpInput::turn_away(Post& post, std::string_view why) {
+  if (trouble_.empty()) LOG(warning, "input {}: answering 503: {}", intake_.options().input, why);
+  trouble_ = why;
+  trouble_until_ = driver_.now().now + http_trouble_lasts;
+  turned_away_.add();
+  post.answer(http::unavailable(why));
+}
+
+void HttpInput::durable(std::uint64_t ticket) {
+  for (; !committing_.empty() && committing_.front()->ticket <= ticket; committing_.pop_front())
+    committing_.front()->answer(std::move(committing_.front()->once_durable));
+}
+
+void HttpInput::resume() {
+  if (!trouble_.empty() && driver_.now().now >= trouble_until_) trouble_.clear();
+  if (driver_.disk_full())
+    for (Post* post : std::exchange(committing_, {}))
+      turn_away(*post, "the agent's disk is full; the events may still be stored");
+  if (!queued_.empty()) take_arrived();
+}
+
+}  // namespace edgelog::agent

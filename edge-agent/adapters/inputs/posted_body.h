@@ -1,0 +1,46 @@
+#pragma once
+// The messages in the body of an HTTP request: docs/inputs.md, "HTTP". Any thread.
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "common/http/message.h"
+#include "edge-agent/adapters/inputs/forms.h"
+#include "edge-agent/agent/translator.h"
+
+namespace edgelog::agent {
+
+class PostedBody {
+ public:
+  struct Options {
+    std::size_t message_bytes_max = 0;
+    bool keep_files = false;
+    const TopicRule* rule = nullptr;  // of the request's path, if it has one
+  };
+  explicit PostedBody(Options options) : options_(options) {}
+  PostedBody(const PostedBody&) = delete;
+  PostedBody& operator=(const PostedBody&) = delete;
+
+  // Code::invalid: the body is malformed.
+  Status read(const http::Request& request);
+  // They point into the request and into this object.
+  const std::vector<Payload>& payloads() const { return payloads_; }
+  std::size_t files_skipped() const { return files_skipped_; }
+
+ private:
+  Status read_fields(std::string_view text, std::string_view content_type);
+  Status read_parts(std::string_view body, std::string_view content_type);
+  Status read_json(std::string_view text);
+  Status split(std::string_view text);
+  Status add_members(const std::string& members);
+  std::string_view keep(std::string text) { return texts_.emplace_back(std::move(text)); }
+  void add(std::string_view text) { payloads_.push_back({as_bytes(text)}); }
+  std::string_view in_utf8(std::string_view text, std::string_view content_type);
+
+  Options options_;
+  std::deque<std::string> texts_;
+  std::vector<Payload> payloads_;
+  std::size_t files_skipped_ = 0;
+};
+
+}  // namespace edgelog::agent

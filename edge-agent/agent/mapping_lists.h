@@ -1,0 +1,37 @@
+#pragma once
+// Lists in payloads: fields of an element that a rule names, and lists whose elements are messages. Pure.
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "edge-agent/agent/mapping.h"
+
+namespace edgelog::agent {
+
+// The list positions in all field names of the mapping: 0 for "gateways[0].rssi".
+std::vector<std::size_t> named_positions(const Mapping& mapping);
+
+// The list whose elements `rule` takes for messages; null if the payload has none.
+const JsonField* list_of_messages(const TopicRule& rule, const JsonObject& payload);
+
+// A copy of such a list and of the fields around it, which stays valid while the parser reads the elements.
+class Envelope {
+ public:
+  Envelope(const TopicRule& rule, const JsonObject& payload, const JsonField& list);
+  Envelope(const Envelope&) = delete;
+  Envelope& operator=(const Envelope&) = delete;
+
+  std::string_view list() const { return list_; }
+  // Gives a parsed element its position, the common fields, and the other fields as `outer`.
+  void complete(JsonObject& element, std::size_t position);
+
+ private:
+  std::string_view keep(std::string_view text) { return texts_.emplace_back(text); }
+
+  const TopicRule& rule_;
+  std::string list_, position_;
+  std::deque<std::string> texts_;
+  JsonObject around_;
+};
+
+}  // namespace edgelog::agent

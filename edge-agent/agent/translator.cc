@@ -1,0 +1,171 @@
+#include "edge-agent/agent/translator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "edge-agent/agent/gap_record.h"
+#include "edge-agent/agent/json_text.h"
+#include "edge-agent/agent/mapping_lists.h"
+#include "edge-agent/agent/payload_forms.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t delivery_topic_bytes_max = 1024;
+constexpr std::size_t list_growth_bytes_max = 4 << 20;  // every element repeats the common fields
+constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 << 10;
+
+}  // namespace
+
+void Translated::refuse(std::string_view why, std::string about) {
+  verdict = Verdict::refused;
+  reason = why;
+  detail = std::move(about);
+  count = 0;
+}
+
+Translator::Translator(Mapping mapping, std::string site, std::size_t message_bytes_max, ParseJson parse)
+    : mapping_(std::move(mapping)),
+      site_(std::move(site)),
+      message_bytes_max_(message_bytes_max),
+      parse_(std::move(parse)) {
+  object_.positions = mapping_.positions;
+}
+
+std::span<Translated> Translator::translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
+                                            WallMillis now) {
+  topic_ = topic;
+  now_ = now;
+  count_ = bytes_in_ = bytes_out_ = 0;
+  for (const Payload& payload : payloads) {
+    bytes_in_ += payload.bytes.size();
+    if (!overflows()) translate_one(payload, retained);
+  }
+  if (overflows()) {
+    count_ = 0;
+    add_message({payloads.front().bytes, bytes_in_})
+        .refuse(reason_too_large, fmt::format("(more than {} messages or {} bytes of events at once)",
+                                              messages_per_delivery_max, message_bytes_max_ + list_growth_bytes_max));
+  }
+  return {messages_.data(), count_};
+}
+
+bool Translator::overflows() const {
+  return count_ > messages_per_delivery_max || bytes_out_ > message_bytes_max_ + list_growth_bytes_max;
+}
+
+void Translator::release() {
+  const bool large = bytes_in_ > reused_delivery_bytes_max;
+  if (large || messages_.size() > reused_messages_max) std::vector<Translated>().swap(messages_);
+  if (!large) return;
+  std::string().swap(decoded_);
+  parse_({}, object_);  // the parser frees a large buffer when it reads the next document
+}
+
+Translated& Translator::add_message(const Payload& payload) {
+  if (messages_.size() == count_) messages_.emplace_back();
+  Translated& message = messages_[count_++];
+  message.verdict = Mapped::Verdict::ignored;
+  message.reason = {};
+  message.count = 0;
+  message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
+  message.numbered = message.snapshot = message.restarts = false;
+  for (std::string* text : {&message.device, &message.confirm, &message.element}) text->clear();
+  return message;
+}
+
+void Translator::translate_one(const Payload& payload, bool retained) {
+  Translated& message = add_message(payload);
+  if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
+    return message.refuse("topic too long or not UTF-8");
+  const TopicRule* rule = mapping_.match(topic_, captures_, true);
+  if (rule == nullptr) return message.refuse(reason_no_rule);
+  if (rule->ignore && rule->bare.empty()) return;
+  message.snapshot = retained && !mapping_.snapshots;
+  const bool cleared = payload.bytes.empty() && (!rule->bare.empty() || !rule->columns.empty() || rule->binary);
+  if (message.snapshot || cleared) return;
+
+  mapping_.name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
+  const std::size_t bytes = message.payload.whole_bytes;
+  decoded_.clear();
+  const std::string_view reason = bytes > message_bytes_max_ ? reason_too_large : decode(rule, payload.bytes);
+  if (reason == reason_too_large)
+    return message.refuse(reason, fmt::format("({} bytes{}; message_bytes_max is {})", std::max(bytes, decoded_.size()),
+                                              decoded_.empty() ? "" : " as JSON", message_bytes_max_));
+  if (!reason.empty()) return message.refuse(reason);
+  if (rule == nullptr) return message.refuse(reason_no_rule);
+  if (rule->ignore) return;
+  const bool plain_text = object_.bare && decoded_.empty() && object_.fields.front().kind == JsonKind::string &&
+                          !trim_payload(as_text(payload.bytes)).starts_with('"');
+  if (payload.json && plain_text) return message.refuse("not valid JSON");
+  message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
+  if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list);
+  apply(*rule, message);
+}
+
+void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
+  Envelope envelope(rule, object_, list);
+  const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
+  if (!elements.empty()) --count_;  // they take the place of the payload's own message
+  for (std::size_t position = 0; position < elements.size() && !overflows(); ++position) {
+    const std::string_view element = elements[position];
+    Translated& message = add_message({{}, element.size()});
+    message.element = element.substr(0, dead_letter_payload_max);
+    if (const std::string_view reason = parse_(as_bytes(element), object_); !reason.empty()) {
+      message.refuse(reason);
+      continue;
+    }
+    envelope.complete(object_, position);
+    apply(rule, message);
+  }
+  object_.outer = nullptr;
+  object_.fields.clear();  // some point into the envelope
+}
+
+void Translator::apply(const TopicRule& rule, Translated& message) {
+  mapping_.apply(rule, {site_, topic_, &captures_, &object_}, now_, message);
+  for (std::size_t i = 0; i < message.count; ++i) bytes_out_ += message.events[i].value.size();
+}
+
+std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
+  if (rule->sparkplug) {
+    if (const auto reason = sparkplug_.decode(topic_, payload, decoded_); !reason.empty()) return reason;
+  } else if (rule->binary) {
+    decoded_ = binary_as_json(payload);
+  } else if (!rule->columns.empty()) {
+    if (!is_utf8(as_text(payload))) return "not valid UTF-8";
+    decoded_ = columns_as_json(*rule, as_text(payload));
+  } else {
+    return decode_json(rule, payload);
+  }
+  return parse_(as_bytes(decoded_), object_);
+}
+
+std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {
+  std::string_view reason = parse_(payload, object_);
+  if (reason.empty() && !object_.bare) {
+    if (!rule->bare.empty()) rule = mapping_.match(topic_, captures_);
+    return {};
+  }
+  bare_name_.clear();
+  if (rule->bare.empty() || !rule->bare.render({site_, topic_, &captures_, nullptr}, bare_name_)) bare_name_ = "value";
+  // A badge such as 12E345, NAN or [A1 only looks like JSON.
+  const std::string_view text = trim_payload(as_text(payload));
+  const bool understood = reason.empty() && (object_.fields.front().kind == JsonKind::string ||
+                                             list_of_messages(*rule, object_) != nullptr);
+  const bool broken_object = text.starts_with('{') && rule->bare.empty();
+  if (!understood && !broken_object && !text.empty() && calls_it_a_string(*rule, bare_name_) && is_utf8(text)) {
+    append_json_string(decoded_, text);
+    reason = parse_(as_bytes(decoded_), object_);
+  }
+  if (!reason.empty()) return reason;
+  bare_raw_name_.clear();
+  append_json_string(bare_raw_name_, bare_name_);
+  object_.fields.front().name = bare_name_;
+  object_.fields.front().raw_name = bare_raw_name_;
+  return {};
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,81 @@
+#pragma once
+// Turns deliveries into messages: finds the mapping's rule, decodes the payload, takes lists apart, and applies the
+// rule. It stores nothing, so the inputs and `edgelog-agent try` share it. One thread.
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "edge-agent/agent/mapping.h"
+#include "edge-agent/agent/sparkplug.h"
+
+namespace edgelog::agent {
+
+// Parses a JSON object: the reason for its refusal, or an empty view. json_parser.h in the adapters.
+using ParseJson = std::function<std::string_view(Bytes, JsonObject&)>;
+
+inline constexpr std::string_view line_topic = "line";  // of messages from stdin or a socket
+inline constexpr std::size_t messages_per_delivery_max = 10'000;
+
+// Reasons that a protocol has a code of its own for.
+inline constexpr std::string_view reason_too_large = "too large";
+inline constexpr std::string_view reason_no_rule = "no rule for this topic";
+
+struct Payload {
+  Bytes bytes;
+  std::size_t whole_bytes = 0;  // the true size, where `bytes` is only the beginning
+  bool json = false;            // it claims to be JSON, so plain text is a fault and not a bare value
+};
+
+// One message: a payload, or one element of its list.
+struct Translated : Mapped {
+  Payload payload;
+  std::string element;    // of a list: the beginning of its text, instead of payload.bytes
+  bool snapshot = false;  // ignored because it repeats a state
+  bool restarts = false;  // as in Taken
+
+  Bytes source_bytes() const { return element.empty() ? payload.bytes : as_bytes(element); }
+  void refuse(std::string_view why, std::string about = {});
+};
+
+class Translator {
+ public:
+  Translator(Mapping mapping, std::string site, std::size_t message_bytes_max, ParseJson parse);
+
+  // The messages of payloads that came together; at least one for each. Valid until the next call or release().
+  std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
+                                  WallMillis now);
+  // Gives back the memory that a large delivery took.
+  void release();
+
+  const Mapping& mapping() const { return mapping_; }
+  const JsonObject& last_parsed() const { return object_; }
+  Sparkplug& sparkplug() { return sparkplug_; }
+
+ private:
+  Translated& add_message(const Payload& payload);
+  void translate_one(const Payload& payload, bool retained);
+  void translate_list(const TopicRule& rule, const JsonField& list);
+  void apply(const TopicRule& rule, Translated& message);
+  // Both parse into object_, and return the reason for a refusal or an empty view. `rule` may become another, or null.
+  std::string_view decode(const TopicRule*& rule, Bytes payload);
+  std::string_view decode_json(const TopicRule*& rule, Bytes payload);
+  bool overflows() const;
+
+  Mapping mapping_;
+  std::string site_;
+  std::size_t message_bytes_max_;
+  ParseJson parse_;
+  Sparkplug sparkplug_;
+  // Of the delivery at hand. Kept between deliveries, so that strings keep their memory.
+  std::string_view topic_;
+  WallMillis now_{0};
+  Captures captures_;
+  JsonObject object_;
+  std::string decoded_, bare_name_, bare_raw_name_;
+  std::vector<Translated> messages_;
+  std::size_t count_ = 0, bytes_in_ = 0, bytes_out_ = 0;
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,229 @@
+#!/usr/bin/env python3
+"""posting.py --bin DIR [--posts N] [--kills N]: the agent's HTTP input, from a client to a Kafka consumer. Exit code 77
+where Mosquitto or confluent_kafka is missing."""
+from __future__ import annotations
+
+import argparse
+import base64
+import gzip
+import http.client
+import json
+import random
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
+from mosquitto import set_packet_size  # noqa: E402
+from procs import (  # noqa: E402
+    Process,
+    Stack,
+    Trouble,
+    find_mosquitto,
+    has_librdkafka,
+    metrics,
+    port_answers,
+    port_is_free,
+    say,
+    wait_until,
+)
+
+AGENT = 'posting-1'
+TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals')
+SECONDS = 300  # for any one step on a busy machine
+MIB = 1 << 20
+
+
+def multipart(event: dict, picture: bytes, boundary: str = 'edge') -> tuple[bytes, dict[str, str]]:
+    head = (f'--{boundary}\r\nContent-Disposition: form-data; name="event_log"\r\n\r\n{json.dumps(event)}\r\n--{boundary}\r\n'
+            'Content-Disposition: form-data; name="picture"; filename="door.jpg"\r\nContent-Type: image/jpeg\r\n\r\n')
+    return (head.encode() + picture + f'\r\n--{boundary}--\r\n'.encode(),
+            {'Content-Type': f'multipart/form-data; boundary={boundary}'})
+
+
+class Posting(unittest.TestCase):
+    args: argparse.Namespace
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='edgelog-posting-')))
+        base = next(base for base in range(13_010, 32_000, 1_000) if all(port_is_free(base + n) for n in range(0, 800, 100)))
+        cls.port, cls.admin = base + 400, f'127.0.0.1:{base + 500}'
+        cls.stack = Stack(cls.args.bin.absolute(), cls.root / 'cloud', base, [AGENT], [f'{topic}:1' for topic in TOPICS],
+                          gateway_args=['--batch-bytes-max', '12MiB'])
+        set_packet_size(Path(cls.stack.mosquitto.command[-1]), 16 * MIB)
+        cls.addClassCleanup(cls.stack.stop)
+        cls.stack.start(SECONDS)
+
+    def setUp(self) -> None:
+        self.folder = Path(tempfile.mkdtemp(dir=self.root))
+        self.tls: ssl.SSLContext | None = None
+
+    def start(self, keys: str = '', *flags: str, online: bool = True) -> Process:
+        config = self.folder / 'agent.toml'
+        config.write_text(f'[[input]]\nkind = "http"\nlisten = "127.0.0.1:{self.port}"\n{keys}')
+        self.agent = Process('agent', [
+            self.stack.bin / 'edgelog-agent', '--config', config, '--id', AGENT, '--data', self.folder / 'data',
+            '--admin', self.admin, '--uplink-port', self.stack.ports.mqtt if online else self.port + 200,
+            '--uplink-password-file', self.stack.passwords[AGENT], *flags], self.folder / 'agent.log').start()
+        self.addCleanup(self.agent.kill)
+        wait_until(lambda: port_answers(self.port), 'the input listens', SECONDS, [self.agent])
+        return self.agent
+
+    def connect(self) -> http.client.HTTPConnection:
+        if self.tls:
+            return http.client.HTTPSConnection('127.0.0.1', self.port, timeout=SECONDS, context=self.tls)
+        return http.client.HTTPConnection('127.0.0.1', self.port, timeout=SECONDS)
+
+    def post(self, path: str, body, headers: dict[str, str] | None = None) -> tuple[int, dict]:
+        with closing(self.connect()) as connection:
+            connection.request('POST', path, body, headers or {})
+            self.answer = connection.getresponse()
+            return self.answer.status, json.loads(self.answer.read())
+
+    def events(self, topic: str, headers: dict[str, str] | None = None) -> list[dict]:
+        """Everything that the agent has stored for the topic: it arrives ahead of a marker."""
+        from verify import read_topic
+        wait_until(lambda: self.post(f'/events/{topic}/end', '{"end":1}', headers)[0] == 200, 'there is room', SECONDS)
+        values: list[dict] = []
+
+        def complete() -> bool:
+            if metrics(f'http://{self.admin}').get('edgelog_agent_backlog_events') == 0:
+                values[:] = [json.loads(value) for _, _, _, value, _ in read_topic(self.stack.brokers, topic) if value]
+            return values[-1:] == [{'end': 1}]
+        wait_until(complete, 'the marker arrives', SECONDS, [self.agent])
+        return values[:-1]
+
+    def test_every_form_of_body_reaches_the_log(self) -> None:
+        self.start()
+        path = '/events/forms/gate'
+        requests = [(path, '{"i":"0"}'), (path, '{"i":"1"}\n{"i":"2"}\n'), (path, '[\n {"i":"3"}\n]'),
+                    (path, 'i=4', {'Content-Type': 'application/x-www-form-urlencoded'}), (path + '/?i=5', ''),
+                    (path, *multipart({'i': '6'}, bytes(2 * MIB))), (path, iter([b'{"i"', b':"7"}'])),
+                    (path, gzip.compress(b'{"i":"8"}'), {'Content-Encoding': 'gzip'}), (path, '{"i":"9"}'.encode('utf-16'))]
+        self.assertEqual([self.post(*request)[0] for request in requests], [200] * len(requests))
+        self.assertEqual(self.events('forms'), [{'i': str(i)} for i in range(10)])
+        self.assertEqual(self.agent.stop(SECONDS), 0)
+
+    def test_a_refusal_says_why(self) -> None:
+        self.start()
+        path = '/events/refusals/gate'
+        self.assertEqual(self.post(path, json.dumps({'a': 'x' * MIB})), (413, {
+            'stored': 0, 'repeated': 0, 'refused': 1, 'error': 'too large (1048585 bytes; message_bytes_max is 524288)'}))
+        self.assertEqual(self.post(path, '{"i":1}\n{"i":\nnonsense'),
+                         (400, {'stored': 1, 'repeated': 0, 'refused': 1, 'error': 'not valid JSON'}))
+        self.assertEqual(self.post(path, 'nonsense', {'Content-Type': 'application/json'})[0], 400)
+        self.assertEqual(self.post(path, '')[0], 400)
+        self.assertEqual(self.post('/elsewhere', '{}')[0], 404)
+        self.assertEqual(self.events('refusals'), [{'i': 1}])
+
+    def test_a_key_stores_once(self) -> None:
+        def post(event: dict, boundary: str, device: str = 'gate') -> tuple[int, dict]:
+            body, headers = multipart(event, b'', boundary)
+            return self.post(f'/events/keys/{device}', body, {**headers, 'Idempotency-Key': '1'})
+        self.start()
+        self.assertEqual(post({'i': 1}, 'a')[1]['stored'], 1)
+        self.agent.kill()
+        self.start()
+        self.assertEqual(post({'i': 1}, 'b'), (200, {'stored': 0, 'repeated': 1, 'refused': 0, 'files_skipped': 1}))
+        self.assertEqual(post({'i': 2}, 'a')[0], 422)
+        self.assertEqual(post({'i': 3}, 'a', 'another-device')[0], 200)
+        self.assertEqual(self.events('keys'), [{'i': 1}, {'i': 3}])
+
+    def test_logins_over_tls(self) -> None:
+        pem, key = self.folder / 'input.pem', self.folder / 'input.key'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=agent', '-addext',
+                        'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', pem], check=True, capture_output=True)
+        self.start(f'user = "door"\npassword = "open"\ntoken = "sesame"\ncertificate_file = "{pem}"\nkey_file = "{key}"')
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.tls.load_verify_locations(pem)
+        logins = ['', 'Bearer open', 'Bearer sesame',
+                  *(f'Basic {base64.b64encode(x).decode()}' for x in (b'door:', b'door:open'))]
+        statuses = [self.post('/events/logins/gate', str(i), {'Authorization': login})[0] for i, login in enumerate(logins)]
+        self.assertEqual(statuses, [401, 401, 200, 401, 200])
+        self.assertEqual(self.events('logins', {'Authorization': 'Bearer sesame'}), [{'value': 2}, {'value': 4}])
+
+    def test_an_empty_secret_is_refused_at_the_start(self) -> None:
+        for keys in ('token = ""', 'user = "door"'):
+            with self.assertRaisesRegex(Trouble, 'not empty'):
+                self.start(keys)
+
+    def test_a_full_log_answers_503_and_loses_nothing(self) -> None:
+        small = '[stream.full]\nbytes = "1KiB"'
+        self.start(small, online=False)
+        statuses = [self.post('/events/full/gate', str(i))[0] for i in range(30)]
+        self.assertEqual((statuses[0], statuses[-1], self.answer.headers['Retry-After']), (200, 503, '5'))
+        self.agent.kill()
+        self.start(small)
+        self.assertEqual(self.events('full'), [{'value': i} for i, status in enumerate(statuses) if status == 200])
+
+    def test_pictures_of_8_mib_reach_the_consumer(self) -> None:
+        self.start('files = "keep"', '--message-bytes-max', '12MiB')
+        picture = random.Random(1).randbytes(8 * MIB)
+        self.assertEqual(self.post('/events/pictures/gate', *multipart({'door': 2}, picture))[0], 200)
+        self.assertEqual(self.post('/events/pictures/gate', picture, {'Content-Type': 'image/jpeg'})[0], 200)
+        with_event, alone = self.events('pictures')
+        self.assertTrue(base64.b64decode(with_event['files'][0]['base64']) == base64.b64decode(alone['base64']) == picture)
+
+    def post_until_stored(self, numbers: range, answers: list[dict]) -> None:
+        with closing(self.connect()) as connection:
+            for i in numbers:
+                while not self.given_up:
+                    try:
+                        connection.request('POST', '/events/kills/gate', b'%d' % i, {'Idempotency-Key': f'post-{i}'})
+                        answer = connection.getresponse()
+                        self.assertEqual(answer.status, 200)
+                        answers.append(json.loads(answer.read()))
+                        break
+                    except (OSError, http.client.HTTPException):
+                        connection.close()
+                        time.sleep(0.05)
+
+    def test_each_answered_post_is_in_the_log_once_despite_kills(self) -> None:
+        posts, kills, clients = self.args.posts, self.args.kills, 32
+        answers: list[dict] = []
+        self.given_up = False
+        self.start()
+        with ThreadPoolExecutor(clients) as pool:
+            running = [pool.submit(self.post_until_stored, range(k, posts, clients), answers) for k in range(clients)]
+            try:
+                for due in (posts * (k + 1) // (kills + 1) for k in range(kills + 1)):
+                    wait_until(lambda due=due: len(answers) >= due, f'{due} answers', SECONDS, [self.agent])
+                    if due < posts:
+                        self.agent.kill()
+                        self.start()
+            finally:
+                self.given_up = True
+                for client in running:
+                    client.result()
+        say(f'{posts} posts, {kills} kills, {sum(answer["repeated"] for answer in answers)} retries were known by their key')
+        self.assertEqual(self.post('/events/kills/gate', '0', {'Idempotency-Key': 'post-0'})[1]['repeated'], 1)
+        self.assertEqual(sorted(event['value'] for event in self.events('kills')), list(range(posts)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--bin', type=Path, required=True)
+    parser.add_argument('--posts', type=int, default=2_000)
+    parser.add_argument('--kills', type=int, default=3)
+    Posting.args, rest = parser.parse_known_args()
+    try:
+        find_mosquitto()
+    except Trouble as error:
+        print(f'SKIPPED: {error}')
+        return 77
+    if not has_librdkafka():
+        print('SKIPPED: confluent_kafka is missing')
+        return 77
+    return 0 if unittest.main(argv=[sys.argv[0], *rest], exit=False).result.wasSuccessful() else 1
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,60 @@
+#include "edge-agent/adapters/inputs/posted_body.h"
+
+#include <gmock/gmock.h>
+
+namespace edgelog::agent {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// The messages of a request, or its error.
+std::vector<std::string> posted(const std::string& type, const std::string& text, bool keep_files = false) {
+  http::Request request;
+  request.headers["content-type"] = type;
+  request.body = text;
+  const TopicRule rule;
+  PostedBody body({1000, keep_files, &rule});
+  if (const Status read = body.read(request); !read) return {read.error().what};
+  std::vector<std::string> messages;
+  for (const Payload& payload : body.payloads()) messages.emplace_back(as_text(payload.bytes));
+  return messages;
+}
+
+const std::string form_type = "application/x-www-form-urlencoded";
+
+TEST(PostedBody, JsonIsKnownByItsTextWhateverItsType) {
+  for (const char* type : {"", "application/json", "text/plain", "application/octet-stream", form_type.c_str()}) {
+    EXPECT_THAT(posted(type, "{\"a=\":\n{}}"), ElementsAre("{\"a=\":\n{}}")) << type;
+    EXPECT_THAT(posted(type, "{\"a\":1}\r\n{}\r\n"), ElementsAre("{\"a\":1}", "{}")) << type;
+    EXPECT_THAT(posted(type, " [{\"a\":1},\n {}]"), ElementsAre("{\"a\":1}", "{}")) << type;
+  }
+  EXPECT_THAT(posted("", "[{},{}"), ElementsAre("the array has no closing ]"));
+}
+
+TEST(PostedBody, FormFieldsAreStrings) {
+  EXPECT_THAT(posted(form_type, "card=007&who=J%C3%BCrgen+M&tag=a&tag=a&flag&rate=5%&sum=a=b"),
+              ElementsAre(R"({"card":"007","who":"Jürgen M","tag":["a","a"],"flag":"","rate":"5%","sum":"a=b"})"));
+  EXPECT_THAT(posted(form_type + "; charset=ISO-8859-1", "who=J%FCrgen"), ElementsAre(R"({"who":"Jürgen"})"));
+  EXPECT_THAT(posted(form_type, "who=J%FCrgen"), ElementsAre(HasSubstr("not UTF-8")));
+}
+
+TEST(PostedBody, TheJsonPartIsTheEvent) {
+  const std::string type = "Multipart/form-data; charset=utf-8; Boundary=\"b\"";
+  const std::string body =
+      "--b\r\nContent-Disposition: form-data; filename=\"a;b.jpg\"; name=pic\r\nContent-Type: "
+      "image/jpeg\r\n\r\n\xff\n--bx\r\n"
+      "--b\r\ncontent-disposition: form-data; name=\"event_log\"\r\n\r\n{\"door\":2}\r\n"
+      "--b\r\nContent-Disposition: form-data; name=\"serial\"\r\n\r\n[01]\r\n--b--\r\n";
+  EXPECT_THAT(posted(type, body), ElementsAre(R"({"door":2,"serial":"[01]"})"));
+  EXPECT_THAT(posted(type, body, true),
+              ElementsAre(R"({"door":2,"serial":"[01]","files":[{"name":"pic","filename":"a;b.jpg",)"
+                          R"("content_type":"image/jpeg","bytes":6,"base64":"/wotLWJ4"}]})"));
+  EXPECT_THAT(posted("multipart/mixed;boundary=b", "--b\nContent-Type: application/json\n\n{}\n--b--"),
+              ElementsAre("{}"));
+  EXPECT_THAT(posted(type, body.substr(0, body.size() - 9)), ElementsAre(HasSubstr("closed by the boundary")));
+}
+
+}  // namespace
+
+}  // namespace edgelog::agent
