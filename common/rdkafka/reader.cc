@@ -42,6 +42,18 @@ std::vector<Place> places_in(const Positions& positions) {
   return places;
 }
 
+// librdkafka 2.0 keeps asking a former leader for offsets until something else refreshes its metadata.
+Result<Positions> ask_leaders(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms, int wait_ms) {
+  auto offsets = list_offsets(client, places, time_ms, wait_ms);
+  if (offsets) return offsets;
+  std::map<std::string, Owned<rd_kafka_topic_t>> topics;  // the refresh covers the topics that have a handle
+  for (const Place& place : places) topics[place.topic].reset(rd_kafka_topic_new(client, place.topic.c_str(), nullptr));
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (rd_kafka_metadata(client, 0, nullptr, &metadata, wait_ms / 10)) return offsets;
+  rd_kafka_metadata_destroy(metadata);
+  return offsets.error().code == Code::timeout ? offsets : list_offsets(client, places, time_ms, wait_ms);
+}
+
 // librdkafka aborts if a partition is unassigned again while its fetcher is still stopping. Stopping takes two turns
 // of librdkafka's main thread, and each query of the assignment waits for one.
 rd_kafka_resp_err_t assign_and_settle(rd_kafka_t* client, const rd_kafka_topic_partition_list_t* list) {
@@ -231,15 +243,16 @@ void KafkaReader::take(rd_kafka_message_t* message, std::vector<Record>& to) {
 void KafkaReader::poll(std::size_t records_max, std::size_t bytes_max, Duration wait, std::vector<Record>& to) {
   std::size_t bytes = 0;
   int wait_ms = static_cast<int>(to_millis(wait));
-  const std::size_t queued = queue_length();
-  for (std::size_t i = 0; i < records_max && bytes < bytes_max; ++i) {
+  std::size_t taken = 0;
+  for (; taken < records_max && bytes < bytes_max; ++taken) {
     rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), wait_ms);
     if (message == nullptr) break;
     wait_ms = 0;
     bytes += message->len + message->key_len;
     take(message, to);
   }
-  if (queued >= queued_min && queue_length() < queued_min) wake();
+  // The queue may have filled up during the loop.
+  if (const std::size_t left = queue_length(); left < queued_min && left + taken >= queued_min) wake();
   if (unverified_ && generation_ > 1) verify_first_assignment();
 }
 
@@ -251,9 +264,13 @@ std::size_t KafkaReader::queue_length() const {
 // Once it has enough, librdkafka looks only every second whether it should fetch again. Any request to the partition's
 // broker makes it look at once.
 void KafkaReader::wake() {
-  if (next_.empty()) return;
-  const Place& place = std::next(next_.begin(), static_cast<std::ptrdiff_t>(woken_++ % next_.size()))->first;
-  static_cast<void>(list_offsets(client_.get(), {place}, RD_KAFKA_OFFSET_END, wake_ms));
+  std::vector<Place> behind;
+  for (const auto& [place, next] : next_) {
+    std::int64_t first = 0, end = 0;
+    rd_kafka_get_watermark_offsets(client_.get(), place.topic.c_str(), place.partition, &first, &end);
+    if (end > next) behind.push_back(place);
+  }
+  static_cast<void>(list_offsets(client_.get(), behind, RD_KAFKA_OFFSET_END, wake_ms));
 }
 
 Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>& offsets) {
@@ -265,7 +282,7 @@ Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>&
 }
 
 Result<Positions> KafkaReader::offsets_at(const std::vector<Place>& places, std::int64_t time_ms) {
-  auto offsets = list_offsets(client_.get(), places, time_ms, settings_.request_ms);
+  auto offsets = ask_leaders(client_.get(), places, time_ms, settings_.request_ms);
   if (!offsets) return with_cause(std::move(offsets).error());
   trouble_.clear();
   return offsets;
@@ -286,7 +303,7 @@ Result<Positions> KafkaReader::high_watermarks() {
     uncommitted_ = std::move(*client);
   }
   rd_kafka_poll(uncommitted_.get(), 0);
-  auto ends = list_offsets(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
+  auto ends = ask_leaders(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
   if (!ends) return with_cause(std::move(ends).error());
   return ends;
 }

@@ -73,7 +73,6 @@ class KafkaReader : public LogReader {
   std::pair<const void*, std::uint32_t> last_{};  // topic handle and place of the last record: mostly the next one's
   std::map<Place, std::int64_t> next_;            // to be read
   std::string trouble_;
-  std::size_t woken_ = 0;    // counts, so that each partition has its turn
   KafkaClient uncommitted_;  // for high_watermarks(), opened on first use
   KafkaClient client_;       // last: its callbacks use all of the above while it closes
 };

@@ -99,7 +99,7 @@ Status KafkaWriter::replace_if_broken() {
 
 Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const std::vector<Header>& headers) {
   TRY(replace_if_broken());
-  rd_kafka_headers_t* all = make_headers(record.copied, headers);
+  rd_kafka_headers_t* all = record.copied || !headers.empty() ? make_headers(record.copied, headers) : nullptr;
   std::array<rd_kafka_vu_t, 8> parts{};
   parts[0].vtype = RD_KAFKA_VTYPE_TOPIC;
   parts[0].u.cstr = topic.c_str();
@@ -127,14 +127,13 @@ Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const
     const auto error = refusal ? rd_kafka_error_code(refusal.get()) : RD_KAFKA_RESP_ERR_NO_ERROR;
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) break;  // the headers belong to the message now
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL || tries * 100 > delivery_ms) {
-      rd_kafka_headers_destroy(all);
+      if (all != nullptr) rd_kafka_headers_destroy(all);
       return Error{error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ? Code::full : Code::io,
                    fmt::format("write to topic {}: {}", topic, rd_kafka_err2str(error))};
     }
     rd_kafka_poll(client_.get(), 100);
   }
-  ++sent_;
-  rd_kafka_poll(client_.get(), 0);
+  if (sent_++ % 64 == 0) rd_kafka_poll(client_.get(), 0);  // frees what was delivered
   return Ok{};
 }
 
