@@ -206,7 +206,19 @@ services:
     depends_on: {agent-3: {condition: service_healthy}}
     healthcheck: *devices-health
 
-  # Downstream, topic to topic.
+  # Runs examples/queries; to run your own, mount a directory over it.
+  streams:
+    <<: *edgelog
+    mem_limit: 512m
+    command: ["edgelog-streams", "--brokers", *log , "--queries", "/opt/edgelog/examples/queries", "--data", "/data", "--admin", "127.0.0.1:9500"]
+    depends_on: {gateway: {condition: service_healthy}}
+    healthcheck:
+      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9500/readyz"]
+      interval: 5s
+      timeout: 5s
+      retries: 12
+
+  # Plain Kafka clients, topic to topic.
   overheating:
     <<: *edgelog
     command: ["overheating", *log , "climate", "alarms"]

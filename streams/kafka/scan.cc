@@ -14,7 +14,8 @@ Result<std::unique_ptr<KafkaReader>> open_reader(KafkaSettings settings, const Q
   settings.properties.insert(settings.properties.begin(), {{"max.partition.fetch.bytes", "131072"},
                                                            {"message.max.bytes", "262144"},
                                                            {"fetch.max.bytes", "262144"},
-                                                           {"fetch.wait.max.ms", "100"},
+                                                           {"fetch.wait.max.ms", "250"},
+                                                           {"enable.auto.offset.store", "false"},
                                                            {"reconnect.backoff.max.ms", "1000"}});
   settings.properties.emplace_back("group.id", offsets_group(query));
   return KafkaReader::open_alone(settings);

@@ -56,7 +56,7 @@ Status read_access(const std::string& admin, const std::string& token_file, Stre
 std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig& config) {
   Environment& environment = config.environment;
   environment.data = "/var/lib/edgelog-streams";
-  std::string admin = "127.0.0.1:9592", guarantee = "auto", token_file;
+  std::string admin = "127.0.0.1:9500", guarantee = "auto", token_file;
   config::Settings settings(streams_program());
   settings.add("brokers", environment.kafka.brokers, "host:port of the log's brokers, one is enough",
                "where ./run up has them");

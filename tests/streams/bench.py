@@ -23,6 +23,7 @@ from stage import ROOT, Stage, eventually, now
 
 sys.path.insert(0, str(ROOT / 'tests/bench'))
 import logs
+import packages
 import rounds
 from procs import json_line, programs, say
 
@@ -142,7 +143,7 @@ class Java(Side):
     title, rates = 'Kafka Streams', staticmethod(rounds.measure)
 
     def __init__(self, stage):
-        jars = logs.kafka.jars()
+        jars = packages.kafka_streams()
         if not (stage.dir / 'StreamsPeer.class').exists():
             subprocess.run(
                 [
@@ -151,7 +152,7 @@ class Java(Side):
                     'jdk.compiler/com.sun.tools.javac.Main',
                     '-proc:none',
                     '-cp',
-                    ':'.join(map(str, Path(jars).parent.iterdir())),
+                    ':'.join(map(str, jars.parent.iterdir())),
                     '-d',
                     stage.dir,
                     Path(__file__).with_name('StreamsPeer.java'),
