@@ -7,7 +7,7 @@ namespace edgelog::sim {
 
 // Every simulator, by name.
 const std::vector<Kind>& kinds() {
-  static const std::vector<Kind> all{edge::kind(), broker::kind(), cluster::kind()};
+  static const std::vector<Kind> all{edge::kind(), broker::kind(), cluster::kind(), cluster::transactions_kind()};
   return all;
 }
 

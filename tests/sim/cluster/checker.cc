@@ -61,8 +61,9 @@ void Checker::take(const Node& node, const PartitionId& partition, Bytes run) {
   Log& log = logs_[partition];
   while (const auto bytes = record::next_batch(run)) {
     const auto header = record::parse_header(*bytes);
-    const Batch batch{header->next_offset(), header->leader_epoch,  header->crc,
-                      header->producer_id,   header->base_sequence, header->last_sequence()};
+    const Batch batch{header->next_offset(),  header->leader_epoch,  header->crc,
+                      header->producer_id,    header->base_sequence, header->last_sequence(),
+                      header->transactional()};
     const auto where = [&] {
       return fmt::format("broker {}, {} at {}, epoch {}", node.id().value(), name_of(partition),
                          header->base_offset.value(), header->leader_epoch.value());
@@ -147,7 +148,7 @@ void Checker::judge_order() {
     if (log.compacted) continue;
     std::map<ProducerId, Sequence> next;
     for (const auto& [base, batch] : log.batches) {
-      if (batch.producer == no_producer) continue;
+      if (batch.producer == no_producer || batch.transactional) continue;
       const auto [due, first] = next.try_emplace(batch.producer, Sequence{0});
       if (!expect(batch.first == due->second, Check::once, [&] {
             return fmt::format("{} at {}: producer {} continues with {}, not {}", name_of(partition), base.value(),

@@ -27,13 +27,19 @@ enum class Check : unsigned char {
   topics,
   progress,
   equal,
-  deleted
+  deleted,
+  aborted,
+  atomic,
+  stable,
+  ended
 };
-inline constexpr std::array<std::string_view, 12> check_names{
+inline constexpr std::array<std::string_view, 16> check_names{
     "committed prefixes are equal",     "an epoch has one leader",         "a new leader has all that was committed",
     "no data is damaged without cause", "acknowledged records are there",  "each record once, in order",
     "the last value of each key stays", "committed offsets never go back", "topics stay",
-    "two of three make progress",       "replicas become equal",           "deleted records stay deleted"};
+    "two of three make progress",       "replicas become equal",           "deleted records stay deleted",
+    "aborted records are never read",   "transactions are atomic",         "last stable offsets never go back",
+    "no transaction stays open"};
 
 class Checker {
  public:
@@ -72,6 +78,7 @@ class Checker {
     std::uint32_t crc = 0;
     ProducerId producer;
     Sequence first, last;
+    bool transactional = false;
   };
   struct Log {
     std::map<Offset, Batch> batches;  // by base

@@ -14,7 +14,7 @@ constexpr std::size_t window = 5;  // the broker knows a producer's last batches
 
 void World::make_clients() {
   admin_ = std::make_unique<Caller>(events_, net_, random_);
-  const auto producers = random_.between(1, 3);
+  const auto producers = transactions_ ? 1 : random_.between(1, 3);
   for (int i = 0; i < producers; ++i) {
     producers_.push_back(std::make_unique<Producer>());
     producers_.back()->caller = std::make_unique<Caller>(events_, net_, random_);
@@ -26,7 +26,7 @@ void World::make_clients() {
     }
     lanes.back().topic = latest_topic;
   }
-  const auto committers = random_.between(1, 3);
+  const auto committers = transactions_ ? 1 : random_.between(1, 3);
   for (int i = 0; i < committers; ++i) {
     committers_.push_back(std::make_unique<Committer>());
     committers_.back()->caller = std::make_unique<Caller>(events_, net_, random_);
@@ -51,7 +51,7 @@ void World::administer() {
     return make_topic(events_topic, events_partitions, {{"segment.bytes", segment_bytes}});
   }
   if (!topics_.contains(latest_topic)) return make_latest();
-  if (!ending_ && chance(1, 8)) ++wanted_topics_;
+  if (!ending_ && !transactions_ && chance(1, 8)) ++wanted_topics_;
   const std::string next = fmt::format("topic{}", wanted_topics_);
   if (topics_.contains(next)) return look_at_topics(some_broker());
   make_topic(next, 1);

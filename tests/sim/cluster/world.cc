@@ -90,6 +90,7 @@ void World::two_of_three() {
     return true;
   };
   checker_.expect(pass_until(seconds(20), committed), Check::progress, [] { return "no offset can be committed"; });
+  if (transactions_) end_transactions();
   ending_ = true;
   if (replicas_ < 3) dead.start();  // its partitions need it
   checker_.expect(pass_until(seconds(20), [this] { return drained(); }), Check::progress,
@@ -97,7 +98,23 @@ void World::two_of_three() {
   if (replicas_ == 3) dead.start();
 }
 
+void World::add_transactions() {
+  transactions_.emplace(ClientWorld{events_, net_, random_, checker_,
+                                    [this](const std::string& text) { say("{}", text); },
+                                    [this] { return events_.now() < std::max(quiet_until_, silent_until_); }});
+}
+
+void World::end_transactions() {
+  const std::uint64_t before = transactions_->commits();
+  checker_.expect(pass_until(seconds(30), [&] { return transactions_->commits() > before; }), Check::progress,
+                  [] { return "no transaction commits"; });
+  transactions_->stop();
+}
+
 void World::all_three() {
+  const auto unfinished = [this] { return transactions_->unfinished(nodes_); };
+  if (transactions_)
+    checker_.expect(pass_until(seconds(30), [&] { return unfinished().empty(); }), Check::ended, unfinished);
   std::string difference;
   const bool equal = pass_until(seconds(20), [&] {
     difference = checker_.difference(nodes_, [this](const PartitionId& id) { return replicas_of(id); });
@@ -109,6 +126,7 @@ void World::all_three() {
   // An old copy may lack what was deleted since; no operator puts one back (docs/cluster.md).
   for (auto& node : nodes_)
     if (!old_disk_) judge_latest(*node);
+  if (transactions_ && checker_.failure.empty()) transactions_->judge(nodes_);
   checker_.judge_acknowledged();
   checker_.judge_order();
 }

@@ -12,6 +12,7 @@
 #include "common/wire/all.h"
 #include "tests/sim/cluster/caller.h"
 #include "tests/sim/cluster/checker.h"
+#include "tests/sim/cluster/transaction_clients.h"
 #include "tests/sim/kind.h"
 
 namespace edgelog::sim::cluster {
@@ -109,6 +110,7 @@ struct Committer {
 class World {
  public:
   World(std::uint64_t seed, Trace& trace);
+  void add_transactions();  // before run()
   SeedResult run();
 
  private:
@@ -157,6 +159,7 @@ class World {
   void await_scrub();
   std::size_t replicas_of(const PartitionId& partition) const;
   void two_of_three();
+  void end_transactions();
   void all_three();
   void explain();  // where each replica stands
 
@@ -202,6 +205,7 @@ class World {
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Committer>> committers_;
+  std::optional<TransactionClients> transactions_;
   std::unique_ptr<Caller> admin_, mover_;
   std::map<std::string, Uuid> topics_;                        // those that clients know to exist
   std::map<std::string, std::optional<std::string>> latest_;  // the last value of each key; none: deleted

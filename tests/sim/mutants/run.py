@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""run.py [--kind edge|broker|cluster] [--seeds N] [--jobs N] [--tree DIR] [NAME...]: are deliberately wrong variants caught?
+"""run.py [--kind edge|broker|cluster|transactions] [--seeds N] [--jobs N] [--tree DIR] [NAME...]: are deliberately wrong variants caught?
 
 Keeps a copy of the tree (build/mutants) with the simulator built in it, and for each tests/sim/mutants/*.patch:
 applies it, builds what changed, runs seeds of its kind until one fails, takes it back. A patch named
