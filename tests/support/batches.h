@@ -21,6 +21,7 @@ struct BatchSpec {
   std::string value;  // empty: made of value_bytes and `fill`
   char fill = 'v';
   record::Codec codec = record::Codec::none;
+  bool transactional = false;
 };
 
 inline Buffer make_batch(const BatchSpec& spec = {}) {
@@ -34,6 +35,7 @@ inline Buffer make_batch(const BatchSpec& spec = {}) {
   record::Compressor compressor;
   record::BatchBuilder::Finish how;
   how.codec = spec.codec;
+  how.transactional = spec.transactional;
   how.producer_id = spec.producer;
   how.producer_epoch = ProducerEpoch{static_cast<std::int16_t>(spec.epoch)};
   how.base_sequence = Sequence{spec.sequence};
