@@ -80,7 +80,8 @@ def run(programs, work, cleanup):
     brokers = cleanup.enter_context(Brokers(programs, work, work / 'logs', BASE_PORT))
     stack = cleanup.enter_context(Stack(programs, work, BASE_PORT, AGENTS, ['climate:1', 'climate-flink:1'], brokers.bootstrap))
     houses = Houses(stack.start(), cleanup)
-    committed, written = (Reader(stack.brokers, 'climate-flink', level, cleanup) for level in ('read_committed', 'read_uncommitted'))
+    committed, written = (Reader(stack.brokers, 'climate-flink', level, cleanup)
+                          for level in ('read_committed', 'read_uncommitted'))
     flink = Process('flink', [sys.executable, EXAMPLE, '--kafka', stack.brokers, '--state', work / 'state'],
                     work / 'logs/flink.log', {'JAVA_TOOL_OPTIONS': '-XX:TieredStopAtLevel=1'}).start()
     cleanup.callback(flink.kill)
