@@ -11,6 +11,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     -Wno-array-bounds -Wno-restrict)
   # Not all of -Wshadow: in a unit it would report the file-local names of neighbouring files.
   target_compile_options(edgelog_flags INTERFACE $<IF:$<BOOL:${EDGELOG_UNITY}>,-Wshadow=local,-Wshadow>)
+  # Fewer garbage collections in the compiler.
+  target_compile_options(edgelog_flags INTERFACE --param=ggc-min-heapsize=600000)
   # GCC takes the files of a unity build for headers, in which it dislikes anonymous namespaces.
   target_compile_options(edgelog_flags INTERFACE -Wno-subobject-linkage -Wno-error=invalid-pch)
 endif()
