@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/base/log.h"
+#include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
 
 namespace edgelog::streams {
@@ -70,8 +71,10 @@ Status Publisher::ensure_result_topic() {
   return ensure_topic(query_.to, task_.topic_partitions, settings);
 }
 
-Status Publisher::send(const Output& result) {
-  rdkafka::Outgoing record{.key = std::nullopt, .value = result.value, .at_ms = std::max<Millis>(result.time, 1)};
+Status Publisher::send(const Output& result, Millis now) {
+  // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means now.
+  const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
+  rdkafka::Outgoing record{.key = std::nullopt, .value = result.value, .at_ms = timestamp};
   if (!result.key.empty()) record.key = result.key;
   if (uses_previous_ && task_.partition) record.partition = *task_.partition;
   if (result.row == 0) return writer_->send(query_.to, record, headers_);
@@ -82,7 +85,8 @@ Status Publisher::send(const Outbox& outbox) {
   if (!outbox.dead_letters.empty() && !std::exchange(has_dead_letter_topic_, true))
     TRY(ensure_topic(dead_letter_topic, 1, {}));
   if (transactions_) TRY(transactions_->begin());
-  for (const Output& result : outbox.results) TRY(send(result));
+  const Millis now = io::wall_now().value();
+  for (const Output& result : outbox.results) TRY(send(result, now));
   for (const std::string& letter : outbox.dead_letters)
     TRY(writer_->send(dead_letter_topic, rdkafka::Outgoing{.key = query_.name, .value = letter}, {}));
   return Ok{};

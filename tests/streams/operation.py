@@ -180,3 +180,59 @@ def retention_never_makes_a_result_worse(stage):
     eventually(found.final, {('a', start): {'n': 3}, ('a', start + HOUR): {'n': 2}})
     letters = stage.results('edgelog.dead-letters')
     eventually(lambda: [(v['offset'], v['reason'][:8]) for key, v in letters.all() if key == 'hours'], [(4, 'too late')])
+
+
+def backlogs_stay_within_scratch(stage):
+    stage.topic('flood', 2)
+    stage.query(
+        'bounded', 'SELECT count(*) AS n FROM flood', 'from.flood = {}', 'window = "1h"', 'memory = "1MiB"', 'scratch = "1MiB"'
+    )
+    start = now() // HOUR * HOUR - 10 * DAY
+
+    def send(hours):
+        for n in range(hours.start * 20, hours.stop * 20):
+            stage.send('flood', {}, start + n * HOUR // 20, key='k' * 500)
+        stage.flush()
+
+    laggard = Producer({**stage.client, 'transactional.id': 'flood', 'transaction.timeout.ms': 300_000})
+    laggard.init_transactions(60)
+    laggard.begin_transaction()
+    laggard.produce('flood', '{}', partition=1)
+    laggard.flush(60)
+    send(range(10))
+    instance = stage.start()
+    eventually(lambda: any(each['committed'] for each in instance.json('/queries/bounded').get('offsets', [])))
+    send(range(10, 150))  # too much to hold until the other partition moves
+    time.sleep(1)  # gives a wrong implementation time to read it
+    laggard.abort_transaction(60)
+    found = stage.results('bounded')
+    eventually(found.final, {('', start + hour * HOUR): {'n': 20} for hour in range(150)})
+    send(range(150))  # too much for one correction
+    eventually(found.final, {('', start + hour * HOUR): {'n': 40} for hour in range(150)})
+    assert 'scratch' not in instance.json('/queries/bounded')['last_error']
+
+
+def a_clock_that_is_ahead_stops_nothing(stage):
+    stage.topic('skewed', **{'message.timestamp.after.max.ms': str(1000 * DAY)})
+    stage.query('copied', 'SELECT n FROM skewed', 'from.skewed = { n = "integer" }')
+    stage.query('summed', 'SELECT sum(n) AS n FROM skewed', 'from.skewed = { n = "integer" }', 'window = "1h"')
+    yesterday = now() - DAY
+    for n, at in {1: yesterday, 2: now() + 365 * DAY, 4: yesterday}.items():
+        stage.send('skewed', {'n': n}, at)
+    stage.start()
+    copied, summed = stage.results('copied'), stage.results('summed')
+    eventually(lambda: (copied.values('n'), summed.values('n')), ([1, 2, 4], [5]))
+
+
+def a_longer_window_gets_all_its_records(stage):
+    stage.topic('steady')
+    start, lines = now() // DAY * DAY - 3 * DAY, ['SELECT count(*) AS n FROM steady', 'from.steady = {}']
+    for hour in range(24):
+        stage.send('steady', {}, start + hour * HOUR)
+    stage.query('growing', *lines, 'window = "1h"', f'wait = "{now() - start - 5 * HOUR}ms"')
+    instance = stage.start()
+    found = stage.results('growing')
+    eventually(lambda: found.values('n'), [1] * 5)
+    stage.query('growing', *lines, 'window = "1d"')
+    instance.reload()
+    eventually(lambda: found.values('n'), [1] * 5 + [24])

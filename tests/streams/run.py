@@ -31,6 +31,9 @@ GENTLE = [
     operation.instances_share_a_split_query,
     operation.an_open_transaction_holds_windows_back,
     operation.retention_never_makes_a_result_worse,
+    operation.backlogs_stay_within_scratch,
+    operation.a_clock_that_is_ahead_stops_nothing,
+    operation.a_longer_window_gets_all_its_records,
 ]
 SCENARIOS = [*GENTLE, promises.examples_survive_kills]
 

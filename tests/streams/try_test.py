@@ -191,8 +191,7 @@ class Try(unittest.TestCase):
     def test_tables_from_sqlite_and_topics(self):
         database = sqlite3.connect(self.dir / 'b.db')
         database.executescript(
-            "CREATE TABLE r (key VARCHAR(9), name, area REAL, code TEXT);"
-            "INSERT INTO r VALUES ('a', 'Küche, EG', 21.5, '007')"
+            "CREATE TABLE r (key VARCHAR(9), name, area REAL, code TEXT);INSERT INTO r VALUES ('a', 'Küche, EG', 21.5, '007')"
         )
         database.close()
         self.joined('"b.db"')
