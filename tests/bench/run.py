@@ -7,6 +7,7 @@
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
+  ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, far
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
@@ -278,6 +279,8 @@ PARTS['edge'].update(posts.PARTS)
 def main():
     if sys.argv[1:2] == ['connect']:
         os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/connect/bench.py'), *sys.argv[2:]])
+    if sys.argv[1:2] == ['streams']:
+        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/streams/bench.py'), *sys.argv[2:]])
     if sys.argv[1:2] == ['broker']:
         import broker
         return broker.main(sys.argv[2:])
