@@ -142,7 +142,8 @@ Result<std::vector<Change>> PostgresChanges::poll(Duration wait) {
     TRY(receive(wait));
   else
     ::poll(nullptr, 0, static_cast<int>(to_millis(wait)));
-  if (frozen_.empty() && (redescribed_ || io::boottime_now() - inspected_ >= inspect_every_)) {
+  // After each batch, because some DDL, such as renaming a parent, leaves no trace in the stream.
+  if (frozen_.empty() && (!pending_.empty() || io::boottime_now() - inspected_ >= inspect_every_)) {
     TRY(await_visibility());
     TRY(inspect());
     redescribed_ = false;
@@ -203,7 +204,8 @@ Status PostgresChanges::await_visibility() {
     const auto text = database_.value("SELECT pg_current_snapshot()");
     if (!text) return text.error();
     std::erase_if(unseen_, [now = Snapshot(*text)](std::uint32_t xid) { return now.sees(xid); });
-    if (unseen_.empty() || !redescribed_) break;
+    const bool has_children = shape_.members.size() > 1;
+    if (unseen_.empty() || (!redescribed_ && !has_children)) break;
     if (tries == 100) {
       continuous_ = false;
       return demand_comparison();

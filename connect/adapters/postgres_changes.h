@@ -92,7 +92,7 @@ class PostgresChanges : public ChangeLog {
 
   std::string after_;  // the last change that was given, or that the topic had
   std::map<std::uint32_t, std::shared_ptr<ChangeRows>> relations_;
-  bool redescribed_ = false;  // a Relation message came, as it does after each DDL
+  bool redescribed_ = false;  // a Relation message came, as it does after most DDL
   pgoutput::Begin transaction_;
   std::uint32_t number_ = 0;        // of the last change in it
   bool copied_ = false;             // the last comparison saw it

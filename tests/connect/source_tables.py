@@ -1,6 +1,7 @@
 """Sources on the tables that people really have. Each scenario runs many sources in one worker."""
 import json
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
 
@@ -49,6 +50,12 @@ def the_owners_statements_keep_working(world: World, postgres: Postgres) -> None
     postgres.sql(f'{update} {remedy("parts")}; {remedy("late")}; {update}')
     for name in keys:
         same(world, postgres, name)
+    postgres.sql('UPDATE child SET v = 0')
+    same(world, postgres, 'parent')
+    postgres.sql("""BEGIN; ALTER TABLE parent RENAME TO old; CREATE TABLE parent (id int PRIMARY KEY);
+        UPDATE child SET v = -1; COMMIT""")
+    same(world, postgres, 'parent')
+    assert b'{"id":1,"v":-1}' not in [value for _, value, _ in world.read('parent')]
     assert worker.metric('retained_wal_bytes', 'late') > 0 and worker.connectors()['late']['retained_wal_bytes']
     assert worker.check('--remove-source=late')[0] == 1 and worker.check('--remove-source=none')[0] == 2
     worker.process.stop()
@@ -115,6 +122,34 @@ def a_source_that_is_behind_writes_true_states(world: World, postgres: Postgres)
     same(world, postgres, 'docs')
 
 
+def comparisons_fit_between_the_changes_of_a_busy_table(world: World, postgres: Postgres) -> None:
+    """Three writers count up, and every tenth update also writes the count into a large value."""
+    postgres.sql(f"""CREATE TABLE busy (id int PRIMARY KEY, n int, doc text) PARTITION BY LIST (id);
+        CREATE TABLE rest PARTITION OF busy DEFAULT; CREATE TABLE spare PARTITION OF busy FOR VALUES IN (9);
+        CREATE TABLE done (); INSERT INTO busy SELECT generate_series(0, 2), 0, '0 ' || left({LARGE}, 4000)""")
+    count_up = """DO $$ BEGIN WHILE NOT EXISTS (TABLE done) LOOP
+        UPDATE rest SET n = n + 1, doc = CASE n % 10 WHEN 9 THEN n + 1 || ' ' || right(doc, 4000) ELSE doc END WHERE id = {};
+        PERFORM pg_sleep(0.02); COMMIT; END LOOP; END $$"""
+    checkpoint = 'SELECT obj_description(oid) FROM pg_publication'
+    with ThreadPoolExecutor(3) as pool:
+        writers = [pool.submit(postgres.sql, count_up.format(row)) for row in range(3)]
+        try:
+            follow(world, postgres, busy='').start()
+            for _ in range(4):
+                copied(world, postgres, 1)
+                before = postgres.value(f'{checkpoint}; TRUNCATE spare')
+                world.wait(lambda before=before: postgres.value(checkpoint) != before, 'another comparison')
+        finally:
+            postgres.sql('INSERT INTO done DEFAULT VALUES')
+    same(world, postgres, 'busy')
+    assert not world.dead_letters('busy')
+    for row, writer in enumerate(writers):
+        writer.result()
+        states = [json.loads(value) for key, value, _ in world.read('busy') if key == str(row)]
+        assert [state['n'] for state in states] == sorted({state['n'] for state in states}), 'no repeat, no step back'
+        assert all(state['doc'].startswith(f'{state["n"] // 10 * 10} ') for state in states)
+
+
 def an_interrupted_comparison_is_repeated(world: World, postgres: Postgres) -> None:
     import psycopg2
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY, v int); INSERT INTO rooms SELECT generate_series(1, 9)')
@@ -179,4 +214,5 @@ def a_sqlite_file_may_be_replaced_or_wrong(world: World, _: Postgres) -> None:
 
 ALL = [the_owners_statements_keep_working, no_change_blocks_a_source, a_source_that_is_behind_writes_true_states,
        an_interrupted_comparison_is_repeated, the_first_formats_in_the_database_are_continued,
-       a_byte_that_is_not_utf8_costs_only_its_row, a_sqlite_file_may_be_replaced_or_wrong]
+       a_byte_that_is_not_utf8_costs_only_its_row, a_sqlite_file_may_be_replaced_or_wrong,
+       comparisons_fit_between_the_changes_of_a_busy_table]
