@@ -53,6 +53,7 @@ edgelog_script(e2e.servers LABEL e2e TIMEOUT 600
 edgelog_script(e2e.servers.all LABEL full TIMEOUT 1800 COMMAND ${PYTHON3} tests/e2e/servers.py --bin ${CMAKE_BINARY_DIR}/bin --ipv6)
 edgelog_script(e2e.mishaps LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/mishaps.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.upgrading LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/e2e/upgrading.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.topics LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/topics_test.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.growing LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/growing.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.moving LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.moving.java LABEL full TIMEOUT 600

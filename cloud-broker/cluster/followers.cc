@@ -209,6 +209,20 @@ void Followers::answer(Session& session, WallMillis wall) {
   events_.answer(asked, response, std::move(batches));
 }
 
+// A follower that copies old records must not make the loop wait for them. It is queued again once they are in memory.
+bool Followers::awaits_disk(Partition& partition, Follower& follower, std::size_t bytes) {
+  if (const auto loading = follower.loading.lock(); loading && *loading) return true;
+  const Offset from = follower.position.end;
+  if (from >= partition.committed() || std::exchange(follower.loaded, from) == from) return false;
+  const auto loading = std::make_shared<bool>(true);
+  follower.loading = loading;
+  return partition.load(from, bytes, [this, loading, id = partition.id()] {
+    *loading = false;
+    role_changed(id);
+    events_.turn_soon();
+  });
+}
+
 // Than what it was sent.
 bool Followers::has_more(const PartitionId& id, const Follower& follower) const {
   const Partition& partition = *replicas_.find(id)->partition;
@@ -252,6 +266,7 @@ bool Followers::describe(const PartitionId& id, Follower& follower, const Portio
     out.verdict = Verdict::diverges;
     out.position = *cut;
   } else {
+    if (awaits_disk(partition, follower, portion.bytes_max)) return false;
     add_data(partition, follower, portion, out, batches);
     const bool news = !out.markers.empty() || !out.horizons.empty() || !out.batches.empty();
     const bool moved = out.high_watermark > follower.told || out.log_start > follower.told_start;

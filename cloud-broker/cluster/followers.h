@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -46,6 +47,8 @@ class Followers {
     bool fresh = false;              // it observes a copy that it began when it was wanted
     std::size_t unacknowledged = 0;  // bytes that it got since it last said where it is
     Offset told_start{-1};
+    Offset loaded{-1};                 // records from here on were asked of the disk
+    std::weak_ptr<bool> loading = {};  // true until they are in memory
   };
   struct Session {
     std::map<PartitionId, Follower> followers;
@@ -64,6 +67,7 @@ class Followers {
   void count(Replica& replica, NodeId peer, const ReplicateRequest::Item& item, bool counts);
   static void enqueue(Session& session, const PartitionId& id, Follower& follower);
   void answer(Session& session, WallMillis wall);
+  bool awaits_disk(Partition& partition, Follower& follower, std::size_t bytes);
   bool has_more(const PartitionId& id, const Follower& follower) const;
   // False: there is nothing to be told.
   bool describe(const PartitionId& id, Follower& follower, const Portion& portion, Item& out, Buffer& batches);

@@ -77,9 +77,7 @@ MetadataDecision Controller::create(const NewTopic& wanted, const Uuid& fresh) c
     return refuse(ErrorCode::invalid_topic,
                   "Topic '" + wanted.name + "' collides with existing topic: " + other->second);
   }
-  for (const auto& [name, value] : wanted.config) {
-    if (const auto why = refuse_config(name, value)) return refuse(ErrorCode::invalid_config, *why);
-  }
+  if (const auto why = refuse_config(wanted.config)) return refuse(ErrorCode::invalid_config, *why);
   const std::int32_t partitions = wanted.partitions == -1 ? settings_.default_partitions : wanted.partitions;
   const std::size_t brokers = std::max<std::size_t>(1, settings_.nodes.size());
   if (wanted.replication_factor != -1 &&
@@ -204,9 +202,7 @@ MetadataDecision Controller::add_partitions(const std::string& name, std::int32_
 }
 
 MetadataDecision Controller::with_config(const Topic& topic, TopicConfig config) const {
-  for (const auto& [name, value] : config) {
-    if (const auto why = refuse_config(name, value)) return refuse(ErrorCode::invalid_config, *why);
-  }
+  if (const auto why = refuse_config(config)) return refuse(ErrorCode::invalid_config, *why);
   TopicRecord::Value next = topic;
   next.config = std::move(config);
   return {ErrorCode::none, {}, TopicRecord{topic.name, std::move(next)}};

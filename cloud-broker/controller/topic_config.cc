@@ -160,6 +160,14 @@ std::optional<std::string> refuse_config(std::string_view name, std::string_view
   UNREACHABLE();
 }
 
+std::optional<std::string> refuse_config(const TopicConfig& config) {
+  for (const auto& [name, value] : config)
+    if (auto why = refuse_config(name, value)) return why;
+  if (config_number(config, "min.compaction.lag.ms") > config_number(config, "max.compaction.lag.ms"))
+    return bad("min.compaction.lag.ms", config_text(config, "min.compaction.lag.ms"), "at most max.compaction.lag.ms");
+  return std::nullopt;
+}
+
 std::string_view config_text(const TopicConfig& config, std::string_view name) {
   const auto at = config.find(std::string(name));
   if (at != config.end()) return at->second;

@@ -30,6 +30,8 @@ const ConfigRow* find_topic_config(std::string_view name);
 
 // Why `value` cannot be set; nothing if it can.
 std::optional<std::string> refuse_config(std::string_view name, std::string_view value);
+// The same for all settings of a topic, which must also agree with each other.
+std::optional<std::string> refuse_config(const TopicConfig& config);
 // What is set, or the default. Numbers and ratios of values that passed refuse_config().
 std::string_view config_text(const TopicConfig& config, std::string_view name);
 std::int64_t config_number(const TopicConfig& config, std::string_view name);

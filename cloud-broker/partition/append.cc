@@ -74,7 +74,7 @@ bool PartitionLog::must_roll(std::uint64_t bytes, Offset last, std::int64_t appe
   const auto& info = active().info;
   if (info.size == 0) return false;
   return info.size + bytes > static_cast<std::uint64_t>(settings_.segment_bytes) || last - info.base > INT32_MAX ||
-         append_ms - info.first_append_ms >= settings_.segment_ms;
+         append_ms - info.first_append_ms >= settings_.segment_ms || compaction_overdue(info, WallMillis{append_ms});
 }
 
 std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms) {
@@ -232,20 +232,23 @@ std::uint64_t PartitionLog::size_bytes() const {
   return sum;
 }
 
-Status PartitionLog::write_pending(std::size_t chunks) {
+Status PartitionLog::write_pending(std::size_t chunks, std::uint64_t bytes_max) {
   for (std::size_t n = 0; n < chunks; ++n) {
     PendingChunk& chunk = pending_[n];
     std::vector<Bytes> pieces;
-    std::uint64_t skip = chunk.written;
+    std::uint64_t skip = chunk.written, bytes = 0;
     for (const Buffer& piece : chunk.pieces) {
-      if (skip < piece.size()) pieces.push_back(Bytes(piece).subspan(skip));
+      if (skip < piece.size() && bytes < bytes_max) {
+        pieces.push_back(Bytes(piece).subspan(skip, std::min(piece.size() - skip, bytes_max - bytes)));
+        bytes += pieces.back().size();
+      }
       skip -= std::min<std::uint64_t>(skip, piece.size());
     }
     if (pieces.empty()) continue;
     auto opened = file(*segment_at(chunk.segment));
     if (!opened) return std::move(opened).error();
     TRY(context_.disk.write(*opened, chunk.position + chunk.written, pieces));
-    chunk.written = chunk.bytes;
+    chunk.written += bytes;
   }
   return Ok{};
 }

@@ -9,6 +9,7 @@
 #include "cloud-broker/partition/partition_log.h"
 #include "common/base/log.h"
 #include "common/record/builder.h"
+#include "common/record/check.h"
 
 namespace edgelog::broker {
 namespace {
@@ -157,6 +158,7 @@ class Rewriter {
     }
     Buffer made;
     builder_.finish(how, compressor_, made);
+    if (append_time) record::stamp_append_time(made, header.max_timestamp);
     return put(made);
   }
 
@@ -249,11 +251,12 @@ Result<Offset> PartitionLog::collect_keys(Offset end, const CompactedTransaction
   return through;
 }
 
-bool PartitionLog::worth_compacting(Offset end) const {
+bool PartitionLog::worth_compacting(Offset end, WallMillis wall) const {
   std::uint64_t clean = 0, dirty = 0;
   for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
     const auto& info = segments_[i].info;
     if (info.end > end) break;
+    if (compaction_overdue(info, wall)) return true;
     (info.end <= compacted_through_ ? clean : dirty) += info.size;
   }
   return dirty > 0 &&
@@ -263,7 +266,7 @@ bool PartitionLog::worth_compacting(Offset end) const {
 Status PartitionLog::compact(WallMillis wall) {
   if (!why_damaged_.empty() || !settings_.cleanup_compact || compacting_ > 0) return Ok{};
   const Offset end = compactable_end(wall);
-  if (!worth_compacting(end)) return Ok{};
+  if (!worth_compacting(end, wall)) return Ok{};
   CompactedTransactions transactions(aborted(Offset{0}, end));
   LatestOffsets latest;
   auto through = collect_keys(end, transactions, latest);

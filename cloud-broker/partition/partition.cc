@@ -12,6 +12,9 @@ const std::string& Partition::damage() const { return log_->damage(); }
 AppendResult Partition::append(MutableBytes batch, Appender appender, WallMillis wall) {
   return log_->append(batch, appender, wall);
 }
+bool Partition::load(Offset from, std::size_t bytes, const std::function<void()>& done) {
+  return log_->load(from, bytes, done);
+}
 ReadResult Partition::read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {
   return log_->read(from, bytes_max, at_least_one, limit);
 }

@@ -7,6 +7,7 @@
 // answers wait for it.
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -83,6 +84,9 @@ class Partition {
   // Store::end_of_turn().
   AppendResult append(MutableBytes batch, Appender appender, WallMillis wall);
 
+  // False: reading so many bytes would not wait for the disk. True: they are being loaded, and `done` is called later,
+  // even if the partition is gone by then.
+  bool load(Offset from, std::size_t bytes, const std::function<void()>& done);
   // Whole batches from the one that holds `from`, all below `limit` (usually committed()), at most `bytes_max`,
   // but at least one if `at_least_one`. from > end() or < log_start(): error 1; limit <= from <= end(): empty.
   // Every batch's CRC is checked; what does not match damages the partition and is not served.

@@ -47,6 +47,7 @@ class PartitionLog {
   ReadResult read_kept(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit);
   Offset kept_from() const;
   Offset copy_start();
+  bool load(Offset from, std::size_t bytes, const std::function<void()>& done, int step = 0);
   Offset last_stable();
   std::vector<AbortedRange> aborted(Offset from, Offset to);
   EpochEnd end_offset_for_epoch(LeaderEpoch epoch) const;
@@ -121,7 +122,8 @@ class PartitionLog {
     std::uint64_t bytes = 0;  // of its file that the round's sync covered
   };
   bool named() const { return named_; }
-  Status write_pending(std::size_t chunks);  // the first so many, what is not in their files yet
+  // Writes what is not in their files yet of the first so many, at most `bytes_max` of each.
+  Status write_pending(std::size_t chunks, std::uint64_t bytes_max = UINT64_MAX);
   void handed_over(std::size_t chunks);
   void flushed_to(Offset end, std::span<const DirectBytes> direct);
   void start_flushed(Offset start) { flushed_start_ = start; }
@@ -218,6 +220,8 @@ class PartitionLog {
   void mark_time(std::int64_t append_ms);
 
   void set_log_start(Offset offset);
+  bool closes_active(WallMillis wall) const;
+  bool compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const;
   void trim();  // lets go of segments below log start
   Offset expiry_horizon(Duration memory, WallMillis wall) const;
   void forget_producers(ProducerKind kind, Offset before);
@@ -234,6 +238,8 @@ class PartitionLog {
   Result<std::optional<Spot>> find_batch(Offset from);
   Result<std::optional<Spot>> find_in(std::size_t number, Offset from);
   bool doubt_index(Segment& segment);
+  bool load_index(const Segment& segment, const std::function<void()>& done);
+  bool load_batches(Segment& segment, Offset from, std::size_t bytes, const std::function<void()>& done);
   Result<std::optional<Buffer>> cut(const Spot& spot, std::size_t bytes_max, bool at_least_one, Offset limit,
                                     Offset& next);
   std::string judge(Bytes batch, const record::BatchHeader& header, Offset due, bool holes) const;
@@ -246,7 +252,7 @@ class PartitionLog {
   Status rebuild_producers();
 
   Offset compactable_end(WallMillis wall);
-  bool worth_compacting(Offset end) const;
+  bool worth_compacting(Offset end, WallMillis wall) const;
   Result<Offset> collect_keys(Offset end, const CompactedTransactions& transactions, LatestOffsets& latest);
   Status rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest,
                        CompactedTransactions& transactions);

@@ -26,6 +26,22 @@ bool PartitionLog::delete_records(Offset offset) {
   return true;
 }
 
+// max.compaction.lag.ms (KIP-354). Where a crash lost the time of the first append, that of the last one counts.
+bool PartitionLog::compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const {
+  const std::int64_t since = segment.first_append_ms >= 0 ? segment.first_append_ms : segment.last_append_ms;
+  return settings_.cleanup_compact && segment.end > compacted_through_ &&
+         wall.value() - since >= settings_.max_compaction_lag_ms;
+}
+
+// Retention and compaction work on closed segments only.
+bool PartitionLog::closes_active(WallMillis wall) const {
+  const auto& info = active().info;
+  if (info.size == 0 || settings_.segment_ms < 0 || !quiet()) return false;
+  const bool expired = settings_.retention_ms >= 0 && wall.value() - info.last_append_ms > settings_.retention_ms;
+  return wall.value() - info.first_append_ms >= settings_.segment_ms || compaction_overdue(info, wall) ||
+         (settings_.cleanup_delete && (expired || settings_.retention_bytes == 0));
+}
+
 // Age is that of a segment's last append, so a record's own timestamp deletes nothing early or late. While a truncation
 // is on its way nothing is decided about the end that it takes: a start would do it after the truncation.
 void PartitionLog::retain(WallMillis wall) {
@@ -38,13 +54,8 @@ void PartitionLog::retain(WallMillis wall) {
     if (segment.info.first_append_ms < 0) segment.info.first_append_ms = wall.value();
     save_manifest();
   }
-  if (settings_.segment_ms >= 0 && active().info.size > 0 && quiet()) {
-    const bool old = wall.value() - active().info.first_append_ms >= settings_.segment_ms;
-    const bool expired = settings_.cleanup_delete && settings_.retention_ms >= 0 &&
-                         wall.value() - active().info.last_append_ms > settings_.retention_ms;
-    if (old || expired) {
-      if (auto rolled = roll(std::max(wall.value(), active().info.last_append_ms)); !rolled) failed(rolled.error());
-    }
+  if (closes_active(wall)) {
+    if (auto rolled = roll(std::max(wall.value(), active().info.last_append_ms)); !rolled) failed(rolled.error());
   }
   if (settings_.cleanup_delete && leading_) {
     std::uint64_t bytes = size_bytes();

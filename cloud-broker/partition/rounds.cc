@@ -67,6 +67,7 @@ StoreState::RoundPlan StoreState::plan_round() {
   std::uint32_t direct_count = 0;
   for (PartitionLog* const log : context.dirty) {
     if (plan.contents.meta.size() + plan.contents.data.size() + chunks_max > entries_max && !plan.parts.empty()) break;
+    if (has_large_batch(*log)) continue;
     if (!plan_part(plan, *log, direct_count)) break;
   }
   return plan;
@@ -100,18 +101,20 @@ Status StoreState::name_direct(RoundPlan& plan) {
 void StoreState::write_ahead() {
   for (PartitionLog* const log : context.dirty) {
     const PendingChunk& newest = log->pending().back();
-    if (newest.bytes - newest.written < context.config.direct_bytes) continue;
+    if (newest.bytes - newest.written < context.config.direct_bytes || has_large_batch(*log)) continue;
     if (auto written = log->write_pending(log->pending().size()); !written) return trouble(written.error());
   }
 }
 
 void StoreState::start_round() {
   if (failed_ || !journal_) return;
+  if (auto written = write_slice(); !written) trouble(written.error());
+  if (failed_) return;
   if (round_) return write_ahead();
   if (context.dirty.empty() && context.pending_meta.empty() && waiters_.empty()) return;
   RoundPlan plan = plan_round();
   if (plan.parts.empty() && plan.contents.meta.empty()) {
-    for (auto& waiter : std::exchange(waiters_, {})) waiter.done();
+    for (auto& waiter : take_waiters()) waiter();
     return;
   }
   const Buffer contents = encode(plan.contents);
@@ -194,6 +197,9 @@ void StoreState::end_round(Status status) {
     partition->log().marker_flushed(epoch);
     if (context.config.replicated) advanced.push_back(partition);
   }
+  std::erase_if(round.doomed, [this](std::string_view path) {
+    return path.ends_with('/') && disk_.remove_later(path.substr(0, path.size() - 1));
+  });
   remove_doomed(round.doomed);
   sweep();
   // Callers may append and end their turn from within.

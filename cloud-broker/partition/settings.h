@@ -3,6 +3,7 @@
 // "without end" where Kafka says so. The controller owns and keeps them; partitions get a copy.
 #include <cstdint>
 #include <limits>
+#include <optional>
 
 namespace edgelog::broker {
 
@@ -27,6 +28,8 @@ struct TopicSettings {
   std::int64_t min_compaction_lag_ms = 0;
   std::int32_t min_cleanable_dirty_percent = 50;  // min.cleanable.dirty.ratio, in percent
   std::int32_t min_insync_replicas = 1;
+  std::int64_t max_compaction_lag_ms = std::numeric_limits<std::int64_t>::max();
+  std::optional<std::int32_t> compression_level = {};  // of `compression`; none: the codec's default
   bool operator==(const TopicSettings&) const = default;
 };
 

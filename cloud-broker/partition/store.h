@@ -32,6 +32,7 @@ struct StoreConfig {
   std::uint32_t journal_files = 4;              // the ring: at most that many
   std::uint64_t direct_bytes = 256u << 10;      // a partition with that much in a round syncs its segment instead
   std::uint32_t direct_partitions_max = 32;     // but no more of them than that in a round
+  std::uint64_t large_batch_bytes = 4u << 20;   // a larger batch is written beside the rounds, in slices of half that
   std::uint64_t pending_bytes_max = 64u << 20;  // appended and not yet handed to the disk
   std::uint64_t free_bytes_min = 32u << 20;     // kept free for deletion and checkpoints; appends are refused below
   std::uint32_t open_files_max = 512;           // descriptors of segments; at least 64

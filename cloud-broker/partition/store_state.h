@@ -75,6 +75,8 @@ class StoreState {
   bool plan_part(RoundPlan& plan, PartitionLog& log, std::uint32_t& direct_count);
   Status write_segments(RoundPlan& plan);
   void write_ahead();
+  bool has_large_batch(const PartitionLog& log) const;  // that is not in its file yet (large_batches.cc)
+  Status write_slice();
   Status name_direct(RoundPlan& plan);
   void begin_round(RoundPlan plan);
   std::vector<std::function<void()>> take_waiters();
@@ -151,6 +153,7 @@ class StoreState {
   std::vector<Waiter> waiters_;  // not in a round yet, in the order of their numbers
   std::optional<CheckpointRun> checkpoint_;
   bool checkpoint_again_ = false, checkpoint_clean_ = false;
+  bool slicing_ = false;  // a slice of a large batch is being synced
   bool blocked_ = false;  // a round waits for room in the journal
   bool failed_ = false, closing_ = false, closed_ = false, no_checkpoint_ = false;
   bool checkpoint_twice_ = false;  // as it was read at the start

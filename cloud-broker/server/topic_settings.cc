@@ -1,5 +1,6 @@
 #include "cloud-broker/server/topic_settings.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -20,7 +21,9 @@ TopicSettings settings_of(const TopicConfig& config) {
     made.timestamp_type = TimestampType::log_append_time;
   made.timestamp_before_max_ms = int64("message.timestamp.before.max.ms");
   made.timestamp_after_max_ms = int64("message.timestamp.after.max.ms");
-  made.delete_retention_ms = int64("delete.retention.ms");
+  // It is added to the time of day, which must not overflow into the past.
+  made.delete_retention_ms = std::min<std::int64_t>(int64("delete.retention.ms"), INT64_MAX / 2);
+  made.max_compaction_lag_ms = int64("max.compaction.lag.ms");
   made.min_compaction_lag_ms = int64("min.compaction.lag.ms");
   made.min_cleanable_dirty_percent = config_percent(config, "min.cleanable.dirty.ratio");
   made.min_insync_replicas = int32("min.insync.replicas");
@@ -31,6 +34,9 @@ TopicSettings settings_of(const TopicConfig& config) {
   for (const auto& [name, codec] : codecs) {
     if (config_text(config, "compression.type") == name) made.compression = codec;
   }
+  // As in Kafka, the default number stands for the codec's default: lz4's 9 means its fast mode.
+  const std::string level = "compression." + std::string(config_text(config, "compression.type")) + ".level";
+  if (config.contains(level) && int64(level) != config_number({}, level)) made.compression_level = int32(level);
   return made;
 }
 

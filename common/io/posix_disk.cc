@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "common/io/disk_syncs.h"
+#include "common/io/page_cache.h"
 #include "common/io/trash.h"
 
 namespace edgelog::io {
@@ -30,8 +31,8 @@ constexpr auto failure = disk_failure;
 }  // namespace
 
 struct PosixDisk::State {
-  State(int fd, const std::string& path, Post post, unsigned threads)
-      : directory(path), syncs(std::make_shared<Descriptor>(fd, path), std::move(post), threads) {}
+  State(int fd, const std::string& path, Post to_owner, unsigned threads)
+      : directory(path), post(std::move(to_owner)), syncs(std::make_shared<Descriptor>(fd, path), post, threads) {}
   std::string full(std::string_view path) const {
     return path.empty() ? directory : directory + "/" + std::string(path);
   }
@@ -57,12 +58,16 @@ struct PosixDisk::State {
   }
 
   const std::string directory;
+  const Post post;
   bool made = false, sync_failed = false;
   std::map<std::uint32_t, DescriptorPtr> files;
   DescriptorPtr lock;
   std::uint32_t next = 1;
   DiskSyncs syncs;
   std::optional<Trash> trash;  // once the directory is locked
+  // Started on first use. A pool of two runs its background work in order.
+  std::optional<SyncPool> loads, removals;
+  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
 };
 
 PosixDisk::PosixDisk(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -156,6 +161,34 @@ Result<std::uint64_t> PosixDisk::size(FileId id) {
 
 void PosixDisk::evict(FileId id, std::uint64_t bytes) { state_->syncs.evict(state_->descriptor(id), bytes); }
 
+bool PosixDisk::cached(FileId id, std::uint64_t at, std::uint64_t size) {
+  return is_cached(state_->file(id).fd, at, size);
+}
+
+// By path, so that a long queue holds no descriptors. `done` is released on the owner's thread.
+void PosixDisk::load(FileId id, std::uint64_t at, std::uint64_t size, const std::function<void()>& done) {
+  if (!state_->loads) state_->loads.emplace(2);
+  std::function<void()> loaded = [alive = std::weak_ptr(state_->alive), done] {
+    if (!alive.expired()) done();
+  };
+  state_->loads->run(port::Urgency::round, [&post = state_->post, path = state_->file(id).path, at, size,
+                                            loaded = std::move(loaded)]() mutable {
+    if (const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); fd >= 0) {
+      fill_cache(fd, at, size);
+      ::close(fd);
+    }
+    post(std::move(loaded));
+  });
+}
+
+bool PosixDisk::remove_later(std::string_view directory) {
+  if (!state_->trash) return false;
+  if (!state_->removals) state_->removals.emplace(2);
+  state_->removals->run(port::Urgency::background,
+                        [&trash = *state_->trash, path = state_->full(directory)] { trash.take_directory(path); });
+  return true;
+}
+
 Status PosixDisk::rename(std::string_view from, std::string_view to) {
   if (::rename(state_->full(from).c_str(), state_->full(to).c_str()) != 0)
     return failure("rename", state_->full(from), errno);
@@ -216,6 +249,11 @@ void PosixDisk::sync(std::vector<FileId> files, std::vector<std::string> directo
   std::vector<DescriptorPtr> open;
   for (const FileId id : files) open.push_back(state_->descriptor(id));
   for (auto& path : directories) path = state_->full(path);
+  if (state_->removals && open.empty() && urgency == port::Urgency::background) {
+    return state_->removals->run(urgency, [&syncs = state_->syncs, directories, done = std::move(done)]() mutable {
+      syncs.sync({}, std::move(directories), port::Urgency::background, std::move(done));
+    });
+  }
   state_->syncs.sync(std::move(open), std::move(directories), urgency, std::move(done));
 }
 

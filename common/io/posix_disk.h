@@ -26,6 +26,9 @@ class PosixDisk final : public port::Disk {
   Status reserve(port::FileId file, std::uint64_t at, std::uint64_t size) override;
   Result<std::uint64_t> size(port::FileId file) override;
   void evict(port::FileId file, std::uint64_t bytes) override;
+  bool cached(port::FileId file, std::uint64_t at, std::uint64_t size) override;
+  void load(port::FileId file, std::uint64_t at, std::uint64_t size, const std::function<void()>& done) override;
+  bool remove_later(std::string_view directory) override;
   Status rename(std::string_view from, std::string_view to) override;
   Status remove(std::string_view path) override;
   Result<std::vector<std::string>> list(std::string_view directory) override;

@@ -27,10 +27,21 @@ Trash::Trash(fs::path directory) : directory_(std::move(directory)) {
 
 bool Trash::take(const fs::path& file) {
   struct stat info{};
-  if (!worth_slicing(file, info)) return false;
+  return worth_slicing(file, info) && move_in(file, info.st_ino);
+}
+
+void Trash::take_directory(const fs::path& directory) {
+  struct stat info{};
+  if (::lstat(directory.c_str(), &info) != 0 || move_in(directory, info.st_ino)) return;
+  std::error_code error;
+  fs::remove_all(directory, error);
+  if (error) LOG(warning, "{}: cannot delete it: {}", directory.string(), error.message());
+}
+
+bool Trash::move_in(const fs::path& path, std::uint64_t inode) {
   std::error_code error;
   fs::create_directory(directory_, error);
-  if (!error) fs::rename(file, directory_ / std::to_string(info.st_ino), error);
+  if (!error) fs::rename(path, directory_ / std::to_string(inode), error);
   if (error) return false;
   wake();
   return true;
@@ -62,17 +73,26 @@ void Trash::serve(const std::stop_token& stop) {
   }
 }
 
+void Trash::rest(std::chrono::steady_clock::duration time, const std::stop_token& stop) {
+  std::unique_lock hold(mutex_);
+  changed_.wait_for(hold, stop, time, [] { return false; });
+}
+
+// Leaves the disk to others for half of the time, and for longer between files, which free little space.
 void Trash::erase(const fs::path& file, const std::stop_token& stop) {
-  for (struct stat info{}; worth_slicing(file, info);) {
-    if (stop.stop_requested()) return;
-    const auto began = std::chrono::steady_clock::now();
-    if (::truncate(file.c_str(), info.st_size - static_cast<off_t>(slice_bytes)) != 0) break;
-    // Leaves the disk to others for half of the time.
-    std::unique_lock hold(mutex_);
-    changed_.wait_for(hold, stop, std::chrono::steady_clock::now() - began, [] { return false; });
-  }
+  using Clock = std::chrono::steady_clock;
   std::error_code error;
+  if (fs::is_directory(fs::symlink_status(file, error)) && !stop.stop_requested())
+    for (fs::directory_iterator at(file, error), end; !error && at != end; at.increment(error)) erase(*at, stop);
+  for (struct stat info{}; !stop.stop_requested() && worth_slicing(file, info);) {
+    const auto began = Clock::now();
+    if (::truncate(file.c_str(), info.st_size - static_cast<off_t>(slice_bytes)) != 0) break;
+    rest(Clock::now() - began, stop);
+  }
+  if (stop.stop_requested()) return;
+  const auto began = Clock::now();
   fs::remove(file, error);
+  rest(3 * (Clock::now() - began), stop);
   if (error) LOG(warning, "{}: {}; trying again with the next deletion", file.string(), error.message());
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 // Deletes large files without holding anybody up. Unlinking a gigabyte takes up to a second, during which a disk that
 // discards serves no sync either. So the file is renamed into a directory, where a thread shortens it slice by slice.
-// What a process leaves there, the next one deletes. Owner's thread only.
+// What a process leaves there, the next one deletes. Directories go the same way, file by file. Any thread.
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
@@ -19,10 +20,14 @@ class Trash {
 
   // False: the file is still there, since it is small or could not be moved. The caller unlinks it.
   bool take(const std::filesystem::path& file);
+  // Deletes it at once if it cannot be moved, as on a full disk.
+  void take_directory(const std::filesystem::path& directory);
   // Returns when all that was taken is gone.
   void wait_until_empty();
 
  private:
+  bool move_in(const std::filesystem::path& path, std::uint64_t inode);
+  void rest(std::chrono::steady_clock::duration time, const std::stop_token& stop);
   void wake();
   void serve(const std::stop_token& stop);
   void erase(const std::filesystem::path& file, const std::stop_token& stop);

@@ -52,9 +52,17 @@ class Disk {
   virtual Result<std::uint64_t> size(FileId file) = 0;
   // A hint: the first `bytes` are synced and will not be read soon, so the page cache may drop them.
   virtual void evict(FileId /*file*/, std::uint64_t /*bytes*/) {}
+  // Whether reading these bytes returns at once. If not, load() brings them into the page cache and calls `done` later;
+  // it ignores errors, which the read reports.
+  virtual bool cached(FileId /*file*/, std::uint64_t /*at*/, std::uint64_t /*size*/) { return true; }
+  virtual void load(FileId /*file*/, std::uint64_t /*at*/, std::uint64_t /*size*/,
+                    const std::function<void()>& /*done*/) {}
 
   virtual Status rename(std::string_view from, std::string_view to) = 0;
   virtual Status remove(std::string_view path) = 0;  // a file or an empty directory; Ok if there is none
+  // Removes a directory with its files in the background. It is gone before a later background sync that names only
+  // directories begins. False: this disk cannot, and the caller removes it.
+  virtual bool remove_later(std::string_view /*directory*/) { return false; }
   // Names in a directory, sorted. Code::not_found if there is none.
   virtual Result<std::vector<std::string>> list(std::string_view directory) = 0;
   virtual Status make_directory(std::string_view path) = 0;  // Ok if it exists; parents must

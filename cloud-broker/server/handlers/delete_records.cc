@@ -1,7 +1,7 @@
 // DeleteRecords (21), versions 0-2: moves a partition's start up to `offset` (-1: the last stable offset) and
 // answers the start that then holds once a majority has it on disk. Below the start: nothing to do.
-// Refuses per partition: 29, 3, 6, 17 (internal), 1 (beyond that offset), 56. After timeout_ms, but not before
-// wait_min: 7, and the records may be deleted all the same.
+// Refuses per partition: 29, 3, 6, 17 (internal), 44 (only compacted), 1 (beyond that offset), 56. After timeout_ms,
+// but not before wait_min: 7, and the records may be deleted all the same.
 #include "common/wire/delete_records.h"
 
 #include <algorithm>
@@ -27,6 +27,8 @@ ErrorCode delete_one(World& world, const Context& context, const std::string& to
   if (partition == nullptr) return absent(world, topic, wanted.partition_index);
   if (!partition->damage().empty()) return ErrorCode::kafka_storage_error;
   if (const ErrorCode error = check_leading(world, *partition); error != ErrorCode::none) return error;
+  if (partition->settings().cleanup_compact && !partition->settings().cleanup_delete)
+    return ErrorCode::policy_violation;
   const Offset to = wanted.offset.value() == -1 ? partition->last_stable() : wanted.offset;
   if (to.value() < 0 || to > partition->last_stable()) return ErrorCode::offset_out_of_range;
   if (to > partition->log_start() && !partition->delete_records(to)) return ErrorCode::offset_out_of_range;

@@ -22,8 +22,9 @@ using Response = wire::FetchResponse;
 using Answer = Response::Topic::Partition;
 
 constexpr Duration wait_max = seconds(300);
-constexpr std::size_t watched_max = 1'000'000;  // partitions that parked requests name together
-constexpr std::size_t room_min = 1 << 20;       // a response may have that much even when memory is short
+constexpr std::size_t watched_max = 1'000'000;    // partitions that parked requests name together
+constexpr std::size_t room_min = 1 << 20;         // a response may have that much even when memory is short
+constexpr std::size_t load_bytes_min = 16 << 10;  // what a partition counts for, which bounds the loads of a request
 
 // What one attempt has gathered.
 struct Gathered {
@@ -169,6 +170,37 @@ void park(World& world, const Context& context, const Request& request, std::siz
       });
 }
 
+// True: some of the records are not in memory. The request is answered when they are, whatever its min_bytes.
+bool answer_after_loading(World& world, const Context& context, const Request& request) {
+  struct Loading {
+    std::size_t partitions = 0;
+    Context context;
+    Request request;
+  };
+  const auto loading = std::make_shared<Loading>();
+  const std::function<void()> loaded = [&world, loading] {
+    if (--loading->partitions == 0) send(world, loading->context, gather(world, loading->context, loading->request));
+  };
+  std::int64_t left = std::clamp<std::int64_t>(request.max_bytes, 1, world.settings.fetch_bytes_max);
+  for (const auto& topic : request.topics) {
+    const Topic* const known = find_topic(world, context, topic);
+    for (const auto& each : topic.partitions) {
+      Partition* const partition = known != nullptr ? world.find(*known, each.partition) : nullptr;
+      if (left <= 0 || partition == nullptr || each.fetch_offset >= partition->committed() ||
+          check(world, context, known, partition, -1, each) != ErrorCode::none)
+        continue;
+      const auto bytes = static_cast<std::size_t>(std::clamp<std::int64_t>(each.partition_max_bytes, 1, left));
+      if (partition->load(each.fetch_offset, bytes, loaded)) ++loading->partitions;
+      left -= static_cast<std::int64_t>(std::max(load_bytes_min, std::min(bytes, partition->size_bytes())));
+    }
+  }
+  if (loading->partitions == 0) return false;
+  loading->context = context;
+  loading->context.frame = {};
+  loading->request = request;
+  return true;
+}
+
 }  // namespace
 
 void handle_fetch(World& world, const Context& context, const wire::FetchRequest& request) {
@@ -178,6 +210,7 @@ void handle_fetch(World& world, const Context& context, const wire::FetchRequest
     response.error_code = ErrorCode::fetch_session_id_not_found;
     return world.replies.send(context, response);
   }
+  if (answer_after_loading(world, context, request)) return;
   Gathered gathered = gather(world, context, request);
   const bool enough = gathered.bytes >= static_cast<std::size_t>(std::max(0, request.min_bytes));
   // What waits is kept, so it is bounded: by requests, and by what they name.

@@ -3,9 +3,9 @@
 // committed: acks=1 waits as acks=-1 does, since an answer means durable here. acks=0 gets no answer; an
 // error closes its connection.
 // Refuses per partition, in this order: 29 not authorized, 3 unknown, 6 led by another broker, 87 no batch or more than
-// one, 21 acks, 17 internal topic; its transaction: 53, 47, 48, 49; the batch itself: 87, 2, 10, 76, 32; then the log:
-// 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7, and
-// the batch may be committed later.
+// one, 21 acks, 17 internal topic, 19; its transaction: 53, 47, 48, 49; the batch itself: 87, 2, 10, 76, 32; then the
+// log: 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7,
+// and the batch may be committed later.
 #include "common/wire/produce.h"
 
 #include <algorithm>
@@ -114,7 +114,7 @@ AppendResult append(World& world, const Context& context, Partition& partition, 
   Buffer rewritten;
   if (const auto codec = wanted_codec(settings.compression, checked.header)) {
     auto made = recompress(checked.batch, checked.header, *codec, world.scratch, world.compressor,
-                           world.settings.plain_bytes_max);
+                           world.settings.plain_bytes_max, settings.compression_level.value_or(record::level_default));
     if (!made) return {code(ErrorCode::invalid_record)};
     rewritten = std::move(*made);
     batch = rewritten;
@@ -125,6 +125,18 @@ AppendResult append(World& world, const Context& context, Partition& partition, 
     record::stamp_max_timestamp(batch, checked.depth.max_timestamp);  // lookups by time go by it
   }
   return partition.append(batch, Appender::client, context.at.wall);
+}
+
+// As in Kafka, min.insync.replicas counts for no more than there are replicas. Every write needs a majority anyway.
+bool lacks_replicas(const World& world, const Partition& partition) {
+  const auto epochs = partition.epochs();
+  if (epochs.empty()) return false;
+  const std::vector<NodeId>& voters = epochs.back().voters;
+  const auto needed = std::min<std::ptrdiff_t>(partition.settings().min_insync_replicas, std::ssize(voters));
+  if (needed <= std::ssize(voters) / 2 + 1) return false;
+  return needed > std::count_if(voters.begin(), voters.end(), [&](NodeId node) {
+           return world.cluster.member(node) && world.cluster.in_sync(partition.id(), node);
+         });
 }
 
 Refusal check_partition(const World& world, const Context& context, const std::string& topic, PartitionIndex index,
@@ -140,7 +152,9 @@ Refusal check_partition(const World& world, const Context& context, const std::s
   if (const ErrorCode error = check_leading(world, *partition, false); error != ErrorCode::none) return {error, {}, {}};
   if (world.controller.is_internal(topic))
     return {ErrorCode::invalid_topic, "An internal topic is written by the broker only.", {}};
-  return {};  // min.insync.replicas counts for no more than a partition has replicas, and that is one
+  if (acks == -1 && lacks_replicas(world, *partition))
+    return {ErrorCode::not_enough_replicas, "Fewer replicas are in sync than min.insync.replicas.", {}};
+  return {};
 }
 
 // Nothing: the request is held until the transaction's coordinator has answered.

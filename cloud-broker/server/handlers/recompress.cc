@@ -9,7 +9,7 @@ std::optional<record::Codec> wanted_codec(TopicCompression compression, const re
 }
 
 Result<Buffer> recompress(Bytes batch, const record::BatchHeader& header, record::Codec codec, record::Scratch& scratch,
-                          record::Compressor& compressor, std::size_t plain_bytes_max) {
+                          record::Compressor& compressor, std::size_t plain_bytes_max, int level) {
   auto reader = record::open_records(batch, header, scratch, plain_bytes_max);
   if (!reader) return std::move(reader).error();
   record::BatchBuilder builder;
@@ -19,6 +19,7 @@ Result<Buffer> recompress(Bytes batch, const record::BatchHeader& header, record
   if (!reader->ok()) return Error{Code::corrupt, "malformed records"};
   record::BatchBuilder::Finish how;
   how.codec = codec;
+  how.level = level;
   how.keep_codec = true;
   how.producer_id = header.producer_id;
   how.producer_epoch = header.producer_epoch;

@@ -85,6 +85,25 @@ struct Compacted {
   }
 };
 
+TEST(Compaction, TheMaximumLagErasesAnOldValueOfAnIdleAndMostlyCleanLog) {
+  Compacted c;
+  TopicSettings settings = Compacted::settings();
+  settings.min_cleanable_dirty_percent = 100;
+  settings.max_compaction_lag_ms = 60'000;
+  c.p->set_settings(settings);
+  c.put("other", "stays");
+  c.put("key", "secret");
+  c.world.tick(seconds(61));
+  c.put("key", "public");
+  int records = 0;
+  c.world.tick(seconds(30));
+  replay(*c.p, &records);
+  EXPECT_EQ(records, 3);
+  c.world.tick(seconds(31));
+  EXPECT_EQ(replay(*c.p, &records)["key"], "public");
+  EXPECT_EQ(records, 2);
+}
+
 TEST(Compaction, KeepsTheLatestOfEachKeyAndEveryOffset) {
   Compacted c;
   std::map<std::string, std::string> model;

@@ -51,6 +51,29 @@ TEST_F(PosixDiskTest, EvictedBytesAreReadBackWithWhatWasAppendedMeanwhile) {
   EXPECT_EQ(read_all(*disk_->open("a", OpenMode::existing)), synced + later);
 }
 
+TEST_F(PosixDiskTest, LoadsWhatIsNotCached) {
+  const auto file = *disk_->open("a", OpenMode::fresh);
+  ASSERT_TRUE(disk_->truncate(file, 4 << 20));  // a hole has no pages until it is read
+  ASSERT_FALSE(disk_->cached(file, 5000, 1 << 20));
+  disk_->load(file, 5000, 1 << 20, [this] { loop_.stop(); });
+  loop_.run();
+  const bool loaded = disk_->cached(file, 5000, 1 << 20);
+  read_all(file);
+  EXPECT_EQ(loaded, disk_->cached(file, 5000, 1 << 20)) << "as after a read, which on tmpfs caches no holes";
+}
+
+TEST_F(PosixDiskTest, DirectoriesThatAreRemovedLaterAreGoneBeforeTheirParentIsSynced) {
+  ASSERT_TRUE(disk_->lock("lock") && disk_->make_directory("p"));
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_TRUE(disk_->make_directory("p/" + std::to_string(i)));
+    disk_->close(*disk_->open("p/" + std::to_string(i) + "/segment", OpenMode::fresh));
+  }
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(disk_->remove_later("p/" + std::to_string(i)));
+  disk_->sync({}, {"p"}, Urgency::background, [this](const Status&) { loop_.stop(); });
+  loop_.run();
+  EXPECT_TRUE(disk_->list("p")->empty());
+}
+
 TEST_F(PosixDiskTest, WritesManyPiecesAndReadsThemBack) {
   ASSERT_TRUE(disk_->make_directory("d"));
   const auto file = *disk_->open("d/a", OpenMode::fresh);

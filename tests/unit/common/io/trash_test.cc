@@ -55,5 +55,17 @@ TEST_F(TrashTest, WhatTheLastProcessLeftIsDeletedAndItsBackupStaysWhole) {
   EXPECT_EQ(fs::file_size(root / "backup"), large);
 }
 
+TEST_F(TrashTest, ADirectoryGoesWithItsFilesButNotWithWhatItLinksTo) {
+  for (const char* const name : {"partition", "other"}) fs::create_directory(root / name);
+  make("partition/segment", large);
+  fs::create_directory_symlink(make("other/file", 10).parent_path(), root / "partition/link");
+  Trash trash(root / "trash");
+  trash.take_directory(root / "partition");
+  EXPECT_FALSE(fs::exists(root / "partition"));
+  trash.wait_until_empty();
+  EXPECT_TRUE(fs::is_empty(root / "trash"));
+  EXPECT_TRUE(fs::exists(root / "other/file"));
+}
+
 }  // namespace
 }  // namespace edgelog::io
