@@ -1,5 +1,6 @@
 # The whole way of an event in containers: docker compose up --build
-# Look with: docker compose exec broker kcat -b broker:9092 -C -t doors -o beginning
+# The console: https://127.0.0.1:8090/, with a self-signed certificate. Its token: docker compose exec console cat events.token
+# Or look with: docker compose exec broker edgelog consume doors --follow
 # From this machine: 127.0.0.1:9092, with "127.0.0.1 broker broker-2 broker-3" in /etc/hosts, since these are the names
 # that clients are given.
 # Three nodes of Apache Kafka as the log instead, for a fleet that outgrows ours:
@@ -147,6 +148,17 @@ services:
       timeout: 5s
       retries: 5
 
+  console:
+    <<: *edgelog
+    ports: ["127.0.0.1:8090:8090"]
+    command: ["sh", "/opt/edgelog/deploy/compose/console.sh", "/data", "--brokers", *log , "--listen", "0.0.0.0:8090", "--workers", "streams:9500"]
+    volumes: ["console:/data"]
+    healthcheck:
+      test: ["CMD", "env", "SSL_CERT_FILE=/data/console.pem", "python3", "/opt/edgelog/deploy/healthy.py", "https://127.0.0.1:8090/readyz"]
+      interval: 5s
+      timeout: 5s
+      retries: 5
+
   # Three sites: each a Mosquitto, an agent in front of it, and devices that connect to the agent. Those of the first
   # keep an event until the agent confirms it, the others until MQTT acknowledges it.
   site-1:
@@ -210,7 +222,7 @@ services:
   streams:
     <<: *edgelog
     mem_limit: 512m
-    command: ["edgelog-streams", "--brokers", *log , "--queries", "/opt/edgelog/examples/queries", "--data", "/data", "--admin", "127.0.0.1:9500"]
+    command: ["edgelog-streams", "--brokers", *log , "--queries", "/opt/edgelog/examples/queries", "--data", "/data", "--admin", "0.0.0.0:9500"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9500/readyz"]
@@ -246,6 +258,7 @@ networks:
 
 volumes:
   secrets:
+  console:
   broker:
   broker-2:
   broker-3:

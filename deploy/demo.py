@@ -5,7 +5,7 @@ Each site has devices, an agent that they connect to, and a Mosquitto behind it.
 cluster of three brokers, and two services that read topics and write others. The devices of house-1 keep each event
 until the agent confirms it. Those of house-2 and house-3 are as most devices: they send an event until MQTT
 acknowledges it, and never again. The demo cuts the link of house-2, then kills with -9 and restarts: the gateway, the
-broker that leads a topic, and the agent of house-3.
+broker that leads a topic, and the agent of house-3. Watch it in the console, whose address it prints.
 The last line counts: sent N, received N, lost 0, duplicated 0. Takes less than 3 minutes and leaves nothing behind.
 
 Exit code 0: nothing was lost or duplicated; 1: something was, or a program could not be started; 130: stopped by Ctrl-C
@@ -18,6 +18,7 @@ or SIGTERM before the events were counted.
 import argparse
 import collections
 import json
+import os
 import sys
 import time
 from pathlib import Path
@@ -25,6 +26,7 @@ from pathlib import Path
 import foreground
 from account import Account, Reader
 from brokers import Brokers
+from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
 from procs import (ROOT, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs, raise_when_stopped,
                    say)
@@ -32,6 +34,7 @@ from sites import Site
 
 SITES = ['house-1', 'house-2', 'house-3']
 KEEPS = 'house-1'      # its devices keep an event until the agent confirms it
+COLUMN = 9             # characters; the table of progress has 11
 SECONDS = 75           # of events
 LIMIT = 75             # at most, from the devices' end until everything has arrived
 
@@ -52,6 +55,8 @@ class Demo:
             Process('who-is-in', [sys.executable, ROOT / 'examples' / 'who_is_in.py', '--kafka', self.stack.brokers,
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
         self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
+        self.console = Console(args.bin, self.stack.brokers, args.base_port + CONSOLE_PORT, self.stack.logs)
+        self.rows = 0
         self.begin = time.monotonic()
         self.story = collections.deque(maxlen=8)
         self.figures = {}
@@ -63,6 +68,14 @@ class Demo:
         self.story.append(line)
         if not self.live:
             print(line, flush=True)
+
+    def tell_row(self, cells):
+        if self.rows % 20 == 0:
+            groups = {'events': 3, 'waiting at the agents': len(SITES), 'latency, ms': 2}
+            print(' ' * COLUMN + ''.join('  ' + f' {name} '.center(COLUMN * size - 2, '-') for name, size in groups.items()))
+            print(' ' * COLUMN + ''.join(name.rjust(COLUMN) for name in cells))
+        self.rows += 1
+        self.tell(''.join(str(cell).rjust(COLUMN) for cell in cells.values()))
 
     def look(self):
         backlog = {}
@@ -82,14 +95,12 @@ class Demo:
         made, durable, backlog = self.look()
         received, _ = self.reader.received()
         latency = self.reader.latency()
-        age = f'median {latency[0]:.0f} ms, p99 {latency[1]:.0f} ms' if latency else 'nothing arrived'
-        waiting = ', '.join(f'{name} {events}' for name, events in backlog.items())
-        more = '' if self.recorded else (f'; people inside: {sum(self.reader.inside.values())}, '
-                                         f'overheating alarms: {self.reader.alarms}')
-        line = (f'devices made {made} events, agents stored {durable}, consumer read {received}; '
-                f'waiting at the agents: {waiting}; time from device to consumer: {age}{more}')
         if not self.live:
-            return self.tell(line)
+            return self.tell_row({
+                'made': made, 'stored': durable, 'read': received, **backlog,
+                **{name: f'{latency[i]:.0f}' if latency else '-' for i, name in enumerate(('median', 'p99'))},
+                **({} if self.recorded else {'people': sum(self.reader.inside.values()), 'alarms': self.reader.alarms})})
+        age = f'median {latency[0]:.0f} ms, p99 {latency[1]:.0f} ms' if latency else 'nothing arrived'
         processes = [*(self.brokers.processes if self.brokers else []), *self.stack.processes]
         up = ', '.join(p.name + ('' if p.running() else ' (down)') for p in processes)
         print('\x1b[H\x1b[2J' + '\n'.join([
@@ -102,13 +113,15 @@ class Demo:
             f'  {up}', '', *self.story, '', 'Look for yourself:', *self.hints()]), flush=True)
 
     def hints(self):
-        return [f'  kcat -b {self.stack.brokers} -L',
-                f'  kcat -b {self.stack.brokers} -C -t {self.topics[0]} -o -10 -e -f \'%k %s\\n\'']
+        broker = self.stack.brokers.split(',')[0]
+        edgelog = min(str(self.args.bin / 'edgelog'), os.path.relpath(self.args.bin / 'edgelog'), key=len)
+        return [f'  {self.console.url}', f'  {edgelog} --brokers {broker} agent list',
+                f'  {edgelog} --brokers {broker} consume {self.topics[0]} --follow', f'  kcat -b {broker} -L']
 
     # ---- doing
     def start(self):
         self.tell('starting Mosquitto, gateway and three brokers' if self.brokers else 'starting Mosquitto and gateway')
-        check_free(port for site in self.sites for port in site.ports)
+        check_free([self.console.port, *(port for site in self.sites for port in site.ports)])
         if self.brokers:
             self.stack.check_ports()
             self.brokers.check_ports()
@@ -121,6 +134,7 @@ class Demo:
         for service in self.services:
             service.start()
         self.reader.start()
+        self.console.start()
         if not self.live:
             print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
         for site in self.sites:
@@ -217,6 +231,7 @@ class Demo:
 
     def stop(self):
         self.reader.stopping.set()
+        self.console.stop()
         for service in self.services:
             service.stop()
         for site in self.sites:

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Starts Mosquitto, the broker and the gateway on loopback and stays in the foreground. With --sites, also sites to
+"""Starts Mosquitto, broker, gateway and console on loopback and stays in the foreground. With --sites, also sites to
 which devices can connect: each an agent in front of a Mosquitto of its own.
 
 When all are ready, one line of JSON with the endpoints stands on stdout; all else goes to stderr. Ctrl-C or
 SIGTERM stops everything, also while it starts; the exit code is then 0. If one of them ends by itself, that is said,
 the others are stopped, and the exit code is 1. All ports derive from the base: Kafka base, MQTT +100, admin +200
-(broker) and +300 (gateway), devices of the first site +700, so that two run side by side when their bases are 1,000
-apart.
+(broker) and +300 (gateway), devices of the first site +700, console +800, so that two run side by side when their
+bases are 1,000 apart.
 
 With --nodes 3, three brokers form a cluster. Kill one: the others continue, and it is restarted after 5 s. The second
 and third have the ports behind those of the first.
@@ -25,6 +25,7 @@ from pathlib import Path
 
 import foreground
 from brokers import Brokers
+from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
 from procs import Stack, Trouble, check_free, json_line, programs, say
 from sites import Site
@@ -58,6 +59,8 @@ def arguments():
                         help='topics that agents may write; NAME:PARTITIONS creates one at start, others are created '
                         f'when an agent needs them (default {TOPICS})')
     parser.add_argument('--gateways', type=number(1, 16), default=1, help='how many gateways share the work')
+    parser.add_argument('--workers', type=words(*BROKERS), default=[],
+                        help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
     args = parser.parse_args()
     if args.brokers and args.nodes > 1:
         parser.error('--nodes starts brokers, --brokers uses others: expected one of them')
@@ -83,7 +86,8 @@ def main():
                       args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways)
         mapping = Path(args.mapping).absolute() if Path(args.mapping).is_file() else args.mapping
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
-        check_free(port for site in sites for port in site.ports)
+        console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers)
+        check_free([console.port, *(port for site in sites for port in site.ports)])
         if brokers:
             stack.check_ports()
             brokers.check_ports()
@@ -94,17 +98,19 @@ def main():
         for site in sites:
             started.callback(site.stop)
             site.start()
-        say(f'up in {stack.data}; logs in {stack.logs}; Ctrl-C stops it')
+        started.callback(console.stop)
+        console.start()
+        say(f'up in {stack.data}; logs in {stack.logs}; console at {console.url}; Ctrl-C stops it')
         devices = {site.agent_id: f'127.0.0.1:{site.mqtt_port}' for site in sites}
         endpoints = stack.endpoints()
         if brokers:
             endpoints['admin'] = brokers.admins() + endpoints['admin']
-        json_line({**endpoints, **({'devices': devices} if devices else {})})
+        json_line({**endpoints, 'console': console.url, **({'devices': devices} if devices else {})})
         while True:
             time.sleep(0.2)
             if brokers:
                 brokers.restart_killed()
-            for process in (*stack.processes, *(process for site in sites for process in site.processes)):
+            for process in (*stack.processes, console.process, *(process for site in sites for process in site.processes)):
                 process.must_run()
 
     return foreground.run('up', work, args.data, stopped_code=0)

@@ -24,8 +24,10 @@ std::vector<std::string> spelled_out(int argc, const char* const* argv) {
 
 }  // namespace
 
-Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv) {
+Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv,
+                          std::vector<std::string>* words) {
   CLI::App app;
+  if (words) app.add_option("words", *words);
   app.set_help_flag();  // ours is made from the table of settings
   Flags flags;
   app.add_option("--config", flags.config_file);
@@ -48,6 +50,7 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
     } else {
       app.add_option(names(specs[i]), texts[i])
           ->expected(1)
+          ->allow_extra_args(words == nullptr)
           ->multi_option_policy(specs[i].repeats ? CLI::MultiOptionPolicy::TakeAll : CLI::MultiOptionPolicy::TakeLast);
     }
   }
@@ -60,7 +63,10 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
   }
   for (const FlagSpec& spec : specs) {
     const auto* option = app.get_option(spec.flag);
-    if (option->count() > 0) flags.values.emplace_back(spec.key, fmt::format("{}", fmt::join(option->results(), ",")));
+    for (const std::string& text : option->results()) flags.each.emplace_back(spec.key, text);
+    if (option->count() == 0) continue;
+    const auto& given = option->results();
+    flags.values.emplace_back(spec.key, spec.repeats ? fmt::format("{}", fmt::join(given, ",")) : given.back());
   }
   return flags;
 }

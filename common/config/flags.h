@@ -19,9 +19,11 @@ struct Flags {
   std::string config_file;
   bool check = false, help = false, version = false, print_config = false, print_docs = false;
   std::vector<std::pair<std::string, std::string>> values;  // key, text; a repeated flag's texts joined by commas
+  std::vector<std::pair<std::string, std::string>> each;    // the same, not joined
 };
 
-// Code::invalid with one sentence if it cannot be understood.
-Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv);
+// Code::invalid with one sentence if it cannot be understood. Arguments that are no flags need `words`.
+Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const char* const* argv,
+                          std::vector<std::string>* words = nullptr);
 
 }  // namespace edgelog::config

@@ -27,7 +27,7 @@ SECONDS = 60  # for anything to happen on a busy machine
 
 def base_port():
     """A base whose next thousand is as free."""
-    used = (0, 1, 2, 50, 51, 52, 100, 200, 201, 202, 300, 401, 501, 601, 701)
+    used = (0, 1, 2, 50, 51, 52, 100, 200, 201, 202, 300, 401, 501, 601, 701, 800)
     return next(base for base in range(12_000, 32_000, 2_000)  # below what the kernel gives to outgoing connections
                 if all(port_is_free(base + side + port) for side in (0, 1000) for port in used))
 
@@ -99,9 +99,11 @@ class Up(unittest.TestCase):
         self.assertEqual(first['kafka'], f'127.0.0.1:{base}')
         self.assertEqual(first['mqtt'], f'127.0.0.1:{base + 100}')
         self.assertEqual(first['admin'], [f'http://127.0.0.1:{base + 200}', f'http://127.0.0.1:{base + 300}'])
+        self.assertEqual(first['console'], f'http://127.0.0.1:{base + 800}')
+        self.assertIn('door-motion', get(f'{first["console"]}/api/v1/topics', SECONDS)[1])
         self.assertTrue(all(map(ready, first['admin'] + second['admin'])))
         self.assertEqual(one.out.read_text().count('\n'), 1)  # all else is on stderr
-        self.assertEqual(len(one.seen), 3)
+        self.assertEqual(len(one.seen), 4)
         self.assertEqual(one.end(signal.SIGTERM), 0)
         self.assertEqual(one.left_behind(), [])
         self.assertTrue(all(map(ready, second['admin'])))
@@ -112,7 +114,7 @@ class Up(unittest.TestCase):
     def test_children_end_with_a_supervisor_that_is_killed(self):
         up = self.up(base_port())
         admin = up.endpoints()['admin']
-        self.assertEqual(len(up.seen), 3)
+        self.assertEqual(len(up.seen), 4)
         self.assertEqual(up.end(signal.SIGKILL), -signal.SIGKILL)
         self.assertEqual([get(f'{url}/readyz')[0] for url in admin], [0, 0])
 
@@ -189,7 +191,7 @@ class Up(unittest.TestCase):
 
     def test_a_port_in_use_is_named(self):
         base = base_port()
-        for port in (base, base + 100, base + 300):
+        for port in (base, base + 100, base + 300, base + 800):
             with socket.create_server(('127.0.0.1', port)):
                 up = self.up(base)
                 self.assertEqual(up.process.wait(SECONDS), 1)
@@ -219,10 +221,15 @@ class Demo(unittest.TestCase):
     def test_it_holds_through_all_kills(self):
         demo = self.demo('--seconds', 10)
         demo.wait_for(demo.out, 'devices of 3 sites start')
+        console = f'http://127.0.0.1:{self.base + 800}'
+        wait_until(lambda: 'house-3' in get(f'{console}/api/v1/agents')[1], 'the console shows the sites', SECONDS)
         self.assertEqual(demo.process.wait(120), 0, demo.err.read_text())
         told = demo.out.read_text()
         for what in ('house-2 loses its link', 'kill -9 gateway', 'kill -9 broker that leads', 'kill -9 agent of house-3'):
             self.assertIn(what, told)
+        self.assertIn(console, told)
+        self.assertRegex(told, r'made +stored +read +house-1 .*\n +[\d.]+ s( +[\w-]+){10}\n')
+        self.assertEqual([line for line in told.splitlines() if len(line) > 100 and '--brokers' not in line], [])
         self.assertRegex(told.splitlines()[-1], r'^sent (\d{3,}), received \1, lost 0, duplicated 0$')
         self.assertEqual((demo.end(), demo.left_behind()), (0, []))
 
@@ -289,7 +296,7 @@ if __name__ == '__main__':
     except Trouble as trouble:
         print(f'SKIPPED: {trouble}')
         sys.exit(77)
-    names = ('edgelog-broker', 'edgelog-gateway', 'edgelog-agent', 'edgelog-firmware-sim', 'overheating')
+    names = ('edgelog', 'edgelog-broker', 'edgelog-gateway', 'edgelog-agent', 'edgelog-firmware-sim', 'overheating')
     if missing := [name for name in names if not (BIN / name).exists()]:
         print(f'SKIPPED: not built: {", ".join(missing)}')
         sys.exit(77)

@@ -1,0 +1,29 @@
+edgelog_library(cli/model DEPENDS common_json common_record common_text common_uplink)
+edgelog_library(cli/kafka DEPENDS cli_model common_client common_config common_http common_net)
+edgelog_library(cli/adapters DEPENDS cli_kafka)
+edgelog_library(cli/commands DEPENDS cli_adapters)
+target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
+
+# The page's files as one source file: see web_assets() in console/console.h.
+file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/*)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${web_files})
+set(assets "")
+foreach(path ${web_files})
+  get_filename_component(name ${path} NAME)
+  file(READ ${path} text)
+  string(APPEND assets "    {\"${name}\", R\"asset(${text})asset\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT web_assets.cc @ONLY CONTENT [[
+#include "cli/console/console.h"
+
+std::span<const edgelog::http::Asset> edgelog::cli::web_assets() {
+  static constexpr http::Asset files[] = {
+@assets@  };
+  return files;
+}
+]])
+add_library(cli_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
+target_link_libraries(cli_web PUBLIC edgelog_flags)
+
+edgelog_library(cli/console DEPENDS cli_adapters cli_web)
+edgelog_program(edgelog cli/main.cc DEPENDS cli_commands cli_console)

@@ -1,0 +1,49 @@
+#pragma once
+// The console's thread that takes a snapshot every few seconds. Lists are answered from the latest one, so they never
+// wait for a broker. Any thread.
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "cli/kafka/survey.h"
+#include "cli/model/history.h"
+#include "common/http/admin.h"
+
+namespace edgelog::cli {
+
+struct WatchOptions {
+  ClusterOptions cluster;
+  std::vector<Address> workers;
+  Duration refresh = seconds(5);
+};
+
+class Watcher {
+ public:
+  explicit Watcher(WatchOptions options);
+  ~Watcher();
+
+  const WatchOptions& options() const { return options_; }
+  const http::Readiness& readiness() const { return readiness_; }
+  // While the log does not answer: the last figures, with `log_error`.
+  std::shared_ptr<const Snapshot> snapshot() const;
+  History throughput() const;                   // events per second, backlog at the sites
+  History lag(const std::string& group) const;  // in events, in milliseconds
+
+ private:
+  void run();
+  Snapshot next_snapshot(Survey& survey);
+  void record_history(Snapshot& snapshot);
+
+  const WatchOptions options_;
+  http::Readiness readiness_;
+  mutable std::mutex mutex_;
+  std::condition_variable woken_;
+  std::atomic<bool> stopping_{false};
+  std::shared_ptr<const Snapshot> snapshot_ = std::make_shared<Snapshot>();
+  History throughput_;
+  std::map<std::string, History> lags_;
+  std::thread thread_;
+};
+
+}  // namespace edgelog::cli

@@ -1,0 +1,105 @@
+// From arguments to a command, its help, and its exit code.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "common/config/flags.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+// The flags of all commands, so that a flag may stand before the command's name.
+Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& call) {
+  std::map<std::string, bool> is_switch;
+  for (const Command& command : commands())
+    for (const Flag& flag : command.all_flags()) is_switch.emplace(flag.name, flag.value.empty());
+  std::vector<config::FlagSpec> specs;
+  specs.reserve(is_switch.size());
+  for (const auto& [name, alone] : is_switch) specs.push_back({name, "--" + name, alone, !alone});
+  auto parsed = config::parse_flags(specs, argc, argv, &call.words);
+  if (!parsed) return Error{Code::invalid, parsed.error().what + " (--help lists all flags)"};
+  for (const auto& [name, value] : parsed->each) {
+    const Result<bool> on = is_switch.at(name) ? config::parse_boolean(value) : true;
+    if (!on) return Error{Code::invalid, fmt::format("--{}: {}", name, on.error().what)};
+    if (*on) call.flags.emplace(name, value);
+  }
+  if (!parsed->config_file.empty() || parsed->check || parsed->print_config || parsed->print_docs)
+    return Error{Code::invalid, "only `edgelog console` has a configuration file"};
+  return parsed;
+}
+
+Status print_overview() {
+  print_line(
+      "edgelog: shows and manages sites, topics and consumer groups. Also works with Apache Kafka.\n\n"
+      "Usage: edgelog COMMAND [--brokers HOST:PORT,...] [--json] [FLAGS]\n\nCommands:");
+  for (const Command& command : commands()) print_line(fmt::format("  {:<16}{}", command.name, command.help));
+  print_line(
+      "\nExamples:\n  edgelog agent list --show attention\n  edgelog consume doors --key ams/ --from 2h\n"
+      "  edgelog topic create --help\n\nExit codes: 0 done, 1 failed, 2 wrong arguments.");
+  return Ok{};
+}
+
+Status print_help(const Command& command) {
+  print_line(fmt::format("{}.\n\nUsage: edgelog {} {}{}[FLAGS]\n\nExamples:", command.help, command.name, command.words,
+                         command.words.empty() ? "" : " "));
+  for (const std::string_view example : command.examples)
+    print_line(fmt::format("  edgelog {} {}", command.name, example));
+  print_line("\nFlags:");
+  for (const Flag& flag : command.all_flags()) {
+    constexpr std::size_t column = 27;
+    std::string usage = fmt::format("  --{} {}", flag.name, flag.value);
+    if (usage.size() >= column) print_line(std::exchange(usage, {}));
+    print_line(fmt::format("{:<{}}{}", usage, column, flag.help));
+  }
+  return Ok{};
+}
+
+Error unknown_command(const std::vector<std::string>& words) {
+  std::vector<std::string> similar;
+  for (const Command& command : commands())
+    if (command.name.starts_with(words[0].substr(0, 4))) similar.emplace_back(command.name);
+  const std::string advice = similar.empty() ? "--help lists all" : "try " + joined(similar);
+  return {Code::invalid,
+          fmt::format("\"{}{}\" is no command; {}", words[0], words.size() > 1 ? " " + words[1] : "", advice)};
+}
+
+Status check_arguments(const Command& command, const Call& call) {
+  const std::vector<Flag> known = command.all_flags();
+  for (const auto& [name, value] : call.flags)
+    if (std::ranges::find(known, name, &Flag::name) == known.end())
+      return Error{Code::invalid, fmt::format("{0} has no flag --{1}; see edgelog {0} --help", command.name, name)};
+  const std::size_t needed = command.words.empty() ? 0 : 1;
+  const bool too_many = call.words.size() > needed && !command.words.ends_with("...]");
+  if (too_many || call.words.size() < needed || std::ranges::count(call.words, std::string()) > 0)
+    return Error{Code::invalid, fmt::format("{} expects {}, got \"{}\"", command.name,
+                                            needed ? command.words : "only flags", joined(call.words))};
+  return Ok{};
+}
+
+Status dispatch(int argc, const char* const* argv, Call& call) {
+  const auto parsed = parse_arguments(argc, argv, call);
+  if (!parsed) return parsed.error();
+  if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
+  const bool help_word = !call.words.empty() && call.words[0] == "help";
+  if (help_word) call.words.erase(call.words.begin());
+  const bool help = parsed->help || help_word || call.words.empty();
+  const Command* command = take_command(call.words);
+  if (help) return command ? print_help(*command) : print_overview();
+  if (!command) return unknown_command(call.words);
+  TRY(check_arguments(*command, call));
+  TRY(command->run(call));
+  return flush_output();
+}
+
+}  // namespace
+
+int run_command(int argc, const char* const* argv) {
+  Call call;
+  const Status outcome = dispatch(argc, argv, call);
+  if (outcome) return call.exit_code;
+  tell("edgelog: " + outcome.error().what);
+  return outcome.error().code == Code::invalid ? 2 : 1;
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,99 @@
+#include "cli/commands/commands.h"
+
+#include <algorithm>
+
+namespace edgelog::cli {
+namespace {
+
+constexpr Flag yes_flag{"yes", "", "do not ask"};
+constexpr Flag retention_flag{"retention", "AGE", "how long events are kept: 12h, 90d, unlimited"};
+
+std::vector<Flag> list_flags(std::string_view filters, std::string_view figures) {
+  return {{"show", filters, "which ones; default: the first"},
+          {"sort", figures, "smallest first; --sort=-FIGURE: largest first"},
+          {"text", "TEXT", "only those with this in their name"},
+          {"names", "", "print only the names"}};
+}
+
+Status misplaced_console(Call&) { return Error{Code::invalid, "flags go after the word: edgelog console --help"}; }
+
+}  // namespace
+
+std::vector<Flag> Command::all_flags() const {
+  std::vector<Flag> all = flags;
+  all.push_back({"brokers", "HOST:PORT,...", "default: $EDGELOG_BROKERS, else 127.0.0.1:9092"});
+  all.push_back({"kafka-config", "FILE", "its [kafka] table has TLS and login; default: $EDGELOG_KAFKA_CONFIG"});
+  all.push_back({"timeout", "DURATION", "how long to wait for a broker; default: 10s"});
+  all.push_back({"json", "", "print JSON, one object a line"});
+  return all;
+}
+
+const std::vector<Command>& commands() {
+  // clang-format off
+  static const std::vector<Command> table{
+    {"status", "", "Show what needs attention; exit code 1 if anything does", status,
+     {{"workers", "HOST:PORT,...", "admin addresses of edgelog-connect and edgelog-streams, to check them too"}},
+     {"", "--json | jq .alerts"}},
+    {"console", "", "Serve the web console and Prometheus metrics", misplaced_console, {}, {"--help"}},
+    {"agent list", "", "List the sites with their backlog, problems first", agent_list,
+     list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost"),
+     {"--show backlog --sort=-backlog", "--show offline --names"}},
+    {"agent describe", "AGENT", "Show a site's streams and losses", agent_describe, {}, {"ams-0042"}},
+    {"agent forget", "AGENT", "Remove a closed site from the fleet", agent_forget, {yes_flag}, {"ams-0042"}},
+    {"losses", "", "List lost events and dead letters by their reason", loss_list,
+     list_flags("all|lost|dead_letters", "name|latest|events"), {"--show lost --text ams-"}},
+    {"topic list", "", "List topics with rate, size and retention", topic_list,
+     list_flags("events|all|attention", "name|rate|bytes|events|retention|partitions"), {"--show all --sort=-bytes"}},
+    {"topic describe", "TOPIC", "Show a topic's partitions and settings", topic_describe, {}, {"doors"}},
+    {"topic create", "TOPIC [KEY=VALUE...]", "Create a topic", topic_create,
+     {{"partitions", "N", "default: the broker's"}, {"replicas", "N", "default: the broker's"}, retention_flag,
+      {"compact", "", "keep only the last event of each key"}, {"if-absent", "", "succeed if the topic exists"}},
+     {"lifts --partitions 3 --retention 90d", "pictures max.message.bytes=9000000"}},
+    {"topic set", "TOPIC [KEY=VALUE...]", "Change a topic; KEY= restores the default", topic_set,
+     {{"partitions", "N", "raise the number of partitions"}, retention_flag, yes_flag},
+     {"doors --retention 30d", "doors retention.bytes=1000000000 segment.ms="}},
+    {"topic delete", "TOPIC", "Delete a topic and its events", topic_delete, {yes_flag}, {"lifts"}},
+    {"group list", "", "List consumer groups with their lag in events and in time", group_list,
+     list_flags("consumers|all|attention|empty", "name|lag|time_lag|members"), {"--show attention"}},
+    {"group describe", "GROUP", "Show a group's lag and member for each partition", group_describe, {}, {"billing"}},
+    {"group seek", "GROUP", "Make a stopped group skip or repeat events", group_seek,
+     {{"to", "TIME", "an age (2h), a time (09:30, 2026-12-17T09:30:00Z), start or end; required"},
+      {"topic", "TOPIC", "only this topic; default: all that the group has read"},
+      {"dry-run", "", "only tell what would happen"}, yes_flag},
+     {"billing --to 2h --dry-run", "billing --to start --topic meters"}},
+    {"group delete", "GROUP", "Delete a stopped group and its offsets", group_delete, {yes_flag}, {"billing"}},
+    {"consume", "TOPIC", "Print, search or follow a topic's events", consume,
+     {{"key", "PREFIX", "only keys that begin so: site/ or site/device"},
+      {"text", "TEXT", "only events with this in their key or value"},
+      {"from", "TIME", "an age (2h), a time (09:30, 2026-12-17T09:30:00Z), start or end"},
+      {"to", "TIME", "only events before this"}, {"partition", "N", "only this partition"},
+      {"offset", "N", "begin at this offset of --partition"},
+      {"last", "N", "only the latest N events that match"}, {"max", "N", "stop after N events"},
+      {"follow", "", "wait for new events; begins at the end unless told otherwise"},
+      {"headers", "", "also print partition, offset and headers"}, {"values", "", "print only the values"}},
+     {"doors --key ams/ --text forced --from 2h", "doors --last 10 --follow", "climate --json | jq .value"}},
+    {"produce", "TOPIC", "Store each line of standard input as an event", produce,
+     {{"key", "KEY", "the key of every event"}, {"key-separator", "TEXT", "each line is key, this text, value"},
+      {"header", "NAME=VALUE", "a header of every event; may be repeated"},
+      {"partition", "N", "default: by the key, as Kafka's Java client chooses; without a key, 0"}},
+     {"doors --key ams/front < events.jsonl"}},
+    {"completion", "bash|zsh|fish", "Print the script for shell completion", completion, {},
+     {"bash > /etc/bash_completion.d/edgelog", "fish > ~/.config/fish/completions/edgelog.fish"}},
+  };
+  // clang-format on
+  return table;
+}
+
+const Command* take_command(std::vector<std::string>& words) {
+  std::string name;
+  for (auto word = words.begin(); word != words.end(); ++word) {
+    name += (name.empty() ? "" : " ") + *word;
+    const auto found = std::ranges::find(commands(), name, &Command::name);
+    if (found == commands().end()) continue;
+    words.erase(words.begin(), word + 1);
+    return &*found;
+  }
+  return nullptr;
+}
+
+}  // namespace edgelog::cli

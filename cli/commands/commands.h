@@ -1,0 +1,58 @@
+#pragma once
+// One table of commands and their flags. Parsing, --help and shell completion are made from it.
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+
+namespace edgelog::cli {
+
+class Call;
+
+struct Flag {
+  std::string_view name;
+  std::string_view value;  // as --help shows it; choices are joined by |; empty: a switch
+  std::string_view help;
+};
+
+struct Command {
+  std::string_view name;
+  std::string_view words;  // "TOPIC", "TOPIC [KEY=VALUE...]" or empty
+  std::string_view help;
+  Status (*run)(Call&);
+  std::vector<Flag> flags;
+  std::vector<std::string_view> examples;  // without "edgelog NAME"
+
+  // With those that every command takes.
+  std::vector<Flag> all_flags() const;
+};
+
+const std::vector<Command>& commands();
+// The command whose name `words` begin with, or null. Takes the name off them.
+const Command* take_command(std::vector<std::string>& words);
+
+// Returns the exit code.
+int run_command(int argc, const char* const* argv);
+// Prints what may follow the words of a command line, one a line.
+void complete(const std::vector<std::string>& typed);
+
+Status status(Call& call);
+Status agent_list(Call& call);
+Status agent_describe(Call& call);
+Status agent_forget(Call& call);
+Status loss_list(Call& call);
+Status topic_list(Call& call);
+Status topic_describe(Call& call);
+Status topic_create(Call& call);
+Status topic_set(Call& call);
+Status topic_delete(Call& call);
+Status group_list(Call& call);
+Status group_describe(Call& call);
+Status group_seek(Call& call);
+Status group_delete(Call& call);
+Status consume(Call& call);
+Status produce(Call& call);
+Status completion(Call& call);
+
+}  // namespace edgelog::cli

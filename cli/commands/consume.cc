@@ -1,0 +1,157 @@
+// edgelog consume.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/scan.h"
+#include "cli/kafka/topics.h"
+#include "cli/model/object.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string header_text(const std::string& name, const std::optional<std::string>& value) {
+  if (!value) return name;
+  if (name == "edgelog.time" || name == "edgelog.taken")
+    if (const auto ms = config::parse_integer(*value); ms && *ms >= 0) return name + "=" + local_time_text(*ms);
+  return name + "=" + *value;
+}
+
+class Consumption {
+ public:
+  explicit Consumption(Call& call)
+      : call_(call), search_{call.words[0], {call.text("key"), false, call.text("text")}} {}
+  Status run();
+
+ private:
+  Status read_flags();
+  Status drain(Scan& scan, const std::function<bool(const Event&)>& take);
+  Status rewind_to_last();
+  Status print_ranges();
+  Status extend_ranges();
+  Status follow();
+  void print(const Event& event);
+
+  Call& call_;
+  Search search_;
+  std::int64_t from_ms_ = at_start, partition_ = unknown, offset_ = unknown, last_ = 0, max_ = INT64_MAX;
+  std::vector<Range> ranges_;  // not printed yet
+  std::int64_t printed_ = 0, scanned_ = 0;
+  json::Reader reader_;
+};
+
+Status Consumption::read_flags() {
+  if (call_.has("follow") && !call_.has("last") && !call_.has("offset")) from_ms_ = at_end;
+  std::int64_t to_ms = at_end;
+  TRY(call_.time("from", from_ms_));
+  TRY(call_.time("to", to_ms));
+  TRY(call_.number("partition", partition_, {0, INT32_MAX}));
+  TRY(call_.number("offset", offset_, {0, INT64_MAX}));
+  TRY(call_.number("last", last_, {1, INT32_MAX}));
+  TRY(call_.number("max", max_, {1, INT32_MAX}));
+  if (offset_ >= 0 && partition_ < 0) return Error{Code::invalid, "--offset needs --partition"};
+  if (to_ms != at_end && to_ms <= from_ms_) return Error{Code::invalid, "expected --from to be earlier than --to"};
+  if (from_ms_ >= 0) search_.filter.from_ms = from_ms_;
+  if (to_ms != at_end) search_.filter.to_ms = to_ms;
+  return Ok{};
+}
+
+// Until the scan ends or `take` has enough.
+Status Consumption::drain(Scan& scan, const std::function<bool(const Event&)>& take) {
+  const std::int64_t total = scan.remaining_offsets();
+  while (!scan.finished()) {
+    if (const auto event = scan.take()) {
+      if (!take(*event)) break;
+      continue;
+    }
+    TRY(flush_output());
+    const std::int64_t read = total - scan.remaining_offsets();
+    if (total > 10'000) show_progress(fmt::format("Scanned {} of {}", count_text(read), plural(total, "event")));
+    TRY(scan.read());
+  }
+  scanned_ = std::max(scanned_, total - scan.remaining_offsets());
+  return flush_output();
+}
+
+// Searches backwards for where the last events begin, so that none has to be kept in memory.
+Status Consumption::rewind_to_last() {
+  Scan scan(call_.cluster(), {search_.topic, search_.filter, true, 0}, ranges_);
+  for (Range& range : ranges_) range.from = range.to;
+  return drain(scan, [this](const Event& event) {
+    ranges_[static_cast<std::size_t>(event.partition.value())].from = event.offset;
+    return --last_ > 0;
+  });
+}
+
+Status Consumption::print_ranges() {
+  Scan scan(call_.cluster(), search_, ranges_);
+  Status drained = drain(scan, [this](const Event& event) {
+    print(event);
+    return ++printed_ < max_;
+  });
+  ranges_ = scan.remaining();
+  return drained;
+}
+
+Status Consumption::extend_ranges() {
+  TRY(call_.cluster().refresh());
+  const auto ends = offsets_at(call_.cluster(), search_.topic, at_end);
+  if (!ends) return ends.error();
+  for (std::size_t i = 0; i < ends->size(); ++i) {
+    if (i == ranges_.size()) ranges_.push_back({PartitionIndex{static_cast<std::int32_t>(i)}});
+    if (partition_ < 0 || partition_ == ranges_[i].partition.value()) ranges_[i].to = (*ends)[i];
+  }
+  return Ok{};
+}
+
+// Outlasts brokers that are down.
+Status Consumption::follow() {
+  const Uuid id = call_.cluster().topic(search_.topic)->id;
+  for (bool troubled = false; printed_ < max_;) {
+    call_.cluster().pause(milliseconds(200));
+    Status step = extend_ranges();
+    if (step && call_.cluster().topic(search_.topic)->id != id)
+      return Error{Code::closed, fmt::format("topic {} was deleted and created again", search_.topic)};
+    if (step) step = print_ranges();
+    if (!step && step.error().code != Code::timeout) return step;
+    if (troubled != !step) tell(step ? "edgelog: following again" : "edgelog: " + step.error().what + "; retrying");
+    troubled = !step;
+  }
+  return Ok{};
+}
+
+void Consumption::print(const Event& event) {
+  const std::string value = event.value.value_or("(tombstone)");
+  if (call_.has("json")) {
+    const bool embed = value.starts_with('{') && Object::parse(reader_, value).valid();
+    return print_line(printable_json(document([&](Document& out) { describe(out, event, embed); })));
+  }
+  if (call_.has("values")) return print_line(printable(value));
+  std::string line =
+      fmt::format("{}\t{}\t{}", local_time_text(event.time_ms), printable(event.key.value_or("-")), printable(value));
+  if (!call_.has("headers")) return print_line(line);
+  line += fmt::format("\t{}:{}", event.partition.value(), event.offset);
+  for (const auto& [name, content] : event.headers) line += "\t" + printable(header_text(name, content));
+  print_line(line);
+}
+
+Status Consumption::run() {
+  TRY(read_flags());
+  TRY(call_.connect(search_.topic));
+  const auto ranges = ranges_since(call_.cluster(), search_.topic, from_ms_, partition_);
+  if (!ranges) return ranges.error();
+  ranges_ = *ranges;
+  for (Range& range : ranges_) range.from = std::max(range.from, offset_);
+  if (last_ > 0) TRY(rewind_to_last());
+  if (call_.has("follow")) return follow();
+  TRY(print_ranges());
+  tell(fmt::format("{} found, {} scanned", plural(printed_, "event"), count_text(scanned_)));
+  return Ok{};
+}
+
+}  // namespace
+
+Status consume(Call& call) { return Consumption(call).run(); }
+
+}  // namespace edgelog::cli

@@ -1,0 +1,143 @@
+// edgelog status, agent, losses.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/options.h"
+#include "cli/kafka/topics.h"
+#include "cli/kafka/writer.h"
+#include "cli/model/alerts.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string age_text(std::int64_t then_ms, std::int64_t now_ms) {
+  return duration_text(then_ms <= 0 ? unknown : std::max<std::int64_t>(0, now_ms - then_ms));
+}
+
+std::string eta_text(const Agent& agent) { return agent.stalled() ? "Not draining" : duration_text(agent.eta_ms()); }
+
+Cells loss_head() { return {"FROM", "KIND", "EVENTS", "WHERE", "LATEST", "REASON"}; }
+
+Cells loss_cells(const Loss& loss) {
+  return {
+      loss.name,    loss.is_gap() ? "Lost" : "Dead letter",      loss.events > 0 ? count_text(loss.events) : "Unknown",
+      loss.subject, local_time_text(loss.last_ms).substr(0, 16), loss.explanation()};
+}
+
+void print_alerts(const std::vector<Alert>& alerts) {
+  print_line(alerts.empty() ? "No active alerts" : plural(std::ssize(alerts), "active alert"));
+  for (const Alert& alert : alerts) {
+    print_line(
+        printable(fmt::format("{:<10}{}: {}", alert.critical ? "Critical" : "Warning", alert.title, alert.detail)));
+    print_line(fmt::format("{:<10}{}", "", alert.remedy));
+  }
+}
+
+void print_totals(const Snapshot& snapshot) {
+  const Totals sum = totals_of(snapshot);
+  print_line(fmt::format("\nSites     {} of {} online, {} in backlog", count_text(sum.online),
+                         count_text(std::ssize(snapshot.agents)), plural(sum.backlog, "event")));
+  print_line(fmt::format("Brokers   {} of {} online", std::ranges::count(snapshot.nodes, true, &Node::online),
+                         snapshot.nodes.size()));
+  print_line(fmt::format("Log       {} in {}, {}, {}", plural(sum.events, "event"), plural(sum.topics, "topic"),
+                         size_text(sum.bytes), rate_text(sum.events_per_s)));
+  print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
+  print_line(fmt::format("Losses    {}, {}", plural(sum.lost, "lost event"), plural(sum.dead_letters, "dead letter")));
+}
+
+Error no_agent(const std::string& name) {
+  return {Code::not_found, fmt::format("there is no agent \"{}\"; `edgelog agent list` shows all", name)};
+}
+
+void print_streams(const Report& report) {
+  std::vector<Cells> table{{"STREAM", "STATE", "BACKLOG", "SIZE", "OLDEST EVENT", "RECEIVED", "SENT"}};
+  for (const Stream& s : report.streams)
+    table.push_back({s.topic, label(s.state), count_text(s.backlog), size_text(s.bytes),
+                     age_text(s.oldest_ms, report.seen_ms), rate_text(s.received_per_s), rate_text(s.sent_per_s)});
+  print_line("\nAt the last heartbeat:");
+  print_table(std::move(table));
+}
+
+}  // namespace
+
+Status status(Call& call) {
+  const auto workers = parse_addresses("--workers", call.text("workers"));
+  if (!workers) return workers.error();
+  auto snapshot = call.survey({.sizes = true, .groups = true, .fleet = true});
+  if (!snapshot) return snapshot.error();
+  add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
+  ask_workers(*workers, *snapshot);
+  snapshot->alerts = alerts_of(*snapshot);
+  if (!snapshot->alerts.empty()) call.exit_code = 1;
+  if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
+  print_alerts(snapshot->alerts);
+  print_totals(*snapshot);
+  return Ok{};
+}
+
+Status agent_list(Call& call) {
+  const auto snapshot = call.survey({.fleet = true});
+  if (!snapshot) return snapshot.error();
+  const auto cells = [&](const Agent& a) -> Cells {
+    return {a.name,
+            label(a.state_name()),
+            age_text(a.report->seen_ms, snapshot->at_ms),
+            count_text(a.flow.backlog),
+            age_text(a.flow.oldest_ms, a.report->seen_ms),
+            rate_text(a.flow.sent_per_s),
+            eta_text(a),
+            count_text(a.lost)};
+  };
+  return call.print_list(snapshot->agents, "-urgency",
+                         {"AGENT", "STATE", "LAST SEEN", "BACKLOG", "OLDEST EVENT", "SEND RATE", "ETA", "LOST"}, cells);
+}
+
+Status agent_describe(Call& call) {
+  const auto snapshot = call.survey({.fleet = true});
+  if (!snapshot) return snapshot.error();
+  const Agent* agent = find_named(snapshot->agents, call.words[0]);
+  if (!agent) return no_agent(call.words[0]);
+  if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, *agent, snapshot->losses); });
+  const Report& report = *agent->report;
+  print_table({{"Agent", agent->name},
+               {"State", label(agent->state_name()) + (agent->reason().empty() ? "" : ": " + agent->reason())},
+               {"Last seen", local_time_text(report.seen_ms > 0 ? report.seen_ms : unknown)},
+               {"ETA", eta_text(*agent)},
+               {"Free disk", size_text(report.disk_free_bytes)},
+               {"Clock", std::string(report.clock)},
+               {"Version", report.software},
+               {"Gateway", report.gateway}});
+  print_streams(report);
+  std::vector<Cells> table{loss_head()};
+  for (const Loss& loss : snapshot->losses)
+    if (loss.of_agent() && loss.name == agent->name) table.push_back(loss_cells(loss));
+  print_line(table.size() > 1 ? "" : "\nNo lost events, no dead letters.");
+  if (table.size() > 1) print_table(std::move(table));
+  return Ok{};
+}
+
+Status agent_forget(Call& call) {
+  const std::string& name = call.words[0];
+  const auto snapshot = call.survey({.fleet = true});
+  if (!snapshot) return snapshot.error();
+  const Agent* agent = find_named(snapshot->agents, name);
+  if (!agent) return no_agent(name);
+  if (agent->connected()) return Error{Code::locked, fmt::format("agent {} is online; stop it first", name)};
+  TRY(call.confirmed(fmt::format("No list or alert will show {} until it connects again. Its events stay.", name)));
+  Writer writer(call.cluster(), std::string(uplink::fleet_topic));
+  TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
+  TRY(writer.flush());
+  tell(fmt::format("Also clear the retained MQTT message {}, or a restarted gateway lists it again.",
+                   uplink::state_topic(name)));
+  return call.done("Forgot agent " + name);
+}
+
+Status loss_list(Call& call) {
+  const auto snapshot = call.survey({.fleet = true});
+  if (!snapshot) return snapshot.error();
+  return call.print_list(snapshot->losses, "-latest", loss_head(), loss_cells);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,128 @@
+// edgelog group.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/topics.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string group_state_text(const Group& group) {
+  return group.state == "empty" ? "No consumers" : label(group.state);
+}
+
+Status require_stopped(const Group& group) {
+  if (group.members.empty()) return Ok{};
+  return Error{Code::locked, fmt::format("group {} has {}, such as {} on {}; stop its consumers first", group.name,
+                                         plural(std::ssize(group.members), "member"), group.members[0].client,
+                                         group.members[0].host)};
+}
+
+struct Seek {
+  std::vector<Position> positions;
+  std::int64_t skipped = 0, repeated = 0;
+};
+
+// A partition without a committed offset counts as unread.
+Status plan_seek(Cluster& cluster, const Group& group, const std::string& topic, std::int64_t to_ms, Seek& seek) {
+  const auto targets = offsets_at(cluster, topic, to_ms);
+  if (!targets) return targets.error();
+  auto present = offsets_at(cluster, topic, at_start);
+  if (!present) return present.error();
+  present->resize(targets->size());
+  for (const Position& position : group.positions)
+    if (const auto at = static_cast<std::size_t>(position.partition.value());
+        position.topic == topic && at < present->size())
+      (*present)[at] = std::max((*present)[at], position.committed);
+  for (std::size_t i = 0; i < targets->size(); ++i) {
+    const std::int64_t ahead = (*targets)[i] - (*present)[i];
+    (ahead > 0 ? seek.skipped : seek.repeated) += std::abs(ahead);
+    seek.positions.push_back({topic, PartitionIndex{static_cast<std::int32_t>(i)}, (*targets)[i]});
+  }
+  return Ok{};
+}
+
+}  // namespace
+
+Status group_list(Call& call) {
+  const auto snapshot = call.survey({.groups = true});
+  if (!snapshot) return snapshot.error();
+  const auto cells = [](const Group& g) -> Cells {
+    return {g.name,
+            group_state_text(g),
+            count_text(std::ssize(g.members)),
+            count_text(g.lag),
+            duration_text(g.lag_ms),
+            joined(g.topics)};
+  };
+  return call.print_list(snapshot->groups, "-time_lag", {"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS"},
+                         cells);
+}
+
+Status group_describe(Call& call) {
+  TRY(call.connect());
+  const auto found = read_group(call.cluster(), call.words[0]);
+  if (!found) return found.error();
+  std::vector<Group> groups{*found};
+  std::vector<Topic> topics = call.cluster().topics();
+  add_offsets(call.cluster(), topics);
+  LagMeter(call.cluster()).measure(groups, topics, io::wall_now().value());
+  const Group& group = groups[0];
+  if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, group); });
+
+  print_line(printable(fmt::format("{}: {}; lag {}, {}", group.name, group_state_text(group),
+                                   plural(group.lag, "event"), duration_text(group.lag_ms))));
+  if (group.expired > 0) print_line(fmt::format("Retention deleted {}.", plural(group.expired, "unread event")));
+  std::map<std::string, std::string> members;
+  for (const Member& member : group.members) members[member.id] = member.client + " on " + member.host;
+  std::vector<Cells> table{{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME LAG", "MEMBER"}};
+  for (const Position& p : group.positions)
+    table.push_back({p.topic, count_text(p.partition.value()), count_text(p.committed), count_text(p.end),
+                     count_text(p.lag), duration_text(p.lag_ms), members[p.member]});
+  print_table(std::move(table));
+  return Ok{};
+}
+
+Status group_seek(Call& call) {
+  const std::string& name = call.words[0];
+  if (!call.has("to")) return Error{Code::invalid, "expected --to: an age such as 2h, a time, start or end"};
+  std::int64_t to_ms = 0;
+  TRY(call.time("to", to_ms));
+  TRY(call.connect());
+  auto group = read_group(call.cluster(), name);
+  const bool is_new = !group && group.error().code == Code::not_found && call.has("topic");
+  if (is_new) group = Group{name};
+  if (!group) return group.error();
+  if (call.has("topic")) group->topics = {call.text("topic")};
+  if (group->topics.empty())
+    return Error{Code::invalid, fmt::format("group {} has no offsets: expected --topic", name)};
+
+  Seek seek;
+  for (const std::string& topic : group->topics) TRY(plan_seek(call.cluster(), *group, topic, to_ms, seek));
+  const auto effect = [&](std::string_view verb) {
+    return fmt::format("{} {} {} skip {} and repeat {} in {} of {}.", is_new ? "New group" : "Group", name, verb,
+                       plural(seek.skipped, "event"), count_text(seek.repeated),
+                       plural(std::ssize(seek.positions), "partition"), joined(group->topics));
+  };
+  if (!call.has("dry-run")) {
+    TRY(require_stopped(*group));
+    TRY(call.confirmed(effect("would")));
+    TRY(commit_positions(call.cluster(), name, seek.positions));
+  }
+  return call.done(effect(call.has("dry-run") ? "would" : "will"),
+                   {{"skipped", seek.skipped}, {"repeated", seek.repeated}});
+}
+
+Status group_delete(Call& call) {
+  TRY(call.connect());
+  const auto group = read_group(call.cluster(), call.words[0]);
+  if (!group) return group.error();
+  TRY(require_stopped(*group));
+  TRY(call.confirmed(fmt::format("This deletes group {} and its offsets in {}.", group->name,
+                                 plural(std::ssize(group->positions), "partition"))));
+  TRY(delete_group(call.cluster(), group->name));
+  return call.done("Deleted group " + group->name);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,167 @@
+// edgelog topic.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/topics.h"
+#include "common/config/quantity.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string retention_text(const Topic& topic) {
+  if (topic.cleanup.empty()) return "-";
+  if (topic.cleanup == "compact") return "compacted";
+  return topic.retention_ms < 0 ? "unlimited" : duration_text(topic.retention_ms);
+}
+
+Cells topic_head() { return {"TOPIC", "PARTITIONS", "EVENTS", "RATE", "SIZE", "RETENTION", "CONSUMERS"}; }
+
+Cells topic_cells(const Topic& topic) {
+  const std::int64_t offline = topic.sum(&Partition::offline);
+  return {topic.name,
+          count_text(std::ssize(topic.partitions)) + (offline > 0 ? fmt::format(" ({} offline)", offline) : ""),
+          count_text(topic.sum(&Partition::events)),
+          rate_text(topic.events_per_s),
+          size_text(topic.sum(&Partition::bytes)),
+          retention_text(topic),
+          joined(topic.groups)};
+}
+
+Result<std::vector<Topic>> survey_topics(Call& call, const std::string& only) {
+  auto snapshot = call.survey({.sizes = !call.has("names"), .groups = !call.has("names")}, only);
+  if (!snapshot) return snapshot.error();
+  if (!call.has("names")) add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
+  return std::move(snapshot->topics);
+}
+
+Result<SettingChanges> wanted_settings(const Call& call) {
+  SettingChanges changes;
+  for (const std::string& word : std::span(call.words).subspan(1)) {
+    const std::size_t equals = word.find('=');
+    if (equals == std::string::npos) return Error{Code::invalid, fmt::format("expected KEY=VALUE, got \"{}\"", word)};
+    changes[word.substr(0, equals)] = equals + 1 < word.size() ? std::optional(word.substr(equals + 1)) : std::nullopt;
+  }
+  if (call.has("compact")) changes["cleanup.policy"] = "compact";
+  if (!call.has("retention")) return changes;
+  const auto age = config::parse_duration(call.text("retention"));
+  if ((!age || to_millis(*age) == 0) && call.text("retention") != "unlimited")
+    return Error{Code::invalid, fmt::format("--retention: expected an age such as 12h or 90d, or unlimited, got \"{}\"",
+                                            call.text("retention"))};
+  changes["retention.ms"] = std::to_string(age ? to_millis(*age) : -1);
+  return changes;
+}
+
+bool may_delete_events(const TopicSetting& now, const std::optional<std::string>& wanted) {
+  if (wanted ? *wanted == now.value : !now.overridden) return false;
+  if (now.name != "retention.ms" && now.name != "retention.bytes") return now.name == "cleanup.policy";
+  const auto before = config::parse_integer(now.value), after = config::parse_integer(wanted.value_or(""));
+  return !before || !after || (*after >= 0 && (*before < 0 || *after < *before));
+}
+
+std::string setting_text(const std::string& name, const std::optional<std::string>& value) {
+  const auto ms = config::parse_integer(value.value_or(""));
+  if (!ms || name != "retention.ms") return value.value_or("the default");
+  return *ms < 0 ? "unlimited" : duration_text(*ms);
+}
+
+}  // namespace
+
+Status topic_list(Call& call) {
+  const auto topics = survey_topics(call, "");
+  if (!topics) return topics.error();
+  return call.print_list(*topics, "name", topic_head(), topic_cells);
+}
+
+Status topic_describe(Call& call) {
+  const auto topics = survey_topics(call, call.words[0]);
+  if (!topics) return topics.error();
+  const Topic& topic = topics->front();
+  const auto settings = topic_settings(call.cluster(), topic.name);
+  if (!settings) return settings.error();
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      describe_fully(out, topic);
+      out.put_rows("settings", *settings);
+    });
+  print_table({topic_head(), topic_cells(topic)});
+  std::vector<Cells> partitions{{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE"}};
+  for (const Partition& p : topic.partitions)
+    partitions.push_back({count_text(p.index.value()), count_text(p.leader.value()), nodes_text(p.replicas),
+                          nodes_text(p.in_sync), count_text(p.start), count_text(p.end), size_text(p.bytes)});
+  print_line("");
+  print_table(std::move(partitions));
+  std::vector<Cells> table{{"SETTING", "VALUE", "SOURCE"}};
+  for (const TopicSetting& row : *settings)
+    table.push_back({row.name, row.value, row.overridden ? "topic" : "default"});
+  print_line("");
+  print_table(std::move(table));
+  return Ok{};
+}
+
+Status topic_create(Call& call) {
+  const std::string& name = call.words[0];
+  if (!uplink::valid_topic(name))
+    return Error{Code::invalid, fmt::format("expected a name of 1 to 249 letters, digits and . _ -, got \"{}\"", name)};
+  std::int64_t partitions = -1, replicas = -1;
+  TRY(call.number("partitions", partitions, {1, 100'000}));
+  TRY(call.number("replicas", replicas, {1, 100}));
+  const auto settings = wanted_settings(call);
+  if (!settings) return settings.error();
+  TRY(call.connect());
+  Status created = create_topic(
+      call.cluster(), {name, static_cast<std::int32_t>(partitions), static_cast<std::int16_t>(replicas), *settings});
+  if (!created && created.error().code == Code::exists && call.has("if-absent"))
+    return call.done("Topic " + name + " exists");
+  if (!created) return created;
+  std::vector<Topic> topics{*call.cluster().topic(name)};
+  add_retention(call.cluster(), topics);
+  const Topic& topic = topics[0];
+  return call.done(
+      fmt::format("Created topic {}: {}, {}, retention {}", name, plural(std::ssize(topic.partitions), "partition"),
+                  plural(topic.replicas(), "replica"), retention_text(topic)),
+      {{"partitions", std::ssize(topic.partitions)}, {"replicas", topic.replicas()}});
+}
+
+Status topic_set(Call& call) {
+  const std::string& name = call.words[0];
+  const auto changes = wanted_settings(call);
+  if (!changes) return changes.error();
+  if (changes->empty() && !call.has("partitions"))
+    return Error{Code::invalid, "expected --retention, --partitions or KEY=VALUE"};
+  TRY(call.connect(name));
+  const std::int64_t present = std::ssize(call.cluster().topic(name)->partitions);
+  std::int64_t partitions = present;
+  TRY(call.number("partitions", partitions, {present, 100'000}));
+  const auto settings = topic_settings(call.cluster(), name);
+  if (!settings) return settings.error();
+
+  std::string risks = partitions > present ? "More partitions move keys to other partitions. " : "";
+  std::vector<std::string> told;
+  for (const auto& [key, value] : *changes) {
+    told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
+    if (const TopicSetting* now = find_named(*settings, key); now && may_delete_events(*now, value))
+      risks += fmt::format("Changing {} from {} to {} can delete events. ", key, setting_text(key, now->value),
+                           setting_text(key, value));
+  }
+  if (!risks.empty()) TRY(call.confirmed(risks + "That cannot be undone."));
+  if (!changes->empty()) TRY(change_settings(call.cluster(), name, *changes));
+  if (partitions > present) TRY(add_partitions(call.cluster(), name, static_cast<std::int32_t>(partitions)));
+  if (call.has("partitions")) told.push_back(plural(partitions, "partition"));
+  return call.done(fmt::format("Changed topic {}: {}", name, joined(told)));
+}
+
+Status topic_delete(Call& call) {
+  const std::string& name = call.words[0];
+  TRY(call.connect(name));
+  std::vector<Topic> topics{*call.cluster().topic(name)};
+  add_offsets(call.cluster(), topics);
+  const bool counted = topics[0].sum(&Partition::offline) == 0;
+  TRY(call.confirmed(fmt::format("This deletes topic {} and its {}.", name,
+                                 counted ? plural(topics[0].sum(&Partition::events), "event") : "events")));
+  TRY(delete_topic(call.cluster(), name));
+  return call.done("Deleted topic " + name);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,38 @@
+#pragma once
+// GET /api/v1/... and /metrics; docs/console.md lists paths and parameters. Any thread.
+#include <atomic>
+
+#include "cli/adapters/watcher.h"
+#include "cli/console/access.h"
+#include "cli/model/describe.h"
+
+namespace edgelog::cli {
+
+class Api {
+ public:
+  Api(const Watcher& watcher, Access access, std::string name)
+      : watcher_(watcher), access_(std::move(access)), name_(std::move(name)) {}
+
+  http::Answer answer(const http::Request& request);
+  http::Answer metrics(const http::Request& request) const;
+
+ private:
+  // These write the members of the answer.
+  Status write_view(Document& out, const http::Request& request, const Snapshot& snapshot) const;
+  Status write_row(Document& out, std::string_view view, const std::string& name, const Snapshot& snapshot) const;
+  Status write_from_log(Document& out, const http::Request& request, const std::string& topic, std::string_view part);
+
+  const Watcher& watcher_;
+  const Access access_;
+  const std::string name_;
+  std::atomic<int> readers_{0};
+};
+
+// Leaves `target` as it is if the parameter is absent.
+Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max);
+
+// One step of a search, and of a chart: each reads for a quarter of a second and returns a cursor for the rest.
+Status write_messages(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic);
+Status write_series(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic);
+
+}  // namespace edgelog::cli

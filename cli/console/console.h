@@ -1,0 +1,15 @@
+#pragma once
+// edgelog console: the page, its API and the metrics. It only reads.
+#include <span>
+
+#include "common/http/server.h"
+
+namespace edgelog::cli {
+
+// Serves until SIGINT or SIGTERM, and returns the exit code.
+int run_console(int argc, const char* const* argv);
+
+// The files of cli/web; the build generates this function.
+std::span<const http::Asset> web_assets();
+
+}  // namespace edgelog::cli

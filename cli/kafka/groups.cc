@@ -1,0 +1,218 @@
+#include "cli/kafka/groups.h"
+
+#include <fmt/core.h>
+
+#include "common/wire/delete_groups.h"
+#include "common/wire/describe_groups.h"
+#include "common/wire/find_coordinator.h"
+#include "common/wire/list_groups.h"
+#include "common/wire/offset_commit.h"
+#include "common/wire/offset_fetch.h"
+
+namespace edgelog::cli {
+namespace {
+
+using Positions = std::map<std::pair<std::string, PartitionIndex>, Position>;
+
+// The beginning of Kafka's ConsumerProtocolAssignment, which is the same in all its versions.
+struct ConsumerAssignment {
+  struct Topic {
+    std::string name;
+    std::vector<PartitionIndex> partitions;
+    static void describe(auto& v, auto& m) {
+      v.field(m.name);
+      v.field(m.partitions);
+    }
+  };
+  std::int16_t version = 0;
+  std::vector<Topic> topics;
+};
+
+void take_assignment(Bytes bytes, Member& member, Positions& positions) {
+  ConsumerAssignment assignment;
+  wire::Decoder decoder(bytes, 0, false);
+  decoder.field(assignment.version);
+  decoder.field(assignment.topics);
+  if (!decoder.ok()) return;
+  for (const auto& topic : assignment.topics)
+    for (const PartitionIndex partition : topic.partitions) {
+      positions[{topic.name, partition}].member = member.id;
+      ++member.partitions;
+    }
+}
+
+std::string state_of(std::string_view kafka_state) {
+  if (kafka_state == "Stable") return "stable";
+  if (kafka_state == "Empty") return "empty";
+  return kafka_state.empty() || kafka_state == "Dead" ? "unknown" : "rebalancing";
+}
+
+Status read_members(Cluster& cluster, NodeId coordinator, Group& group, Positions& positions) {
+  const auto response =
+      cluster.ask<wire::DescribeGroupsResponse>(coordinator, wire::DescribeGroupsRequest{{group.name}});
+  if (!response) return response.error();
+  for (const auto& told : response->groups) {
+    TRY(check(told.error_code, "group " + group.name));
+    // Apache Kafka calls a group of the newer protocol (KIP-848) dead here; ListGroups has its true state.
+    if (told.group_state != "Dead") group.state = state_of(told.group_state);
+    for (const auto& member : told.members) {
+      const std::string host = member.client_host.substr(member.client_host.starts_with('/') ? 1 : 0);
+      group.members.push_back({member.member_id, member.client_id, host});
+      if (told.protocol_type == "consumer") take_assignment(member.member_assignment, group.members.back(), positions);
+    }
+  }
+  return Ok{};
+}
+
+Status describe_group(Cluster& cluster, NodeId coordinator, Group& group) {
+  constexpr wire::Version last_with_one_group = 7;
+  Positions positions;
+  TRY(read_members(cluster, coordinator, group, positions));
+  const auto response =
+      cluster.ask<wire::OffsetFetchResponse>(coordinator, wire::OffsetFetchRequest{group.name}, last_with_one_group);
+  if (!response) return response.error();
+  TRY(check(response->error_code, "group " + group.name));
+  for (const auto& topic : response->topics)
+    for (const auto& partition : topic.partitions)
+      positions[{topic.name, partition.partition_index}].committed = partition.committed_offset.value();
+  for (auto& [place, position] : positions) {
+    std::tie(position.topic, position.partition) = place;
+    if (group.topics.empty() || group.topics.back() != position.topic) group.topics.push_back(position.topic);
+    group.positions.push_back(std::move(position));
+  }
+  return Ok{};
+}
+
+Status at_coordinator(Cluster& cluster, const std::string& group, const std::function<Status(NodeId)>& attempt) {
+  constexpr wire::Version last_with_one_key = 3;
+  return cluster.retrying([&]() -> Status {
+    const auto found = cluster.ask<wire::FindCoordinatorResponse>(
+        Cluster::any_node, wire::FindCoordinatorRequest{group}, last_with_one_key);
+    if (!found) return found.error();
+    TRY(check(found->error_code, "group " + group));
+    return attempt(found->node_id);
+  });
+}
+
+Status check_change(wire::ErrorCode code, const std::string& group) {
+  const bool active = code == wire::ErrorCode::unknown_member_id || code == wire::ErrorCode::non_empty_group;
+  return check(code, "group " + group, active ? "stop its consumers first" : "");
+}
+
+// A query of edgelog-streams keeps its offsets in one group and its members in another. Empty for other groups.
+std::string members_group_of(const std::string& group) {
+  constexpr std::string_view query_prefix = "edgelog-streams.";
+  return group.starts_with(query_prefix) ? "edgelog-streams-members." + group.substr(query_prefix.size()) : "";
+}
+
+void adopt_members(Group& group, const Group& from) {
+  group.state = from.state;
+  group.members = from.members;
+}
+
+void count_lag(Position& position, const Partition& partition) {
+  position.end = partition.end;
+  if (position.committed < 0 || partition.events() < 0) return;
+  position.expired = std::max<std::int64_t>(0, partition.start - position.committed);
+  position.lag = std::max<std::int64_t>(0, partition.end - position.committed - position.expired);
+}
+
+}  // namespace
+
+Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
+  Status status = Ok{};
+  std::map<std::string, Group> by_name;
+  for (const auto& [node, address] : cluster.brokers()) {
+    const auto listed = cluster.ask<wire::ListGroupsResponse>(node, wire::ListGroupsRequest{});
+    if (const Status told = listed ? check(listed->error_code, "list groups") : listed.error(); !told) status = told;
+    if (!listed) continue;
+    for (const auto& row : listed->groups) {
+      Group& group = by_name[row.group_id] = {row.group_id, state_of(row.group_state)};
+      if (row.group_type == "share") continue;  // has no offsets
+      if (const Status described = describe_group(cluster, node, group); !described) status = described;
+    }
+  }
+  for (auto& [name, group] : by_name) groups.push_back(std::move(group));
+  for (Group& group : groups)
+    if (const Group* from = find_named(groups, members_group_of(group.name)); from && from->internal())
+      adopt_members(group, *from);
+  return status;
+}
+
+Result<Group> read_group(Cluster& cluster, const std::string& name) {
+  Group group;
+  TRY(at_coordinator(cluster, name,
+                     [&](NodeId node) { return describe_group(cluster, node, group = {name, "unknown"}); }));
+  if (!members_group_of(name).empty()) {
+    const auto from = read_group(cluster, members_group_of(name));
+    if (!from && from.error().code != Code::not_found) return from.error();
+    if (from) adopt_members(group, *from);
+  }
+  if (group.state != "unknown" || !group.positions.empty()) return group;
+  return Error{Code::not_found, fmt::format("there is no group \"{}\"; `edgelog group list` shows all", name)};
+}
+
+Status commit_positions(Cluster& cluster, const std::string& group, const std::vector<Position>& positions) {
+  wire::OffsetCommitRequest request{group};
+  for (const Position& position : positions) {
+    if (request.topics.empty() || request.topics.back().name != position.topic)
+      request.topics.push_back({position.topic});
+    request.topics.back().partitions.push_back({position.partition, Offset{position.committed}});
+  }
+  return at_coordinator(cluster, group, [&](NodeId node) -> Status {
+    const auto response = cluster.ask<wire::OffsetCommitResponse>(node, request);
+    if (!response) return response.error();
+    for (const auto& topic : response->topics)
+      for (const auto& partition : topic.partitions) TRY(check_change(partition.error_code, group));
+    return Ok{};
+  });
+}
+
+Status delete_group(Cluster& cluster, const std::string& group) {
+  return at_coordinator(cluster, group, [&](NodeId node) -> Status {
+    const auto response = cluster.ask<wire::DeleteGroupsResponse>(node, wire::DeleteGroupsRequest{{group}});
+    if (!response) return response.error();
+    for (const auto& result : response->results) TRY(check_change(result.error_code, group));
+    return Ok{};
+  });
+}
+
+void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms) {
+  std::multimap<std::int64_t, Position*, std::greater<>> by_lag;
+  for (Group& group : groups) {
+    for (const std::string& name : group.topics)
+      if (Topic* topic = find_named(topics, name); topic && !group.internal()) topic->groups.push_back(group.name);
+    for (Position& position : group.positions) {
+      if (const auto* partition = find_partition(topics, position.topic, position.partition))
+        count_lag(position, *partition);
+      if (position.lag >= 0) by_lag.emplace(position.lag, &position);
+    }
+  }
+  earlier_times_ = std::exchange(times_, {});
+  fetches_left_ = 1000;
+  for (const auto& [lag, position] : by_lag)
+    position->lag_ms = lag == 0 ? 0 : age_of_next(*position, find_named(topics, position->topic)->id, now_ms);
+  for (Group& group : groups)
+    for (const Position& position : group.positions) {
+      add_known(group.lag, position.lag);
+      group.lag_ms = std::max(group.lag_ms, position.lag_ms);
+      group.expired += position.expired;
+    }
+}
+
+std::int64_t LagMeter::age_of_next(const Position& position, const Uuid& topic_id, std::int64_t now_ms) {
+  Range unread{position.partition, position.end - position.lag, position.end};
+  const Times::key_type place{position.topic, topic_id, unread.partition, unread.from};
+  times_.insert(earlier_times_.extract(place));
+  const Reader::Visit remember = [&](const EventView& event) {
+    times_[place] = event.time_ms;
+    return false;
+  };
+  while (!times_.contains(place)) {
+    if (unread.size() == 0) return 0;  // only markers are left
+    if (fetches_left_-- <= 0 || !reader_.read_some(position.topic, unread, remember, 4096)) return unknown;
+  }
+  return times_[place] < 0 ? unknown : std::max<std::int64_t>(0, now_ms - times_[place]);
+}
+
+}  // namespace edgelog::cli

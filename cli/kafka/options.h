@@ -1,0 +1,18 @@
+#pragma once
+// From what the user wrote to the options of a Cluster. Errors have Code::invalid.
+#include "cli/kafka/cluster.h"
+
+namespace edgelog::cli {
+
+struct ClusterSettings {
+  std::string brokers;  // empty: $EDGELOG_BROKERS, else 127.0.0.1:9092
+  Duration timeout;
+  std::string kafka_config;  // a file with a [kafka] table; empty: $EDGELOG_KAFKA_CONFIG, else plain text
+};
+
+Result<ClusterOptions> cluster_options(const ClusterSettings& settings);
+
+// "host:port,host:port"; `setting` names it in errors.
+Result<std::vector<Address>> parse_addresses(std::string_view setting, std::string_view list);
+
+}  // namespace edgelog::cli

@@ -1,0 +1,101 @@
+#include "cli/kafka/survey.h"
+
+#include <fmt/core.h>
+
+#include "cli/kafka/topics.h"
+#include "common/http/client.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+
+Survey::Survey(Cluster& cluster, SurveyParts parts, Progress progress)
+    : cluster_(cluster), parts_(parts), progress_(std::move(progress)) {}
+
+Result<Snapshot> Survey::take() {
+  TRY(cluster_.refresh());
+  Snapshot snapshot{.cluster_id = cluster_.id(), .topics = cluster_.topics()};
+  if (parts_.groups)
+    if (const Status read = read_groups(cluster_, snapshot.groups); !read)
+      snapshot.unreadable.push_back("consumer groups: " + read.error().what);
+  snapshot.at_ms = io::wall_now().value();
+  add_offsets(cluster_, snapshot.topics);
+  lag_.measure(snapshot.groups, snapshot.topics, snapshot.at_ms);
+  if (parts_.fleet) read_fleet(snapshot);
+  if (!parts_.sizes) return snapshot;
+  add_retention(cluster_, snapshot.topics);
+  snapshot.nodes = add_sizes(cluster_, snapshot.topics);
+  if (std::ranges::none_of(snapshot.nodes, &Node::online))
+    return Error{Code::timeout, fmt::format("no broker answers at its advertised address, such as {}",
+                                            address_text(cluster_.brokers().begin()->second))};
+  return snapshot;
+}
+
+void Survey::read_fleet(Snapshot& snapshot) {
+  forget_replaced(snapshot.topics);
+  bool complete = true;
+  for (const Topic& topic : snapshot.topics) {
+    const bool fleet = topic.name == uplink::fleet_topic;
+    if (!fleet && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name)) continue;
+    const Status read = read_on(topic, [&](const EventView& record) {
+      if (fleet)
+        fleet_.add(record);
+      else  // a site that returns after a week reports old losses, which are news all the same
+        losses_.add(topic.name, record, caught_up_ ? snapshot.at_ms : std::min(record.time_ms, snapshot.at_ms));
+      return true;
+    });
+    if (!read) snapshot.unreadable.push_back(read.error().what);
+    complete = complete && read;
+  }
+  caught_up_ = caught_up_ || complete;
+  snapshot.agents = fleet_.agents(snapshot.at_ms);
+  snapshot.losses = losses_.all();
+  attribute_losses(snapshot);
+}
+
+// A topic that was deleted, created again or restored from a backup is read from its start.
+void Survey::forget_replaced(const std::vector<Topic>& topics) {
+  std::erase_if(followed_, [&](const auto& entry) {
+    const Topic* topic = find_named(topics, entry.first);
+    const auto went_back = [&next = entry.second.next](const Partition& partition) {
+      return !partition.offline() && next.contains(partition.index) && partition.end < next.at(partition.index);
+    };
+    if (topic && topic->id == entry.second.id && std::ranges::none_of(topic->partitions, went_back)) return false;
+    if (entry.first == uplink::fleet_topic) fleet_.clear();
+    losses_.forget(entry.first);
+    caught_up_ = false;
+    return true;
+  });
+}
+
+Status Survey::read_on(const Topic& topic, const Reader::Visit& visit) {
+  constexpr std::int64_t old_dead_letters_max = 100'000;  // of a partition; one wrong mapping can make billions
+  if (topic.sum(&Partition::offline) > 0)
+    return Error{Code::timeout, topic.name + ": a partition's leader does not answer"};
+  const auto ends = offsets_at(cluster_, topic.name, at_end);  // without open transactions
+  if (!ends) return ends.error();
+  Followed& followed = followed_[topic.name];
+  followed.id = topic.id;
+  for (std::size_t i = 0; i < std::min(ends->size(), topic.partitions.size()); ++i) {
+    const Partition& partition = topic.partitions[i];
+    const std::int64_t first = is_dead_letter_topic(topic.name) ? partition.end - old_dead_letters_max : 0;
+    std::int64_t& next = followed.next.try_emplace(partition.index, first).first->second;
+    for (Range range{partition.index, std::max(next, partition.start), (*ends)[i]}; range.size() > 0;) {
+      if (!progress_(topic.name, range.size())) return Error{Code::closed, "interrupted"};
+      Status read = reader_.read_some(topic.name, range, visit);
+      next = range.from;
+      if (!read) return read;
+    }
+  }
+  return Ok{};
+}
+
+void ask_workers(const std::vector<Address>& workers, Snapshot& snapshot) {
+  for (const Address& worker : workers) {
+    const std::string name = address_text(worker);
+    const auto body = http::fetch(worker.host, worker.port, "/status", seconds(2));
+    if (!body || !add_jobs(snapshot, name, *body))
+      snapshot.silent_workers.push_back(fmt::format("{} ({})", name, body ? "lists no jobs" : body.error().what));
+  }
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,46 @@
+#pragma once
+// Takes snapshots of a pipeline. It remembers how far it has read the fleet's topics, so each further one is cheap.
+#include "cli/kafka/groups.h"
+#include "cli/model/snapshot.h"
+
+namespace edgelog::cli {
+
+struct SurveyParts {
+  bool sizes = false;  // and nodes, and retention
+  bool groups = false;
+  bool fleet = false;  // and losses
+};
+
+class Survey {
+ public:
+  // Called during long reads with the topic and the offsets that are left; false gives up.
+  using Progress = std::function<bool(const std::string&, std::int64_t)>;
+
+  Survey(Cluster& cluster, SurveyParts parts, Progress progress);
+  // Fails if no broker answers. What else cannot be read is named in the snapshot. Without rates, jobs and alerts.
+  Result<Snapshot> take();
+
+ private:
+  struct Followed {
+    Uuid id{};
+    std::map<PartitionIndex, std::int64_t> next;
+  };
+  void read_fleet(Snapshot& snapshot);
+  void forget_replaced(const std::vector<Topic>& topics);
+  Status read_on(const Topic& topic, const Reader::Visit& visit);
+
+  Cluster& cluster_;
+  const SurveyParts parts_;
+  Progress progress_;
+  Reader reader_{cluster_};
+  LagMeter lag_{cluster_};
+  Fleet fleet_;
+  Losses losses_;
+  std::map<std::string, Followed> followed_;
+  bool caught_up_ = false;
+};
+
+// Asks each worker (edgelog-connect, edgelog-streams) for its jobs, at its admin address.
+void ask_workers(const std::vector<Address>& workers, Snapshot& snapshot);
+
+}  // namespace edgelog::cli

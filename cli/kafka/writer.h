@@ -1,0 +1,41 @@
+#pragma once
+// Writes events to one topic as an idempotent producer with acks=all: a retry stores nothing twice.
+#include "cli/kafka/cluster.h"
+#include "common/record/builder.h"
+
+namespace edgelog::cli {
+
+class Writer {
+ public:
+  Writer(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(std::move(topic)) {}
+
+  // Gathers the event; may flush() those before it.
+  Status add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
+             std::span<const record::HeaderView> headers = {});
+  Status flush();
+
+  struct Stored {
+    std::int64_t events = 0;
+    PartitionIndex partition;  // of the last one
+    Offset offset{unknown};
+  };
+  const Stored& stored() const { return stored_; }
+
+ private:
+  struct Pending {
+    record::BatchBuilder batch;
+    Sequence sequence{0};
+  };
+  Status get_producer_id();
+  Status send(PartitionIndex partition, Pending& pending);
+
+  Cluster& cluster_;
+  const std::string topic_;
+  record::BatchBuilder::Finish producer_;
+  record::Compressor compressor_;
+  std::map<PartitionIndex, Pending> pending_;
+  std::size_t pending_bytes_ = 0;
+  Stored stored_;
+};
+
+}  // namespace edgelog::cli

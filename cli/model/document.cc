@@ -1,0 +1,44 @@
+#include "cli/model/document.h"
+
+#include <fmt/core.h>
+
+#include "common/json/writer.h"
+
+namespace edgelog::cli {
+
+std::string document(const Members& members) {
+  Document out;
+  members(out);
+  return std::move(out.text_) + '}';
+}
+
+void Document::separate() {
+  if (text_.back() != '{' && text_.back() != '[') text_ += ',';
+}
+
+void Document::put_json(std::string_view name, std::string_view json) {
+  separate();
+  json::append_string(text_, name);
+  text_.append(":").append(json);
+}
+
+void Document::put(std::string_view name, std::string_view text) { put_json(name, json::quoted(text)); }
+
+void Document::put(std::string_view name, std::int64_t count) {
+  put_json(name, count < 0 ? "null" : std::to_string(count));
+}
+
+void Document::put_rate(std::string_view name, double rate) {
+  put_json(name, rate < 0 ? "null" : fmt::format("{:.2f}", rate));
+}
+
+void Document::put_texts(std::string_view name, const std::vector<std::string>& texts) {
+  put_json(name, "[");
+  for (const std::string& text : texts) {
+    separate();
+    json::append_string(text_, text);
+  }
+  text_ += ']';
+}
+
+}  // namespace edgelog::cli

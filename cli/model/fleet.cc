@@ -1,0 +1,147 @@
+#include "cli/model/fleet.h"
+
+#include <fmt/core.h>
+
+#include "cli/model/object.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::int64_t behind_after_ms = 30'000, clock_tolerance_ms = 300'000;
+constexpr std::size_t streams_max = 256;
+
+std::string_view judge_clock(bool trusted, std::int64_t ahead_ms) {
+  if (!trusted) return "jumped";
+  if (ahead_ms > clock_tolerance_ms) return "ahead";
+  return ahead_ms < -clock_tolerance_ms ? "behind" : "ok";
+}
+
+Stream parse_stream(const Object& told, std::int64_t clock_ahead_ms) {
+  Stream stream{{told.count("backlog"), told.count("bytes")},
+                told.text("topic"),
+                told.text("state"),
+                told.text("waits_for"),
+                told.count("newest"),
+                told.count("acknowledged")};
+  if (stream.backlog > 0 && told.count("oldest_ms") >= 0) stream.oldest_ms = told.count("oldest_ms") - clock_ahead_ms;
+  return stream;
+}
+
+Report parse_heartbeat(json::Reader& reader, const Object& told) {
+  Report report{{0, 0}};
+  report.seen_ms = told.count("seen_ms");
+  report.software = told.text("software");
+  report.disk_free_bytes = told.count("disk_free_bytes");
+  const std::int64_t clock_ahead_ms = told.count("agent_time_ms") - report.seen_ms;
+  report.clock = judge_clock(told.is_true("clock_trusted"), clock_ahead_ms);
+  const auto streams = told.array("streams", streams_max);
+  report.streams.reserve(streams.size());
+  for (const json::Value& value : streams) {
+    const Stream& stream = report.streams.emplace_back(parse_stream({reader, value.raw}, clock_ahead_ms));
+    add_known(report.backlog, stream.backlog);
+    add_known(report.bytes, stream.bytes);
+    if (stream.oldest_ms >= 0 && (report.oldest_ms < 0 || stream.oldest_ms < report.oldest_ms))
+      report.oldest_ms = stream.oldest_ms;
+  }
+  return report;
+}
+
+void add_flow_rates(Report& report, const Report& before) {
+  const double interval_s = static_cast<double>(report.seen_ms - before.seen_ms) / 1000;
+  report.received_per_s = report.sent_per_s = 0;
+  for (Stream& stream : report.streams) {
+    std::int64_t received = stream.received, sent = stream.acknowledged;
+    for (const Stream& old : before.streams) {
+      if (old.topic != stream.topic) continue;
+      received -= old.received;
+      sent -= old.acknowledged;
+    }
+    if (received < 0 || sent < 0) continue;  // the agent has a new log
+    report.received_per_s += stream.received_per_s = static_cast<double>(received) / interval_s;
+    report.sent_per_s += stream.sent_per_s = static_cast<double>(sent) / interval_s;
+  }
+}
+
+AgentState stream_state(const Stream& stream) {
+  if (stream.state == "full") return AgentState::log_full;
+  const bool blocked = stream.state == "refused" || (stream.state == "waiting" && stream.backlog > 0);
+  return blocked ? AgentState::blocked : AgentState::online;
+}
+
+void judge(Agent& agent, std::int64_t silent_before_ms) {
+  const Report& report = *agent.report;
+  if (!report.online) {
+    agent.state = AgentState::offline;
+  } else if (std::max(report.seen_ms, report.since_ms) < silent_before_ms) {
+    agent.state = AgentState::silent;
+  } else if (report.seen_ms >= report.since_ms) {  // else the heartbeat is from before the outage
+    agent.flow = report;
+    if (agent.behind()) agent.state = AgentState::catching_up;
+    for (const Stream& stream : report.streams) agent.state = std::max(agent.state, stream_state(stream));
+  }
+}
+
+}  // namespace
+
+bool Agent::behind() const { return flow.oldest_ms >= 0 && report->seen_ms - flow.oldest_ms > behind_after_ms; }
+
+std::int64_t Agent::eta_ms() const {
+  if (!behind() || flow.sent_per_s <= flow.received_per_s) return unknown;
+  const double eta_s = static_cast<double>(flow.backlog) / (flow.sent_per_s - flow.received_per_s);
+  return static_cast<std::int64_t>(1000 * std::min(eta_s, 1e12));
+}
+
+std::string Agent::reason() const {
+  if (state < AgentState::blocked) return "";
+  for (const Stream& stream : report->streams) {
+    if (stream_state(stream) != state) continue;
+    if (state == AgentState::log_full) return fmt::format("stream {} takes no more events", stream.topic);
+    if (stream.waits_for.empty()) return fmt::format("the log does not take stream {}", stream.topic);
+    return fmt::format("stream {} waits for {}", stream.topic, stream.waits_for);
+  }
+  return "";
+}
+
+void Fleet::add(const EventView& record) {
+  auto found = entries_.find(record.key());
+  if (found == entries_.end()) {
+    if (entries_.size() >= agents_max || !uplink::valid_agent_id(record.key())) return;
+    found = entries_.emplace(record.key(), Entry{}).first;
+  }
+  found->second.older.swap(found->second.newer);
+  found->second.newer = record.value();
+  if (!record.record.value) entries_.erase(found);
+}
+
+void Fleet::apply(Entry& entry, const std::string& value) {
+  if (value.empty()) return;
+  const Object told = Object::parse(reader_, value);
+  if (told.value("online").kind != json::Kind::boolean) return;
+  const Report none;
+  const Report& before = entry.report ? *entry.report : none;
+  // A gateway that has restarted knows no heartbeat of an offline agent; the last one that we know stays.
+  const bool new_heartbeat = told.count("seen_ms") > 0 && told.count("seen_ms") != before.seen_ms;
+  Report report = new_heartbeat ? parse_heartbeat(reader_, told) : before;
+  report.online = told.is_true("online");
+  report.since_ms = entry.report && !before.online && !report.online ? before.since_ms : told.count("since_ms");
+  report.gateway = told.text("gateway");
+  if (before.seen_ms > 0 && before.seen_ms >= report.since_ms && report.seen_ms > before.seen_ms)
+    add_flow_rates(report, before);
+  entry.report = std::make_shared<const Report>(std::move(report));
+}
+
+std::vector<Agent> Fleet::agents(std::int64_t now_ms) {
+  // Heartbeats come every 10 s, and a gateway writes 500 of them a second. Allow two rounds.
+  const std::int64_t silent_before_ms = now_ms - 45'000 - 4 * std::ssize(entries_);
+  std::vector<Agent> all;
+  all.reserve(entries_.size());
+  for (auto& [name, entry] : entries_) {
+    apply(entry, std::exchange(entry.older, {}));
+    apply(entry, std::exchange(entry.newer, {}));
+    if (entry.report) judge(all.emplace_back(Agent{name, entry.report}), silent_before_ms);
+  }
+  return all;
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,78 @@
+#pragma once
+// The fleet, from the records of edgelog.fleet (docs/formats.md, "Fleet"). Times are by the gateways' clocks.
+#include <map>
+#include <memory>
+
+#include "cli/model/event.h"
+#include "cli/model/log.h"
+#include "common/json/reader.h"
+
+namespace edgelog::cli {
+
+// Of one stream, or of all streams of an agent. Rates need two heartbeats.
+struct Flow {
+  std::int64_t backlog = unknown, bytes = unknown, oldest_ms = unknown;
+  double received_per_s = unknown, sent_per_s = unknown;
+};
+
+struct Stream : Flow {
+  std::string topic, state, waits_for;
+  std::int64_t received = 0, acknowledged = 0;
+};
+
+// What an agent last reported.
+struct Report : Flow {
+  bool online = false;
+  std::int64_t since_ms = 0, seen_ms = 0, disk_free_bytes = unknown;
+  std::string gateway, software;
+  std::string_view clock = "unknown";  // or ok, jumped, ahead, behind
+  std::vector<Stream> streams;
+};
+
+// In order of urgency. Silent: connected as far as anybody said, but its heartbeats have stopped.
+enum class AgentState : std::uint8_t { online, catching_up, offline, silent, blocked, log_full };
+inline constexpr std::string_view agent_state_names[] = {"online", "catching_up", "offline",
+                                                         "silent", "blocked",     "log_full"};
+
+struct Agent {
+  std::string name;
+  std::shared_ptr<const Report> report;  // shared between snapshots
+  AgentState state = AgentState::online;
+  Flow flow;  // unknown unless the report is current
+  std::int64_t lost = 0, gaps = 0, dead_letters = 0;
+
+  std::string_view state_name() const { return agent_state_names[static_cast<std::size_t>(state)]; }
+  bool connected() const { return state != AgentState::offline && state != AgentState::silent; }
+  bool clock_wrong() const { return report->clock != "ok" && report->clock != "unknown"; }
+  // Whether the backlog is more than the events that are on their way.
+  bool behind() const;
+  // Behind, and it receives at least as much as it sends.
+  bool stalled() const { return behind() && flow.sent_per_s >= 0 && flow.sent_per_s <= flow.received_per_s; }
+  // Until the backlog is gone, at the present rates; unknown if it never is.
+  std::int64_t eta_ms() const;
+  // Why it is blocked or full.
+  std::string reason() const;
+};
+
+class Fleet {
+ public:
+  static constexpr std::size_t agents_max = 50'000;  // as many as a gateway keeps
+
+  void add(const EventView& record);
+  void clear() { entries_.clear(); }
+  // By name.
+  std::vector<Agent> agents(std::int64_t now_ms);
+
+ private:
+  struct Entry {
+    std::shared_ptr<const Report> report;
+    // Before compaction an agent may have thousands of records; only the last two are worth parsing.
+    std::string older, newer;
+  };
+  void apply(Entry& entry, const std::string& value);
+
+  std::map<std::string, Entry, std::less<>> entries_;
+  json::Reader reader_;
+};
+
+}  // namespace edgelog::cli

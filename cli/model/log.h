@@ -1,0 +1,113 @@
+#pragma once
+// What the Kafka protocol tells about a log: nodes, topics and consumer groups. Plain values.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/ids.h"
+
+namespace edgelog::cli {
+
+// A figure that could not be learned. It is null in JSON, "-" in a table, and absent from the metrics.
+inline constexpr int unknown = -1;
+
+// Adds `part` if it is known.
+template <class T>
+void add_known(T& sum, T part) {
+  if (part >= 0) sum = (sum < 0 ? 0 : sum) + part;
+}
+
+// The row of that name in a vector that is sorted by name, or null.
+template <class Rows>
+auto find_named(Rows& rows, std::string_view name) {
+  const auto found = std::partition_point(rows.begin(), rows.end(), [&](const auto& row) { return row.name < name; });
+  return found != rows.end() && found->name == name ? &*found : nullptr;
+}
+
+struct Node {
+  NodeId id;
+  std::string address;  // empty: it holds replicas, but the cluster does not list it
+  bool online = false;
+  std::int64_t leaders = 0, replicas = 0, in_sync = 0;
+  std::int64_t disk_bytes = unknown, disk_free_bytes = unknown;
+};
+
+struct Partition {
+  PartitionIndex index;
+  NodeId leader{unknown};
+  std::vector<NodeId> replicas, in_sync;
+  std::int64_t start = unknown, end = unknown, bytes = unknown;
+
+  // Counted in offsets: includes fences, transaction markers and what compaction removed.
+  std::int64_t events() const { return start < 0 || end < 0 ? unknown : end - start; }
+  bool offline() const { return end < 0; }
+  bool under_replicated() const { return in_sync.size() < replicas.size(); }
+};
+
+struct Topic {
+  std::string name;
+  Uuid id{};
+  std::vector<Partition> partitions;    // by index
+  std::string cleanup;                  // cleanup.policy; empty: the settings are unknown
+  std::int64_t retention_ms = unknown;  // also -1 if unlimited
+  double events_per_s = unknown;
+  std::vector<std::string> groups;
+
+  bool internal() const { return name.starts_with("__") || name.starts_with("edgelog."); }
+  std::int64_t replicas() const { return partitions.empty() ? 0 : std::ssize(partitions[0].replicas); }
+  // Of a field or a method of Partition, over the partitions where it is known.
+  std::int64_t sum(auto figure) const {
+    std::int64_t total = unknown;
+    for (const Partition& partition : partitions) add_known<std::int64_t>(total, std::invoke(figure, partition));
+    return total;
+  }
+};
+
+// Null if the topic or the partition is not among them.
+template <class Topics>
+auto find_partition(Topics& topics, std::string_view name, PartitionIndex index) {
+  auto* topic = find_named(topics, name);
+  const auto at = static_cast<std::size_t>(index.value());
+  return topic && at < topic->partitions.size() ? &topic->partitions[at] : nullptr;
+}
+
+struct TopicSetting {
+  std::string name, value;
+  bool overridden = false;
+};
+
+struct Member {
+  std::string id, client, host;
+  std::int64_t partitions = 0;
+};
+
+// A group's place in one partition.
+struct Position {
+  std::string topic;
+  PartitionIndex partition;
+  std::int64_t committed = unknown, end = unknown, lag = unknown;
+  std::int64_t lag_ms = unknown;  // the age of the next unread event
+  std::int64_t expired = 0;       // events that retention deleted before the group read them
+  std::string member;
+};
+
+struct Group {
+  std::string name;
+  std::string state;  // stable, rebalancing, empty or unknown
+  std::vector<Member> members;
+  std::vector<Position> positions;  // by topic and partition
+  std::vector<std::string> topics;
+  std::int64_t lag = unknown, lag_ms = unknown, expired = 0;
+  std::string_view trend = "steady";  // or growing, shrinking; only the console watches long enough to tell
+
+  // Gateways and workers use groups without offsets, to share their work.
+  bool internal() const {
+    const auto committed = [](const Position& position) { return position.committed >= 0; };
+    return name.starts_with("edgelog") && std::ranges::none_of(positions, committed);
+  }
+};
+
+}  // namespace edgelog::cli

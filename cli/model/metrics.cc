@@ -1,0 +1,154 @@
+#include "cli/model/metrics.h"
+
+#include <fmt/core.h>
+
+#include "cli/model/format.h"
+
+namespace edgelog::cli {
+namespace {
+
+// name="value"
+std::string labelled(std::string_view name, std::string_view value) {
+  std::string out = fmt::format("{}=\"", name);
+  for (const char c : printable(value)) {
+    if (c == '"' || c == '\\') out += '\\';
+    out += c;
+  }
+  return out + '"';
+}
+
+std::string partition_labels(const std::string& topic, PartitionIndex partition) {
+  return fmt::format("partition=\"{}\",{}", partition.value(), labelled("topic", topic));
+}
+
+class Exposition {
+ public:
+  // For the samples that follow.
+  void labels(std::string text) { labels_ = std::move(text); }
+  // Leaves out an unknown value. A name that ends in _total is a counter.
+  void add(std::string_view name, std::int64_t value, std::string_view help) {
+    if (value >= 0) add_text(name, std::to_string(value), help);
+  }
+  void add_seconds(std::string_view name, std::int64_t ms, std::string_view help) {
+    if (ms >= 0) add_text(name, fmt::format("{}.{:03}", ms / 1000, ms % 1000), help);
+  }
+  void add_text(std::string_view name, std::string_view value, std::string_view help) {
+    std::string& family = families_[name];
+    if (family.empty())
+      family =
+          fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, name.ends_with("_total") ? "counter" : "gauge");
+    family +=
+        labels_.empty() ? fmt::format("{} {}\n", name, value) : fmt::format("{}{{{}}} {}\n", name, labels_, value);
+  }
+  std::string take() {
+    std::size_t size = 0;
+    for (const auto& [name, family] : families_) size += family.size();
+    std::string text;
+    text.reserve(size);
+    for (auto& [name, family] : families_) text += std::exchange(family, {});
+    return text;
+  }
+
+ private:
+  std::map<std::string_view, std::string> families_;
+  std::string labels_;
+};
+
+void expose(Exposition& out, const Node& node) {
+  out.labels(labelled("id", std::to_string(node.id.value())));
+  out.add("edgelog_node_up", node.online, "1 if the broker answers.");
+  out.add("edgelog_node_disk_free_bytes", node.disk_free_bytes, "Free space for the broker's log.");
+  out.add("edgelog_node_disk_size_bytes", node.disk_bytes, "Size of the disks with the broker's log.");
+  out.labels(fmt::format("{},id=\"{}\"", labelled("address", node.address), node.id.value()));
+  if (node.online) out.add("kafka_broker_info", 1, "The address of each broker.");
+}
+
+void expose(Exposition& out, const Topic& topic) {
+  out.labels(labelled("topic", topic.name));
+  out.add("kafka_topic_partitions", std::ssize(topic.partitions), "Partitions of the topic.");
+  out.add("edgelog_topic_size_bytes", topic.sum(&Partition::bytes), "Size of one replica of the topic.");
+  for (const Partition& p : topic.partitions) {
+    out.labels(partition_labels(topic.name, p.index));
+    out.add("kafka_topic_partition_current_offset", p.end, "The high watermark.");
+    out.add("kafka_topic_partition_oldest_offset", p.start, "The log start offset.");
+    out.add_text("kafka_topic_partition_leader", std::to_string(p.leader.value()), "The leader's id, or -1.");
+    out.add("kafka_topic_partition_leader_is_preferred", !p.replicas.empty() && p.replicas[0] == p.leader,
+            "1 if the first replica leads.");
+    out.add("kafka_topic_partition_replicas", std::ssize(p.replicas), "Replicas of the partition.");
+    out.add("kafka_topic_partition_in_sync_replica", std::ssize(p.in_sync), "Replicas that are in sync.");
+    out.add("kafka_topic_partition_under_replicated_partition", p.under_replicated(), "1 if a replica is out of sync.");
+  }
+}
+
+void expose(Exposition& out, const Group& group) {
+  const std::string name = labelled("consumergroup", group.name);
+  out.labels(name);
+  out.add("kafka_consumergroup_members", std::ssize(group.members), "Members of the group.");
+  out.add_seconds("edgelog_consumergroup_lag_seconds", group.lag_ms, "Age of the group's oldest next event.");
+  out.add("edgelog_consumergroup_expired_events", group.expired, "Unread events that retention has deleted.");
+  for (const Position& p : group.positions) {
+    out.labels(fmt::format("{},{}", name, partition_labels(p.topic, p.partition)));
+    out.add("kafka_consumergroup_current_offset", p.committed, "The committed offset.");
+    out.add("kafka_consumergroup_lag", p.lag, "Offsets between the committed one and the high watermark.");
+  }
+}
+
+void expose(Exposition& out, const Agent& agent) {
+  const Report& report = *agent.report;
+  out.labels(labelled("agent", agent.name));
+  out.add("edgelog_fleet_agent_online", agent.connected(), "1 if the agent is connected and sends heartbeats.");
+  if (agent.flow.backlog < 0) return;
+  out.add("edgelog_fleet_agent_backlog_events", report.backlog, "Events that wait at the site.");
+  out.add_seconds("edgelog_fleet_agent_backlog_age_seconds",
+                  report.oldest_ms < 0 ? 0 : report.seen_ms - report.oldest_ms,
+                  "Age of the oldest event that waits at the site.");
+  out.add("edgelog_fleet_agent_disk_free_bytes", report.disk_free_bytes, "Free space for the agent's log.");
+  const auto problem = [&](std::string_view which) {
+    out.labels(labelled("agent", agent.name) + "," + labelled("problem", which));
+    out.add("edgelog_fleet_agent_problem", 1, "Present while the agent has the problem: blocked, log_full or clock.");
+  };
+  if (agent.state >= AgentState::blocked) problem(agent.state_name());
+  if (agent.clock_wrong()) problem("clock");
+}
+
+void expose(Exposition& out, const Job& job, std::string_view kind) {
+  out.labels(
+      fmt::format("{},{},{}", labelled("kind", kind), labelled("name", job.name), labelled("worker", job.worker)));
+  out.add("edgelog_job_failing", job.troubled(), "1 if the connector or query is waiting, failed or stopped.");
+}
+
+void expose_totals(Exposition& out, const Snapshot& snapshot) {
+  const Totals totals = totals_of(snapshot);
+  std::int64_t gaps = 0;
+  for (const Loss& loss : snapshot.losses) gaps += loss.is_gap() ? loss.records : 0;
+  out.add("kafka_brokers", std::ranges::count(snapshot.nodes, true, &Node::online), "Brokers that answer.");
+  out.add("edgelog_offline_partitions", totals.offline_partitions, "Partitions without a leader that answers.");
+  out.add("edgelog_fleet_gaps_total", gaps, "Records in edgelog.gaps.");
+  out.add("edgelog_fleet_lost_events_total", totals.lost, "Events that edgelog.gaps counts as lost.");
+  out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
+  out.add("edgelog_unreachable_workers", std::ssize(snapshot.silent_workers), "Workers that give no status.");
+  for (const std::string_view state : agent_state_names) {
+    out.labels(labelled("state", state));
+    out.add("edgelog_fleet_agents", std::ranges::count(snapshot.agents, state, &Agent::state_name), "Agents by state.");
+  }
+}
+
+}  // namespace
+
+std::string metrics_text(const Snapshot& snapshot) {
+  Exposition out;
+  const bool up = snapshot.at_ms >= 0 && snapshot.log_error.empty();
+  out.add("edgelog_log_up", up, "1 if the log answers the console.");
+  if (!up) return out.take();
+  out.add_seconds("edgelog_snapshot_timestamp_seconds", snapshot.at_ms, "When these figures were read.");
+  expose_totals(out, snapshot);
+  for (const Node& node : snapshot.nodes) expose(out, node);
+  for (const Topic& topic : snapshot.topics) expose(out, topic);
+  for (const Group& group : snapshot.groups) expose(out, group);
+  for (const Agent& agent : snapshot.agents) expose(out, agent);
+  for (const Job& job : snapshot.connectors) expose(out, job, "connector");
+  for (const Job& job : snapshot.queries) expose(out, job, "query");
+  return out.take();
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,44 @@
+#include "cli/model/object.h"
+
+#include <charconv>
+
+#include "cli/model/log.h"
+
+namespace edgelog::cli {
+
+Object Object::parse(json::Reader& reader, std::string_view text) {
+  reader.clear(text.size(), 1);
+  return {reader, text};
+}
+
+Object::Object(json::Reader& reader, std::string_view text) : reader_(reader), valid_(reader.read(text, fields_)) {
+  if (!valid_) fields_.clear();
+}
+
+json::Value Object::value(std::string_view name) const {
+  for (const json::Field& field : fields_)
+    if (field.name == name) return field.value;
+  return {};
+}
+
+std::string Object::text(std::string_view name, std::size_t bytes_max) const {
+  const json::Value found = value(name);
+  return std::string(found.kind == json::Kind::string ? found.text.substr(0, bytes_max) : "");
+}
+
+std::int64_t Object::count(std::string_view name) const {
+  const std::string_view digits = value(name).raw;
+  std::int64_t number = unknown;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  return number >= 0 && number <= std::int64_t{1} << 47 ? number : unknown;
+}
+
+std::vector<json::Value> Object::array(std::string_view name, std::size_t size_max) const {
+  std::vector<json::Value> values;
+  const std::string_view raw = value(name).raw;
+  if (!raw.starts_with('[') || !reader_.read_array(raw, values)) return {};
+  values.resize(std::min(values.size(), size_max));
+  return values;
+}
+
+}  // namespace edgelog::cli

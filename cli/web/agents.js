@@ -1,0 +1,51 @@
+// The fleet. An agent that is offline cannot tell its backlog.
+import { list, loader } from './list.js';
+import * as losses from './losses.js';
+import { ago, commands, count, duration, facts, h, heading, label, link, rate, section, size, status, table } from './ui.js';
+
+export const load = loader('-urgency');
+
+const levels = { online: 'ok', blocked: 'critical', log_full: 'critical' };
+const state = (a) => status(levels[a.state] ?? 'warning', label(a.state));
+const clock = (a) => status(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));
+const backlog = (a) => (a.backlog === null ? h('span', { class: 'muted' }, 'Unknown') : count(a.backlog));
+const oldest = (flow, a) => flow.oldest_ms && duration(a.seen_ms - flow.oldest_ms);
+const eta = (a) => (a.stalled ? 'Not draining' : a.eta_ms !== null && duration(a.eta_ms));
+
+const filters = { all: 'All', attention: 'Problems', offline: 'Offline', backlog: 'Backlog', lost: 'Lost events', clock: 'Wrong clock' };
+const columns = (now) => [
+  { id: 'name', name: 'Agent', sort: true, narrow: 'main', cell: (a) => link('agents', a.name) },
+  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(a.seen_ms, now) },
+  { id: 'backlog', name: 'Backlog', num: true, sort: true, cell: backlog },
+  { id: 'bytes', name: 'Size', num: true, sort: true, narrow: 'hide', cell: (a) => a.bytes > 0 && size(a.bytes) },
+  { id: 'oldest', name: 'Oldest event', num: true, sort: true, cell: (a) => oldest(a, a) },
+  { id: 'rate', name: 'Send rate', num: true, sort: true, cell: (a) => rate(a.sent_per_s) },
+  { id: 'eta', name: 'ETA', num: true, sort: true, cell: eta },
+  { id: 'lost', name: 'Lost', num: true, sort: true, cell: (a) => a.gaps > 0 && status('critical', a.lost ? count(a.lost) : 'Unknown') },
+  { name: 'Clock', narrow: 'hide', cell: clock },
+  { name: 'Version', narrow: 'hide', cell: (a) => a.software },
+];
+
+const streamLevels = { refused: 'critical', full: 'critical', waiting: 'warning' };
+const streams = (a) => table({ caption: 'Streams', rows: a.streams, key: (s) => s.topic, empty: 'No streams.', columns: [
+  { name: 'Topic', narrow: 'main', cell: (s) => link('topics', s.topic) },
+  { name: 'State', narrow: 'side', cell: (s) => status(streamLevels[s.state] ?? 'ok', label(s.state)) },
+  { name: 'Backlog', num: true, cell: (s) => count(s.backlog) },
+  { name: 'Size', num: true, cell: (s) => size(s.bytes) },
+  { name: 'Oldest event', num: true, cell: (s) => oldest(s, a) },
+  { name: 'Receive rate', num: true, cell: (s) => rate(s.received_per_s) },
+  { name: 'Send rate', num: true, cell: (s) => rate(s.sent_per_s) }] });
+
+const details = (a, { now }) => h('div', {},
+  heading('agents', 'Agents', a.name),
+  h('p', { class: 'lead' }, state(a), a.reason && `: ${a.reason}`),
+  facts([['Last seen', ago(a.seen_ms, now)], ['Backlog', backlog(a)], oldest(a, a) && ['Oldest event', oldest(a, a)], eta(a) && ['ETA', eta(a)],
+    ['Receive rate', rate(a.received_per_s)], ['Send rate', rate(a.sent_per_s)], ['Free disk', size(a.disk_free_bytes)],
+    ['Clock', clock(a)], ['Version', a.software], ['Gateway', a.gateway]]),
+  section('Streams at the last heartbeat', streams(a)),
+  section('Losses', table({ caption: 'Losses', rows: a.losses, key: losses.key, columns: losses.columns, empty: 'No lost events, no dead letters.' })),
+  commands(`edgelog agent describe ${a.name}`, `edgelog consume edgelog.gaps --key ${a.name}`));
+
+export const render = (data, context) => (context.route.name ? details(data, context)
+  : list(data, context, { title: 'Agents', filters, columns: columns(context.now), none: 'No agent has connected to a gateway yet.' }));

@@ -1,0 +1,73 @@
+// A line over time. The pointer or the arrow keys show the value of a point.
+import { h, short, time } from './ui.js';
+
+const width = 1000, height = 150, timeLabels = 5;
+const selections = new Map();  // by label, the time of the selected point: it outlives a refresh
+
+// Round numbers around the values, from the top.
+function ticks(min, max) {
+  const rough = (max - min > Math.abs(max) * 1e-9 ? max - min : Math.abs(max) || 3) / 3, power = 10 ** Math.floor(Math.log10(rough));
+  const step = [1, 2, 5, 10].map((factor) => factor * power).find((value) => value >= rough * 0.999);
+  const bottom = Math.floor(min / step), top = Math.max(bottom + 1, Math.ceil(max / step));
+  return Array.from({ length: top - bottom + 1 }, (_, i) => (top - i) * step);
+}
+
+// Splits the points where many are missing, so that no line is drawn across an outage.
+function runs(points) {
+  const steps = points.slice(1).map((point, i) => point.at_ms - points[i].at_ms);
+  const limit = Math.max(30_000, 6 * steps.toSorted((a, b) => a - b)[steps.length >> 1]), all = [[]];
+  points.forEach((point, i) => (steps[i - 1] > limit ? all.push([point]) : all.at(-1).push(point)));
+  return all;
+}
+
+function drawing(points, scale, x, selected) {
+  const y = (value) => (((scale[0] - value) / (scale[0] - scale.at(-1))) * height).toFixed(1);
+  const through = (run, which) => run.map((point) => `${x(point)} ${y(point[which])}`).join('L');
+  const path = (kind, parts) => h('path', { class: kind, d: parts.join('') }), lines = runs(points);
+  return h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
+    path('band', lines.map((run) => `M${through(run, 'max')}L${through(run.toReversed(), 'min')}Z`)),
+    path('grid', scale.map((value) => `M0 ${y(value)}H${width}`)),
+    path('line', lines.map((run) => `M${through(run, 'mean')}`)),
+    path('line dots', [...lines.filter((run) => run.length === 1), [selected ?? points.at(-1)]].map((run) => `M${through(run, 'mean')}h0`)),
+    path('cursor', selected ? [`M${x(selected)} 0V${height}`] : []));
+}
+
+// points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
+export function chart({ label, points, describe, redraw }) {
+  if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
+  const begin = points[0].at_ms, span = points.at(-1).at_ms - begin, last = points.length - 1;
+  const scale = ticks(Math.min(...points.map((p) => p.min)), Math.max(...points.map((p) => p.max)));
+  const x = (point) => (span ? ((point.at_ms - begin) / span) * width : width).toFixed(1);
+  const at = Date.now() - begin > 864e5 ? time.date : span > 18e5 ? time.minute : time.second;
+  const nearest = (ms) => points.reduce((a, b) => (Math.abs(b.at_ms - ms) < Math.abs(a.at_ms - ms) ? b : a));
+  const selected = selections.get(label) && nearest(selections.get(label)), shown = selected ?? points[last];
+
+  const select = (ms) => {
+    selections.set(label, ms);
+    redraw();
+  };
+  const onpointermove = ({ currentTarget, clientX }) => {
+    const box = currentTarget.getBoundingClientRect();
+    select(begin + ((clientX - box.left) / box.width) * span);
+  };
+  const onkeydown = (event) => {
+    const step = { ArrowLeft: -1, ArrowRight: 1, PageUp: -30, PageDown: 30, Home: -last, End: last }[event.key];
+    if (!step) return;
+    event.preventDefault();
+    select(points[Math.max(0, Math.min(last, points.indexOf(shown) + step))].at_ms);
+  };
+  return h('figure', { class: 'chart' },
+    h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, h('b', {}, describe(shown)), ` at ${at(shown.at_ms)}`),
+    h('div', { class: 'frame' },
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, short(value)))),
+      h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
+        onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
+      drawing(points, scale, x, selected))),
+    h('div', { class: 'times', 'aria-hidden': 'true' },
+      Array.from({ length: timeLabels }, (_, i) => h('span', {}, at(begin + (i * span) / (timeLabels - 1))))));
+}
+
+// One figure of the console's history, as an area from zero.
+export const historyChart = (label, history, figure, format, redraw) => h('section', {}, h('h2', {}, label),
+  chart({ label, redraw, describe: (point) => format(point.mean),
+    points: history.map((point) => ({ at_ms: point.at_ms, min: 0, mean: figure(point), max: figure(point) })) }));

@@ -1,0 +1,111 @@
+// A topic's events: search and live tail. The console scans for a moment and returns a cursor; each load takes one such
+// step, until the page is full or the topic ends.
+import { count, facts, field, h, link, plural, progress, size, status, time } from './ui.js';
+
+const page = 50, followedMax = 300;
+let search = null;  // what the steps have found for the present address
+let expanded = '';  // partition:offset of the event that shows its details
+addEventListener('hashchange', () => (search = null));
+
+// "From" is an age (15m, 2h, 3d), a local time (09:30, 2026-12-17, 2026-12-17 09:30) or an offset.
+export function start(from = '') {
+  const text = from.trim(), units = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+  if (/^\d*$/.test(text)) return { from_offset: text };
+  const [, age, unit] = /^(\d+)\s*([smhd])$/.exec(text) ?? [];
+  if (age) return { from_ms: Math.max(0, Date.now() - age * units[unit]) };
+  const [, hour, minute] = /^(\d{1,2}):(\d{2})$/.exec(text) ?? [];
+  if (hour) return { from_ms: new Date().setHours(hour, minute, 0, 0) };
+  const from_ms = /^\d{4}-\d\d-\d\d/.test(text) && Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T'));
+  if (from_ms) return { from_ms };
+  throw new Error('From: expected an age (2h), a time (09:30, 2026-12-17 09:30) or an offset.');
+}
+
+async function searchOn(s, api) {
+  const step = await api('messages', { ...s.filter, cursor: s.next, limit: page - s.messages.length });
+  Object.assign(s, { messages: [...s.messages, ...step.messages], scanned: s.scanned + step.scanned, remaining: step.remaining, next: step.next });
+  s.running &&= step.next !== '' && s.messages.length < page;
+}
+
+async function followOn(s, api) {
+  const step = await api('messages', { ...s.filter, after: s.end, limit: s.end ? 200 : page });
+  if (s.end) s.skipped += step.remaining;
+  Object.assign(s, { messages: [...step.messages, ...s.messages].slice(0, followedMax), end: step.end });
+}
+
+export async function load({ name, query }, api) {
+  const id = JSON.stringify([name, query]), { key, text, partition, cursor, follow, from } = query;
+  if (search?.id !== id) {
+    search = { id, filter: { key, text, partition, ...start(follow ? '' : from) }, next: cursor, messages: [], scanned: 0, skipped: 0, running: !follow };
+  }
+  const found = search;
+  if (follow) await followOn(found, api);
+  else if (found.running) await searchOn(found, api);
+  return { found, again_ms: follow ? 1000 : found.running ? 0 : undefined };
+}
+
+// Indents JSON without parsing its numbers, which would round them.
+function pretty(value) {
+  try {
+    JSON.parse(value);
+  } catch {
+    return value;
+  }
+  let depth = 0;
+  const line = () => `\n${'  '.repeat(Math.min(depth, 20))}`;
+  return value.replace(/"(?:\\.|[^"\\])*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') return depth++, token + line();
+    if (token === '}' || token === ']') return depth--, line() + token;
+    return token === ',' ? token + line() : token === ':' ? ': ' : token.trim();
+  });
+}
+
+const content = (m, part, none) => (m[`${part}_base64`] ? `(base64) ${m[`${part}_base64`]}` : m[part] ?? none);
+const header = ([name, text]) => [name, /^edgelog\.(time|taken)$/.test(name) && /^\d+$/.test(text) ? time.full(Number(text)) : text];
+
+function event(topic, m, redraw) {
+  const id = `${m.partition}:${m.offset}`, open = expanded === id, value = content(m, 'value', '(tombstone)');
+  const reason = m.headers['__connect.errors.exception.message'];
+  const onclick = () => {
+    expanded = open ? '' : id;
+    redraw();
+  };
+  const row = h('tr', { 'data-key': id, class: open && 'open' },
+    h('td', { class: 'when' }, h('button', { type: 'button', 'aria-expanded': String(open), onclick }, time.millisecond(m.time_ms))),
+    h('td', { class: 'key' }, content(m, 'key', '')), h('td', { class: 'value' }, reason && h('div', {}, status('warning', reason)), value.slice(0, 400)),
+    h('td', { class: 'position num' }, id));
+  const more = () => h('tr', { 'data-key': `${id} details`, class: 'details' }, h('td', { colspan: '4' },
+    h('pre', { tabindex: '0' }, pretty(value)),
+    facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], ['Offset', id], ['Time', time.full(m.time_ms)],
+      ['Size', size(m.bytes)], m.truncated && ['Truncated', 'Showing the first 16 KiB'], ...Object.entries(m.headers).map(header)])));
+  return [row, open && more()];
+}
+
+export const eventTable = (topic, messages, none, redraw) =>
+  h('div', { class: 'scroll', role: 'region', 'aria-label': 'Events', tabindex: '0' },
+    h('table', { class: 'events' }, h('caption', { class: 'hidden' }, 'Events'),
+      h('thead', {}, h('tr', {}, ['Time', 'Key', 'Value', 'Partition:offset'].map((name, i) => h('th', { scope: 'col', class: i === 3 && 'num' }, name)))),
+      h('tbody', {}, messages.length ? messages.map((m) => event(topic, m, redraw)) : h('tr', {}, h('td', { class: 'none', colspan: '4' }, none)))));
+
+function summary(found, { route: { query }, set, reload }) {
+  const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
+  const events = plural(found.messages.length, 'event');
+  if (query.follow) return `Following; the table keeps ${followedMax} events.${found.skipped ? ` ${count(found.skipped)} came too fast to show.` : ''}`;
+  if (found.running) return [button('Stop', () => ((found.running = false), reload())), progress(found), `, ${events} found`];
+  return [button('Refresh', () => ((search = null), reload())),
+    found.next && button(query.from ? 'Newer' : 'Older', () => set({ cursor: found.next }, { push: true })),
+    h('span', { role: 'status' }, query.key || query.text ? `${events} found, ${count(found.scanned)} scanned` : events,
+      query.from ? ', oldest first' : ', newest first')];
+}
+
+export function render({ name, found, failure }, context) {
+  const { route: { query }, set, redraw } = context;
+  const filter = (id, title, hint, also = {}) => field(id, title, query[id], hint, (value) => set({ [id]: value, cursor: '', ...also }));
+  const toggle = () => set({ follow: query.follow ? '' : '1', from: '', cursor: '' });
+  return h('div', {},
+    h('div', { class: 'tools' },
+      filter('key', 'Key begins with', 'site/device'), filter('text', 'Text', 'Search'), filter('partition', 'Partition', 'All'),
+      filter('from', 'From', '2h, 09:30, offset', { follow: '' }),
+      h('button', { type: 'button', class: 'follow', 'aria-pressed': String(!!query.follow), onclick: toggle }, 'Follow')),
+    h('p', { class: 'pages' }, found && summary(found, context)),
+    eventTable(name, found?.messages ?? [], failure ?? (found.running || query.follow ? 'Nothing yet.' : 'No matching events.'), redraw));
+}

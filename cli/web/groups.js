@@ -1,0 +1,50 @@
+// Consumer groups and their lag, in events and in time.
+import { historyChart } from './chart.js';
+import { list, loader } from './list.js';
+import { commands, count, duration, h, heading, label, link, links, plural, section, status, table, word } from './ui.js';
+
+export const load = loader('-time_lag');
+
+const trends = { growing: ['warning', 'Lag growing'], shrinking: ['ok', 'Catching up'], steady: ['ok', 'Stable'] };
+function state(g) {
+  if (g.expired) return status('critical', `${count(g.expired)} deleted unread`);
+  if (g.state === 'empty') return status(g.lag_ms > 60_000 ? 'warning' : 'ok', 'No consumers');
+  if (g.state !== 'stable') return status('warning', label(g.state));
+  return g.trend === 'steady' && g.lag_ms > 300_000 ? status('warning', 'Behind') : status(...trends[g.trend]);
+}
+
+const filters = { consumers: 'Groups', attention: 'Problems', empty: 'No consumers', all: 'Include internal' };
+const columns = [
+  { id: 'name', name: 'Group', sort: true, narrow: 'main', cell: (g) => link('groups', g.name) },
+  { name: 'State', narrow: 'side', cell: state },
+  { id: 'lag', name: 'Lag', num: true, sort: true, cell: (g) => count(g.lag) },
+  { id: 'time_lag', name: 'Time lag', num: true, sort: true, cell: (g) => duration(g.lag_ms) },
+  { id: 'members', name: 'Members', num: true, sort: true, cell: (g) => count(g.members) },
+  { name: 'Topics', narrow: 'wide', cell: (g) => links('topics', g.topics) }];
+
+const members = (rows) => table({ caption: 'Members', rows, key: (m) => m.member, empty: 'No consumers. The group resumes from its committed offsets.', columns: [
+  { name: 'Member', narrow: 'main', cell: (m) => m.member },
+  { name: 'Host', narrow: 'side', cell: (m) => m.host },
+  { name: 'Client', cell: (m) => m.client },
+  { name: 'Partitions', num: true, cell: (m) => count(m.partitions) }] });
+
+const partitions = (rows) => table({ caption: 'Partitions', rows, key: (p) => `${p.topic}/${p.partition}`, empty: 'No committed offsets.', columns: [
+  { name: 'Partition', narrow: 'main', cell: (p) => link('topics', p.topic, `${p.topic} ${p.partition}`, { partition: p.partition, from: p.committed ?? 0 }) },
+  { name: 'Lag', num: true, cell: (p) => count(p.lag) },
+  { name: 'Time lag', num: true, cell: (p) => duration(p.lag_ms) },
+  { name: 'Committed offset', num: true, cell: (p) => count(p.committed) },
+  { name: 'End offset', num: true, cell: (p) => count(p.end) },
+  { name: 'Member', narrow: 'wide', cell: (p) => p.member }] });
+
+const details = (g, { redraw }) => h('div', {},
+  heading('groups', 'Consumer groups', g.name),
+  h('p', { class: 'lead' }, state(g)),
+  h('div', { class: 'charts' },
+    historyChart('Lag in events', g.history, (p) => p.lag, (n) => plural(n, 'event'), redraw),
+    historyChart('Lag in minutes', g.history, (p) => p.lag_ms / 60_000, (minutes) => duration(minutes * 60_000), redraw)),
+  section('Members', members(g.member_list)),
+  section('Partitions', partitions(g.partition_list)),
+  commands(`edgelog group describe ${word(g.name)}`, `edgelog group seek ${word(g.name)} --to 2h --dry-run`));
+
+export const render = (data, context) => (context.route.name ? details(data, context)
+  : list(data, context, { title: 'Consumer groups', filters, columns, none: 'No consumer has joined a group yet.' }));

@@ -1,0 +1,45 @@
+// Overview: active alerts, the pipeline from sites to consumers, its history, and the brokers.
+import { historyChart } from './chart.js';
+import { count, duration, h, label, plural, rate, section, size, status, table } from './ui.js';
+
+export const load = (_, api) => api('overview');
+
+const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
+const alert = (a, now) => h('li', { 'data-key': a.kind },
+  status(a.level, label(a.level)),
+  h('p', {}, h('a', { href: a.link }, a.title), ' ', h('span', { class: 'detail' }, a.detail), h('span', { class: 'remedy' }, withCode(a.remedy))),
+  h('span', { class: 'since' }, a.since_ms && `for ${duration(now - a.since_ms)}`));
+
+const stage = (name, view, figure, unit, ...details) => h('li', {},
+  h('h3', {}, h('a', { href: `#/${view}` }, name)),
+  h('p', { class: 'figure' }, figure, ' ', h('span', {}, unit)), details.map((line) => line && h('p', {}, line)));
+
+const pipeline = ({ sites, log, consumers, losses }, now) => h('ol', { class: 'pipeline' },
+  stage('Sites', 'agents', `${count(sites.online)} of ${count(sites.agents)}`, 'online',
+    `${plural(sites.backlog, 'event')} in backlog`, sites.oldest_ms && `Oldest: ${duration(now - sites.oldest_ms)}`),
+  stage('Log', 'topics', count(log.events), 'events', `${size(log.bytes)} in ${plural(log.topics, 'topic')}`,
+    log.offline_partitions > 0 && status('critical', `${plural(log.offline_partitions, 'partition')} offline`)),
+  stage('Consumers', 'groups', count(consumers.lag), 'events of lag', `Highest time lag: ${duration(consumers.lag_ms)}`),
+  stage('Losses', 'losses', count(losses.lost), 'events lost', plural(losses.dead_letters, 'dead letter')));
+
+function nodeState(node, logDown) {
+  if (logDown || !node.online) return status('critical', 'Offline');
+  return node.in_sync < node.replicas ? status('warning', 'Catching up') : status('ok', 'Online');
+}
+
+const nodes = (data) => table({ caption: 'Brokers', rows: data.nodes, key: (n) => n.node, columns: [
+  { name: 'Node', narrow: 'main', cell: (n) => [`${n.node} `, h('span', { class: 'muted' }, n.address)] },
+  { name: 'State', narrow: 'side', cell: (n) => nodeState(n, data.log_error) },
+  { name: 'Leaders', num: true, cell: (n) => count(n.leaders) },
+  { name: 'In-sync replicas', num: true, cell: (n) => `${count(n.in_sync)} of ${count(n.replicas)}` },
+  { name: 'Free disk', num: true, cell: (n) => size(n.disk_free_bytes) },
+  { name: 'Disk size', num: true, narrow: 'hide', cell: (n) => size(n.disk_bytes) }] });
+
+export const render = (data, { now, redraw }) => h('div', {},
+  h('h1', {}, data.alerts.length ? plural(data.alerts.length, 'active alert') : 'No active alerts'),
+  h('ul', { class: 'alerts', hidden: !data.alerts.length }, data.alerts.map((a) => alert(a, data.now_ms))),
+  section('Pipeline', pipeline(data, now)),
+  h('div', { class: 'charts' },
+    historyChart('Events stored per second', data.history, (p) => p.events_per_s, rate, redraw),
+    historyChart('Backlog at connected sites', data.history, (p) => p.backlog, (n) => plural(n, 'event'), redraw)),
+  section('Brokers', nodes(data)));

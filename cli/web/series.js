@@ -1,0 +1,49 @@
+// A chart of one numeric field of one device. Like a search it loads in steps; afterwards it adds what is new.
+import { chart } from './chart.js';
+import { start } from './events.js';
+import { field, h, menu, plural, progress } from './ui.js';
+
+const periods = [['15m', '15 minutes'], ['1h', '1 hour'], ['6h', '6 hours'], ['1d', '24 hours'], ['7d', '7 days'], ['30d', '30 days'], ['0', 'All']];
+const pointsMax = 500;
+let series = null;  // what the steps have read for the present address
+addEventListener('hashchange', () => (series = null));
+
+// Steps are powers of two, so finer buckets fit into coarser ones.
+function merged(points, stepMs) {
+  const buckets = new Map();
+  for (const point of points) {
+    const at_ms = point.at_ms - (point.at_ms % stepMs), old = buckets.get(at_ms) ?? { ...point, count: 0 }, count = old.count + point.count;
+    buckets.set(at_ms, { at_ms, count, mean: old.mean + (point.mean - old.mean) * (point.count / count),
+      min: Math.min(old.min, point.min), max: Math.max(old.max, point.max) });
+  }
+  return [...buckets.values()].sort((a, b) => a.at_ms - b.at_ms);
+}
+
+export async function load({ name, query }, api) {
+  const id = JSON.stringify([name, query]), period = start(query.from ?? '1d');
+  if (series?.id !== id) {
+    const keys = [...new Set((await api('messages', { limit: 200 })).messages.map((m) => m.key).filter(Boolean))].sort();
+    series = { id, keys, key: query.key ?? keys[0], field: query.field, fields: [], points: [], step_ms: 1, scanned: 0 };
+  }
+  const s = series, step = await api('series', { key: s.key, field: s.field, step_ms: s.step_ms, cursor: s.cursor, ...period });
+  Object.assign(s, { field: step.field, fields: [...new Set([...s.fields, ...step.fields])].sort(), step_ms: step.step_ms,
+    cursor: step.next || step.end, scanned: s.scanned + step.scanned, remaining: step.remaining });
+  s.points = merged([...s.points, ...step.points], s.step_ms).filter((point) => point.at_ms + s.step_ms > (period.from_ms ?? 0));
+  while (s.points.length > pointsMax) s.points = merged(s.points, (s.step_ms *= 2));
+  return { series: s, again_ms: s.remaining ? 0 : undefined };
+}
+
+const describe = ({ mean, min, max }) => (min === max ? String(min) : `${Number(mean.toPrecision(5))} (${min} to ${max})`);
+
+export function render({ series: s, failure }, { route: { query }, set, redraw }) {
+  if (failure) return h('p', { class: 'pages' }, failure);
+  const device = field('search', 'Device', s.key, 'site/device', (key) => set({ key }));
+  device.querySelector('input').setAttribute('list', 'keys');
+  const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...s.fields, s.field])].filter(Boolean);
+  return h('div', { class: 'tall' },
+    h('div', { class: 'tools' }, device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
+      menu('field', 'Field', names.map((name) => [name, name]), s.field, (name) => set({ key: s.key ?? '', field: name })),
+      menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key: s.key ?? '', from }))),
+    h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, describe, redraw })),
+    h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));
+}

@@ -1,0 +1,75 @@
+// The list of topics, and one topic with its tabs.
+import * as events from './events.js';
+import { list, loader } from './list.js';
+import * as series from './series.js';
+import { commands, count, duration, facts, h, heading, link, links, rate, size, status, table } from './ui.js';
+
+const retention = (t) => (t.cleanup === 'compact' ? 'Compacted' : t.cleanup && t.retention_ms === null ? 'Unlimited' : duration(t.retention_ms));
+const consumers = (t) => (t.groups.length ? links('groups', t.groups) : h('span', { class: 'muted' }, 'None'));
+function replicas(t) {
+  if (t.offline) return status('critical', `${count(t.offline)} offline`);
+  return t.under_replicated ? status('warning', `${count(t.under_replicated)} under-replicated`) : count(t.replicas);
+}
+
+const filters = { events: 'Topics', attention: 'Problems', all: 'Include internal' };
+const columns = [
+  { id: 'name', name: 'Topic', sort: true, narrow: 'main', cell: (t) => link('topics', t.name) },
+  { id: 'rate', name: 'Rate', num: true, sort: true, narrow: 'side', cell: (t) => rate(t.events_per_s) },
+  { id: 'bytes', name: 'Size', num: true, sort: true, cell: (t) => size(t.bytes) },
+  { id: 'events', name: 'Events', num: true, sort: true, narrow: 'hide', cell: (t) => count(t.events) },
+  { id: 'retention', name: 'Retention', num: true, sort: true, cell: retention },
+  { id: 'partitions', name: 'Partitions', num: true, sort: true, narrow: 'hide', cell: (t) => count(t.partitions) },
+  { name: 'Replicas', num: true, cell: replicas },
+  { name: 'Consumers', narrow: 'wide', cell: consumers }];
+
+function inSync(p) {
+  const missing = p.replicas.filter((node) => !p.in_sync.includes(node));
+  return missing.length ? status('warning', `Node ${missing.join(', ')} out of sync`) : p.replicas.join(', ');
+}
+
+const partitions = {
+  load: async () => ({}),
+  render: (topic) => table({ caption: 'Partitions', rows: topic.partition_list, key: (p) => p.partition, columns: [
+    { name: 'Partition', narrow: 'main', cell: (p) => p.partition },
+    { name: 'Leader', narrow: 'side', cell: (p) => (p.end === null ? status('critical', 'No leader') : `Node ${p.leader}`) },
+    { name: 'Replicas', cell: inSync },
+    { name: 'Size', num: true, cell: (p) => size(p.bytes) },
+    { name: 'Start offset', num: true, narrow: 'hide', cell: (p) => count(p.start) },
+    { name: 'End offset', num: true, cell: (p) => count(p.end) }] }),
+};
+
+const settings = {
+  load: (_, api) => api('settings'),
+  render: (topic) => h('div', {},
+    table({ caption: 'Settings', rows: topic.settings?.toSorted((a, b) => b.overridden - a.overridden) ?? [], key: (s) => s.name, empty: topic.failure, columns: [
+      { name: 'Setting', narrow: 'main', cell: (s) => h('code', {}, s.name) },
+      { name: 'Value', narrow: 'side', cell: (s) => s.value },
+      { name: 'Source', narrow: 'hide', cell: (s) => (s.overridden ? 'Topic' : h('span', { class: 'muted' }, 'Default')) }] }),
+    commands(`edgelog topic set ${topic.name} --retention 30d`)),
+};
+
+const tabs = new Map([['', ['Events', events]], ['chart', ['Chart', series]], ['partitions', ['Partitions', partitions]], ['settings', ['Settings', settings]]]);
+const tabOf = ({ query }) => (tabs.has(query.tab) ? query.tab : '');
+
+// A tab that fails, such as for a token that may not read events, leaves the rest of the page standing.
+export async function load(route, api) {
+  const data = await loader('name')(route, api);
+  if (!route.name) return data;
+  const part = (name, query) => api(`topics/${encodeURIComponent(route.name)}/${name}`, query);
+  const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
+  return { ...data, ...await tabs.get(tabOf(route))[1].load(route, part).catch(failed) };
+}
+
+function details(t, context) {
+  const selected = tabOf(context.route), path = `#/topics/${encodeURIComponent(t.name)}`;
+  const tab = ([id, [name]]) => h('a', { href: id ? `${path}?tab=${id}` : path, 'aria-current': id === selected && 'page' }, name);
+  return h('div', {},
+    heading('topics', 'Topics', t.name),
+    facts([['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ['Events', count(t.events)], ['Retention', retention(t)],
+      ['Partitions', count(t.partitions)], ['Replicas', replicas(t)], ['Consumers', consumers(t)]]),
+    h('nav', { class: 'tabs', 'aria-label': 'Topic' }, [...tabs].map(tab)),
+    h('div', { 'data-key': selected }, tabs.get(selected)[1].render(t, context)));
+}
+
+export const render = (data, context) => (context.route.name ? details(data, context)
+  : list(data, context, { title: 'Topics', filters, columns, none: ['No topics yet: ', h('code', {}, 'edgelog topic create NAME')] }));

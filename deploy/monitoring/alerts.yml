@@ -1,0 +1,163 @@
+# Alerts on the metrics of `edgelog console`.
+# The totals of losses use delta(), not increase(): a console that restarts counts its topics again, and may find fewer.
+groups:
+  - name: edgelog
+    rules:
+      - alert: EdgelogConsoleDown
+        expr: up{job="edgelog"} == 0 or time() - edgelog_snapshot_timestamp_seconds > 300
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No current figures from {{ $labels.instance }}"
+          cause: "The console is down, refuses the token, or is stuck. No other edgelog alert can be trusted meanwhile."
+          remedy: "Read the error on Prometheus' page of targets, and `journalctl -u edgelog-console`."
+
+      - alert: EdgelogLogDown
+        expr: edgelog_log_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The log does not answer"
+          cause: "No broker runs, or the console cannot reach any. Sites keep their events meanwhile."
+          remedy: "Start the brokers. `edgelog status` names the error."
+
+      - alert: EdgelogBrokerDown
+        expr: edgelog_node_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.id }} is offline"
+          cause: "Its process or machine is down, or its advertised address is wrong."
+          remedy: "Start or replace it before a second one fails."
+
+      - alert: EdgelogPartitionsOffline
+        expr: edgelog_offline_partitions > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          cause: "Too many of their replicas are down."
+          remedy: "Start the brokers. `edgelog topic list --show attention` names the topics."
+
+      - alert: EdgelogUnderReplicated
+        expr: sum by (instance) (kafka_topic_partition_under_replicated_partition) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions are under-replicated"
+          cause: "A broker is down, catching up, or has a slow disk or link."
+          remedy: "Restart no further broker. `edgelog topic describe` shows which replica is behind."
+
+      - alert: EdgelogBrokerDiskFilling
+        expr: edgelog_node_disk_free_bytes / edgelog_node_disk_size_bytes < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.id }} has {{ $value | humanizePercentage }} of its disk free"
+          cause: "The retention keeps more than the disk holds. A full broker refuses writes."
+          remedy: "Add space, or shorten the retention of the largest topics with `edgelog topic set`."
+
+      - alert: EdgelogFleetSilent
+        expr: edgelog_fleet_agents{state="silent"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The heartbeats of {{ $value }} sites have stopped"
+          cause: "A gateway or its MQTT server is down, or the clocks of gateway and console differ."
+          remedy: "Check each gateway's /readyz."
+
+      - alert: EdgelogSiteOffline
+        expr: edgelog_fleet_agent_online == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.agent }} is offline"
+          cause: "Its link or power is down, or its login is refused. An agent that runs keeps its events."
+          remedy: "Check the site and `journalctl -u edgelog-agent` there. `edgelog agent forget` removes a closed site."
+
+      - alert: EdgelogSiteLogFull
+        expr: edgelog_fleet_agent_problem{problem="log_full"}
+        labels: {severity: critical}
+        annotations:
+          summary: "Site {{ $labels.agent }} rejects new events"
+          cause: "A stream has reached its limit, or the disk is full."
+          remedy: "Free disk space at the site, or raise the stream's limit."
+
+      - alert: EdgelogSiteBlocked
+        expr: edgelog_fleet_agent_problem{problem="blocked"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Site {{ $labels.agent }} cannot deliver a stream"
+          cause: "The topic is missing or not in the gateway's `topics`, or the log refuses its batches."
+          remedy: "`edgelog agent describe` names the stream, the gateway's log the cause."
+
+      - alert: EdgelogSiteBehind
+        expr: edgelog_fleet_agent_backlog_age_seconds > 900 and deriv(edgelog_fleet_agent_backlog_events[10m]) >= 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backlog of site {{ $labels.agent }} does not drain"
+          cause: "Its link carries fewer events than its devices send."
+          remedy: "Compare the rates in `edgelog agent describe`. Send less, or get a faster link."
+
+      - alert: EdgelogSiteClockWrong
+        expr: edgelog_fleet_agent_problem{problem="clock"}
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of site {{ $labels.agent }} is wrong"
+          cause: "It has jumped, or differs from the gateway's by more than 5 minutes."
+          remedy: "Set up NTP at the site."
+
+      - alert: EdgelogEventsLost
+        expr: delta(edgelog_fleet_gaps_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Sites reported lost events in the last hour"
+          cause: "Most often an agent's log overflowed during an outage, or a device skipped numbers."
+          remedy: "`edgelog losses --show lost` names sites and reasons."
+
+      - alert: EdgelogDeadLetters
+        expr: delta(edgelog_dead_letters_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages go to a dead-letter topic"
+          cause: "A mapping, connector or query cannot read them, or a destination rejects them."
+          remedy: "`edgelog losses --show dead_letters` names the reasons."
+
+      - alert: EdgelogConsumerBehind
+        expr: edgelog_consumergroup_lag_seconds > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind"
+          cause: "Its consumers are stopped or too slow."
+          remedy: "Start or add consumers. `edgelog group delete` removes an unused group."
+
+      - alert: EdgelogConsumerOvertaken
+        expr: edgelog_consumergroup_expired_events > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention deleted events that group {{ $labels.consumergroup }} had not read"
+          cause: "The group is behind by more than the retention of its topic."
+          remedy: "Start its consumers, and raise the retention with `edgelog topic set`."
+
+      - alert: EdgelogJobFailing
+        expr: edgelog_job_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} is not running"
+          cause: "Its database, webhook or topic is unavailable, or its settings are wrong."
+          remedy: "The console shows the reason under Connectors or Queries."
+
+      - alert: EdgelogWorkerDown
+        expr: edgelog_unreachable_workers > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} workers give no status"
+          cause: "An edgelog-connect or edgelog-streams is down."
+          remedy: "Start it, or correct the console's `workers`."

@@ -1,0 +1,68 @@
+"""Headless Chromium, used by keyboard alone."""
+import os
+import shutil
+
+from selenium import webdriver
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.keys import Keys
+from world import SECONDS, until
+
+FLAGS = ('--headless', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
+         '--disable-component-update', '--disable-sync', '--disable-dev-shm-usage')
+AXE = 'axe-core@4.10.3'
+
+
+def axe_source():
+    import packages
+
+    def install(folder):
+        folder.mkdir()
+        packages.run('axe-core', 'npm', 'install', '--no-audit', '--no-fund', '--prefix', str(folder), AXE)
+    return (packages.made(AXE, install) / 'node_modules/axe-core/axe.min.js').read_text()
+
+
+class Browser:
+    def __init__(self, profile):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which('chromium')
+        for flag in (*FLAGS, f'--user-data-dir={profile}', *(['--no-sandbox'] if os.geteuid() == 0 else [])):
+            options.add_argument(flag)
+        options.set_capability('goog:loggingPrefs', {'browser': 'SEVERE'})
+        self.driver = webdriver.Chrome(service=Service(shutil.which('chromedriver')), options=options)
+        self.driver.set_script_timeout(SECONDS)
+        self.run = self.driver.execute_script
+
+    def resize(self, width, theme='light'):
+        self.driver.execute_cdp_cmd('Emulation.setDeviceMetricsOverride',
+                                    {'width': width, 'height': 800, 'deviceScaleFactor': 1, 'mobile': False})
+        self.driver.execute_cdp_cmd('Emulation.setEmulatedMedia',
+                                    {'features': [{'name': 'prefers-color-scheme', 'value': theme}]})
+
+    def shows(self, pattern, seconds=SECONDS):
+        try:
+            until(lambda: self.run('return new RegExp(arguments[0]).test(document.body.innerText)', pattern), pattern, seconds)
+        except AssertionError as error:
+            raise AssertionError(f'{error}\n{self.run("return document.body.innerText")[:1500]}') from None
+
+    def type(self, *keys):
+        webdriver.ActionChains(self.driver).send_keys(*keys).perform()
+
+    def tab_to(self, selector, *keys):
+        """Presses Tab until the element has the focus, then the keys or Enter."""
+        until(lambda: self.run('return !!document.querySelector(arguments[0])', selector), selector)
+        for _ in range(150):
+            if self.run('return document.activeElement.matches(arguments[0])', selector):
+                return self.type(*keys or [Keys.ENTER])
+            self.type(Keys.TAB)
+        raise AssertionError(f'Tab does not reach {selector}')
+
+    def violations(self):
+        """Of axe-core's rules, and of the page's width."""
+        if not self.run('return !!window.axe'):
+            self.run(axe_source())
+        found = self.run('return axe.run({preload: false, resultTypes: ["violations"]})'
+                         '.then((all) => all.violations.map((v) => `${v.id}: ${v.nodes[0].html}`))')
+        return found + ['too wide'] * self.run('return document.documentElement.scrollWidth > innerWidth')
+
+    def errors(self):
+        return [entry['message'] for entry in self.driver.get_log('browser') if entry['source'] != 'network']

@@ -1,0 +1,196 @@
+#!/usr/bin/env python3
+"""The edgelog command against a real log. librdkafka writes what it reads, and reads what it writes."""
+import json
+import os
+import pty
+import random
+import struct
+import subprocess
+import sys
+import unittest
+
+from confluent_kafka import Producer, TopicPartition
+from world import BASE, ROOT, SECONDS, kafka, main, now_ms, report, until, world
+
+FENCE = {'headers': {'edgelog.fence': b'\x40\xff' * 4}}
+DOOR = {'key': 'ams/front', 'value': '{"open":true}',
+        'headers': {'edgelog.origin': struct.pack('>qq', 255, 7), 'edgelog.time': '1782907200000', 'edgelog.clock': 'ok'}}
+
+
+def on_terminal(*words, typed=''):
+    ours, theirs = pty.openpty()
+    os.write(ours, typed.encode())
+    code = subprocess.call([world.bin / 'edgelog', *words], stdin=theirs, stdout=theirs, stderr=theirs, env=world.environment,
+                           timeout=SECONDS)
+    os.write(theirs, b'\0')
+    shown = b''
+    while not shown.endswith(b'\0'):
+        shown += os.read(ours, 4096)
+    os.close(ours)
+    os.close(theirs)
+    return code, shown.decode()
+
+
+class Arguments(unittest.TestCase):
+    def test_mistakes_name_their_remedy(self):
+        for line, code, text in (
+                ('topics', 2, 'try topic list'), ('topic describe', 2, 'expects TOPIC'), ('status --follow', 2, 'no flag'),
+                ('consume x --from yesterday', 2, 'expected an age'), ('agent list --show x', 2, 'attention, offline'),
+                ('topic create a/b', 2, 'letters'), ('topic create x --retention 7', 2, '90d'),
+                ('topic create x --replicas 9', 1, 'REPLICATION'), ('topic create x no.such=1', 1, 'no.such'),
+                ('consume absent', 1, 'no topic'), ('produce absent', 1, 'no topic'), ('group describe absent', 1, 'no group'),
+                (f'--brokers 127.0.0.1:{BASE + 9} status', 1, 'EDGELOG_BROKERS')):
+            self.assertIn(text, world.run(*line.split(), code=code).stderr)
+        self.assertNotIn('absent', world.run('topic', 'list').stdout)
+
+    def test_bash_completes_commands_flags_and_names(self):
+        world.topic('completed')
+        script = world.run('completion', 'bash').stdout + (
+            'COMP_LINE="edgelog $1"; COMP_POINT=${#COMP_LINE}; _edgelog "$0" "${COMP_LINE##* }"; echo "${COMPREPLY[*]}"')
+        for line, offered in (('to', 'topic'), ('topic de', 'delete describe'), ('consume x --fo', '--follow'),
+                              ('agent list --show b', 'backlog'), ('--timeout 1m consume compl', 'completed')):
+            said = subprocess.check_output(['bash', '-c', script, world.bin / 'edgelog', line], env=world.environment, text=True)
+            self.assertEqual(said.strip(), offered)
+
+
+class Topics(unittest.TestCase):
+    def test_create_and_change(self):
+        created = world.run('topic', 'create', 'lifts', '--partitions', 3, '--retention', '90d')
+        self.assertEqual(created.stdout, 'Created topic lifts: 3 partitions, 1 replica, retention 90 days\n')
+        self.assertIn('exists', world.run('topic', 'create', 'lifts', code=1).stderr)
+        self.assertIn('can delete events', world.run('topic', 'set', 'lifts', '--retention', '1d', code=2).stderr)
+        world.run('topic', 'set', 'lifts', '--retention', '100d')
+        world.run('topic', 'set', 'lifts', '--partitions', 4, '--yes')
+        until(lambda: 'lifts\t4\t0\t0/s\t0 B\t100 days' in world.run('topic', 'list').stdout, 'the changes show')
+        self.assertIn('retention.ms\t8640000000\ttopic', world.run('topic', 'describe', 'lifts').stdout)
+        self.assertIn('TOPIC  PARTITIONS  EVENTS', on_terminal('topic', 'list', '--text', 'LIFT')[1])
+
+    def test_delete_asks_for_the_name(self):
+        world.topic('doomed', [DOOR] * 3)
+        self.assertIn('--yes', world.run('topic', 'delete', 'doomed', code=2, stdin='doomed\n').stderr)
+        world.run('topic', 'delete', 'doomed', '--yes=false', code=2)
+        self.assertEqual(on_terminal('topic', 'delete', 'doomed', typed='y\n')[0], 1)
+        self.assertIn('its 3 events', on_terminal('topic', 'delete', 'doomed', typed='doomed\n')[1])
+        until(lambda: 'doomed' not in world.run('topic', 'list', '--names').stdout, 'it is gone')
+
+
+class Events(unittest.TestCase):
+    def test_filters_agree_with_a_plain_loop(self):
+        chance, begin = random.Random(1), 1_767_225_600_000  # 2026-01-01T00:00Z
+        records = [{'key': f'{chance.choice("ab")}/{i % 7}', 'value': f'n{i}', 'timestamp': begin + 1000 * i,
+                    'partition': chance.randrange(3)} for i in range(3000)]
+        world.topic('mixed', records, 4)
+        for flags, wanted in (
+                ('', records), ('--max 5', records[:5]), ('--last 700', records[-700:]),
+                ('--key a/ --text n12', [r for r in records if r['key'][0] == 'a' and 'n12' in r['value']]),
+                ('--key b/3 --last 4', [r for r in records if r['key'] == 'b/3'][-4:]),
+                ('--from 2026-01-01T00:10:00Z --to 2026-01-01T01:11', records[600:660]), ('--from 1s', []),
+                ('--partition 2 --offset 9', [r for r in records if r['partition'] == 2][9:])):
+            printed = world.run('consume', 'mixed', '--values', *flags.split()).stdout.split()
+            self.assertEqual(printed, [record['value'] for record in wanted], flags)
+
+    def test_fences_are_hidden_and_any_bytes_stay_text(self):
+        world.topic('odd', [FENCE, DOOR, {'key': '\x1b[2J', 'value': b'\xff\n'}, {'key': 'gone'}, FENCE])
+        door, binary, tombstone = world.rows('consume', 'odd')
+        self.assertEqual((door['value'], door['headers']['edgelog.origin']), ({'open': True}, '255:7'))
+        self.assertEqual((binary['key'], binary['value_base64'], tombstone['value']), ('\x1b[2J', '/wo=', None))
+        shown = world.run('consume', 'odd', '--headers').stdout
+        self.assertIn('edgelog.time=2026-07-01 13:00:00.000', shown)
+        self.assertIn('\\x1b[2J\t\\xff\\n', shown)
+
+    def test_only_committed_transactions_are_read(self):
+        world.topic('transacted')
+        producer = Producer({**world.kafka, 'transactional.id': 'test'})
+        producer.init_transactions(SECONDS)
+        for value, end in (('a', producer.commit_transaction), ('b', producer.abort_transaction),
+                           ('c', producer.commit_transaction), ('open', producer.flush)):
+            producer.begin_transaction()
+            producer.produce('transacted', value)
+            producer.flush(SECONDS)
+            end(SECONDS)
+        self.assertEqual(world.run('consume', 'transacted', '--values', '--last', 9).stdout.split(), ['a', 'c'])
+        producer.abort_transaction(SECONDS)
+
+    def test_produce_places_keys_as_the_java_client_does(self):
+        world.topic('typed', partitions=5)
+        lines = '\ufeff' + ''.join(f'k{i}:a:ü\r\n' for i in range(20)) + '\nno key\n'
+        refused = world.run('produce', 'typed', '--key-separator', ':', '--header', 'by=a,b', stdin=lines, code=1)
+        self.assertRegex(refused.stderr, 'line 22: .* stored 20 events')
+        producer = Producer({**world.kafka, 'partitioner': 'murmur2'})
+        for i in range(20):
+            producer.produce('typed', 'a:ü', f'k{i}', headers={'by': 'a,b'})
+        producer.flush(SECONDS)
+        with world.consumer('look') as consumer:
+            consumer.assign([TopicPartition('typed', partition, 0) for partition in range(5)])
+            read = [(m.key(), m.value(), m.partition(), *m.headers()) for m in consumer.consume(40, SECONDS)]
+        self.assertEqual((len(read), len(set(read))), (40, 20))
+
+    def test_follow_outlasts_the_broker(self):
+        world.topic('live', [{'value': 'one'}, {'value': 'two'}])
+        follower = world.start('follow', world.bin / 'edgelog', 'consume', 'live',
+                               '--follow', '--last', 1, '--max', 2, '--values')
+        until(lambda: 'two' in follower.tail(), 'the last event')
+        world.log.stop()
+        until(lambda: 'retrying' in follower.tail(), 'it says that the log is down')
+        world.log.start()
+        world.produce('live', [{'value': 'three'}])
+        self.assertEqual(follower.child.wait(SECONDS), 0, follower.tail())
+        self.assertEqual([line for line in follower.tail().splitlines() if 'edgelog:' not in line], ['two', 'three'])
+
+    def test_the_documented_loops_pass_fences_and_binary_headers(self):
+        world.topic('documented', [FENCE, DOOR])
+        loops = {'read_events.py': [sys.executable]}
+        if world.log.name == 'apache-kafka':
+            loops['ReadEvents.java'] = ['java', '-XX:TieredStopAtLevel=1', '-cp', kafka.jars()]
+        for name, command in loops.items():
+            source = (ROOT / 'examples' / name).read_text()
+            self.assertTrue(source[source.index('import '):] in (ROOT / 'docs/reading-events.md').read_text(), name)
+            loop = world.start(name, *command, ROOT / 'examples' / name, world.log.brokers, 'documented')
+            until(lambda loop=loop: loop.must_run() or '1782907200000 ams front {' in loop.tail(), name)
+            loop.stop()
+
+
+class Groups(unittest.TestCase):
+    def test_lag_seek_and_delete(self):
+        begin = now_ms()
+        world.topic('meters', [{'value': 'x', 'timestamp': begin - 3_600_000 * age, 'partition': partition}
+                               for age in range(10, 0, -1) for partition in (0, 1)], 2)
+        world.commit('billing', 'meters', [1, 10])
+        self.assertRegex(world.run('group', 'list').stdout, 'billing\tNo consumers\t0\t9\t9 h.*\tmeters')
+        plan, = world.rows('group', 'seek', 'billing', '--to', '150m', '--dry-run')
+        self.assertEqual((plan['skipped'], plan['repeated']), (7, 2))
+        world.run('group', 'seek', 'billing', '--to', '150m', code=2)
+        self.assertEqual(world.rows('group', 'describe', 'billing')[0]['lag'], 9)
+        world.run('group', 'seek', 'billing', '--to', '150m', '--yes')
+        with world.consumer('billing') as consumer:
+            consumer.subscribe(['meters'])
+            self.assertEqual(consumer.poll(SECONDS).offset(), 8)
+            self.assertEqual(world.run('group', 'describe', 'billing').stdout.count('rdkafka on 127.0.0.1'), 2)
+            self.assertIn('stop its consumers', world.run('group', 'delete', 'billing', '--yes', code=1).stderr)
+        world.run('group', 'delete', 'billing', '--yes')
+        self.assertNotIn('billing', world.run('group', 'list').stdout)
+
+
+class Fleet(unittest.TestCase):
+    def test_problems_come_first_and_fail_the_status(self):
+        gaps = [{'reason': 'overflow', 'stream': 'doors', 'count': 40}] * 2 + [
+            {'reason': 'source_hole', 'input': 'site', 'source_first': 5, 'source_last': 7}]
+        world.topic('edgelog.gaps', [{'value': json.dumps({'agent': 'full', **gap})} for gap in gaps])
+        now = now_ms() + 1000 * SECONDS  # so that a slow machine finds no heartbeat overdue
+        world.topic('edgelog.fleet', [
+            report('fine', seen=now), report('gone', seen=now, online=False), report('full', seen=now, state='full'),
+            report('slow', seen=now - 10_000, received=9000), report('slow', seen=now, received=10_000, sent=3000)])
+        self.assertEqual([(a['name'], a['state'], a['backlog'], a['lost']) for a in world.rows('agent', 'list')], [
+            ('full', 'log_full', 0, 83), ('gone', 'offline', None, 0),
+            ('slow', 'catching_up', 7000, 0), ('fine', 'online', 0, 0)])
+        self.assertIn('7,000\t1 h\t300/s\t35 s', world.run('agent', 'list', '--show', 'backlog').stdout)
+        self.assertIn('oldest events dropped', world.run('agent', 'describe', 'full').stdout)
+        self.assertEqual([loss['events'] for loss in world.rows('losses', '--sort', '-events')], [80, 3])
+        self.assertRegex(world.run('status', code=1).stdout, '(?s)Critical  Log full on 1 agent: full.*1 agent offline: gone')
+        world.run('agent', 'forget', 'fine', '--yes', code=1)
+        world.run('agent', 'forget', 'gone', '--yes')
+        self.assertEqual(world.rows('agent', 'list', '--show', 'offline'), [])
+
+
+if __name__ == '__main__':
+    main(__doc__)

@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""Prometheus scrapes a running stack with the files of deploy/monitoring."""
+import json
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+import urllib.parse
+
+import yaml
+from world import BASE, ROOT, SECONDS, get, main, now_ms, report, until, world, write_text
+
+FILES = ROOT / 'deploy/monitoring'
+PROMETHEUS = f'127.0.0.1:{BASE + 820}'
+
+
+def query(expression):
+    status, text = get(f'http://{PROMETHEUS}/api/v1/query?query={urllib.parse.quote(expression)}', SECONDS)
+    assert status in (0, 200, 503), text
+    return json.loads(text)['data']['result'] if status == 200 else []
+
+
+def firing(alert):
+    return [row['metric'].get('agent') for row in query(f'ALERTS{{alertname="{alert}",alertstate="firing"}}')]
+
+
+class Monitoring(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.site, = world.start_sites('house-1')
+        world.commit('billing', 'climate', [0, 0, 0])
+        world.produce('edgelog.fleet', [report('full', seen=now_ms() + 3_600_000, state='full')])
+        world.start_console('--workers', world.start_connect('doors'))
+        shutil.copy(FILES / 'alerts.yml', world.folder)
+        settings = (FILES / 'prometheus.yml').read_text().replace('8090', str(world.console.port)).replace('15s', '3s')
+        world.start('prometheus', 'prometheus', '--config.file', write_text(world.folder / 'prometheus.yml', settings),
+                    '--storage.tsdb.path', world.folder / 'tsdb', '--web.listen-address', PROMETHEUS)
+        until(lambda: query('edgelog_fleet_agent_backlog_events{agent="house-1"}'), 'the site is scraped')
+
+    def test_promtool_accepts_metrics_and_rules(self):
+        subprocess.run(['promtool', 'check', 'config', FILES / 'prometheus.yml'], check=True)
+        subprocess.run(['promtool', 'check', 'metrics'], input=world.page('metrics')[1], text=True, check=True)
+
+    def test_every_query_of_the_dashboard_returns_data(self):
+        for panel in json.loads((FILES / 'dashboard.json').read_text())['panels']:
+            for target in panel['targets']:
+                expression = target['expr'].replace('$instance', '.+').replace('$__rate_interval', '1m')
+                until(lambda expression=expression: query(expression), panel['title'])
+
+    def test_every_rule_reads_metrics_that_exist_and_names_cause_and_remedy(self):
+        for rule in yaml.safe_load((FILES / 'alerts.yml').read_text())['groups'][0]['rules']:
+            self.assertEqual(set(rule['annotations']), {'summary', 'cause', 'remedy'})
+            for name in re.findall(r'(?:edgelog|kafka)_\w+', rule['expr']):
+                until(lambda name=name: query(name), name)
+
+    def test_an_offline_site_fires_its_alert(self):
+        self.assertEqual(firing('EdgelogSiteOffline') + firing('EdgelogEventsLost'), [])
+        self.site.link.cut()
+        world.produce('edgelog.gaps', [{'value': '{"agent":"full","reason":"log_lost","stream":"*"}'}])
+        until(lambda: firing('EdgelogSiteOffline') == ['house-1'], 'the alert fires', 60 + SECONDS)
+        self.assertEqual((firing('EdgelogSiteLogFull'), len(firing('EdgelogEventsLost'))), (['full'], 1))
+        self.site.link.restore()
+        until(lambda: not firing('EdgelogSiteOffline'), 'the alert ends', 2 * SECONDS)
+
+
+if __name__ == '__main__':
+    if not shutil.which('prometheus') or not shutil.which('promtool'):
+        print('SKIPPED: install prometheus')
+        sys.exit(77)
+    main(__doc__)
