@@ -1,8 +1,10 @@
 #include "firmware-sim/adapters/recording.h"
 
 #include <fmt/format.h>
+#include <utf8proc.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 
 #include "common/base/assert.h"
@@ -19,6 +21,16 @@ std::size_t place_of(const std::vector<std::string>& columns, const std::string&
   const auto at = find_column(columns, name);
   ASSERT(at);  // the layout has every column that is wanted
   return *at;
+}
+
+// Unicode NFC. macOS writes an accent as a character of its own, which would make a second device that looks the same.
+std::string composed(std::string_view name) {
+  if (std::none_of(name.begin(), name.end(), [](char c) { return (c & '\x80') != 0; })) return std::string(name);
+  utf8proc_uint8_t* normal = nullptr;
+  const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(name.data()), std::ssize(name), &normal, UTF8PROC_COMPOSE);
+  std::string result(size < 0 ? name : std::string_view(reinterpret_cast<const char*>(normal), static_cast<std::size_t>(size)));
+  std::free(normal);
+  return result;
 }
 
 }  // namespace
@@ -62,13 +74,10 @@ Error Recording::refuse(std::size_t column, std::string_view why) const {
   return {Code::invalid, fmt::format("{}: column \"{}\": {}", file_.place(), file_.columns()[column], why)};
 }
 
-std::string_view Recording::device() const {
-  return config_->device_column.empty() ? std::string_view(device_) : file_.cells()[device_at_];
-}
-
 Result<bool> Recording::next() {
   const auto got = file_.next();
   if (!got || !*got) return got;
+  if (!config_->device_column.empty()) device_ = composed(file_.cells()[device_at_]);
   if (device().empty()) return refuse(device_at_, fmt::format("no device is named{}", or_skip));
   if (device().size() > device_bytes_max)
     return refuse(device_at_, fmt::format("the device's name has more than {} bytes", device_bytes_max));
@@ -169,7 +178,8 @@ Result<Made> Recording::make() {
 }
 
 Status Recording::append(const Field& field, Made& made) {
-  const std::string_view cell = file_.cells()[field.column], name = field.field->name;
+  const bool names_device = !config_->device_column.empty() && field.column == device_at_;
+  const std::string_view cell = names_device ? device() : file_.cells()[field.column], name = field.field->name;
   const Column& column = columns_[field.column];
   if (cell.empty() && name.empty()) return Ok{};  // behind a separator at the end of each row
   if (field.in_notice) append_field(made.notice, name, cell);
@@ -191,10 +201,7 @@ Status Recording::append_number(const Field& field, Made& made) {
       return refuse(field.column, fmt::format("\"{}\" has another decimal sign than the cells before it", cell));
     case Reading::other: break;
   }
-  if (texts_++ == 0)
-    first_text_ = fmt::format("{}: column \"{}\": \"{}\"", file_.place(), file_.columns()[field.column], cell);
-  append_field(made.fields, name, cell);
-  return Ok{};
+  return refuse(field.column, fmt::format("\"{}\" is not a number{}", cell, or_skip));
 }
 
 }  // namespace edgelog::firmware

@@ -46,15 +46,12 @@ class Recording {
 
   // The next row: false at the end. Code::invalid: this row is refused, the next one may be good.
   Result<bool> next();
-  std::string_view device() const;
+  std::string_view device() const { return device_; }
   std::optional<WallMillis> at() const { return at_; }  // nothing: no time is recorded
   // The row as an event. Code::invalid: it is refused.
   Result<Made> make();
 
   const TableFile& file() const { return file_; }
-  // Cells of number columns that are no numbers and became text, and the place of the first one.
-  std::uint64_t texts() const { return texts_; }
-  const std::string& first_text() const { return first_text_; }
 
  private:
   struct Column {
@@ -96,8 +93,6 @@ class Recording {
   std::vector<Column> columns_;
   std::optional<WallMillis> at_;
   std::string json_;
-  std::uint64_t texts_ = 0;
-  std::string first_text_;
 };
 
 }  // namespace edgelog::firmware

@@ -78,13 +78,6 @@ Result<bool> Replay::next_row(Recording& recording) {
   }
 }
 
-void Replay::report(const Recording& recording) {
-  if (recording.texts() > 0)
-    LOG(warning, "{}: in number columns, {} without a number sent as text, the first: {}",
-        recording.file().source().name, recording.texts() == 1 ? "1 cell" : fmt::format("{} cells", recording.texts()),
-        recording.first_text());
-}
-
 Result<Recording*> Replay::next_table_row() {
   while (config_.rows_max == 0 || rows_ < config_.rows_max) {
     if (!table_) {
@@ -99,7 +92,6 @@ Result<Recording*> Replay::next_table_row() {
     const auto got = next_row(*table_);
     if (!got) return got.error();
     if (!*got) {
-      report(*table_);
       table_.reset();
       continue;
     }
@@ -115,8 +107,6 @@ Status Replay::push_head(std::size_t index) {
   if (!got) return got.error();
   if (*got)
     heads_.emplace(series_[index]->at().value_or(WallMillis{0}).value(), index);
-  else
-    report(*series_[index]);
   return Ok{};
 }
 

@@ -51,7 +51,6 @@ class Replay : public EventSource {
   Result<bool> next_row(Recording& recording);
   Status push_head(std::size_t series);
   Status skip(const Error& error);  // or gives the error back
-  static void report(const Recording& recording);
   bool is_ours(std::string_view device) const;
   void set_due(const Recording& row);
 

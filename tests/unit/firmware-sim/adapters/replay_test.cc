@@ -44,14 +44,14 @@ class ReplayTest : public ::testing::Test {
 
 TEST_F(ReplayTest, RowsOfSeveralFilesInTheirOrder) {
   ReplayConfig config;
-  config.inputs = {file("a.tsv.gz", "name\tvalue\nx\t1\ny\t\"2\"\n"), file("b.tsv", "value\tname\n3\tx\n")};
+  config.inputs = {file("a.tsv.gz", "name\tvalue\nx\t1\ny\t2\n"), file("b.tsv", "value\tname\n3\tx\n")};
   config.device_column = "name";
   config.fields = {{"value", "value", true}, {"who", "name", false}};
   config.notice = {"who"};
   auto replay = Replay::open(config);
   ASSERT_TRUE(replay) << replay.error().what;
   EXPECT_EQ((*replay)->front().notice, R"("who":"x")");
-  EXPECT_EQ(all(**replay), (std::vector<std::string>{R"(x "value":1,"who":"x")", R"(y "value":"\"2\"","who":"y")",
+  EXPECT_EQ(all(**replay), (std::vector<std::string>{R"(x "value":1,"who":"x")", R"(y "value":2,"who":"y")",
                                                      R"(x "value":3,"who":"x")"}));
 }
 
@@ -71,7 +71,7 @@ TEST_F(ReplayTest, QuotedCells) {
   EXPECT_NE(broken.error().what.find("b.csv:2: a quote"), std::string::npos) << broken.error().what;
 }
 
-TEST_F(ReplayTest, NumbersAreJsonNumbersAndOtherCellsText) {
+TEST_F(ReplayTest, NumbersAreJsonNumbersAndBlankCellsNull) {
   ReplayConfig config;
   config.header = false;
   config.columns = {"v"};

@@ -160,6 +160,8 @@ TEST_F(SavedRecording, RefusalsSayWhatToDo) {
             ":2: column \"room\": no device is named; bad_rows = \"skip\" leaves such rows out");
   EXPECT_EQ(after(head + "2026-12-18T03:00:00Z,Hall\n"),
             ":2: 2 cells, expected 4; bad_rows = \"skip\" leaves such rows out");
+  EXPECT_EQ(after(head + "2026-12-18T03:00:00Z,Hall,about 21.5,\n"),
+            ":2: column \"temperature\": \"about 21.5\" is not a number; bad_rows = \"skip\" leaves such rows out");
   EXPECT_EQ(after(head), ": no rows to replay");
   EXPECT_EQ(after(""), ": no header: the file is empty");
 }
@@ -180,6 +182,13 @@ TEST_F(SavedRecording, ALaterRowDecidesForAllBeforeIt) {
   EXPECT_EQ(replay(head + "03/04/2026;Hall;1.234;\n18/04/2026;Hall;21,5;\n"),
             "Hall \"t\":\"2026-04-03\",\"temperature\":1234,\"note\":\"\"\n"
             "Hall \"t\":\"2026-04-18\",\"temperature\":21.5,\"note\":\"\"\n");
+}
+
+TEST_F(SavedRecording, ComposedAndDecomposedAccentsNameOneDevice) {
+  const std::string event = "B\u00fcro \"room\":\"B\u00fcro\"\n";
+  EXPECT_EQ(replay("time,room\n2026-12-18T03:00:00Z,B\u00fcro\n2026-12-18T03:01:00Z,Bu\u0308ro\n",
+                   [](ReplayConfig& config) { config.fields = {{"room", "room", false}}; }),
+            event + event);
 }
 
 TEST_F(SavedRecording, BadRowsMayBeSkipped) {
