@@ -108,6 +108,7 @@ class AgentProcess {
     io::MqttOptions uplink;
     uplink.user = config_.uplink_user;
     uplink.password = config_.uplink_password;
+    uplink.keep_alive = config_.uplink_keep_alive;
     uplink.tls = config_.uplink_tls;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });

@@ -164,6 +164,10 @@ Status apply_size_limits(AgentConfig& config) {
   const std::int64_t message = config.message_bytes_max.value();
   config.core.log_bytes_max = config.log_bytes_max.value();
   raise_log_bound(config.core.log_bytes_max);
+  // A ping cannot overtake a batch, and Paho ends a connection whose ping is late.
+  constexpr std::int64_t link_bytes_per_second = 62'500;
+  if (config.uplink_keep_alive < seconds(1))
+    config.uplink_keep_alive = std::max(io::MqttOptions{}.keep_alive, seconds(message / link_bytes_per_second));
   // Inputs stop an eighth below the log's bound, and what is under way then must still fit.
   constexpr std::int64_t messages_per_log_min = 32;
   if (config.core.log_bytes_max < messages_per_log_min * message)
@@ -261,6 +265,11 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
   settings.add("uplink.port", config.uplink_port, "its port", "MQTT's own").range = {1, 65535};
   settings.add("uplink.servers", config.uplink_servers, "several servers, as HOST or HOST:PORT, instead of uplink.host",
                "the agent uses one, and takes the next when that one fails");
+  settings
+      .add("uplink.keep_alive", config.uplink_keep_alive,
+           "MQTT keep-alive; a batch must cross the link within this time",
+           "0s: 20s, or what message_bytes_max takes at 500 kbit/s if that is longer")
+      .range = {0, seconds(65'535).value()};
   settings.add("uplink.user", config.uplink_user, "user name there",
                "empty: the agent's id, as the ACL patterns want it");
   settings.add("uplink.password", config.uplink_password, "password there", "empty: none");

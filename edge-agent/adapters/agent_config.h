@@ -33,6 +33,7 @@ struct AgentConfig {
   std::string id, site, data = "edgelog-agent-data", admin = "127.0.0.1:0";
   std::string uplink_host = "127.0.0.1", uplink_user, uplink_password, uplink_password_file;
   std::int64_t uplink_port = 1883;
+  Duration uplink_keep_alive{0};
   io::TlsOptions uplink_tls;
   std::vector<std::string> uplink_servers;
   std::vector<ServerName> servers;  // of uplink_servers or uplink_host

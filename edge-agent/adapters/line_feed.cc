@@ -26,6 +26,9 @@ void LineFeed::advise(const JsonDocument& document) const {
     }
   if (!document.text.starts_with('{'))
     LOG(warning, "{}:{}: expected JSON objects, one after another or in an array", input, document.line);
+  else if (intake_.refusal().starts_with("no valid stream"))
+    LOG(warning, "{}:{}: a stream is named like a Kafka topic: a-z A-Z 0-9 . _ -, not beginning with edgelog. or __",
+        input, document.line);
   else if (intake_.refusal() == "no device name" && intake_.mapping().name.ends_with("json"))
     LOG(warning, "{}:{}: each object needs \"stream\" and \"device\"; if a list in it holds the events, use `jq .NAME`",
         input, document.line);

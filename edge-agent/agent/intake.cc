@@ -208,7 +208,9 @@ Outcome Intake::take_events(Translated& message) {
     case Outcome::repeat: tally_.repeated += message.count; break;
     case Outcome::dropped: tally_.dropped += message.count; break;
     case Outcome::refused: message.refuse(offer_refusal_); return take_refused(message);
-    case Outcome::out_of_order: ++tally_.refused; break;  // no dead letter: the device's ring still has it
+    case Outcome::out_of_order:  // no dead letter: the device's ring still has it
+      ++tally_.refused;
+      break;
     case Outcome::blocked:
     case Outcome::later: break;
   }

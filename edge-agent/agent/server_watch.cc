@@ -15,6 +15,8 @@ constexpr std::size_t small_publish_bytes = 8 << 10;  // crosses a link of 16 kb
 constexpr Duration answer_patience = seconds(8);      // covers a leader election and one resend
 // A gateway sends the topic list every 10 s, also while a large batch is on its way up.
 constexpr Duration one_list_patience = seconds(12), lists_patience = seconds(30);
+// Paho reads nothing while a publish overflows the socket's buffer, so silence during its transfer means nothing.
+constexpr std::size_t deafening_publish_bytes = 768 << 10, slow_link_bytes_per_second = 16'000;
 constexpr std::size_t patience_doublings_max = 4;
 
 }  // namespace
@@ -23,11 +25,14 @@ void ServerWatch::connected(Instant now) {
   publishes_.clear();
   requests_.clear();
   listed_at_.reset();
+  deaf_until_ = {};
   connected_at_ = heard_at_ = now;
 }
 
 void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
   publishes_[ticket] = {now, bytes, topic};
+  if (bytes > deafening_publish_bytes)
+    deaf_until_ = now + seconds(static_cast<std::int64_t>(bytes / slow_link_bytes_per_second));
   if (!topic.empty()) requests_.try_emplace(topic);
 }
 
@@ -35,6 +40,7 @@ void ServerWatch::taken(Instant now, std::uint64_t ticket) {
   heard_at_ = now;
   const auto publish = publishes_.extract(ticket);
   if (!publish) return;
+  if (publish.mapped().bytes > deafening_publish_bytes) deaf_until_ = now;
   const auto request = requests_.find(publish.mapped().topic);
   if (request != requests_.end()) request->second.taken_at = std::min(request->second.taken_at, now);
 }
@@ -62,7 +68,9 @@ void ServerWatch::resolve() {
 }
 
 std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t patience) const {
-  const auto late = [&](Instant since, Duration limit) { return now >= since + Duration{limit.value() * patience}; };
+  const auto late = [&](Instant since, Duration limit) {
+    return now >= std::max(since, deaf_until_) + Duration{limit.value() * patience};
+  };
   if (!publishes_.empty()) {
     const Publish& oldest = publishes_.begin()->second;
     if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? puback_patience : one_list_patience))

@@ -48,6 +48,7 @@ class ServerWatch {
   std::map<std::uint64_t, Publish> publishes_;  // without PUBACK, by ticket
   std::map<std::string, Request> requests_;     // the oldest without an answer, by topic
   Instant connected_at_{}, heard_at_{};
+  Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier
   std::optional<Instant> listed_at_;
   std::optional<Stall> unresolved_;
   std::size_t moves_ = 0;  // since it was last resolved

@@ -27,8 +27,10 @@ std::size_t place_of(const std::vector<std::string>& columns, const std::string&
 std::string composed(std::string_view name) {
   if (std::none_of(name.begin(), name.end(), [](char c) { return (c & '\x80') != 0; })) return std::string(name);
   utf8proc_uint8_t* normal = nullptr;
-  const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(name.data()), std::ssize(name), &normal, UTF8PROC_COMPOSE);
-  std::string result(size < 0 ? name : std::string_view(reinterpret_cast<const char*>(normal), static_cast<std::size_t>(size)));
+  const auto size =
+      utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(name.data()), std::ssize(name), &normal, UTF8PROC_COMPOSE);
+  std::string result(
+      size < 0 ? name : std::string_view(reinterpret_cast<const char*>(normal), static_cast<std::size_t>(size)));
   std::free(normal);
   return result;
 }

@@ -105,8 +105,7 @@ Result<Recording*> Replay::next_table_row() {
 Status Replay::push_head(std::size_t index) {
   const auto got = next_row(*series_[index]);
   if (!got) return got.error();
-  if (*got)
-    heads_.emplace(series_[index]->at().value_or(WallMillis{0}).value(), index);
+  if (*got) heads_.emplace(series_[index]->at().value_or(WallMillis{0}).value(), index);
   return Ok{};
 }
 

@@ -55,7 +55,7 @@ class Site:
 
     def megabytes(self, field):
         status = Path(f'/proc/{self.agent.pid}/status').read_text()
-        return round(int(re.search(rf'{field}:\s+(\d+)', status)[1]) * 1024 / 1e6, 1)
+        return round(int(re.search(rf'{field}:\s+(\d+)', status)[1]) / 1024, 1)
 
     def processor_seconds(self):
         return sum(int(path.read_text().split()[0]) for path in Path(f'/proc/{self.agent.pid}/task').glob('*/schedstat')) / 1e9

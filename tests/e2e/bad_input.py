@@ -52,7 +52,7 @@ TIMES = {
 }
 LINES = {
     'cut off': b'{"stream": "doors", "device": "x", "a":',
-    'no object': b'[]',
+    'no object': b'[1]',
     'invalid UTF-8': b'{"stream": "doors", "device": "x", "a": "\xff"}',
     'no stream': b'{"device": "x"}',
     'stream of gaps': b'{"stream": "edgelog.gaps", "device": "x"}',

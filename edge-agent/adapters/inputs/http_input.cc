@@ -48,6 +48,7 @@ http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_
   answer.body = fmt::format(R"({{"stored":{},"repeated":{},"refused":{})", tally.stored, tally.repeated, tally.refused);
   if (tally.ignored > 0) answer.body += fmt::format(",\"ignored\":{}", tally.ignored);
   if (files_skipped > 0) answer.body += fmt::format(",\"files_skipped\":{}", files_skipped);
+  if (tally.refused > 0 && refusal.empty()) refusal = "not the next number of this device";
   if (!refusal.empty()) append_json_string(answer.body += ",\"error\":", refusal);
   answer.body += "}\n";
   const bool too_large = refusal.starts_with(reason_too_large) || refusal.starts_with("larger than");

@@ -32,6 +32,15 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
   EXPECT_NE(complaint("log_bytes_max = 1024\n").find("log_bytes_max"), std::string::npos);
 }
 
+TEST(AgentConfig, TheKeepAliveCoversTheTransferOfTheLargestMessage) {
+  for (const auto& [text, expected] :
+       {std::pair{"", 20}, {"message_bytes_max = '12MiB'", 201}, {"uplink.keep_alive = '10m'", 600}}) {
+    AgentConfig config;
+    EXPECT_EQ(read(text, config), "");
+    EXPECT_EQ(config.uplink_keep_alive, seconds(expected)) << text;
+  }
+}
+
 TEST(AgentConfig, AFullStreamBlocksUnlessItIsToldToDrop) {
   const std::string proxy = "[[input]]\nkind = 'mqtt-proxy'\nlisten = '127.0.0.1:1'\nserver = '127.0.0.1:2'\n";
   const std::pair<std::string, WhenFull> usual[] = {

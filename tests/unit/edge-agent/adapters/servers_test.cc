@@ -46,6 +46,15 @@ TEST_F(ServerWatchTest, LeavesAServerThatHangsIfThereIsAnother) {
   EXPECT_TRUE(watch.gives_up(at(6), 3));
 }
 
+TEST_F(ServerWatchTest, TimeoutsStartAfterThePicturesTransfer) {
+  connect_and_send(0, 8 << 20);
+  EXPECT_FALSE(watch.gives_up(at(300), 3));
+  EXPECT_TRUE(watch.stall(at(600)));
+  watch.taken(at(300), 1);
+  EXPECT_FALSE(watch.stall(at(307)));
+  EXPECT_TRUE(watch.stall(at(308)));
+}
+
 TEST_F(ServerWatchTest, ALargeBatchOnASlowLinkIsNoStall) {
   connect_and_send(0, 200'000);
   for (int second = 10; second <= 100; second += 10) {
