@@ -142,6 +142,7 @@ class AgentProcess {
       options.server.port = input.port;
       options.server.user = input.user;
       options.server.password = input.password;
+      options.server.tls = input.server_tls;
       options.server.client_id = config_.id + "-" + input.name;
       topic_probes_.push_back(std::make_unique<TopicProbe>(loop_, options.server, intake));
       mqtt = mqtt_inputs_.emplace_back(std::make_unique<MqttInput>(loop_, options, session_notes_, intake, *driver_))
@@ -163,10 +164,14 @@ class AgentProcess {
     MqttProxyOptions options;
     options.host = input.listen.host;
     options.port = input.listen.port;
+    options.tls = input.listen_tls;
+    options.check_access = input.check_access;
+    options.store.bridged_path = config_.data + "/bridged-" + input.name + ".txt";
     options.server.host = input.host;
     options.server.port = input.port;
     options.server.user = input.user;
     options.server.password = input.password;
+    options.server.tls = input.server_tls;
     options.server.client_id = config_.id + "-" + input.name;
     const std::uint64_t files = io::raise_open_files_limit();
     options.connections_max =

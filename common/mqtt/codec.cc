@@ -9,7 +9,7 @@ namespace edgelog::mqtt {
 
 namespace {
 
-constexpr std::uint8_t user_property = 0x26;
+constexpr std::uint8_t user_property = 0x26, subscription_id = 0x0b;
 
 std::size_t encode_varint(std::size_t value, std::array<std::byte, 4>& out) {
   ASSERT(value <= 268'435'455);
@@ -47,6 +47,24 @@ void add_user_property(Properties& properties, std::string_view name, std::strin
   Writer writer(properties.others, Version::v5);
   writer.text(name);
   writer.text(value);
+}
+
+void add_subscription_id(Properties& properties, std::uint32_t id) {
+  properties.others.push_back(std::byte{subscription_id});
+  insert_varint(properties.others, properties.others.size(), id);
+}
+
+std::uint32_t only_subscription_id(const Properties& properties) {
+  std::uint32_t id = 0;
+  for (Reader reader(properties.others, Version::v5); !reader.rest_.empty();) {
+    const std::uint32_t property = reader.varint();
+    if (property == subscription_id && id != 0) return 0;
+    if (property == subscription_id)
+      id = reader.varint();
+    else if (!reader.skip_value(property))
+      break;
+  }
+  return id;
 }
 
 void finish_packet(Buffer& packet, std::size_t start, Type type, std::uint8_t flags, std::size_t more) {
@@ -92,22 +110,16 @@ std::uint32_t Reader::varint() {
 bool Reader::skip_value(std::uint32_t property) {
   switch (property) {
     case 0x01:  // payload format
-    case 0x17:  // request problem information
     case 0x19:  // request response information
-    case 0x24:  // maximum QoS
     case 0x25:  // retain available
     case 0x28:  // wildcard subscriptions available
-    case 0x29:  // subscription identifiers available
     case 0x2a:  // shared subscriptions available
       take(1);
       return true;
     case 0x02:  // message expiry
-    case 0x18:  // will delay
       take(4);
       return true;
-    case 0x0b:  // subscription identifier
-      varint();
-      return true;
+    case subscription_id: varint(); return true;
     case user_property: blob(); [[fallthrough]];
     case 0x03:  // content type
     case 0x08:  // response topic

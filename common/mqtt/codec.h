@@ -39,6 +39,7 @@ class Reader {
   void blob(Bytes& value) { value = blob(); }
   void rest(Bytes& value) { value = take(rest_.size()); }
   void properties(Properties& value);  // none before MQTT 5
+  friend std::uint32_t only_subscription_id(const Properties&);
   friend std::vector<std::pair<std::string_view, std::string_view>> user_properties(const Properties&, std::size_t);
 
  private:
@@ -91,13 +92,13 @@ bool decode(const Frame& frame, Version version, P& packet) {
   return reader.complete();
 }
 
-// Appends the whole packet.
+// Appends the packet. `more` bytes of its payload follow later.
 template <class P>
-void encode(const P& packet, Version version, Buffer& out) {
+void encode(const P& packet, Version version, Buffer& out, std::size_t more = 0) {
   const std::size_t start = out.size();
   Writer writer(out, version);
   P::describe(writer, packet);
-  finish_packet(out, start, P::type, packet.flags());
+  finish_packet(out, start, P::type, packet.flags(), more);
 }
 
 }  // namespace edgelog::mqtt

@@ -18,6 +18,20 @@ enum class Qos : std::uint8_t { at_most_once, at_least_once, exactly_once };
 // From here on a reason code of MQTT 5, or a return code in a SUBACK, means that the request failed.
 inline constexpr std::uint8_t reason_failed = 0x80;
 
+namespace reason {  // MQTT 5, 2.4
+inline constexpr std::uint8_t disconnect_with_will = 0x04, protocol_error = 0x82, implementation_specific = 0x83,
+                              unsupported_version = 0x84, bad_client_id = 0x85, server_unavailable = 0x88,
+                              server_busy = 0x89, server_shutting_down = 0x8b, session_taken_over = 0x8e,
+                              packet_too_large = 0x95, quota_exceeded = 0x97;
+}  // namespace reason
+
+inline constexpr std::uint32_t never_expires = 0xffff'ffff;  // as a session's expiry
+
+// Of a packet that begins with one; 0 if it is too short.
+inline std::uint16_t packet_id(const Frame& frame) {
+  return frame.body.size() < 2 ? std::uint16_t{0} : load_big<std::uint16_t>(frame.body.data());
+}
+
 // For packets whose flags are always the same.
 template <Type packet_type, std::uint8_t fixed_flags = 0>
 struct Fixed {
@@ -46,6 +60,8 @@ struct Connect : Fixed<Type::connect> {
   std::optional<Bytes> password;
 
   Version version() const { return (level & 0x7f) >= 5 ? Version::v5 : Version::v311; }
+  bool is_version_31() const { return (level & 0x7f) == 3; }
+  bool is_bridge() const { return level > 0x7f; }
 
   template <class V, class P>
   static void describe(V& v, P& p) {
@@ -71,11 +87,12 @@ struct Connect : Fixed<Type::connect> {
     if (p.password) v.blob(*p.password);
   }
 
- private:
   bool known_protocol() const {
     const unsigned number = level & 0x7f;
     return protocol == "MQTT" ? number == 4 || number == 5 : protocol == "MQIsdp" && number == 3;
   }
+
+ private:
   std::uint8_t connect_flags() const {
     unsigned flags = (clean_start ? 0x02 : 0) | (user ? 0x80 : 0) | (password ? 0x40 : 0);
     if (will) flags |= 0x04 | static_cast<unsigned>(will->qos) << 3 | (will->retain ? 0x20 : 0);
@@ -91,7 +108,8 @@ struct Connect : Fixed<Type::connect> {
     if (has_will) will.emplace(Will{{}, {}, static_cast<Qos>(will_qos), (flags & 0x20) != 0, {}});
     if ((flags & 0x80) != 0) user.emplace();
     if ((flags & 0x40) != 0) password.emplace();
-    return (flags & 0x01) == 0 && will_qos < 3 && (has_will || (flags & 0x38) == 0);
+    const unsigned unused = has_will ? 0x01 : 0x39;  // MQTT 3.1 does not require them to be 0
+    return will_qos < 3 && (is_version_31() || (flags & unused) == 0);
   }
 };
 
@@ -127,7 +145,7 @@ struct Publish {
     duplicate = (flags & 8) != 0;
     retain = (flags & 1) != 0;
     qos = static_cast<Qos>(flags >> 1 & 3);
-    return (flags >> 1 & 3) < 3 && !(duplicate && qos == Qos::at_most_once);
+    return (flags >> 1 & 3) < 3;  // DUP with QoS 0 is forbidden, but some servers accept it
   }
   std::uint8_t flags() const {
     return static_cast<std::uint8_t>((duplicate ? 8 : 0) | static_cast<unsigned>(qos) << 1 | (retain ? 1 : 0));
@@ -232,6 +250,19 @@ struct Unsubscribe : Fixed<Type::unsubscribe, 2> {
       ASSERT(!p.filters.empty());
       for (std::string_view filter : p.filters) v.text(filter);
     }
+  }
+};
+
+struct Unsuback : Fixed<Type::unsuback> {
+  std::uint16_t id = 0;
+  Properties properties;
+  Bytes reasons;  // MQTT 5 only
+
+  template <class V, class P>
+  static void describe(V& v, P& p) {
+    v.number(p.id);
+    v.properties(p.properties);
+    if (v.version() == Version::v5) v.rest(p.reasons);
   }
 };
 

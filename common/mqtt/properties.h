@@ -12,7 +12,8 @@
 namespace edgelog::mqtt {
 
 struct Properties {
-  std::optional<std::uint32_t> session_expiry_s, maximum_packet_size;
+  std::optional<std::uint32_t> session_expiry_s, maximum_packet_size, will_delay_s;
+  std::optional<std::uint8_t> request_problem_information, maximum_qos, subscription_ids_available;
   std::optional<std::uint16_t> receive_maximum, topic_alias_maximum, topic_alias, server_keep_alive_s;
   std::optional<std::string_view> assigned_client_id, reason;
   Buffer others;  // encoded, without the length before them
@@ -26,13 +27,20 @@ struct Properties {
     field(0x11, p.session_expiry_s);
     field(0x12, p.assigned_client_id);
     field(0x13, p.server_keep_alive_s);
+    field(0x17, p.request_problem_information);
+    field(0x18, p.will_delay_s);
     field(0x1f, p.reason);
     field(0x21, p.receive_maximum);
     field(0x22, p.topic_alias_maximum);
     field(0x23, p.topic_alias);
+    field(0x24, p.maximum_qos);
     field(0x27, p.maximum_packet_size);
+    field(0x29, p.subscription_ids_available);
   }
 };
+
+void add_subscription_id(Properties& properties, std::uint32_t id);
+std::uint32_t only_subscription_id(const Properties& properties);  // 0: there are none, or several
 
 // Adds a user property to `properties.others`. Both texts have 65,535 bytes at most.
 void add_user_property(Properties& properties, std::string_view name, std::string_view value);

@@ -114,6 +114,7 @@ void ByteLink::State::flush() {
   while (sent < out.size()) {
     const Bytes rest = Bytes(out).subspan(sent);
     const Moved moved = stream->write({&rest, 1});
+    if (moved.went == Went::ended && options.reads_to_end) break;
     if (moved.went == Went::ended) return fail("connection broken");
     sent += moved.bytes;
     if (moved.went != Went::would_block) continue;
@@ -185,6 +186,8 @@ void ByteLink::send(Bytes bytes) {
 std::size_t ByteLink::unsent() const { return state_->out.size() - state_->sent; }
 
 void ByteLink::flush() { state_->flush(); }
+
+bool ByteLink::paused() const { return state_->paused; }
 
 void ByteLink::pause() { state_->paused = true; }
 

@@ -27,6 +27,7 @@ struct ByteLinkHandlers {
 struct ByteLinkOptions {
   std::size_t unused_bytes_max = 1 << 20;  // received and not used: more is not read
   std::shared_ptr<TlsContext> tls = {};    // for dial(); null: plain TCP
+  bool reads_to_end = false;               // after a failed write, the peer's last bytes are still offered
 };
 
 class ByteLink {
@@ -48,6 +49,7 @@ class ByteLink {
 
   // While paused nothing is read, so that TCP slows the other side down.
   void pause();
+  bool paused() const;
   void read_on();  // also offers again what was not used
 
  private:

@@ -23,11 +23,13 @@ void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done don
   cancel();
   done_ = std::move(done);
   wants_tls_ = tls.on;
+  reached_ = false;
   alarm_.wake_at(boottime_now() + probe_timeout);
   dialer_.emplace(loop_, DialOptions{.tls = std::make_shared<TlsContext>(tls, TlsSide::client)});
   attempt_ = dialer_->dial(address, [this](Result<std::unique_ptr<Stream>> opened) {
     if (!opened) return finish(with_remedy(opened.error().what));
     stream_ = std::move(*opened);
+    reached_ = true;
     shake_hands();
   });
 }

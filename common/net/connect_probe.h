@@ -20,6 +20,7 @@ class ConnectProbe {
   // Calls `done` once, later; `why` is empty if nothing is wrong. Cancels a running probe.
   void start(const Address& address, const TlsOptions& tls, Done done);
   void cancel();
+  bool reached() const { return reached_; }  // the last probe got a TCP connection
 
  private:
   bool has_tls() const { return stream_ && stream_->encrypted(); }
@@ -32,7 +33,7 @@ class ConnectProbe {
   std::shared_ptr<Dialer::Attempt> attempt_;
   std::unique_ptr<Stream> stream_;
   Done done_;
-  bool wants_tls_ = false;
+  bool wants_tls_ = false, reached_ = false;
 };
 
 }  // namespace edgelog::io

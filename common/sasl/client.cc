@@ -23,15 +23,6 @@ using Octets = std::vector<unsigned char>;
 const unsigned char* octets_of(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 std::string to_base64(const Octets& octets) { return text::base64(std::as_bytes(std::span(octets))); }
 
-// Empty unless `encoded` is valid.
-Octets from_base64(std::string_view encoded) {
-  Octets out(encoded.size());
-  const int size = EVP_DecodeBlock(out.data(), octets_of(encoded), static_cast<int>(encoded.size()));
-  const auto padding = static_cast<int>(std::count(encoded.begin(), encoded.end(), '='));
-  out.resize(static_cast<std::size_t>(std::max(0, size - padding)));
-  return to_base64(out) == encoded ? out : Octets{};
-}
-
 Octets hmac(const EVP_MD* hash, const Octets& key, std::string_view data) {
   Octets out(key.size());  // all keys of SCRAM have the hash's size
   ASSERT(HMAC(hash, key.data(), static_cast<int>(key.size()), octets_of(data), data.size(), out.data(), nullptr) !=
@@ -82,7 +73,7 @@ Result<std::string> Client::answer(std::string_view challenge) {
 Result<std::string> Client::prove(std::string_view challenge) {
   std::string_view rest = challenge.substr(0, challenge_bytes_max);
   const std::string_view nonce = take_attribute(rest, "r=");
-  const Octets salt = from_base64(take_attribute(rest, "s="));
+  const std::string salt = text::from_base64(take_attribute(rest, "s=")).value_or("");
   const std::string_view count = take_attribute(rest, "i=");
   int iterations = 0;
   const char* const count_end = count.data() + count.size();
@@ -96,7 +87,7 @@ Result<std::string> Client::prove(std::string_view challenge) {
   const EVP_MD* const hash = credentials_.mechanism == "SCRAM-SHA-256" ? EVP_sha256() : EVP_sha512();
   const std::string& password = credentials_.password;
   Octets salted(static_cast<std::size_t>(EVP_MD_get_size(hash))), stored_key(salted.size());
-  ASSERT(PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), salt.data(),
+  ASSERT(PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), octets_of(salt),
                            static_cast<int>(salt.size()), iterations, hash, static_cast<int>(salted.size()),
                            salted.data()) == 1);
   const Octets client_key = hmac(hash, salted, "Client Key");

@@ -32,6 +32,10 @@ port = 1883
 # filters = ["events/#"]     # default: what the mapping's patterns need
 # listen = "0.0.0.0:1883"    # mqtt-proxy: where devices connect instead of to the site's MQTT server
 # server = "127.0.0.1:1884"  # mqtt-proxy: that server, to which every packet passes; instead of host and port
+# check_access = true        # mqtt-proxy: store only what the server accepts; events then pass with QoS 1 at least
+# ca_file = "site-ca.pem"    # TLS to the site's MQTT server; tls = true trusts the system's CAs instead
+# certificate_file = "agent.pem"     # with key_file. mqtt: for that server; mqtt-proxy: devices connect with TLS
+# client_ca_file = "devices-ca.pem"  # mqtt-proxy: devices need a certificate that this CA signed
 # session_expiry = "1d"      # how long the server keeps messages for an agent that is away
 # path = "/run/edgelog/agent.sock"   # of a socket
 # time_zone = "Europe/Amsterdam"     # of devices that send local times (Tasmota); "localtime": this machine's
@@ -67,12 +71,31 @@ config::Endpoint read_endpoint(const Table& table, std::string_view key) {
   return {};
 }
 
+// A proxy shows its certificate to devices, a subscriber to the server.
+void read_mqtt_tls(const Table& table, InputConfig& input) {
+  const bool proxy = input.kind == "mqtt-proxy";
+  io::TlsOptions &server = input.server_tls, &listen = input.listen_tls, &own = proxy ? listen : server;
+  if (proxy) listen.ca_file = table.text("client_ca_file", "");
+  if (table.has("certificate_file") || table.has("key_file") || !listen.ca_file.empty()) {
+    own.on = true;
+    own.certificate_file = table.required_text("certificate_file");
+    own.key_file = table.required_text("key_file");
+  }
+  server.ca_file = table.text("ca_file", "");
+  server.on = table.boolean("tls", false) || server.on || !server.ca_file.empty();
+  std::string trouble = io::check_tls_files(listen, io::TlsSide::server);
+  if (trouble.starts_with("ca_file")) trouble = fmt::format("client_{}", trouble);
+  if (trouble.empty()) trouble = io::check_tls_files(server);
+  if (!trouble.empty()) table.refuse(trouble.substr(0, trouble.find(' ')), fmt::format("a usable file: {}", trouble));
+}
+
 // Devices connect to the agent, and the agent to the site's server for each of them.
 void read_proxy(const Table& table, InputConfig& input) {
   for (const char* key : {"host", "port"})
     if (table.has(key)) table.refuse(key, "\"server\" instead, for kind \"mqtt-proxy\"");
   if (table.has("filters"))
     table.refuse("filters", "no filters for kind \"mqtt-proxy\": the mapping says what is an event");
+  input.check_access = table.boolean("check_access", true);
   input.listen = read_endpoint(table, "listen");
   const config::Endpoint server = read_endpoint(table, "server");
   input.host = server.host;
@@ -95,7 +118,8 @@ void read_input(const Table& table, AgentConfig& config) {
   else
     table.refuse("mapping", fmt::format("a mapping: {}", found.error().what));
   input.host = table.text("host", "127.0.0.1");
-  input.port = static_cast<std::uint16_t>(table.integer("port", 1883, {1, 65535}));
+  if (input.kind.starts_with("mqtt")) read_mqtt_tls(table, input);
+  input.port = static_cast<std::uint16_t>(table.integer("port", input.server_tls.on ? 8883 : 1883, {1, 65535}));
   input.user = table.text("user", "");
   input.password = table.text("password", "");
   if (const std::string file = table.text("password_file", ""); !file.empty()) {

@@ -23,6 +23,8 @@ struct InputConfig {
   HttpInputOptions http;
   std::string host, user, password;  // of the site's MQTT server
   std::uint16_t port = 0;
+  io::TlsOptions server_tls = {}, listen_tls = {};
+  bool check_access = true;      // of a proxy
   config::Endpoint listen = {};  // of a proxy
   std::vector<std::string> filters;
   std::string path;                           // of a socket

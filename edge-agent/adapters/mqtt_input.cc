@@ -83,11 +83,11 @@ void MqttInput::received() {
 }
 
 // What cannot be taken now stays in the connection, and behind that at the server.
-bool MqttInput::message(const mqtt::Publish& packet, std::size_t /*payload_bytes*/) {
+bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (stopping_) return false;
   if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
   if (is_test(packet.topic)) return test_message_came(packet.topic, packet.payload), true;
-  if (intake_.deliver(packet.topic, packet.payload, packet.retain) == Outcome::blocked) return false;
+  if (intake_.deliver(packet.topic, packet.payload, packet.retain, payload_bytes) == Outcome::blocked) return false;
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
 }

@@ -1,37 +1,38 @@
 #pragma once
-// An input that devices connect to: an MQTT port in front of the site's MQTT server. Every packet passes, so that
-// subscriptions, retained messages, wills and access lists stay the server's; the acknowledgement of an event waits
-// until the event is durable in the agent's log. docs/inputs.md says what that guarantees. Loop thread.
+// An input that devices connect to: an MQTT port in front of the site's MQTT server. Subscriptions, retained messages
+// and access lists stay the server's; the acknowledgement of an event waits until the event is durable in the agent's
+// log. docs/inputs.md says what that guarantees. Loop thread.
+//
+// Handlers only tell a session what happened, and mark it. work() then writes, stores and closes, once per turn.
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "common/base/metrics.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "common/net/connect_probe.h"
 #include "common/net/listener.h"
-#include "edge-agent/agent/intake.h"
-#include "edge-agent/proxy/proxy_session.h"
+#include "edge-agent/adapters/proxy_store.h"
 
 namespace edgelog::agent {
 
 struct MqttProxyOptions {
   std::string host = "127.0.0.1";  // where it listens
   std::uint16_t port = 1883;       // 0: any, see port()
+  io::TlsOptions tls;              // of that port
   io::MqttOptions server;          // the site's; user and password are for the confirmations of devices with a ring
+  bool check_access = true;        // false: protocol version and QoS pass unchanged
   std::size_t connections_max = 10'000;
-  std::size_t memory_bytes_max = 64 << 20;  // of packets that wait for the server or the log, of all devices
-  std::size_t device_bytes_max = 1 << 20;   // of one: then no more is read from it
+  ProxyStoreOptions store;
 };
 
 struct MqttProxyCounts {
   Gauge connections, waiting_bytes;
   Counter refused;  // connections above the limit
   Counter faults;   // connections that were ended for what the device sent, or for not sending it
+  Counter denied;   // events that the server refused
 };
 
 class MqttProxy : public Inlet {
@@ -51,56 +52,48 @@ class MqttProxy : public Inlet {
   const MqttProxyCounts& counts() const { return counts_; }
 
  private:
-  struct Client;
   struct Connection;
-  using ClientRef = std::shared_ptr<Client>;
 
   void accept(std::unique_ptr<io::Stream> stream, const std::string& peer);
-  std::shared_ptr<InFlight> admit(Connection& connection, std::string_view id);
-  void device_sent(Connection& connection, Bytes data);
-  std::size_t server_sent(Connection& connection, Bytes data);
-  void device_closed(Connection& connection);
-  void server_closed(Connection& connection);
-  void find_out_why();
-  void forward(Connection& connection);
-  void leave(Connection& connection);
-  void end(Connection& connection);
-  void fault(Connection& connection, std::string_view what);
-  void count(Connection& connection);
-  void count(Client& client);
-  void look_after_memory(Connection& connection);
-  void read_on();
-  void store_soon(const ClientRef& client);
-  void store();
-  bool store(const ClientRef& client);
-  void forget(const Client& client);
-  void forget_some();
-  void sweep();
-  void say(const std::string& trouble);
+  void connect_in_turn(Connection& c);
+  void dial(Connection& c, bool ask);
+  std::shared_ptr<InFlight> admit(Connection& c, std::string_view id);
+  void server_closed(Connection& c);
+  void mark(std::uint64_t connection);
+  void work_soon();
+  void work();
+  void serve(Connection& c);
+  void regulate(Connection& c);
+  void release_successor(Connection& c);
+  void end(Connection& c);
+  void complain(const std::string& who, std::string_view what);
+  void fault(const Connection& c, std::string_view what);
+  void tend();
+  void probe_server();
+  void say(const std::string& server_trouble);
 
   io::Loop& loop_;
   const MqttProxyOptions options_;
   const std::string name_, address_;
   Intake& intake_;
   Driver& driver_;
+  ProxyStore store_;
+  const std::shared_ptr<io::TlsContext> tls_, server_tls_;
   io::Listener listener_;
-  io::Alarm sweeper_;
+  io::Alarm tender_;
   io::ConnectProbe probe_;
   std::unique_ptr<io::MqttClient> confirmer_;  // where devices have a ring
   std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
-  std::vector<std::unique_ptr<Connection>> ended_;         // they may still be on the stack
-  std::map<std::string, ClientRef, std::less<>> clients_;  // by client id, also of some that are gone
-  std::deque<std::string> gone_;                           // the longest gone first
-  std::deque<ClientRef> to_store_, blocked_;
-  std::deque<std::pair<std::uint64_t, ClientRef>> rounds_;  // who waits for which round
-  std::set<std::uint64_t> paused_;                          // connections that are not read from
-  std::uint64_t last_connection_ = 0, round_ = 0;
-  std::size_t waiting_bytes_ = 0, taken_events_ = 0;  // `taken`: and not durable
-  ProxyOutput out_;                                   // empty between calls
+  std::map<std::string, std::uint64_t> newest_;  // connection, by login
+  std::set<std::uint64_t> marked_, held_;        // `held_`: paused or deferring until the log takes more
+  std::shared_ptr<bool> work_posted_;            // null: it is not
+  std::uint64_t last_connection_ = 0;
+  std::size_t input_bytes_ = 0;  // of all sessions
   MqttProxyCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
-  std::string trouble_;
-  bool stopping_ = false, probing_ = false;
+  std::string trouble_, server_trouble_, tls_trouble_;
+  bool stopping_ = false, probing_ = false, unreachable_ = false, server_spoke_5_ = false;
+  bool warned_of_version_ = false, warned_of_stranger_ = false;
 };
 
 }  // namespace edgelog::agent

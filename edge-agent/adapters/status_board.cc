@@ -126,6 +126,8 @@ void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
                counts.waiting_bytes, labels);
   metrics_.add("edgelog_agent_proxy_refused_total", "Connections refused, since there were too many.", counts.refused,
                labels);
+  metrics_.add("edgelog_agent_proxy_denied_total", "Events that the site's MQTT server refused.", counts.denied,
+               labels);
   metrics_.add("edgelog_agent_proxy_faults_total", "Connections closed for what the device sent.", counts.faults,
                labels);
 }

@@ -203,6 +203,15 @@ bool Agent::is_gathering() const {
   return !state.journal.empty() || state.new_bytes > 0 || state.sources.dirty();
 }
 
+void Agent::set_cannot_wait(bool cannot) { parts_->state.cannot_wait = cannot; }
+
+bool Agent::waits_for_commit() const {
+  constexpr std::size_t gathered_ops_max = 10'000;  // each dropped event adds one
+  const State& state = parts_->state;
+  return (!state.short_of_space && state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max) ||
+         state.journal.gathered_ops() > gathered_ops_max;
+}
+
 bool Agent::all_durable() const { return !parts_->state.journal.under_way() && !is_gathering(); }
 
 bool Agent::all_acknowledged() const {

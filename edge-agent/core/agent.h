@@ -74,6 +74,11 @@ class Agent {
   // Every message is blocked until a commit has finished.
   bool is_busy() const;
 
+  // While set, a message that would be blocked is dropped instead, with a gap. Not while waits_for_commit().
+  void set_cannot_wait(bool cannot);
+  // Too much is not durable yet. A message that is blocked now does not show that the log is full.
+  bool waits_for_commit() const;
+
   // When Tick is due; `never` if nothing is waited for.
   Instant deadline() const;
 

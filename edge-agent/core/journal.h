@@ -24,6 +24,7 @@ class Journal {
   bool is_durable(std::int64_t id) const { return id <= durable_id_; }
 
   bool empty() const { return first_.empty() && ops_.empty() && after_.empty(); }
+  std::size_t gathered_ops() const { return ops_.size(); }
   bool under_way() const { return under_way_id_ != 0; }
 
   // Hands the gathered transaction out, `head` (what was taken) in front. None may be under way.

@@ -56,6 +56,7 @@ struct State {
   bool short_of_space = false;
   std::int64_t log_bytes = 0;       // on disk, as Usage told it last
   std::int64_t log_dropped_in = 0;  // the transaction with what the log's bound dropped last
+  bool cannot_wait = false;         // see Agent::set_cannot_wait()
   bool urgent = false;              // a decision waits for its transaction: no linger
   std::optional<Outcome> group;     // between begin_group() and end_group(): what becomes of its messages
   std::uint32_t awaited = 0;        // messages whose senders wait until they are durable

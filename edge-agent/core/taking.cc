@@ -32,7 +32,8 @@ const char* unfit(const State& state, const Taken& in) {
 // What the fullest of its streams says: take it, wait, or drop it. A ring keeps what is not confirmed: it need not be
 // dropped, nor may it hold up what comes behind it from other devices.
 Outcome room_for(const State& state, const Taken& in) {
-  if (state.short_of_space) return Outcome::blocked;
+  const Outcome given_up = in.kind == SourceKind::ring ? Outcome::later : Outcome::dropped;
+  if (state.short_of_space) return state.cannot_wait ? given_up : Outcome::blocked;
   if (state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max) return Outcome::blocked;
   Outcome worst = Outcome::taken;
   for (const TakenEvent& event : in.events) {
@@ -43,7 +44,7 @@ Outcome room_for(const State& state, const Taken& in) {
     if (!no_room || full == WhenFull::drop_oldest) continue;
     if (in.kind == SourceKind::ring)
       worst = Outcome::later;
-    else if (full == WhenFull::block)
+    else if (full == WhenFull::block && !state.cannot_wait)
       return Outcome::blocked;
     else
       worst = Outcome::dropped;

@@ -15,17 +15,29 @@ std::size_t bytes_of(const InFlight::Event& event) {
   return event.topic.size() + event.payload.size() + event_overhead;
 }
 
+template <class Ack>
+Buffer refusal_of(std::uint16_t id, std::string_view why) {
+  std::string text(why.substr(0, 256));  // may quote the payload, and clients reject control characters and bad UTF-8
+  std::replace_if(text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  Ack packet;
+  packet.id = id;
+  packet.reason = InFlight::refused_by_agent;
+  packet.properties.reason = text;
+  Buffer out;
+  encode(packet, mqtt::Version::v5, out);
+  return out;
+}
+
 }  // namespace
 
-bool InFlight::publish(const mqtt::Publish& packet, std::string_view topic, Buffer& to_client) {
+bool InFlight::publish(const mqtt::Publish& packet, Event event, Buffer& to_client) {
   const bool acknowledged = packet.qos != mqtt::Qos::at_most_once;
-  Mark mark{packet.id, packet.qos, acknowledged ? mqtt::digest_of(topic, packet.payload) : 0};
+  Mark mark{packet.id, packet.qos, acknowledged ? mqtt::digest_of(event.topic, event.payload) : 0};
   if (acknowledged) {
     if (packet.duplicate && sent_again(mark, to_client)) return false;
     forget(packet.id);
   }
-  waiting_.push_back(
-      {std::move(mark), !acknowledged, {std::string(topic), Buffer(packet.payload.begin(), packet.payload.end())}});
+  waiting_.push_back({std::move(mark), packet.id == 0, std::move(event)});
   bytes_ += bytes_of(waiting_.back().event);
   return true;
 }
@@ -66,18 +78,37 @@ void InFlight::forget(std::uint16_t id) {
   });
 }
 
-void InFlight::answered(std::uint16_t id, std::uint8_t reason, Bytes packet, Buffer& to_client) {
-  const auto found = std::find_if(waiting_.begin(), waiting_.end(),
+std::optional<InFlight::Event> InFlight::answered(std::uint16_t id, std::uint8_t reason, Bytes packet,
+                                                  Buffer& to_client) {
+  // From the back: behind a full log, thousands of answered events come first.
+  const auto found = std::find_if(waiting_.rbegin(), waiting_.rend(),
                                   [&](const Waiting& one) { return !one.answered && one.mark.id == id; });
-  if (found == waiting_.end()) return append(to_client, packet);
-  if (reason >= mqtt::reason_failed) {
-    append(to_client, packet);
-    bytes_ -= bytes_of(found->event);
-    waiting_.erase(found);
-    return;
-  }
+  if (found == waiting_.rend()) return std::nullopt;
+  const bool refused = reason >= mqtt::reason_failed;
+  if (found->mark.qos != mqtt::Qos::at_most_once) append(refused ? to_client : found->mark.acknowledgement, packet);
+  if (refused) return remove(std::prev(found.base()));
   found->answered = true;
-  found->mark.acknowledgement.assign(packet.begin(), packet.end());
+  return std::nullopt;
+}
+
+InFlight::Event InFlight::remove(const std::deque<Waiting>::iterator& one) {
+  Event event = std::move(one->event);
+  waiting_.erase(one);
+  bytes_ -= bytes_of(event);
+  return event;
+}
+
+std::optional<InFlight::Event> InFlight::shed(bool any_qos) {
+  const auto found = std::find_if(waiting_.begin(), waiting_.end(), [&](const Waiting& one) {
+    return any_qos || one.mark.qos == mqtt::Qos::at_most_once;
+  });
+  if (found == waiting_.end() || !found->answered) return std::nullopt;
+  return remove(found);
+}
+
+bool InFlight::holds_acknowledgements() const {
+  return std::any_of(waiting_.begin(), waiting_.end(),
+                     [](const Waiting& one) { return one.mark.qos != mqtt::Qos::at_most_once; });
 }
 
 // Many clients send again although they ask for no session. One that has restarted may use the packet id for an equal
@@ -95,11 +126,15 @@ void InFlight::connected(bool session_kept) {
   });
 }
 
-void InFlight::disconnected() {
+void InFlight::drop_unanswered() {
   std::erase_if(waiting_, [this](const Waiting& one) {
     if (!one.answered) bytes_ -= bytes_of(one.event);
     return !one.answered;
   });
+}
+
+void InFlight::disconnected() {
+  drop_unanswered();
   each_mark([this](Mark& one) {
     if (one.client != Client::waits || one.qos == mqtt::Qos::at_most_once) return;
     one.client = Client::gone;
@@ -111,13 +146,17 @@ const InFlight::Event* InFlight::next() const {
   return waiting_.empty() || !waiting_.front().answered ? nullptr : &waiting_.front().event;
 }
 
-void InFlight::taken(std::uint64_t round) {
+bool InFlight::taken(std::uint64_t round, std::string_view refusal) {
   ASSERT(next() != nullptr);
   ASSERT(taken_.empty() || taken_.back().round <= round);
-  Waiting one = std::move(waiting_.front());
-  waiting_.pop_front();
-  bytes_ -= bytes_of(one.event);
-  taken_.push_back({std::move(one.mark), round});
+  taken_.push_back({std::move(waiting_.front().mark), round});
+  remove(waiting_.begin());
+  Mark& mark = taken_.back().mark;
+  if (mark.qos == mqtt::Qos::at_most_once) return false;
+  if (!refusal.empty())
+    mark.acknowledgement = mark.qos == mqtt::Qos::at_least_once ? refusal_of<mqtt::Puback>(mark.id, refusal)
+                                                                : refusal_of<mqtt::Pubrec>(mark.id, refusal);
+  return mark.client == Client::waits;
 }
 
 void InFlight::durable(std::uint64_t round, Buffer& to_client) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,33 +22,41 @@ class InFlight {
  public:
   struct Event {
     std::string topic;
-    Buffer payload;
+    Buffer payload;  // of one that is too large, the beginning
+    std::size_t whole_bytes = 0;
+    bool bridged = false;         // retained, and from a bridge
+    bool maybe_replayed = false;  // which has just connected
   };
+  static constexpr std::uint8_t refused_by_agent = mqtt::reason::implementation_specific;
 
   // The client publishes an event. False: the server and we have it already, so that it is not to be passed on;
-  // an acknowledgement that was due is appended to `to_client`.
-  bool publish(const mqtt::Publish& packet, std::string_view topic, Buffer& to_client);
+  // an acknowledgement that was due is appended to `to_client`. QoS 0 waits for the server too if it has an id.
+  bool publish(const mqtt::Publish& packet, Event event, Buffer& to_client);
   // The client publishes something that is no event: whatever had this packet id before is over.
   void forget(std::uint16_t id);
-  // The server's PUBACK or PUBREC. Passed on at once where it does not answer an event, or refuses it.
-  void answered(std::uint16_t id, std::uint8_t reason, Bytes packet, Buffer& to_client);
+  // The server's PUBACK or PUBREC. A refusal is passed on at once, and returns the event.
+  std::optional<Event> answered(std::uint16_t id, std::uint8_t reason, Bytes packet, Buffer& to_client);
   // PUBREL: the client has got the PUBREC.
   void released(std::uint16_t id) { stored_.erase(id); }
   // The server accepted the client, and kept its session or not.
   void connected(bool session_kept);
   // The connection is over. What the server had not answered is forgotten: the client sends it again.
   void disconnected();
+  void drop_unanswered();
 
   // The next event to store, in the client's order; null while there is none that the server has answered.
   const Event* next() const;
   // It was taken; durable(round) follows for this round or a later one.
-  void taken(std::uint64_t round);
+  // A `refusal` replaces the server's answer. True if the client waits for the acknowledgement.
+  bool taken(std::uint64_t round, std::string_view refusal = {});
+  // Removes the oldest accepted event with QoS 0, or with any QoS.
+  std::optional<Event> shed(bool any_qos);
   void durable(std::uint64_t round, Buffer& to_client);
 
   // Events that are not durable yet. Without any, only the memory of what was stored remains.
   bool idle() const { return waiting_.empty() && taken_.empty(); }
   bool empty() const { return idle() && stored_.empty() && !pubacks_.helps(); }
-  std::size_t unacknowledged() const { return waiting_.size() + taken_.size(); }
+  bool holds_acknowledgements() const;          // of events that are not taken
   std::size_t bytes() const { return bytes_; }  // memory of the events that are not taken
 
  private:
@@ -75,6 +84,7 @@ class InFlight {
 
   static bool is_over(Mark& mark);
   bool sent_again(const Mark& mark, Buffer& to_client);
+  Event remove(const std::deque<Waiting>::iterator& one);
   void remember(Mark mark);
   template <class F>
   void each_mark(F&& visit) {

@@ -1,197 +1,202 @@
+// The life of a session: its phases, its timers and its will.
 #include "edge-agent/proxy/proxy_session.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "edge-agent/proxy/translate.h"
+
 namespace edgelog::agent {
 namespace {
 
-using mqtt::Cut;
-using mqtt::Type;
-
-constexpr std::size_t publish_overhead_max = 160 << 10;  // header, topic, packet id and properties of a PUBLISH
-constexpr std::size_t header_bytes_max = 5;
-constexpr std::size_t answer_bytes_max = 256 << 10;  // of a CONNACK, PUBACK or PUBREC: their properties
-
-// What else may come in on an MQTT port.
-std::string_view other_protocol(Bytes data) {
-  const auto first = std::to_integer<unsigned>(data[0]);
-  if (first == 0x16) return "speaks TLS, and this port takes MQTT without encryption";
-  if (first >= 'A' && first <= 'Z') return "speaks HTTP or a websocket, and this port takes MQTT over TCP";
-  return "does not begin with a CONNECT packet of MQTT 3.1, 3.1.1 or 5";
-}
+constexpr Duration hello_timeout = seconds(20), connack_timeout = seconds(60), packet_timeout = seconds(60);
+constexpr Duration leaving_timeout = seconds(20);  // for the server's last answers
+constexpr Duration closing_timeout = seconds(2);   // for the log, before the device's last acknowledgements
 
 }  // namespace
 
-std::size_t ProxySession::packet_part_max() const { return options_.payload_bytes_max + publish_overhead_max; }
-
-ProxySession::Fate ProxySession::fail(std::string why) {
-  fault_ = std::move(why);
-  phase_ = Phase::failed;
-  return Fate::waits;
+void ProxySession::enter(Phase phase) {
+  phase_ = phase;
+  since_ = now_;
 }
 
-std::size_t ProxySession::from_device(Bytes data, ProxyOutput& out) {
-  std::size_t used = 0;
-  while (phase_ != Phase::failed && used < data.size()) {
-    const Bytes rest = data.subspan(used);
-    if (device_rest_ > 0) {
-      const Bytes part = rest.first(std::min(device_rest_, rest.size()));
-      if (device_rest_passes_) append(out.to_server, part);
-      device_rest_ -= part.size();
-      used += part.size();
-      continue;
-    }
-    const Cut cut = mqtt::cut_packet(rest, packet_part_max());
-    if (cut.result == Cut::Result::malformed ||
-        (phase_ == Phase::opened && std::to_integer<unsigned>(rest[0]) != 0x10)) {
-      fail(std::string(phase_ == Phase::opened ? other_protocol(rest) : "sent bytes that are no MQTT packet"));
-      break;
-    }
-    if (cut.result == Cut::Result::incomplete) break;
-    const bool whole = cut.result == Cut::Result::packet;
-    if (!whole && rest.size() < packet_part_max()) break;
-    const mqtt::Frame frame = whole ? cut.frame : mqtt::beginning(rest.first(packet_part_max()));
-    const Fate fate = device_packet(frame, out);
-    if (fate == Fate::waits) break;
-    if (fate == Fate::passes) pass(frame, cut.bytes - frame.whole.size(), out);
-    used += frame.whole.size();
-    device_rest_ = cut.bytes - frame.whole.size();
-    device_rest_passes_ = fate == Fate::passes;
-  }
-  return used;
-}
-
-ProxySession::Fate ProxySession::device_packet(const mqtt::Frame& frame, ProxyOutput& out) {
-  if (phase_ == Phase::opened) return connect(frame);
-  // Nothing is taken from a client that the server may refuse; AUTH is part of how it decides (MQTT 5, 4.12).
-  if (phase_ == Phase::connecting)
-    return frame.type == Type::auth || frame.type == Type::disconnect ? Fate::passes : Fate::waits;
-  if (frame.type == Type::publish) return publish(frame, out);
-  if (frame.type == Type::pubrel) {
-    mqtt::Pubrel packet;
-    if (decode(frame, version_, packet)) in_flight_->released(packet.id);
-  }
-  return Fate::passes;
-}
-
-ProxySession::Fate ProxySession::connect(const mqtt::Frame& frame) {
-  mqtt::Connect packet;
-  if (!decode(frame, version_, packet)) return fail(std::string(other_protocol(frame.whole)));
-  version_ = packet.version();
-  client_id_ = packet.client_id;
+void ProxySession::connect(bool ask) {
+  ASSERT(phase_ == Phase::introduced || phase_ == Phase::connecting);
   phase_ = Phase::connecting;
-  return Fate::passes;
+  asks_ = ask;
+  version_refused_ = false;
+  server_version_ = ask ? mqtt::Version::v5 : hello_.version();
+  if (!translates()) return to_server_.add(hello_bytes_);
+  // MQTT 5 would accept both.
+  if (hello_.client_id.empty() && (!hello_.clean_start || hello_.is_version_31()))
+    return refuse(mqtt::reason::bad_client_id);
+  if (hello_.password && !hello_.user && !hello_.is_version_31()) return fail("sent a password without a user name");
+  to_server_.encode(connect_in_version_5(hello_), server_version_);
 }
 
-// A topic alias stands for the topic that came with it first (MQTT 5, 3.3.2.3.4).
-std::string_view ProxySession::topic_of(const mqtt::Publish& packet) {
-  const auto alias = packet.properties.topic_alias;
-  if (!alias) return packet.topic;
-  if (packet.topic.empty()) {
-    const auto known = aliases_.find(*alias);
-    return known == aliases_.end() ? std::string_view{} : std::string_view(known->second);
-  }
-  if (*alias <= alias_max_) aliases_.insert_or_assign(*alias, std::string(packet.topic));
-  return packet.topic;
-}
-
-// The server has to hear the topic once: what stayed here may have been the first publish with its alias.
-void ProxySession::learn_alias(const mqtt::Publish& packet, Fate fate) {
-  const auto alias = packet.properties.topic_alias;
-  if (!alias) return;
-  if (fate == Fate::stays && !packet.topic.empty() && aliases_.contains(*alias)) untold_.insert(*alias);
-  if (fate != Fate::passes || untold_.erase(*alias) == 0 || !packet.topic.empty()) return;
-  missing_topic_ = aliases_.at(*alias);
-}
-
-// `more` bytes of the packet follow later.
-void ProxySession::pass(const mqtt::Frame& frame, std::size_t more, ProxyOutput& out) {
-  const std::string_view topic = std::exchange(missing_topic_, {});
-  if (topic.empty()) return append(out.to_server, frame.whole);
-  const std::size_t start = out.to_server.size();
-  mqtt::Writer(out.to_server, version_).text(topic);
-  append(out.to_server, frame.body.subspan(sizeof(std::uint16_t)));  // behind the length of the empty one
-  mqtt::finish_packet(out.to_server, start, frame.type, frame.flags, more);
-}
-
-ProxySession::Fate ProxySession::publish(const mqtt::Frame& frame, ProxyOutput& out) {
-  mqtt::Publish packet;
-  if (!decode(frame, version_, packet)) return fail("sent a malformed PUBLISH");
-  packet.payload = packet.payload.first(std::min(packet.payload.size(), options_.payload_bytes_max + 1));
-  const std::string_view topic = topic_of(packet);
-  const bool event = !topic.empty() && options_.is_event(topic);  // without any topic the server refuses it
-  if (!event && packet.qos != mqtt::Qos::at_most_once) in_flight_->forget(packet.id);
-  const bool stays = event && !in_flight_->publish(packet, topic, acknowledgements(out));
-  const Fate fate = stays ? Fate::stays : Fate::passes;
-  learn_alias(packet, fate);
-  return fate;
-}
-
-void ProxySession::server_unavailable(ProxyOutput& out) const {
-  if (phase_ != Phase::connecting || answered_) return;
+void ProxySession::refuse(std::uint8_t reason) {
   mqtt::Connack refusal;
-  refusal.reason = version_ == mqtt::Version::v5 ? 0x88 : 0x03;
-  encode(refusal, version_, out.to_device);
+  refusal.reason = hello_.version() == mqtt::Version::v5 ? reason : connack_in_version_3(reason);
+  to_device_.encode(refusal, hello_.version());
+  enter(Phase::closed);
 }
 
-// What comes from the server is looked at only as far as it answers the device's publishes; the rest passes in whatever
-// parts it comes.
-std::size_t ProxySession::from_server(Bytes data, ProxyOutput& out) {
-  std::size_t used = 0;
-  while (phase_ != Phase::failed && used < data.size()) {
-    const Bytes rest = data.subspan(used);
-    if (server_rest_ > 0) {
-      const Bytes part = rest.first(std::min(server_rest_, rest.size()));
-      append(out.to_device, part);
-      server_rest_ -= part.size();
-      if (server_rest_ == 0) append(out.to_device, std::exchange(late_, {}));
-      used += part.size();
-      continue;
-    }
-    const Cut cut = mqtt::cut_packet(rest, mqtt::packet_bytes_limit);
-    if (cut.result == Cut::Result::malformed) {
-      fail("got bytes from the server that are no MQTT packet");
-      break;
-    }
-    if (cut.result == Cut::Result::incomplete) {
-      const auto type = static_cast<Type>(std::to_integer<unsigned>(rest[0]) >> 4);
-      const bool answer = type == Type::connack || type == Type::puback || type == Type::pubrec;
-      if (rest.size() < header_bytes_max || (answer && cut.bytes <= answer_bytes_max)) break;
-      server_rest_ = cut.bytes;
-      continue;
-    }
-    if (!server_packet(cut.frame, out)) append(out.to_device, cut.frame.whole);
-    used += cut.bytes;
+void ProxySession::fail(std::string why) {
+  fault_ = std::move(why);
+  if (phase_ != Phase::connected) return enter(Phase::closed);
+  say_goodbye(mqtt::reason::protocol_error);
+}
+
+void ProxySession::say_goodbye(std::uint8_t reason) {
+  mqtt::Disconnect packet;
+  packet.reason = reason;
+  if (hello_.version() == mqtt::Version::v5) encode(packet, mqtt::Version::v5, last_to_device_);
+  enter(Phase::leaving);
+}
+
+void ProxySession::server_closed() {
+  if (phase_ == Phase::connecting) return refuse(mqtt::reason::server_unavailable);
+  if (phase_ >= Phase::closing) return;
+  in_flight_->drop_unanswered();
+  enter(Phase::closing);
+}
+
+void ProxySession::advance(Instant now) {
+  now_ = now;
+  read_input();
+  if (now >= timeout_at()) time_out();
+  if (phase_ == Phase::opened && device_gone_) enter(Phase::closed);
+  if (phase_ == Phase::connected) look_for_departure();
+  if (phase_ == Phase::leaving) leave();
+  if (phase_ == Phase::closing && (device_gone_ || acks_.empty() || in_flight_->idle())) enter(Phase::closed);
+  if (phase_ == Phase::closed) to_device_.add(std::exchange(last_to_device_, {}));
+  if (!to_server_.empty()) sent_at_ = now;
+  if (now >= ping_at()) ping_server();
+}
+
+// ---- timers
+
+Instant ProxySession::deadline() const {
+  const bool will_waits = phase_ == Phase::leaving && will_at() > now_;
+  return std::min({timeout_at(), ping_at(), will_waits ? will_at() : never});
+}
+
+Instant ProxySession::timeout_at() const {
+  switch (phase_) {
+    case Phase::opened: return since_ + hello_timeout;
+    case Phase::introduced:
+    case Phase::connecting: return since_ + connack_timeout;
+    case Phase::leaving: return will_at() + leaving_timeout;
+    case Phase::closing: return since_ + closing_timeout;
+    case Phase::closed: return never;
+    case Phase::connected: break;
   }
-  return used;
+  const Instant silent = keep_alive_.value() > 0 ? heard_at_ + Duration{keep_alive_.value() * 3 / 2} : never;
+  return std::min(silent, input_.empty() ? never : heard_at_ + packet_timeout);
 }
 
-// True: it does not pass, or has passed.
-bool ProxySession::server_packet(const mqtt::Frame& frame, ProxyOutput& out) {
-  if (frame.type == Type::connack && phase_ == Phase::connecting) {
-    answered_ = true;
-    mqtt::Connack packet;
-    if (!decode(frame, version_, packet) || packet.reason != 0) return false;  // the server closes the connection
-    alias_max_ = packet.properties.topic_alias_maximum.value_or(0);
-    if (const auto given = packet.properties.assigned_client_id) client_id_ = *given;
-    in_flight_ = options_.admit(client_id_);
-    in_flight_->connected(packet.session_present);
-    phase_ = Phase::connected;
-    return false;
+void ProxySession::time_out() {
+  if (phase_ == Phase::opened) return fail("sent no CONNECT within 20 s");
+  if (phase_ < Phase::connected) return fail("got no answer to its CONNECT from the server");
+  if (phase_ == Phase::leaving) return fail("left, and the server did not answer its last publishes");
+  if (phase_ == Phase::closing) return enter(Phase::closed);
+  device_closed();  // it may not read either, and would hold up the server's answers
+  if (!input_.empty())
+    fault_ = stalled_ ? "got no answer to its publishes from the server" : "stopped in the middle of a packet";
+  enter(Phase::leaving);
+}
+
+// P5: the proxy judges the device's keep-alive, so the server must not.
+Instant ProxySession::ping_at() const {
+  const bool open = phase_ == Phase::connected || phase_ == Phase::leaving;
+  return open && server_keep_alive_.value() > 0 ? sent_at_ + Duration{server_keep_alive_.value() * 3 / 4} : never;
+}
+
+void ProxySession::ping_server() {
+  to_server_.encode(mqtt::Pingreq{}, server_version_);
+  ++own_pings_;
+  sent_at_ = now_;
+  unconfirmed_ = false;
+}
+
+// ---- the end
+
+bool ProxySession::drained() const {
+  return phase_ >= Phase::closing ||
+         (phase_ == Phase::connected && ((!stalled_ && window_.awaited() == 0) || to_server_.in_packet()));
+}
+
+void ProxySession::look_for_departure() {
+  if (stalled_) return;
+  if (device_gone_) return enter(Phase::leaving);
+  // As in Mosquitto, a client that resumes its session causes no will.
+  const bool session_ends =
+      successor_ == Successor::starts_clean || (successor_ == Successor::resumes && session_expiry_s_ == 0);
+  if (session_ends && will_is_event_) return device_closed(), enter(Phase::leaving);
+  if (!deferred_ || deferring_ || !acks_.empty()) return;
+  fault_ = "has to resend the events that found the log full";
+  will_is_event_ = false;
+  encode(mqtt::Disconnect{}, server_version_, last_to_server_);
+  say_goodbye(mqtt::reason::server_busy);
+}
+
+// P4: collects the server's answers, publishes the will, and disconnects.
+void ProxySession::leave() {
+  if (to_server_.in_packet()) {  // nothing can follow the packet that the device broke off
+    if (window_.awaited() > 1) return;
+    server_publishes_will();
+    return server_closed();
   }
-  if (phase_ != Phase::connected) return false;
-  if (frame.type == Type::puback) return acknowledgement<mqtt::Puback>(frame, out);
-  if (frame.type == Type::pubrec) return acknowledgement<mqtt::Pubrec>(frame, out);
-  return false;
+  if (unconfirmed_) ping_server();
+  if (window_.awaited() > 0 || own_pings_ > 0 || subscribing_.busy()) return;
+  if (now_ < will_at() && successor_ == Successor::none) return device_closed();
+  if (will_is_event_) publish_will();
+  if (window_.awaited() > 0) return;
+  to_server_.add(last_to_server_);
+  server_closed();
 }
 
-template <class Ack>
-bool ProxySession::acknowledgement(const mqtt::Frame& frame, ProxyOutput& out) {
-  Ack packet;
-  if (!decode(frame, version_, packet)) return false;
-  in_flight_->answered(packet.id, packet.reason, frame.whole, out.to_device);
-  return true;
+// After the will's delay, or when the session expires (MQTT 5, 3.1.3.2.2).
+Instant ProxySession::will_at() const {
+  if (!will_is_event_) return since_;
+  return since_ + seconds(std::min(hello_.will->properties.will_delay_s.value_or(0), session_expiry_s_));
+}
+
+mqtt::Publish ProxySession::will_packet() const {
+  const mqtt::Will& will = *hello_.will;
+  mqtt::Publish packet{
+      .retain = will.retain, .topic = will.topic, .properties = will.properties, .payload = will.payload};
+  packet.properties.will_delay_s.reset();
+  return packet;
+}
+
+// The server's own will would bring no verdict. So the proxy publishes it, and withdraws that one by a DISCONNECT.
+void ProxySession::publish_will() {
+  const bool resumed_in_time = now_ < will_at() && successor_ == Successor::resumes;
+  const auto waited_s = static_cast<std::uint32_t>(to_millis(std::min(now_, will_at()) - since_) / 1000);
+  mqtt::Disconnect goodbye;
+  if (session_expiry_s_ != mqtt::never_expires) goodbye.properties.session_expiry_s = session_expiry_s_ - waited_s;
+  last_to_server_.clear();
+  encode(goodbye, server_version_, last_to_server_);
+  will_is_event_ = false;
+  since_ = now_;
+  if (resumed_in_time || window_.free_id() == 0) return;
+  mqtt::Publish packet = will_packet();
+  const mqtt::Qos qos = std::max(hello_.will->qos, asks_ ? mqtt::Qos::at_least_once : mqtt::Qos::at_most_once);
+  if (qos != mqtt::Qos::at_most_once) {
+    packet.id = window_.free_id();
+    window_.add(packet.id, {.qos = qos, .own = true, .event = true});
+  }
+  keep_event(packet, packet.topic, 0);
+  packet.qos = qos;
+  to_server_.encode(packet, server_version_);
+}
+
+// An earlier verdict on the same topic has to do.
+void ProxySession::server_publishes_will() {
+  if (will_is_event_ && will_at() == since_ && (will_topic_allowed_ || !asks_))
+    keep_event(will_packet(), hello_.will->topic, 0);
+  will_is_event_ = false;
 }
 
 }  // namespace edgelog::agent

@@ -1,92 +1,156 @@
 #pragma once
-// One device's connection through the proxy: what passes from the device to the site's MQTT server and back. All
-// packets pass unchanged; a publish that is an event is also handed to InFlight, which holds back its acknowledgement.
-// Bytes in, bytes out: it opens nothing and waits for nothing. Owner's thread.
-//
-//   CONNECT passes -> the server's CONNACK accepts: `admit` -> both ways, until one side ends
+// One device's connection through the proxy to the site's MQTT server. Bytes and time in, bytes out; README.md has the
+// states and invariants. Owner's thread. After any other call the owner calls advance() and writes both outputs.
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include "common/base/bytes.h"
-#include "common/mqtt/packets.h"
+#include "common/base/time.h"
+#include "edge-agent/proxy/ack_order.h"
 #include "edge-agent/proxy/in_flight.h"
+#include "edge-agent/proxy/overlaps.h"
+#include "edge-agent/proxy/packet_queue.h"
+#include "edge-agent/proxy/server_window.h"
 
 namespace edgelog::agent {
 
 struct ProxySessionOptions {
   std::size_t payload_bytes_max = 512 << 10;  // of an event's payload, no more than this and one byte is kept
-  // Whether a publish on this topic is an event.
   std::function<bool(std::string_view topic)> is_event;
-  // The server accepted the client; gives what it had in flight before. An empty id is a client without a session.
+  // The server accepted the client; returns what it had in flight before. An empty id is a client without a session.
   std::function<std::shared_ptr<InFlight>(std::string_view client_id)> admit;
-};
-
-// What is to be written to either side. The owner writes it and clears it.
-struct ProxyOutput {
-  Buffer to_device, to_server;
+  std::function<void(std::string_view topic, std::uint8_t reason)> refused;  // an event, by the server
 };
 
 class ProxySession {
  public:
-  explicit ProxySession(ProxySessionOptions options) : options_(std::move(options)) {}
+  enum class Phase : std::uint8_t { opened, introduced, connecting, connected, leaving, closing, closed };
 
-  // Take what they can off the front of `data` and give how many bytes that was; the rest is to be offered again with
-  // what comes next. The device's is also to be offered again when `connected` has become true.
-  std::size_t from_device(Bytes data, ProxyOutput& out);
-  std::size_t from_server(Bytes data, ProxyOutput& out);
+  ProxySession(ProxySessionOptions options, Instant now) : options_(std::move(options)), now_(now), since_(now) {}
+  ProxySession(const ProxySession&) = delete;  // hello_ points into it
+  ProxySession& operator=(const ProxySession&) = delete;
 
-  // Where acknowledgements for the device are to be written: not into the middle of a packet of the server.
-  Buffer& acknowledgements(ProxyOutput& out) { return server_rest_ > 0 ? late_ : out.to_device; }
+  // Keeps what cannot pass yet. Empty `data` only restarts the keep-alive timer.
+  void from_device(Instant now, Bytes data);
+  // Returns how many bytes it used; the rest is to be offered again with what comes next.
+  std::size_t from_server(Instant now, Bytes data);
+  // Sends the CONNECT on a new connection to the server. `ask`: obtain the server's verdict on every event.
+  void connect(bool ask);
+  void device_closed() { device_gone_ = true; }
+  void server_closed();
+  // The same client connects again. Its new connection waits until drained().
+  void replace(bool clean_start) { successor_ = clean_start ? Successor::starts_clean : Successor::resumes; }
+  // While set, events with QoS 1 and 2 pass but are neither kept nor acknowledged. If there were any, the connection
+  // ends after it is cleared, so that the device resends them.
+  void defer_events(bool defer) { deferring_ = defer; }
+  void acknowledge(Bytes packets);  // from InFlight
 
-  // The server gave no answer to the CONNECT: the device is told, in its own version of the protocol.
-  void server_unavailable(ProxyOutput& out) const;
+  void advance(Instant now);  // also due at deadline()
+  Instant deadline() const;
+  Buffer take_for_device() { return to_device_.take(); }
+  Buffer take_for_server() { return to_server_.take(); }
+  // Why the proxy ends the connection, once.
+  std::string take_fault() { return std::exchange(fault_, {}); }
 
-  bool started() const { return phase_ != Phase::opened; }  // the CONNECT is on its way to the server
-  bool connected() const { return phase_ == Phase::connected; }
-  bool answered() const { return answered_; }  // the CONNECT, by the server
-  // Why the connection cannot go on; empty while it can.
-  const std::string& fault() const { return fault_; }
-  const std::string& client_id() const { return client_id_; }
-  const std::shared_ptr<InFlight>& in_flight() const { return in_flight_; }  // null before the server accepted
-
-  // The largest part of a packet that is needed at once: the least that the owner must be able to offer.
-  std::size_t packet_part_max() const;
+  Phase phase() const { return phase_; }
+  const mqtt::Connect& hello() const { return hello_; }  // from `introduced` on
+  mqtt::Version server_version() const { return server_version_; }
+  bool translates() const { return server_version_ != hello_.version(); }
+  bool version_refused() const { return version_refused_; }  // of a translated CONNECT: connect(false) may follow
+  bool device_gone() const { return device_gone_; }
+  bool drained() const;
+  bool waits_for_server() const { return stalled_; }  // input_bytes() begin with a packet that cannot pass yet
+  std::size_t input_bytes() const { return input_.size(); }
 
  private:
-  enum class Phase : std::uint8_t { opened, connecting, connected, failed };
-  enum class Fate : std::uint8_t { passes, stays, waits };  // `stays`: the server has it already; `waits`: not now
+  enum class Successor : std::uint8_t { none, resumes, starts_clean };
+  struct Alias {
+    std::string topic;
+    bool told = false;  // the server knows it
+  };
 
-  Fate device_packet(const mqtt::Frame& frame, ProxyOutput& out);
-  Fate connect(const mqtt::Frame& frame);
-  Fate publish(const mqtt::Frame& frame, ProxyOutput& out);
-  bool server_packet(const mqtt::Frame& frame, ProxyOutput& out);
+  // from_device.cc. `missing`: bytes of the packet behind `frame`. False: the packet has to wait.
+  void read_input();
+  std::size_t device_packets(Bytes data);
+  bool device_packet(const mqtt::Frame& frame, std::size_t missing);
+  void introduce(const mqtt::Frame& frame);
+  void device_disconnects(const mqtt::Frame& frame);
+  bool device_publishes(const mqtt::Frame& frame, std::size_t missing);
+  Alias* alias_of(const mqtt::Publish& packet);
+  bool keep_event(const mqtt::Publish& packet, std::string_view topic, std::size_t missing);
+
+  // from_server.cc. False: malformed, or more of it is needed.
+  bool server_packet(const mqtt::Frame& frame, std::size_t missing);
+  bool translate_delivery(const mqtt::Frame& frame, std::size_t missing);
+  bool server_connack(const mqtt::Frame& frame);
+  void server_disconnects(const mqtt::Frame& frame);
   template <class Ack>
-  bool acknowledgement(const mqtt::Frame& frame, ProxyOutput& out);
-  std::string_view topic_of(const mqtt::Publish& packet);
-  void learn_alias(const mqtt::Publish& packet, Fate fate);
-  void pass(const mqtt::Frame& frame, std::size_t more, ProxyOutput& out);
-  Fate fail(std::string why);
+  bool server_answers(const mqtt::Frame& frame);
+  template <class Ack>
+  void send_ack(const mqtt::Frame& frame);
+  void release_at_server(std::uint16_t id);
+
+  // proxy_session.cc
+  void enter(Phase phase);
+  void refuse(std::uint8_t reason);
+  void fail(std::string why);
+  void say_goodbye(std::uint8_t reason);
+  void time_out();
+  Instant timeout_at() const;
+  Instant ping_at() const;
+  void ping_server();
+  void look_for_departure();
+  void leave();
+  Instant will_at() const;
+  void publish_will();
+  void server_publishes_will();
+  mqtt::Publish will_packet() const;
 
   ProxySessionOptions options_;
   Phase phase_ = Phase::opened;
-  bool answered_ = false;
-  std::string fault_, client_id_;
-  mqtt::Version version_ = mqtt::Version::v311;
-  std::shared_ptr<InFlight> in_flight_;
-  std::map<std::uint16_t, std::string> aliases_;  // of topics, as the device gave them on this connection
-  std::uint16_t alias_max_ = 0;                   // that the server takes
-  std::set<std::uint16_t> untold_;                // aliases whose topic came with a publish that stayed here
-  std::string_view missing_topic_;                // of the publish that passes now, and has only such an alias
-  // Of a packet that passes in parts: the bytes to come, and whether they pass or stay.
-  std::size_t device_rest_ = 0, server_rest_ = 0;
-  bool device_rest_passes_ = true;
-  Buffer late_;  // acknowledgements that follow the server's packet
+  Instant now_, since_;  // `since_`: the phase began
+  std::string fault_;
+  std::shared_ptr<InFlight> in_flight_;  // from `connected` on
+
+  // The device's side.
+  Buffer hello_bytes_, input_;
+  mqtt::Connect hello_;
+  PacketQueue to_device_;
+  AckOrder acks_;
+  std::map<std::uint16_t, Alias> aliases_;
+  std::size_t skip_ = 0;  // bytes of a resend that the server has already
+  Instant heard_at_{};
+  Duration keep_alive_{};  // 0: none
+  bool stalled_ = false, device_gone_ = false, deferring_ = false, deferred_ = false;
+
+  // The server's side.
+  mqtt::Version server_version_ = mqtt::Version::v5;
+  PacketQueue to_server_;
+  ServerWindow window_;
+  std::uint16_t alias_max_ = 0;
+  std::size_t device_pings_ = 0, own_pings_ = 0;  // unanswered
+  Instant sent_at_{};
+  Duration server_keep_alive_{};
+  bool asks_ = false, version_refused_ = false;
+  bool unconfirmed_ = false;  // no answer will show that the server has read the last publish
+
+  // Translation.
+  SplitSubscribe subscribing_;
+  CopyFilter copies_;
+  std::size_t copy_rest_ = 0;  // bytes of a copy that does not pass
+  bool server_takes_identifiers_ = true;
+
+  // The end.
+  Successor successor_ = Successor::none;
+  std::uint32_t session_expiry_s_ = 0;
+  bool will_is_event_ = false;              // and is neither published nor withdrawn
+  bool will_topic_allowed_ = false;         // the server accepted the device's last publish on it
+  Buffer last_to_server_, last_to_device_;  // DISCONNECT, if any
 };
 
 }  // namespace edgelog::agent

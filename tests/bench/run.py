@@ -3,7 +3,7 @@
 
   ./run bench edge                 all of it; a backlog taken at 1,000/s takes 17 minutes
   ./run bench edge --quick         the backlog taken faster, shorter runs
-  ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture
+  ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
@@ -29,6 +29,7 @@ sys.path.insert(0, str(ROOT / 'deploy'))
 import gateway  # noqa: E402  (beside this file)
 import mosquitto  # noqa: E402
 import posts  # noqa: E402
+import puback  # noqa: E402
 from procs import (Process, Stack, Trouble, find_mosquitto, get, json_line, metrics, port_answers, programs,  # noqa: E402
                    ready, say, wait_until)
 from sites import agent_config  # noqa: E402
@@ -273,7 +274,7 @@ class Bench:
 
 PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'inputs', 'wire', 'latency', 'backlog')},
          'gateway': gateway.PARTS}
-PARTS['edge'].update(posts.PARTS)
+PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
 def main():

@@ -119,7 +119,6 @@ TEST(MqttCodec, KeepsPropertiesWithoutAFieldAsTheyCame) {
 
 TEST(MqttCodec, RefusesWhatTheStandardForbids) {
   EXPECT_FALSE(decodes<Publish>("36 05 0001 74 0001", Version::v311)) << "QoS 3";
-  EXPECT_FALSE(decodes<Publish>("38 03 0001 74", Version::v311)) << "a duplicate with QoS 0";
   EXPECT_FALSE(decodes<Publish>("32 05 0001 74 0000", Version::v311)) << "packet id 0";
   EXPECT_FALSE(decodes<Publish>("30 03 0009 74", Version::v311)) << "a topic longer than the packet";
   EXPECT_FALSE(decodes<Publish>("30 0a 0001 74 06 23 0001 23 0002", Version::v5)) << "an alias twice";

@@ -1,4 +1,4 @@
-// A device, the proxy, and a site's MQTT server that answers, all on one loop over loopback; the log is durable when
+// A device, the proxy, and a server that speaks only MQTT 3.1.1, all on one loop over loopback; the log is durable when
 // the test says so.
 #include "edge-agent/adapters/mqtt_proxy.h"
 
@@ -53,6 +53,7 @@ struct Peer {
                     .closed = [this](const std::string&) { closed = true; }}) {}
 
   std::size_t receive(Bytes data, bool answers) {
+    if (data[0] == std::byte{0x16}) return link.close(), data.size();  // the probe tries TLS
     std::size_t used = 0;
     for (;;) {
       const mqtt::Cut cut = mqtt::cut_packet(data.subspan(used), 1 << 20);
@@ -64,7 +65,12 @@ struct Peer {
   }
   void answer(const mqtt::Frame& frame) {
     mqtt::Publish publish;
-    if (frame.type == mqtt::Type::connect) return send(mqtt::Connack{});
+    if (mqtt::Connect hello; decode(frame, Version::v311, hello)) {
+      mqtt::Connack connack;
+      connack.reason = hello.level == 5 ? 1 : 0;
+      return send(connack);
+    }
+    if (frame.type == mqtt::Type::pingreq) return send(mqtt::Pingresp{});
     if (!decode(frame, Version::v311, publish) || publish.qos != mqtt::Qos::at_least_once) return;
     mqtt::Puback ack;
     ack.id = publish.id;
@@ -159,10 +165,14 @@ TEST_F(MqttProxyTest, APubackMeansThatTheEventIsDurable) {
   mqtt::Publish other = event(2);
   other.topic = "lights";
   door->send(other);
-  EXPECT_TRUE(until([&] { return taken() == 1 && door->count(mqtt::Type::puback) == 1; })) << "lights/ is no event";
+  EXPECT_TRUE(until([&] { return taken() == 1; }));
+  EXPECT_FALSE(log.waiting.empty()) << "the commit waits for no timer";
+  door->send(mqtt::Pingreq{});
+  EXPECT_TRUE(until([&] { return door->count(mqtt::Type::pingresp) == 1; }));
+  EXPECT_EQ(door->count(mqtt::Type::puback), 0U);
   commit();
   EXPECT_TRUE(until([&] { return door->count(mqtt::Type::puback) == 2; }));
-  EXPECT_EQ(servers.at(0)->count(mqtt::Type::publish), 2U);
+  EXPECT_EQ(servers.back()->count(mqtt::Type::publish), 2U);
 }
 
 TEST_F(MqttProxyTest, WhatIsSentAgainAfterANewConnectionIsStoredOnce) {
@@ -196,7 +206,7 @@ TEST_F(MqttProxyTest, WhenTheServerGoesTheDeviceIsDisconnected) {
   door->send(event(1));
   EXPECT_TRUE(until([&] { return taken() == 1; }));
   servers.clear();
-  EXPECT_TRUE(until([&] { return door->closed; }));
+  while (!door->closed) loop.run_one();
   EXPECT_EQ(door->count(mqtt::Type::puback), 0U);
 }
 
@@ -208,12 +218,13 @@ TEST_F(MqttProxyTest, WhatADeviceSaysBeforeItGoesReachesTheServer) {
   door->send(mqtt::Disconnect{});
   door->link.flush();
   door.reset();
-  EXPECT_TRUE(until([&] { return servers.at(0)->closed; }));
-  EXPECT_EQ(servers[0]->got, (std::vector{mqtt::Type::connect, mqtt::Type::publish, mqtt::Type::disconnect}));
+  EXPECT_TRUE(until([&] { return servers.back()->closed; }));
+  EXPECT_EQ(servers.back()->got,
+            (std::vector{mqtt::Type::connect, mqtt::Type::publish, mqtt::Type::pingreq, mqtt::Type::disconnect}));
   EXPECT_EQ(taken(), 1U);
 }
 
-TEST_F(MqttProxyTest, AFullLogHoldsDevicesAndLosesNothing) {
+TEST_F(MqttProxyTest, ASlowLogHoldsDevicesAndLosesNothing) {
   const auto door = device();
   const std::string large = R"({"x":")" + std::string(60'000, 'x') + "\"}";
   constexpr std::uint16_t events = 600;  // 36 MB: more than may wait in the core, and more than is read from a device

@@ -20,7 +20,7 @@ struct InFlightTest : ::testing::Test {
     packet.qos = qos;
     packet.duplicate = duplicate;
     packet.payload = as_bytes(payload);
-    return in_flight.publish(packet, "door", to_client);
+    return in_flight.publish(packet, {"door", Buffer(packet.payload.begin(), packet.payload.end())}, to_client);
   }
   void server_answers(std::uint16_t id, std::uint8_t reason = 0) {
     in_flight.answered(id, reason, as_bytes("ack " + std::to_string(id) + ";"), to_client);
@@ -73,9 +73,14 @@ TEST_F(InFlightTest, WhatTheServerRefusesIsNoEvent) {
   EXPECT_EQ(store(1), std::vector<std::string>{"shut"});
 }
 
-TEST_F(InFlightTest, AnAcknowledgementOfSomethingElsePasses) {
+TEST_F(InFlightTest, OnlyAcceptedEventsWithQosZeroAreShed) {
+  publish(1, "kept");
+  publish(9, "shed", false, Qos::at_most_once);
+  server_answers(1);
+  EXPECT_FALSE(in_flight.shed(false));
   server_answers(9);
-  EXPECT_EQ(client_got(), "ack 9;");
+  EXPECT_EQ(as_text(in_flight.shed(false).value().payload), "shed");
+  EXPECT_EQ(store(1), std::vector<std::string>{"kept"});
 }
 
 TEST_F(InFlightTest, EventsAreStoredInTheClientsOrder) {
