@@ -6,6 +6,7 @@
   ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
+  ./run bench transactions         their commits per second beside Apache Kafka: ./run bench transactions --help
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, far
@@ -282,6 +283,8 @@ def main():
         os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/connect/bench.py'), *sys.argv[2:]])
     if sys.argv[1:2] == ['streams']:
         os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/streams/bench.py'), *sys.argv[2:]])
+    if sys.argv[1:2] == ['transactions']:
+        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/bench/transactions.py'), *sys.argv[2:]])
     if sys.argv[1:2] == ['broker']:
         import broker
         return broker.main(sys.argv[2:])
