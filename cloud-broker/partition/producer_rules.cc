@@ -23,7 +23,8 @@ ProducerVerdict check_marker(const Transactions& transactions, Bytes batch) {
   if (!marker) return {.error = code(wire::ErrorCode::corrupt_message)};
   // P4: appended again, it would end the producer's next transaction.
   const LastMarker last = transactions.last_marker(marker->producer);
-  const bool repeated = marker->decision.value() >= 0 && marker->decision <= last.decision;
+  const bool repeated = marker->decision.value() >= 0 && std::pair(marker->coordinator_epoch, marker->decision) <=
+                                                             std::pair(last.coordinator_epoch, last.decision);
   return {.duplicate = repeated, .base = last.offset, .last = last.offset};
 }
 

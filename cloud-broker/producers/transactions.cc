@@ -29,8 +29,13 @@ void Transactions::apply(const record::BatchHeader& batch) {
 void Transactions::apply(const record::BatchHeader& batch, const record::TransactionMarker& marker) {
   const Offset offset = batch.base_offset;
   LastMarker& last = markers_[marker.producer];
-  last = {offset, std::max(last.decision, marker.decision), std::max(last.epoch, marker.epoch),
-          marker.coordinator_epoch, batch.max_timestamp};
+  last.offset = offset;
+  last.timestamp = batch.max_timestamp;
+  last.epoch = std::max(last.epoch, marker.epoch);
+  if (marker.decision.value() >= 0) {
+    last.coordinator_epoch = marker.coordinator_epoch;
+    last.decision = marker.decision;
+  }
   const auto ended = open_.extract(marker.producer);
   if (ended.empty()) return;
   const Offset first = ended.mapped().first;

@@ -25,7 +25,7 @@ struct AbortedRange {
 
 struct LastMarker {
   Offset offset{-1};    // -1: there is none
-  Offset decision{-1};  // the highest so far, as is the epoch
+  Offset decision{-1};  // like coordinator_epoch, not changed by an operator's abort
   ProducerEpoch epoch{-1};
   LeaderEpoch coordinator_epoch{-1};
   std::int64_t timestamp = -1;

@@ -159,7 +159,7 @@ void TransactionDriver::send_markers(const std::string& id) {
   TransactionCall marker{.kind = TransactionCall::Kind::marker,
                          .producer = entry.state.producer,
                          .commit = entry.state.commits(),
-                         .coordinator_epoch = partition_.leader_epoch(),
+                         .coordinator_epoch = partition_.epoch_at(entry.offset),
                          .decision = entry.offset};
   for (const transaction::Participant& each : entry.state.partitions) {
     marker.partition = {each.topic, each.index};

@@ -10,9 +10,10 @@ struct TransactionMarker {
   ProducerId producer;
   ProducerEpoch epoch;
   bool commit = false;
+  // Leader epoch and offset of the coordinator's Prepare record; the offset is in the record header `edgelog.decision`,
+  // and -1 for an operator's abort. The pair grows with each transaction of a producer, even if a disaster recovery
+  // has cut the coordinator's log. So a partition recognises a repeated marker.
   LeaderEpoch coordinator_epoch{-1};
-  // Offset of the coordinator's Prepare record, stored in the record header `edgelog.decision`. It grows with each
-  // transaction of a producer, so a partition recognises a repeated marker. -1: an operator's abort.
   Offset decision{-1};
   bool operator==(const TransactionMarker&) const = default;
 };

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/record/builder.h"
+#include "common/record/transaction_marker.h"
 #include "gateway/bridge/batch_facts.h"
 #include "tests/unit/gateway/bridge/fake_log.h"
 
@@ -99,6 +100,19 @@ TEST_F(ReaderTest, WhatAPieceDecompressesIsBounded) {
   EXPECT_EQ(some.batches.size(), 2u);
   const auto too_large = read(whole(), {.plain_bytes_max = 50'000});
   EXPECT_FALSE(too_large.batches.at(0).origin);
+}
+
+// With read_committed, a foreign open transaction would hide stored events, and agents would send them again.
+TEST_F(ReaderTest, EventsBehindForeignTransactionsAreFound) {
+  record::Compressor compressor;
+  records = record::marker_batch({ProducerId{5}, ProducerEpoch{0}}, 1, compressor);
+  Buffer events = events_of(10);
+  store_big(events.data(), std::int64_t{1});  // its base offset
+  append(records, events);
+  const auto found = read(whole());
+  EXPECT_EQ(request.isolation_level, 0);
+  EXPECT_EQ(found.batches.size(), 1U);
+  EXPECT_EQ(found.next, Offset{2});
 }
 
 TEST_F(ReaderTest, ForASpotOneBatchIsFetched) {
