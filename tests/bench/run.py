@@ -9,6 +9,7 @@
   ./run bench transactions         their commits per second beside Apache Kafka: ./run bench transactions --help
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
+  ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, far
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
@@ -285,6 +286,8 @@ def main():
         os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/streams/bench.py'), *sys.argv[2:]])
     if sys.argv[1:2] == ['transactions']:
         os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/bench/transactions.py'), *sys.argv[2:]])
+    if sys.argv[1:2] == ['console']:
+        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/bench/console_load.py'), *sys.argv[2:]])
     if sys.argv[1:2] == ['broker']:
         import broker
         return broker.main(sys.argv[2:])
