@@ -47,6 +47,8 @@ Error PostgresStream::ended(const PGresult* result) const {
 }
 
 Result<std::optional<pgoutput::Message>> PostgresStream::next(Duration wait) {
+  // The rest of a transaction is on its way. Without this, a batch would be one socket buffer.
+  if (inside_) wait = std::max(wait, milliseconds(10));
   char* buffer = nullptr;
   int size = 0;
   while ((size = PQgetCopyData(connection_.get(), &buffer, 1)) == 0) {
