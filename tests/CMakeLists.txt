@@ -50,13 +50,6 @@ edgelog_script(e2e.proxy_differential LABEL e2e
 edgelog_script(e2e.proxy_differential.long LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/proxy_differential.py --bin ${CMAKE_BINARY_DIR}/bin --seeds 300)
 edgelog_script(e2e.released LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/released.py --bin ${CMAKE_BINARY_DIR}/bin)
-edgelog_script(e2e.mqtt_inputs LABEL e2e TIMEOUT 600
-  COMMAND ${PYTHON3} tests/e2e/mqtt_inputs.py --bin ${CMAKE_BINARY_DIR}/bin lamp sleeps wills treated refusal full_log tls)
-edgelog_script(e2e.mqtt_inputs.all LABEL full TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/mqtt_inputs.py --bin ${CMAKE_BINARY_DIR}/bin)
-edgelog_script(e2e.proxy_differential LABEL e2e
-  COMMAND ${PYTHON3} tests/e2e/proxy_differential.py --bin ${CMAKE_BINARY_DIR}/bin)
-edgelog_script(e2e.proxy_differential.long LABEL full TIMEOUT 1800
-  COMMAND ${PYTHON3} tests/e2e/proxy_differential.py --bin ${CMAKE_BINARY_DIR}/bin --seeds 300)
 edgelog_script(e2e.released.cluster LABEL e2e COMMAND ${PYTHON3} tests/e2e/released_cluster.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.faults LABEL e2e TIMEOUT 900
   COMMAND ${PYTHON3} tests/e2e/faults.py --bin ${CMAKE_BINARY_DIR}/bin bad_config bad_input few_descriptors garbage second_process)
