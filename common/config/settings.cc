@@ -181,6 +181,9 @@ std::string with_prefix(const std::string& prefix, const std::string& lines) {
   return out;
 }
 
+// A required setting may not be empty; one with a default can still be left out.
+bool must_be_set(const Setting& row) { return row.required && (row.fallback == "\"\"" || row.fallback == "[]"); }
+
 }  // namespace
 
 std::string flag_of(std::string_view key) {
@@ -284,7 +287,7 @@ std::string Settings::help() const {
     const auto flag = flag_of(row.key);
     const auto key = flag.substr(2) == row.key ? std::string() : fmt::format(" ({})", row.key);
     out += fmt::format("  {} {}{}\n      {}. {} {}\n", flag, kind_of(row), key, row.meaning,
-                       row.required ? "Required." : "Default:", row.required ? "" : row.fallback);
+                       must_be_set(row) ? "Required." : "Default:", must_be_set(row) ? "" : row.fallback);
   }
   return out + "\nExit codes: 0 clean shutdown, 1 failed, 2 bad configuration, 70 disk error.\n";
 }
@@ -322,11 +325,11 @@ std::string Settings::sample(const Document* document) const {
 
 std::string Settings::markdown() const {
   auto out =
-      fmt::format("## {}\n\n{}\n\n| key | flag | value | default | what and why |\n| --- | --- | --- | --- | --- |\n",
+      fmt::format("## {}\n\n{}\n\n| key | flag | value | default | meaning | reason |\n| --- | --- | --- | --- | --- | --- |\n",
                   program_.name, program_.purpose);
   for (const Setting& row : rows_)
-    out += fmt::format("| `{}` | `{}` | {} | {} | {}: {} |\n", row.key, flag_of(row.key), kind_of(row),
-                       row.required ? "required" : "`" + row.fallback + "`", row.meaning, row.reason);
+    out += fmt::format("| `{}` | `{}` | {} | {} | {} | {} |\n", row.key, flag_of(row.key), kind_of(row),
+                       must_be_set(row) ? "required" : "`" + row.fallback + "`", row.meaning, row.reason);
   for (const auto& part : nested_) out += fmt::format("\n```toml\n{}```\n", part.first);
   return out;
 }
