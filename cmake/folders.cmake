@@ -1,5 +1,6 @@
 # Groups that ./run builds: `programs` is what runs, `simulators` and `fuzzers` what their names say.
 add_custom_target(programs)
+add_custom_target(demo)  # the programs that ./run demo starts
 add_custom_target(simulators)
 add_custom_target(fuzzers)
 add_custom_target(benchmarks)
@@ -35,6 +36,9 @@ function(edgelog_program name main)
   target_link_libraries(${name} PRIVATE edgelog_flags ${ARG_DEPENDS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
   add_dependencies(programs ${name})
+  if(NOT name STREQUAL edgelog-connect)
+    add_dependencies(demo ${name})
+  endif()
   install(TARGETS ${name} RUNTIME DESTINATION bin COMPONENT programs)
 endfunction()
 

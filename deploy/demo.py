@@ -281,7 +281,7 @@ def main():
         return 3
 
     def work(folder, started):
-        args.bin = programs(args.bin)
+        args.bin = programs(args.bin, group='demo')
         demo = Demo(args, folder)
         started.callback(demo.stop)
         return 0 if watch(demo).holds else 1

@@ -324,9 +324,9 @@ std::string Settings::sample(const Document* document) const {
 }
 
 std::string Settings::markdown() const {
-  auto out =
-      fmt::format("## {}\n\n{}\n\n| key | flag | value | default | meaning | reason |\n| --- | --- | --- | --- | --- | --- |\n",
-                  program_.name, program_.purpose);
+  auto out = fmt::format(
+      "## {}\n\n{}\n\n| key | flag | value | default | meaning | reason |\n| --- | --- | --- | --- | --- | --- |\n",
+      program_.name, program_.purpose);
   for (const Setting& row : rows_)
     out += fmt::format("| `{}` | `{}` | {} | {} | {} | {} |\n", row.key, flag_of(row.key), kind_of(row),
                        must_be_set(row) ? "required" : "`" + row.fallback + "`", row.meaning, row.reason);

@@ -91,7 +91,7 @@ for choice in (0, 2, 5, 13, 21, 29, 44): put('recording', f'table-{choice}', byt
 put('recording', 'title', bytes([13]) + ('Report\n\n#,Start,2026\n' + table).replace(';', ',').encode('utf-16'))
 
 # What --print-config shows is a whole configuration with every default, commented out.
-if os.path.exists(agent := os.environ.get('EDGELOG_AGENT', 'build/sim/bin/edgelog-agent')):
+if os.path.exists(agent := os.environ.get('EDGELOG_AGENT', 'build/release/bin/edgelog-agent')):
     sample = subprocess.run([agent, '--print-config'], stdout=subprocess.PIPE, check=True).stdout
     put('config', 'sample', sample)
     put('config', 'set', sample.replace(b'\nid = ""', b'\nid = "edge-1"'))
