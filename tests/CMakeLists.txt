@@ -25,6 +25,14 @@ edgelog_script(deploy.stack LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/deplo
 edgelog_script(deploy.compose LABEL full TIMEOUT 600 COMMAND ${PYTHON3} tests/deploy/compose_test.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(deploy.compose.apache_kafka LABEL full TIMEOUT 600
   COMMAND ${PYTHON3} tests/deploy/compose_test.py --bin ${CMAKE_BINARY_DIR}/bin --profile kafka)
+foreach(part command api)
+  set(suite ${PYTHON3} tests/cli/${part}_test.py --bin ${CMAKE_BINARY_DIR}/bin)
+  edgelog_script(cli.${part} LABEL e2e COMMAND ${suite})
+  edgelog_script(cli.${part}.apache_kafka LABEL full TIMEOUT 900 COMMAND ${suite} --log apache-kafka)
+endforeach()
+foreach(part browser login monitoring)
+  edgelog_script(cli.${part} LABEL full TIMEOUT 900 COMMAND ${PYTHON3} tests/cli/${part}_test.py --bin ${CMAKE_BINARY_DIR}/bin)
+endforeach()
 edgelog_script(compat LABEL compat TIMEOUT 1800 COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(compat.placement LABEL compat TIMEOUT 300 COMMAND ${PYTHON3} tests/compat/placement.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(compat.cluster LABEL compat TIMEOUT 300
