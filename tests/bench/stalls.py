@@ -5,8 +5,8 @@ delete   a topic of 3,000 partitions with one record each is deleted
 cold     1 GB is read that is not in the page cache
 large    records of 30 MiB are written
 
-The goal for `delete` and `cold` is a p99 of at most three times the quiet one. Each measurement lasts --seconds, and the
-work begins 0.5 s into it; `work_s` says how long the work took. Nothing here asserts; the last line is JSON.
+The goal for `delete` and `cold` is a p99 of at most three times the quiet one. The producer runs in windows of --seconds
+until the work is done (`work_s`), and the worst window counts. Nothing here asserts; the last line is JSON.
 """
 from __future__ import annotations
 
@@ -88,13 +88,17 @@ class Stalls:
         return lambda: subprocess.run(list(map(str, command)), stdout=subprocess.DEVNULL, check=True, timeout=600)
 
     def during(self, work: Callable[[], object]) -> dict[str, float]:
-        with ThreadPoolExecutor(1) as threads:
-            steady = threads.submit(self.log.produce, 'steady', Load(NODES, 1024, RATE * self.args.seconds, RATE))
+        def timed() -> float:
             time.sleep(0.5)
             began = time.monotonic()
             work()
-            took = round(time.monotonic() - began, 1)
-            return {'work_s': took, **{key: steady.result()[key] for key in ('p50_ms', 'p99_ms', 'max_ms')}}
+            return round(time.monotonic() - began, 1)
+        with ThreadPoolExecutor(1) as threads:
+            working, windows = threads.submit(timed), []
+            while not windows or not working.done():
+                windows.append(self.log.produce('steady', Load(NODES, 1024, RATE * self.args.seconds, RATE)))
+        worst = {key: max(window[key] for window in windows) for key in ('p50_ms', 'p99_ms', 'max_ms')}
+        return {'work_s': working.result(), **worst}
 
 
 def measure(log: Ours, args: argparse.Namespace) -> dict[str, list[dict[str, float]]]:
@@ -116,7 +120,7 @@ def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--only', choices=('delete', 'cold', 'large'), action='append', help='may be repeated')
-    for flag, default, what in (('rounds', 3, 'of each kind'), ('seconds', 5, 'of each measurement'),
+    for flag, default, what in (('rounds', 3, 'of each kind'), ('seconds', 5, 'of a window'),
                                 ('partitions', 3000, 'that are deleted'), ('megabytes', 1000, 'that are read cold'),
                                 ('large', 12, 'records of 30 MiB'), ('base-port', 31092, 'of the first broker')):
         parser.add_argument(f'--{flag}', type=int, default=default, help=f'{what} (default {default})')

@@ -124,7 +124,7 @@ void StoreSim::draw() {
   config_.journal_files = static_cast<std::uint32_t>(random_.between(2, 4));
   config_.journal_file_bytes = 64 << 10;
   config_.direct_bytes = static_cast<std::uint64_t>(random_.between(100, 30'000));
-  if (config_.direct_bytes % 4 == 0) config_.large_batch_bytes = 2'000;
+  if (options_.left_out.empty() && config_.direct_bytes % 4 == 0) config_.large_batch_bytes = 2'000;
   config_.direct_partitions_max = static_cast<std::uint32_t>(random_.between(1, 3));
   config_.free_bytes_min = 256 << 10;
   config_.open_files_max = 64;
