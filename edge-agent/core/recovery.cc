@@ -115,6 +115,8 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
     fences_may_be_lost(state, stream);
     answers_may_be_void(state, stream);
   }
+  // The new leader's answers were ignored until now. Waiting for the timeout would add 5 s to every election.
+  if (answer.leader_epoch > stream.row.leader_epoch) stream.window.resend_all();
   stream.row.leader_epoch = answer.leader_epoch;
   put_stream(state, stream);
   stream.state = Flowing{};

@@ -596,6 +596,21 @@ TEST(Rule9, UnderAnotherEpochWhatWasAnsweredAheadIsLookedFor) {  // seed 954250
   EXPECT_EQ(b.fences[0].id, b.batches[0].batch.producer);
 }
 
+TEST(Rule9, AfterTheCheckUnderANewLeaderTheBatchIsSentAgainAtOnce) {
+  Acknowledged b;
+  b.take("climate");
+  b.pass(milliseconds(20));
+  ASSERT_EQ(b.batches.size(), 2U);
+  b.answer(b.batches[1], 0, Offset{1}, LeaderEpoch{2});
+  b.tick();
+  ASSERT_EQ(b.looks.size(), 1U);
+  b.answer_look(b.looks[0], Offset{2}, {}, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
+  b.tick();
+  ASSERT_EQ(b.batches.size(), 3U);
+  b.answer(b.batches[2], 0, Offset{1}, LeaderEpoch{2});
+  EXPECT_TRUE(b.core->all_acknowledged());
+}
+
 TEST(Rule9, ADeposedLeaderCannotSayThatTheLogWentBack) {  // seed 52 of 9076fd2
   Acknowledged b;
   b.list(Offset{5}, LeaderEpoch{2});
