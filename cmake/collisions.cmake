@@ -33,7 +33,6 @@ set(EDGELOG_COLLISIONS
   offset_commit.cc:Request offset_commit.cc:Response
   offset_delete.cc:Response
   offset_fetch.cc:Request offset_fetch.cc:Response
-  path_test.cc:out_of_order
   peers.cc:answer_timeout
   produce.cc:Answer produce.cc:wait_min
   read.cc:plain_bytes_max read.cc:storage_error

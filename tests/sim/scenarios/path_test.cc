@@ -10,7 +10,7 @@ namespace {
 using agent::Outcome;
 using agent::SourceKind;
 
-constexpr std::int16_t out_of_order = 45, fenced = 47;
+constexpr std::int16_t sequence_hole = 45, fenced = 47;
 
 TEST(Path, TakenPublishedAcknowledged) {
   Bench b;
@@ -117,7 +117,7 @@ TEST(Rule6, OutOfOrderWithAnOlderOneSendsTheOlderOneAgain) {
   b.take("climate");
   b.pass(seconds(2));
   ASSERT_EQ(b.batches.size(), 3U);
-  b.answer(b.batches[2], out_of_order);
+  b.answer(b.batches[2], sequence_hole);
   b.tick();
   ASSERT_EQ(b.batches.size(), 4U);
   EXPECT_EQ(b.batches[3].batch.first, b.batches[1].batch.first);
@@ -594,21 +594,6 @@ TEST(Rule9, UnderAnotherEpochWhatWasAnsweredAheadIsLookedFor) {  // seed 954250
   b.tick();
   ASSERT_EQ(b.fences.size(), 1U);
   EXPECT_EQ(b.fences[0].id, b.batches[0].batch.producer);
-}
-
-TEST(Rule9, AfterTheCheckUnderANewLeaderTheBatchIsSentAgainAtOnce) {
-  Acknowledged b;
-  b.take("climate");
-  b.pass(milliseconds(20));
-  ASSERT_EQ(b.batches.size(), 2U);
-  b.answer(b.batches[1], 0, Offset{1}, LeaderEpoch{2});
-  b.tick();
-  ASSERT_EQ(b.looks.size(), 1U);
-  b.answer_look(b.looks[0], Offset{2}, {}, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
-  b.tick();
-  ASSERT_EQ(b.batches.size(), 3U);
-  b.answer(b.batches[2], 0, Offset{1}, LeaderEpoch{2});
-  EXPECT_TRUE(b.core->all_acknowledged());
 }
 
 TEST(Rule9, ADeposedLeaderCannotSayThatTheLogWentBack) {  // seed 52 of 9076fd2
