@@ -77,6 +77,7 @@ void ByteLink::State::on_readable() {
   const std::uint64_t number = connection;
   for (int round = 0; round < reads_in_a_turn && !paused; ++round) {
     const Moved moved = stream->read(scratch());
+    if (moved.bytes > 0 && options.quick_ack) stream->acknowledge();
     if (moved.bytes > 0) offer(scratch().first(moved.bytes));
     if (connection != number || !stream) return;
     if (moved.went == Went::ended) return fail("closed by the other side");

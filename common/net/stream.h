@@ -30,6 +30,8 @@ class Stream {
   virtual Moved read(MutableBytes into) = 0;
   // Writes the pieces one after the other in one system call as far as it takes them (at most pieces_max).
   virtual Moved write(std::span<const Bytes> pieces) = 0;
+  // Sends TCP's delayed ACK now. A peer with Nagle's algorithm would hold its next bytes for 40 ms.
+  virtual void acknowledge() {}
   // Why it ended, where more is known than that.
   virtual std::string trouble() const { return {}; }
   virtual bool encrypted() const { return false; }  // the TLS handshake is complete

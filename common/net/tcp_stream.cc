@@ -1,5 +1,7 @@
 #include "common/net/tcp_stream.h"
 
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
@@ -38,6 +40,11 @@ void TcpStream::wait_readable(std::function<void()> ready) {
 
 void TcpStream::wait_writable(std::function<void()> ready) {
   socket_.async_wait(tcp::socket::wait_write, once(std::move(ready)));
+}
+
+void TcpStream::acknowledge() {
+  const int on = 1;
+  ::setsockopt(descriptor(), IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
 Moved TcpStream::read(MutableBytes into) {

@@ -17,6 +17,7 @@ class TcpStream final : public Stream {
   void wait_writable(std::function<void()> ready) override;
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
+  void acknowledge() override;
   int descriptor() { return socket_.native_handle(); }
 
  private:

@@ -40,6 +40,7 @@ class TlsStream final : public Stream {
   void wait_writable(std::function<void()> ready) override { wait(writer_, std::move(ready)); }
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
+  void acknowledge() override { tcp_->acknowledge(); }
   std::string trouble() const override { return trouble_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
 
