@@ -28,7 +28,7 @@ struct ByteLinkOptions {
   std::size_t unused_bytes_max = 1 << 20;  // received and not used: more is not read
   std::shared_ptr<TlsContext> tls = {};    // for dial(); null: plain TCP
   bool reads_to_end = false;               // after a failed write, the peer's last bytes are still offered
-  bool quick_ack = false;  // Stream::acknowledge() after each read
+  bool quick_ack = false;                  // Stream::acknowledge() after each read
 };
 
 class ByteLink {

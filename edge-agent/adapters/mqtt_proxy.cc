@@ -88,7 +88,8 @@ struct MqttProxy::Connection {
   const std::string peer;
   ProxySession session{session_options(), io::boottime_now()};
   io::ByteLink device{proxy.loop_, device_handlers(), {.reads_to_end = true}};
-  io::ByteLink server{proxy.loop_, server_handlers(), {.tls = proxy.server_tls_, .reads_to_end = true, .quick_ack = true}};
+  io::ByteLink server{
+      proxy.loop_, server_handlers(), {.tls = proxy.server_tls_, .reads_to_end = true, .quick_ack = true}};
   io::Alarm alarm{proxy.loop_, [this] {
                     alarm_at = never;
                     proxy.mark(number);
