@@ -2,7 +2,7 @@
 """Events of three buildings on their way from devices to a consumer, while processes are killed.
 
 Each site has devices, an agent that they connect to, and a Mosquitto behind it. The cloud has Mosquitto, a gateway, a
-cluster of three brokers, and two services that read topics and write others. The devices of house-1 keep each event
+cluster of three brokers, and SQL queries and two services that derive new topics. The devices of house-1 keep each event
 until the agent confirms it. Those of house-2 and house-3 are as most devices: they send an event until MQTT
 acknowledges it, and never again. The demo cuts the link of house-2, then kills with -9 and restarts: the gateway, the
 broker that leads a topic, and the agent of house-3. Watch it in the console, whose address it prints.
@@ -30,6 +30,7 @@ from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
 from procs import (ROOT, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs, raise_when_stopped,
                    say)
+from queries import QUERIES_PORT, Queries
 from sites import Site
 
 SITES = ['house-1', 'house-2', 'house-3']
@@ -55,7 +56,9 @@ class Demo:
             Process('who-is-in', [sys.executable, ROOT / 'examples' / 'who_is_in.py', '--kafka', self.stack.brokers,
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
         self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
-        self.console = Console(args.bin, self.stack.brokers, args.base_port + CONSOLE_PORT, self.stack.logs)
+        self.queries = Queries(args.bin, self.stack.brokers, args.base_port + QUERIES_PORT, directory, self.topics)
+        self.console = Console(args.bin, self.stack.brokers, args.base_port + CONSOLE_PORT, self.stack.logs,
+                               workers=[self.queries.address])
         self.rows = 0
         self.begin = time.monotonic()
         self.story = collections.deque(maxlen=8)
@@ -116,12 +119,13 @@ class Demo:
         broker = self.stack.brokers.split(',')[0]
         edgelog = min(str(self.args.bin / 'edgelog'), os.path.relpath(self.args.bin / 'edgelog'), key=len)
         return [f'  {self.console.url}', f'  {edgelog} --brokers {broker} agent list',
-                f'  {edgelog} --brokers {broker} consume {self.topics[0]} --follow', f'  kcat -b {broker} -L']
+                f'  {edgelog} --brokers {broker} consume {self.topics[0]} --follow', f'  kcat -b {broker} -L',
+                f'  curl {self.queries.url}']
 
     # ---- doing
     def start(self):
         self.tell('starting Mosquitto, gateway and three brokers' if self.brokers else 'starting Mosquitto and gateway')
-        check_free([self.console.port, *(port for site in self.sites for port in site.ports)])
+        check_free([self.console.port, self.queries.port, *(port for site in self.sites for port in site.ports)])
         if self.brokers:
             self.stack.check_ports()
             self.brokers.check_ports()
@@ -134,6 +138,7 @@ class Demo:
         for service in self.services:
             service.start()
         self.reader.start()
+        self.queries.process.start()
         self.console.start()
         if not self.live:
             print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
@@ -220,6 +225,7 @@ class Demo:
         while self.reader.received()[1] < made and time.monotonic() < until:
             time.sleep(0.2)
         account = Account(made, *self.reader.received())
+        self.queries.check(self.reader.received()[0])
         for service in self.services:
             service.stop()
             if said := [line for line in service.tail().splitlines() if not line.startswith('%')]:  # librdkafka's own log
@@ -232,6 +238,7 @@ class Demo:
     def stop(self):
         self.reader.stopping.set()
         self.console.stop()
+        self.queries.process.stop()
         for service in self.services:
             service.stop()
         for site in self.sites:
@@ -284,7 +291,7 @@ def main():
         args.bin = programs(args.bin, group='demo')
         demo = Demo(args, folder)
         started.callback(demo.stop)
-        return 0 if watch(demo).holds else 1
+        return 0 if watch(demo).holds and demo.queries.agreed else 1
 
     kept = f', except topics in {",".join(args.brokers)}' if args.brokers else ''
     return foreground.run('demo', work, farewell=f'everything is stopped, nothing is left behind{kept}')
