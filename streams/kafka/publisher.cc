@@ -33,8 +33,9 @@ Status Publisher::open(const std::atomic<bool>& stop) {
 
 Status Publisher::open_writer(rdkafka::KafkaProperties fixed) {
   KafkaSettings settings = task_.environment.kafka;
-  settings.properties.insert(settings.properties.begin(),
-                             {{"reconnect.backoff.max.ms", "1000"}, {"queue.buffering.max.messages", "30000"}});
+  settings.properties.insert(settings.properties.begin(), {{"linger.ms", "100"},  // a commit does not wait for it
+                                                           {"reconnect.backoff.max.ms", "1000"},
+                                                           {"queue.buffering.max.messages", "30000"}});
   fixed.emplace_back("partitioner", "murmur2");  // as Java's; results without a key share a partition and stay in order
   fixed.emplace_back("sticky.partitioning.linger.ms", "0");
   auto writer = rdkafka::KafkaWriter::open(settings, fixed);

@@ -55,7 +55,7 @@ struct Query {
   std::size_t memory = 0, scratch = 0;  // bytes
 
   // How much of one set of rows stays in memory; the rest goes to scratch files.
-  std::size_t resident_bytes_max() const { return memory / 64; }
+  std::size_t resident_bytes_max() const { return memory / 128; }
   // "FILE:LINE: sql: what", for the byte `at` of the SELECT.
   Error sql_error(Code code, std::string_view what, std::size_t at = 0) const;
   Error out_of_memory(std::string_view who, std::string_view remedy) const;

@@ -91,7 +91,7 @@ class Side:
         begin = self.begin(query, topic)
         while group.committed([TopicPartition(topic, 0)], 60)[0].offset <= count:
             assert now() - begin < 600_000, 'the round does not end'
-            time.sleep(0.01)
+            time.sleep(0.02)
         rate = count * 1000 / (now() - begin)
         self.cpu.append((self.cpu_seconds() - cpu) / count * 1e9)
         self.end()

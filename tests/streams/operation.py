@@ -236,3 +236,25 @@ def a_longer_window_gets_all_its_records(stage):
     stage.query('growing', *lines, 'window = "1d"')
     instance.reload()
     eventually(lambda: found.values('n'), [1] * 5 + [24])
+
+
+def live_windows_go_on_during_a_correction(stage):
+    stage.topic('busy')
+    stage.query('ongoing', 'SELECT key, count(*) AS n FROM busy GROUP BY key', 'from.busy = {}', 'window = "1s"', 'wait = "0"')
+    week_ago = now() - 7 * DAY
+    stage.send('busy', {}, week_ago)
+    instance = stage.start()
+    found = stage.results('ongoing')
+    eventually(lambda: found.values('n'), [1])
+    # A correction reads the result topic to its end, so an open transaction there makes it last.
+    brake = Producer({**stage.client, 'transactional.id': 'ongoing', 'transaction.timeout.ms': 300_000})
+    brake.init_transactions(60)
+    brake.begin_transaction()
+    brake.produce('ongoing', '{}')
+    brake.flush(60)
+    stage.send('busy', {}, week_ago)
+    eventually(lambda: 'reading the log again' in instance.tail())
+    stage.send('busy', {}, key='live')
+    eventually(lambda: [instance.json('/queries/ongoing')[count] for count in ('results', 'dirty_windows')], [2, 1])
+    brake.abort_transaction(60)
+    eventually(lambda: [(key, value['n']) for key, value in found.all()], [('a', 1), ('live', 1), ('a', 2)])

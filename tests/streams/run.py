@@ -32,6 +32,7 @@ GENTLE = [
     operation.an_open_transaction_holds_windows_back,
     operation.retention_never_makes_a_result_worse,
     operation.backlogs_stay_within_scratch,
+    operation.live_windows_go_on_during_a_correction,
     operation.a_clock_that_is_ahead_stops_nothing,
     operation.a_longer_window_gets_all_its_records,
 ]
