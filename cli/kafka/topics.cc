@@ -57,12 +57,14 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
 }
 
 void take_log_dir(const wire::DescribeLogDirsResponse::Result& dir, Node& node, std::vector<Topic>& topics) {
-  add_known(node.disk_bytes, dir.total_bytes);
+  add_known<std::int64_t>(node.log_bytes, 0);
   add_known(node.disk_free_bytes, dir.usable_bytes);
   for (const auto& topic : dir.topics)
-    for (const auto& replica : topic.partitions)
+    for (const auto& replica : topic.partitions) {
+      add_known(node.log_bytes, replica.partition_size);
       if (Partition* partition = find_partition(topics, topic.name, replica.partition_index))
         partition->bytes = std::max(partition->bytes, replica.partition_size);
+    }
 }
 
 // Sends a change of one topic to the controller. `results` is the response's list with the one outcome.

@@ -31,7 +31,7 @@ constexpr Rule critical_rules[] = {
      "Start the consumers or raise the retention. `edgelog group delete` removes an unused group."},
 };
 constexpr Rule warning_rules[] = {
-    {"unreadable", "Figures are incomplete: {} failed", "request", "", "Check the brokers."},
+    {"unreadable", "Figures are incomplete", "", "", "Check the brokers."},
     {"offline", "{} offline", "agent", "agents?show=offline",
      "Check the site's link and power. `edgelog agent forget` removes a site that has closed."},
     {"silent", "No heartbeat from {}", "agent", "agents?show=offline",
@@ -89,7 +89,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
   for (const Node& node : snapshot.nodes) {
     const std::string name = fmt::format("node {}", node.id.value());
     if (!node.online) findings.add("node_offline", with_note(name, node.address));
-    if (node.disk_free_bytes >= 0 && node.disk_free_bytes < node.disk_bytes / 20)
+    if (node.disk_free_bytes >= 0 && node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30))
       findings.add("disk", with_note(name, size_text(node.disk_free_bytes) + " free"));
   }
   for (const Topic& topic : snapshot.topics) {

@@ -72,7 +72,7 @@ void describe(Document& out, const Snapshot& snapshot) {
     out.put("leaders", node.leaders);
     out.put("replicas", node.replicas);
     out.put("in_sync", node.in_sync);
-    out.put("disk_bytes", node.disk_bytes);
+    out.put("log_bytes", node.log_bytes);
     out.put("disk_free_bytes", node.disk_free_bytes);
   });
 }

@@ -63,9 +63,11 @@ void add_flow_rates(Report& report, const Report& before) {
   }
 }
 
-AgentState stream_state(const Stream& stream) {
+AgentState stream_state(const Stream& stream, std::int64_t seen_ms) {
+  constexpr std::int64_t creation_ms = 5000;  // the first event of a new topic waits until the gateway has created it
   if (stream.state == "full") return AgentState::log_full;
-  const bool blocked = stream.state == "refused" || (stream.state == "waiting" && stream.backlog > 0);
+  const bool waited = stream.oldest_ms >= 0 && seen_ms - stream.oldest_ms > creation_ms;
+  const bool blocked = stream.state == "refused" || (stream.state == "waiting" && waited);
   return blocked ? AgentState::blocked : AgentState::online;
 }
 
@@ -78,7 +80,8 @@ void judge(Agent& agent, std::int64_t silent_before_ms) {
   } else if (report.seen_ms >= report.since_ms) {  // else the heartbeat is from before the outage
     agent.flow = report;
     if (agent.behind()) agent.state = AgentState::catching_up;
-    for (const Stream& stream : report.streams) agent.state = std::max(agent.state, stream_state(stream));
+    for (const Stream& stream : report.streams)
+      agent.state = std::max(agent.state, stream_state(stream, report.seen_ms));
   }
 }
 
@@ -95,7 +98,7 @@ std::int64_t Agent::eta_ms() const {
 std::string Agent::reason() const {
   if (state < AgentState::blocked) return "";
   for (const Stream& stream : report->streams) {
-    if (stream_state(stream) != state) continue;
+    if (stream_state(stream, report->seen_ms) != state) continue;
     if (state == AgentState::log_full) return fmt::format("stream {} takes no more events", stream.topic);
     if (stream.waits_for.empty()) return fmt::format("the log does not take stream {}", stream.topic);
     return fmt::format("stream {} waits for {}", stream.topic, stream.waits_for);

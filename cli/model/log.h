@@ -32,7 +32,7 @@ struct Node {
   std::string address;  // empty: it holds replicas, but the cluster does not list it
   bool online = false;
   std::int64_t leaders = 0, replicas = 0, in_sync = 0;
-  std::int64_t disk_bytes = unknown, disk_free_bytes = unknown;
+  std::int64_t log_bytes = unknown, disk_free_bytes = unknown;
 };
 
 struct Partition {

@@ -58,7 +58,7 @@ void expose(Exposition& out, const Node& node) {
   out.labels(labelled("id", std::to_string(node.id.value())));
   out.add("edgelog_node_up", node.online, "1 if the broker answers.");
   out.add("edgelog_node_disk_free_bytes", node.disk_free_bytes, "Free space for the broker's log.");
-  out.add("edgelog_node_disk_size_bytes", node.disk_bytes, "Size of the disks with the broker's log.");
+  out.add("edgelog_node_log_bytes", node.log_bytes, "Size of all replicas on the broker.");
   out.labels(fmt::format("{},id=\"{}\"", labelled("address", node.address), node.id.value()));
   if (node.online) out.add("kafka_broker_info", 1, "The address of each broker.");
 }
@@ -123,9 +123,11 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
   for (const Loss& loss : snapshot.losses) gaps += loss.is_gap() ? loss.records : 0;
   out.add("kafka_brokers", std::ranges::count(snapshot.nodes, true, &Node::online), "Brokers that answer.");
   out.add("edgelog_offline_partitions", totals.offline_partitions, "Partitions without a leader that answers.");
-  out.add("edgelog_fleet_gaps_total", gaps, "Records in edgelog.gaps.");
-  out.add("edgelog_fleet_lost_events_total", totals.lost, "Events that edgelog.gaps counts as lost.");
-  out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
+  if (snapshot.unreadable.empty()) {  // else the totals would later jump as if something had been lost
+    out.add("edgelog_fleet_gaps_total", gaps, "Records in edgelog.gaps.");
+    out.add("edgelog_fleet_lost_events_total", totals.lost, "Events that edgelog.gaps counts as lost.");
+    out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
+  }
   out.add("edgelog_unreachable_workers", std::ssize(snapshot.silent_workers), "Workers that give no status.");
   for (const std::string_view state : agent_state_names) {
     out.labels(labelled("state", state));

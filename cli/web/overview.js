@@ -33,7 +33,7 @@ const nodes = (data) => table({ caption: 'Brokers', rows: data.nodes, key: (n) =
   { name: 'Leaders', num: true, cell: (n) => count(n.leaders) },
   { name: 'In-sync replicas', num: true, cell: (n) => `${count(n.in_sync)} of ${count(n.replicas)}` },
   { name: 'Free disk', num: true, cell: (n) => size(n.disk_free_bytes) },
-  { name: 'Disk size', num: true, narrow: 'hide', cell: (n) => size(n.disk_bytes) }] });
+  { name: 'Log size', num: true, narrow: 'hide', cell: (n) => size(n.log_bytes) }] });
 
 export const render = (data, { now, redraw }) => h('div', {},
   h('h1', {}, data.alerts.length ? plural(data.alerts.length, 'active alert') : 'No active alerts'),

@@ -49,11 +49,11 @@ groups:
           remedy: "Restart no further broker. `edgelog topic describe` shows which replica is behind."
 
       - alert: EdgelogBrokerDiskFilling
-        expr: edgelog_node_disk_free_bytes / edgelog_node_disk_size_bytes < 0.1
+        expr: edgelog_node_disk_free_bytes < clamp_min(edgelog_node_log_bytes / 10, 2^30)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.id }} has {{ $value | humanizePercentage }} of its disk free"
+          summary: "Broker {{ $labels.id }} has {{ $value | humanize1024 }}B of disk free"
           cause: "The retention keeps more than the disk holds. A full broker refuses writes."
           remedy: "Add space, or shorten the retention of the largest topics with `edgelog topic set`."
 

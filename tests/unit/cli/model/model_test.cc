@@ -58,6 +58,16 @@ TEST(Fleet, AWrongClockDoesNotChangeTheAgeOfTheBacklog) {
   EXPECT_EQ(agent.flow.oldest_ms, noon - 3'600'000);
 }
 
+TEST(Fleet, WaitingForANewTopicBlocksOnlyIfItLasts) {
+  for (const auto& [oldest_ms, state] : {std::pair{19'000, AgentState::online}, {9000, AgentState::blocked}}) {
+    Fleet fleet;
+    fleet.add(event_of(fmt::format(R"({{"online":true,"seen_ms":20000,"agent_time_ms":20000,)"
+                                   R"("streams":[{{"backlog":1,"oldest_ms":{},"state":"waiting"}}]}})",
+                                   oldest_ms)));
+    EXPECT_EQ(fleet.agents(20'000).at(0).state, state);
+  }
+}
+
 TEST(Fleet, IgnoresWhatIsNoReport) {
   Fleet fleet;
   for (const char* value : {"", "[", "7", "{}", R"({"online":"yes"})"}) {
