@@ -21,7 +21,8 @@ add_library(edge-agent_mappings STATIC ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc)
 target_link_libraries(edge-agent_mappings PUBLIC edgelog_flags)
 
 edgelog_library(edge-agent/proxy DEPENDS common_mqtt)
-edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent common_http common_net)
-edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_inputs common_http common_sqlite edge-agent_agent edge-agent_mappings edge-agent_proxy common_mqtt_io
-  PkgConfig::SQLITE simdjson::simdjson nlohmann_json::nlohmann_json)
+edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_sqlite PkgConfig::SQLITE)
+edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-agent_proxy common_http common_mqtt_io
+  nlohmann_json::nlohmann_json)
+edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings simdjson::simdjson)
 edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_adapters)

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "common/uplink/names.h"
-#include "edge-agent/adapters/line_feed.h"
+#include "edge-agent/adapters/inputs/line_feed.h"
 
 namespace edgelog::agent {
 namespace {

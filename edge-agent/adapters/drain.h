@@ -6,8 +6,8 @@
 #include <string>
 
 #include "common/io/loop.h"
+#include "edge-agent/adapters/inputs/stdin_input.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
-#include "edge-agent/adapters/stdin_input.h"
 
 namespace edgelog::agent {
 

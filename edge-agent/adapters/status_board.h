@@ -9,8 +9,8 @@
 
 #include "common/http/admin.h"
 #include "edge-agent/adapters/inputs/http_input.h"
-#include "edge-agent/adapters/mqtt_input.h"
-#include "edge-agent/adapters/mqtt_proxy.h"
+#include "edge-agent/adapters/inputs/mqtt_input.h"
+#include "edge-agent/adapters/inputs/mqtt_proxy.h"
 #include "edge-agent/adapters/mqtt_uplink.h"
 
 namespace edgelog::agent {

@@ -9,8 +9,8 @@
 #include <map>
 
 #include "common/base/prng.h"
-#include "edge-agent/adapters/log_rows.h"
-#include "edge-agent/adapters/log_sql.h"
+#include "edge-agent/adapters/log/log_rows.h"
+#include "edge-agent/adapters/log/log_sql.h"
 #include "tests/unit/edge-agent/adapters/faulty_vfs.h"
 #include "tests/unit/edge-agent/adapters/life.h"
 

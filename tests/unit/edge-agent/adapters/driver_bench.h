@@ -13,7 +13,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/adapters/log_apply.h"
+#include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/agent/intake.h"
 
 namespace edgelog::agent {

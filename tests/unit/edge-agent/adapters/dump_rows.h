@@ -2,7 +2,7 @@
 // What stands in an agent's log, to be compared.
 #include <string>
 
-#include "edge-agent/adapters/sqlite.h"
+#include "edge-agent/adapters/log/sqlite.h"
 
 namespace edgelog::agent {
 

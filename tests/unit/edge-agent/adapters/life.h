@@ -5,7 +5,7 @@
 #include <mutex>
 #include <optional>
 
-#include "edge-agent/adapters/sqlite_log.h"
+#include "edge-agent/adapters/log/sqlite_log.h"
 #include "tests/unit/edge-agent/adapters/log_bench.h"
 
 namespace edgelog::agent {

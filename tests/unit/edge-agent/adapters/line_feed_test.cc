@@ -1,4 +1,4 @@
-#include "edge-agent/adapters/line_feed.h"
+#include "edge-agent/adapters/inputs/line_feed.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/uplink/names.h"
-#include "edge-agent/adapters/log_apply.h"
+#include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/agent/run.h"
 
 namespace edgelog::agent {

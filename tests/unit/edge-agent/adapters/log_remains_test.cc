@@ -3,7 +3,7 @@
 #include <fstream>
 #include <functional>
 
-#include "edge-agent/adapters/disk_reserve.h"
+#include "edge-agent/adapters/log/disk_reserve.h"
 #include "tests/unit/edge-agent/adapters/life.h"
 
 namespace edgelog::agent {

@@ -8,8 +8,8 @@
 #include <iterator>
 
 #include "common/record/check.h"
-#include "edge-agent/adapters/log_check.h"
-#include "edge-agent/adapters/sqlite_log.h"
+#include "edge-agent/adapters/log/log_check.h"
+#include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/core/agent.h"
 #include "tests/unit/edge-agent/adapters/dump_rows.h"
 #include "tests/unit/edge-agent/adapters/faulty_vfs.h"

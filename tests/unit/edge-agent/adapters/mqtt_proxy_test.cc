@@ -1,6 +1,6 @@
 // A device, the proxy, and a server that speaks only MQTT 3.1.1, all on one loop over loopback; the log is durable when
 // the test says so.
-#include "edge-agent/adapters/mqtt_proxy.h"
+#include "edge-agent/adapters/inputs/mqtt_proxy.h"
 
 #include <gtest/gtest.h>
 

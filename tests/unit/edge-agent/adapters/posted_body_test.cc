@@ -2,6 +2,10 @@
 
 #include <gmock/gmock.h>
 
+#include "common/base/prng.h"
+#include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/adapters/json_parser.h"
+
 namespace edgelog::agent {
 namespace {
 
@@ -53,6 +57,36 @@ TEST(PostedBody, TheJsonPartIsTheEvent) {
   EXPECT_THAT(posted("multipart/mixed;boundary=b", "--b\nContent-Type: application/json\n\n{}\n--b--"),
               ElementsAre("{}"));
   EXPECT_THAT(posted(type, body.substr(0, body.size() - 9)), ElementsAre(HasSubstr("closed by the boundary")));
+}
+
+TEST(PostedBody, HoweverABodyIsGarbledEveryEventIsJsonOnOneLine) {
+  const std::string batch = "{\"a\":[1],\"metrics\":[{\"fields\":{\"v\":\n\"\\\"\"}},\n{\"fields\":[]}]}";
+  const std::pair<std::string, std::string> samples[] = {
+      {"", batch + "\n[" + batch + "]"},
+      {form_type, "fields=%41+b&fields=2"},
+      {"multipart/mixed; boundary=b", "--b\r\n\r\n" + batch + "\r\n--b\r\nContent-Type: image/png\r\n\r\nx\r\n--b--"}};
+  JsonParser parser(1000);
+  JsonObject value;
+  Translator translator(std::move(*find_mapping("telegraf")), "site", 1000,
+                        [&](Bytes document, JsonObject& out) { return parser.parse(document, out); });
+  Prng random(1);
+  int events = 0;
+  for (std::size_t round = 0; round < 3000; ++round) {
+    http::Request request;
+    std::tie(request.headers["content-type"], request.body) = samples[round % 3];
+    constexpr std::string_view garbage = "{}[]\",:\\\r\n-%&= \xff";
+    for (auto edits = random.below(4); edits > 0; --edits)
+      request.body.replace(random.below(request.body.size()), random.below(3), 1,
+                           garbage[random.below(garbage.size())]);
+    PostedBody body({1000, true, &translator.mapping().topics.front()});
+    if (!body.read(request)) continue;
+    for (const Translated& message : translator.translate("telegraf/x", body.payloads(), false, WallMillis{0}))
+      for (std::size_t i = 0; i < message.count; ++i, ++events) {
+        ASSERT_EQ(parser.parse(as_bytes(message.events[i].value), value), "") << request.body;
+        ASSERT_EQ(message.events[i].value.find('\n'), std::string::npos) << request.body;
+      }
+  }
+  EXPECT_GT(events, 1000);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "edge-agent/adapters/log_apply.h"
+#include "edge-agent/adapters/log/log_apply.h"
 #include "edge-agent/agent/run.h"
 #include "tests/unit/edge-agent/adapters/dump_rows.h"
 #include "tests/unit/edge-agent/adapters/power_cut_vfs.h"

@@ -1,7 +1,7 @@
 // What the agent keeps is for its user alone: it has whatever a building tells.
 #include <sys/stat.h>
 
-#include "edge-agent/adapters/data_folder.h"
+#include "edge-agent/adapters/log/data_folder.h"
 #include "tests/unit/edge-agent/adapters/log_bench.h"
 
 namespace edgelog::agent {

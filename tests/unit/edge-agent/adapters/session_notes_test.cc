@@ -1,4 +1,4 @@
-#include "edge-agent/adapters/session_notes.h"
+#include "edge-agent/adapters/inputs/session_notes.h"
 
 #include <gtest/gtest.h>
 

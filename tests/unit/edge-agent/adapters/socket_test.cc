@@ -9,8 +9,8 @@
 #include <filesystem>
 
 #include "edge-agent/adapters/agent_config.h"
-#include "edge-agent/adapters/log_apply.h"
-#include "edge-agent/adapters/socket_input.h"
+#include "edge-agent/adapters/inputs/socket_input.h"
+#include "edge-agent/adapters/log/log_apply.h"
 
 namespace edgelog::agent {
 namespace {

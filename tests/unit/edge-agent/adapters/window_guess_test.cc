@@ -1,4 +1,4 @@
-#include "edge-agent/adapters/window_guess.h"
+#include "edge-agent/adapters/inputs/window_guess.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,211 @@
+#include "edge-agent/adapters/inputs/mqtt_input.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "common/base/log.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::string_view drops_topic = "$SYS/broker/publish/messages/dropped";  // mosquitto(8), "Broker Status"
+constexpr std::string_view test_level = "edgelog-test";  // a level of the topics of test messages
+constexpr Duration test_patience = seconds(10), test_pause = seconds(60);
+
+// A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
+std::string test_topic(std::string_view filter) {
+  std::string topic(filter);
+  if (topic.starts_with('$') || topic.find_first_of("+#") == std::string::npos) return {};
+  for (std::size_t at = 0; (at = topic.find_first_of("+#", at)) != std::string::npos;) topic.replace(at, 1, test_level);
+  return topic;
+}
+
+bool is_test(std::string_view topic) { return topic.find(test_level) != std::string_view::npos; }
+
+}  // namespace
+
+MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& notes, Intake& intake, Driver& driver)
+    : options_(std::move(options)),
+      filters_(options_.filters.empty() ? intake.mapping().filters() : options_.filters),
+      name_(intake.options().input),
+      address_(fmt::format("{}:{}", options_.server.host, options_.server.port)),
+      notes_(notes),
+      intake_(intake),
+      driver_(driver),
+      link_(loop, options_.server, session_options(), handlers()),
+      test_timeout_(loop, [this] { judge_test(); }),
+      test_again_(loop, [this] { send_test_messages(); }) {
+  driver_.add_input(name_, *this);
+}
+
+MqttInput::~MqttInput() { driver_.remove_input(name_); }
+
+io::SessionLinkHandlers MqttInput::handlers() {
+  io::SessionLinkHandlers out;
+  out.session.message = [this](const mqtt::Publish& packet, std::size_t bytes) { return message(packet, bytes); };
+  out.session.subscribed = [this](bool kept) { subscribed(kept); };
+  out.session.refused = [this](const mqtt::Refusals& news) {
+    refused_ = news.filters.empty() ? "" : "subscriptions: " + news.sentence;
+    judge_test();
+  };
+  out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
+  out.disconnected = [this](const std::string& why) { ended(why); };
+  out.received = [this] { received(); };
+  return out;
+}
+
+mqtt::SessionOptions MqttInput::session_options() const {
+  mqtt::SessionOptions out;
+  out.expiry = options_.session_expiry;
+  out.payload_bytes_max = intake_.options().message_bytes_max;
+  for (const std::string& filter : filters_) out.filters.push_back({filter, mqtt::Qos::at_least_once, true});
+  if (!intake_.mapping().snapshots)
+    for (auto& filter : out.filters) filter.retained = false;
+  out.filters.push_back({std::string(drops_topic), mqtt::Qos::at_most_once, true, true});
+  if (const SessionNote* before = notes_.find(name_); before != nullptr && before->server == address_)
+    for (const std::string& filter : before->filters)
+      if (std::find(filters_.begin(), filters_.end(), filter) == filters_.end()) out.former_filters.push_back(filter);
+  return out;
+}
+
+void MqttInput::start() { link_.start(); }
+
+void MqttInput::stop() { stopping_ = true; }
+
+void MqttInput::received() {
+  driver_.settle();
+  if (session_.last_message() == asked_) return;
+  asked_ = session_.last_message();
+  if (window_.is_full(session_.unacknowledged())) driver_.hurry();
+  driver_.when_durable(*this, asked_);
+}
+
+// What cannot be taken now stays in the connection, and behind that at the server.
+bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
+  if (stopping_) return false;
+  if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
+  if (is_test(packet.topic)) return test_message_came(packet.topic, packet.payload), true;
+  if (intake_.deliver(packet.topic, packet.payload, packet.retain, payload_bytes) == Outcome::blocked) return false;
+  window_.received(io::boottime_now(), session_.unacknowledged());
+  return true;
+}
+
+void MqttInput::durable(std::uint64_t message) {
+  const std::size_t before = session_.unacknowledged();
+  session_.acknowledge_through(message);
+  if (before > 0 && session_.unacknowledged() == 0) window_.acknowledged_all(io::boottime_now(), before);
+}
+
+void MqttInput::resume() {
+  if (session_.blocked() && !stopping_) link_.resume();
+}
+
+void MqttInput::subscribed(bool kept) {
+  const SessionNote* before = notes_.find(name_);
+  const bool known = before != nullptr && before->server == address_;
+  if (known && !kept && options_.session_expiry.value() > 0) {
+    sessions_lost_.add();
+    LOG(warning,
+        "input {}: {} did not keep the session: what devices published while the agent was away is lost. Let the "
+        "server "
+        "keep sessions (Mosquitto: persistence true), and session_expiry be longer than the agent is away",
+        name_, address_);
+  }
+  notes_.put(name_, {address_, filters_, known ? before->dropped : server_total_});
+  LOG(info, "input {}: connected to {}{}", name_, address_,
+      session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
+  send_test_messages();
+}
+
+// The figure is of all clients since the server started. What came between two readings may be ours.
+void MqttInput::server_dropped(std::string_view total) {
+  std::uint64_t now = 0;
+  if (std::from_chars(total.data(), total.data() + total.size(), now).ec != std::errc{}) return;
+  server_total_ = now;
+  const SessionNote* known = notes_.find(name_);
+  if (known == nullptr || known->server != address_) return;
+  SessionNote note = *known;
+  const auto before = std::exchange(note.dropped, now);
+  notes_.put(name_, std::move(note));
+  const std::uint64_t more = !before ? 0 : now < *before ? now : now - *before;
+  if (more == 0) return;
+  dropped_.add(more);
+  LOG(warning,
+      "input {}: {} dropped {} messages since its queue for some client was full. If it was this agent's, they are "
+      "lost: "
+      "raise max_queued_messages there",
+      name_, address_, more);
+}
+
+// An access list may let a client subscribe and withhold the messages. Nothing but a message shows that.
+void MqttInput::send_test_messages() {
+  tests_.clear();
+  if (session_.version() != mqtt::Version::v5) {  // such a server hides a refusal, or disconnects
+    LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
+    return judge_test();
+  }
+  for (const std::string& filter : filters_) {
+    std::string topic = test_topic(filter);
+    if (topic.empty()) continue;
+    if (const auto ticket = session_.publish(topic, as_bytes(options_.server.client_id)))
+      tests_.emplace(std::move(topic), *ticket);
+  }
+  test_ends_ = io::boottime_now() + test_patience;
+  test_timeout_.wake_at(test_ends_);
+  judge_test();
+}
+
+void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
+  const auto test = tests_.find(topic);
+  if (test == tests_.end() || as_text(payload) != options_.server.client_id) return;  // another agent's
+  tests_.erase(test);
+  judge_test();
+}
+
+// Who may not write there cannot find out.
+void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
+  if (reason < mqtt::reason_failed) return;
+  const auto test = std::find_if(tests_.begin(), tests_.end(), [&](const auto& one) { return one.second == ticket; });
+  if (test == tests_.end()) return;
+  LOG(info, "input {}: cannot check whether {} delivers what is subscribed to: it lets nobody write to {}", name_,
+      address_, test->first);
+  tests_.erase(test);
+  judge_test();
+}
+
+void MqttInput::judge_test() {
+  if (!session_.ready()) return;
+  const bool late = io::boottime_now() >= test_ends_;
+  if (!tests_.empty() && !late) return;
+  test_ends_ = never;
+  if (tests_.empty()) return say(refused_);
+  test_again_.wake_at(io::boottime_now() + test_pause);
+  say(
+      fmt::format("{} takes the subscriptions, but delivers nothing from {}: let user \"{}\" read it in the server's "
+                  "access list",
+                  address_, tests_.begin()->first, options_.server.user));
+}
+
+void MqttInput::ended(const std::string& why) {
+  tests_.clear();
+  refused_.clear();
+  test_again_.wake_at(never);
+  say(why);
+}
+
+void MqttInput::say(const std::string& trouble) {
+  if (trouble != trouble_ && !trouble.empty()) LOG(warning, "input {}: {}", name_, trouble);
+  trouble_ = trouble;
+}
+
+// A confirmation that finds no way is given again when the device repeats itself.
+void MqttInput::confirm(std::string_view device, std::string_view incarnation, std::int64_t through) {
+  const std::string topic(intake_.confirm_topic(device));
+  if (topic.empty()) return;
+  auto published = session_.publish(topic, as_bytes(confirmation(incarnation, through)));
+  if (!published) LOG(debug, "input {}: no confirmation to {}: {}", name_, device, published.error().what);
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,75 @@
+#pragma once
+// An input that subscribes at the site's MQTT server, with a session that the server keeps while the agent is away. A
+// message is acknowledged once it is durable in the agent's log, and where there is no room for it, the server keeps
+// it. A device with a ring also gets a confirmation on its own topic. docs/inputs.md says what may be lost. Loop
+// thread.
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/metrics.h"
+#include "common/mqtt/io/session_link.h"
+#include "edge-agent/adapters/inputs/session_notes.h"
+#include "edge-agent/adapters/inputs/window_guess.h"
+#include "edge-agent/agent/intake.h"
+
+namespace edgelog::agent {
+
+struct MqttInputOptions {
+  io::MqttOptions server;
+  std::vector<std::string> filters;  // empty: those of the mapping
+  Duration session_expiry = seconds(86'400);
+};
+
+class MqttInput : public Inlet {
+ public:
+  MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& notes, Intake& intake, Driver& driver);
+  ~MqttInput() override;
+  void start();
+  void stop();  // takes nothing more; what was taken is still acknowledged
+
+  void durable(std::uint64_t message) override;
+  void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
+  void resume() override;
+
+  const std::string& trouble() const { return trouble_; }
+  // Messages that the server dropped since its queue for some client was full: it does not say for which.
+  const Counter& dropped() const { return dropped_; }
+  const Counter& sessions_lost() const { return sessions_lost_; }  // that the server did not keep
+
+ private:
+  mqtt::SessionOptions session_options() const;
+  io::SessionLinkHandlers handlers();
+  void received();
+  bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
+  void subscribed(bool kept);
+  void server_dropped(std::string_view total);
+  void send_test_messages();
+  void test_message_came(std::string_view topic, Bytes payload);
+  void published(std::uint64_t ticket, std::uint8_t reason);
+  void judge_test();
+  void ended(const std::string& why);
+  void say(const std::string& trouble);
+
+  const MqttInputOptions options_;
+  const std::vector<std::string> filters_;
+  const std::string name_, address_;
+  SessionNotes& notes_;
+  Intake& intake_;
+  Driver& driver_;
+  io::SessionLink link_;
+  mqtt::Session& session_ = link_.session();
+  io::Alarm test_timeout_, test_again_;
+  WindowGuess window_;
+  std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
+  bool stopping_ = false;
+  // Messages to this client that show whether the server lets it read: by topic, the ticket.
+  std::map<std::string, std::uint64_t, std::less<>> tests_;
+  Instant test_ends_ = never;
+  std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
+  std::string trouble_ = "not connected yet", refused_;
+  Counter dropped_, sessions_lost_;
+};
+
+}  // namespace edgelog::agent

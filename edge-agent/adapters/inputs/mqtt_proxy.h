@@ -1,0 +1,99 @@
+#pragma once
+// An input that devices connect to: an MQTT port in front of the site's MQTT server. Subscriptions, retained messages
+// and access lists stay the server's; the acknowledgement of an event waits until the event is durable in the agent's
+// log. docs/inputs.md says what that guarantees. Loop thread.
+//
+// Handlers only tell a session what happened, and mark it. work() then writes, stores and closes, once per turn.
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "common/base/metrics.h"
+#include "common/mqtt/io/mqtt_client.h"
+#include "common/net/connect_probe.h"
+#include "common/net/listener.h"
+#include "edge-agent/adapters/inputs/proxy_store.h"
+
+namespace edgelog::agent {
+
+struct MqttProxyOptions {
+  std::string host = "127.0.0.1";  // where it listens
+  std::uint16_t port = 1883;       // 0: any, see port()
+  io::TlsOptions tls;              // of that port
+  io::MqttOptions server;          // the site's; user and password are for the confirmations of devices with a ring
+  bool check_access = true;        // false: protocol version and QoS pass unchanged
+  std::size_t connections_max = 10'000;
+  ProxyStoreOptions store;
+};
+
+struct MqttProxyCounts {
+  Gauge connections, waiting_bytes;
+  Counter refused;  // connections above the limit
+  Counter faults;   // connections that were ended for what the device sent, or for not sending it
+  Counter denied;   // events that the server refused
+};
+
+class MqttProxy : public Inlet {
+ public:
+  MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, Driver& driver);
+  ~MqttProxy() override;
+  Status start();
+  std::uint16_t port() const { return listener_.port(); }
+  void stop();        // the port is closed, and nothing more is taken
+  bool idle() const;  // everything that was taken is durable, and acknowledged
+
+  void durable(std::uint64_t round) override;
+  void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
+  void resume() override;
+
+  const std::string& trouble() const { return trouble_; }
+  const MqttProxyCounts& counts() const { return counts_; }
+
+ private:
+  struct Connection;
+
+  void accept(std::unique_ptr<io::Stream> stream, const std::string& peer);
+  void connect_in_turn(Connection& c);
+  void dial(Connection& c, bool ask);
+  std::shared_ptr<InFlight> admit(Connection& c, std::string_view id);
+  void server_closed(Connection& c);
+  void mark(std::uint64_t connection);
+  void work_soon();
+  void work();
+  void serve(Connection& c);
+  void regulate(Connection& c);
+  void release_successor(Connection& c);
+  void end(Connection& c);
+  void complain(const std::string& who, std::string_view what);
+  void fault(const Connection& c, std::string_view what);
+  void tend();
+  void probe_server();
+  void say(const std::string& server_trouble);
+
+  io::Loop& loop_;
+  const MqttProxyOptions options_;
+  const std::string name_, address_;
+  Intake& intake_;
+  Driver& driver_;
+  ProxyStore store_;
+  const std::shared_ptr<io::TlsContext> tls_, server_tls_;
+  io::Listener listener_;
+  io::Alarm tender_;
+  io::ConnectProbe probe_;
+  std::unique_ptr<io::MqttClient> confirmer_;  // where devices have a ring
+  std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
+  std::map<std::string, std::uint64_t> newest_;  // connection, by login
+  std::set<std::uint64_t> marked_, held_;        // `held_`: paused or deferring until the log takes more
+  std::shared_ptr<bool> work_posted_;            // null: it is not
+  std::uint64_t last_connection_ = 0;
+  std::size_t input_bytes_ = 0;  // of all sessions
+  MqttProxyCounts counts_;
+  log::RateLimit complaints_{5, seconds(10)};
+  std::string trouble_, server_trouble_, tls_trouble_;
+  bool stopping_ = false, probing_ = false, unreachable_ = false, server_spoke_5_ = false;
+  bool warned_of_version_ = false, warned_of_stranger_ = false;
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,152 @@
+#include "edge-agent/adapters/inputs/proxy_store.h"
+
+namespace edgelog::agent {
+namespace {
+constexpr std::size_t gone_clients_max = 10'000;  // whose unacknowledged events are remembered
+}
+
+ProxyStore::ProxyStore(ProxyStoreOptions options, Intake& intake, Driver& driver, Inlet& inlet)
+    : options_(std::move(options)), intake_(intake), driver_(driver), inlet_(inlet), bridged_(options_.bridged_path) {}
+
+// ---- clients
+
+ProxyStore::ClientRef ProxyStore::find(const ProxyClient::Name& name) {
+  if (const auto known = clients_.find(name); known != clients_.end()) return known->second;
+  auto client = std::make_shared<ProxyClient>();
+  client->name = name;
+  if (!name.second.empty()) clients_.emplace(name, client);
+  return client;
+}
+
+void ProxyStore::changed(const ClientRef& client) {
+  count(*client);
+  shed(*client);
+  if (client->queue != ProxyClient::Queue::none || client->in_flight.next() == nullptr) return;
+  client->queue = ProxyClient::Queue::ready;
+  ready_.push_back(client);
+}
+
+void ProxyStore::disconnected(const ClientRef& client) {
+  client->connection = 0;
+  client->in_flight.disconnected();
+  changed(client);
+  forget_if_done(*client);
+  if (clients_.contains(client->name)) gone_.push_back(client->name);
+  if (gone_.size() <= gone_clients_max) return;
+  // What the oldest resends may become a second event.
+  const auto oldest = clients_.find(gone_.front());
+  if (oldest != clients_.end() && oldest->second->connection == 0 && oldest->second->in_flight.idle())
+    clients_.erase(oldest);
+  else if (oldest != clients_.end())
+    oldest->second->overdue = true;
+  gone_.pop_front();
+}
+
+void ProxyStore::forget_if_done(const ProxyClient& client) {
+  if (client.connection != 0 || !(client.overdue ? client.in_flight.idle() : client.in_flight.empty())) return;
+  const auto known = clients_.find(client.name);
+  if (known != clients_.end() && known->second.get() == &client) clients_.erase(known);
+}
+
+// ---- memory
+
+void ProxyStore::count(ProxyClient& client) {
+  constexpr std::size_t client_bytes = 2048;
+  const std::size_t now = client.in_flight.bytes() == 0 ? 0 : client.in_flight.bytes() + client_bytes;
+  bytes_ += now;
+  bytes_ -= std::exchange(client.counted_bytes, now);
+}
+
+bool ProxyStore::log_is_full(const ProxyClient& client) const {
+  return client.queue == ProxyClient::Queue::blocked && !driver_.core().waits_for_commit();
+}
+
+bool ProxyStore::exceeds(const ProxyClient& client, std::size_t limit) const {
+  return client.in_flight.bytes() > (bytes_ > options_.memory_bytes_max ? 0 : limit);
+}
+
+// A slow log slows the device down. A full one must not: its pings and commands are behind its events.
+ProxyStore::Pressure ProxyStore::pressure(const ProxyClient& client) const {
+  if (!log_is_full(client)) return exceeds(client, options_.client_bytes_max) ? Pressure::pause : Pressure::none;
+  return exceeds(client, options_.stranded_bytes_max) && client.in_flight.holds_acknowledgements() ? Pressure::defer
+                                                                                                   : Pressure::none;
+}
+
+// Events that nobody will resend stop waiting: each is stored if its stream has room, and named by a gap otherwise.
+void ProxyStore::shed(ProxyClient& client) {
+  while (log_is_full(client) && exceeds(client, options_.stranded_bytes_max)) {
+    const auto event = client.in_flight.shed(client.connection == 0 && bytes_ > options_.memory_bytes_max);
+    if (!event) return;
+    count(client);
+    driver_.set_cannot_wait(true);
+    const Outcome outcome = deliver(*event);
+    driver_.set_cannot_wait(false);
+    std::uint64_t suppressed = 0;
+    if (outcome == Outcome::dropped && complaints_.pass(driver_.now().now, suppressed))
+      LOG(warning, "input {}: the log is full; dropping events of client \"{}\", which edgelog.gaps counts",
+          intake_.options().input, client.name.second);
+  }
+}
+
+// ---- events
+
+Outcome ProxyStore::deliver(const InFlight::Event& event) {
+  const bool snapshot = event.maybe_replayed && bridged_.has(event.topic, event.payload);
+  const Outcome outcome = intake_.deliver(event.topic, event.payload, snapshot, event.whole_bytes);
+  if (event.bridged && outcome == Outcome::taken) bridged_.put(event.topic, event.payload);
+  unsettled_ = unsettled_ || outcome != Outcome::blocked;
+  return outcome;
+}
+
+void ProxyStore::store() {
+  bool awaited = false;
+  for (const ClientRef& client : std::exchange(ready_, {})) awaited = store(client) || awaited;
+  if (!std::exchange(unsettled_, false)) return;
+  // Events that arrive during this commit share the next one.
+  if (awaited) driver_.hurry();
+  driver_.when_durable(inlet_, ++round_);
+}
+
+// True if the device waits for one of the events that were taken.
+bool ProxyStore::store(const ClientRef& client) {
+  client->queue = ProxyClient::Queue::none;
+  bool taken = false, awaited = false;
+  while (const InFlight::Event* event = client->in_flight.next()) {
+    const Outcome outcome = deliver(*event);
+    if (outcome == Outcome::blocked) {
+      client->queue = ProxyClient::Queue::blocked;
+      blocked_.push_back(client);
+      break;
+    }
+    const std::string_view refusal = outcome == Outcome::dropped ? "dropped: the stream is full" : intake_.refusal();
+    awaited = client->in_flight.taken(round_ + 1, refusal) || awaited;
+    taken = true;
+  }
+  count(*client);
+  shed(*client);
+  if (taken) rounds_.emplace_back(round_ + 1, client);
+  forget_if_done(*client);
+  return awaited;
+}
+
+void ProxyStore::resume() {
+  for (const ClientRef& client : blocked_) client->queue = ProxyClient::Queue::ready;
+  ready_.insert(ready_.begin(), blocked_.begin(), blocked_.end());
+  blocked_.clear();
+}
+
+void ProxyStore::durable(std::uint64_t round, const std::function<void(std::uint64_t, Bytes)>& acknowledge) {
+  for (; !rounds_.empty() && rounds_.front().first <= round; rounds_.pop_front()) {
+    ProxyClient& client = *rounds_.front().second;
+    Buffer acks;
+    client.in_flight.durable(round, acks);
+    if (client.connection != 0) acknowledge(client.connection, acks);
+    forget_if_done(client);
+  }
+}
+
+void ProxyStore::save_at_times(Instant now) {
+  if (now >= save_at_ && driver_.core().all_durable() && bridged_.save()) save_at_ = now + seconds(60);
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,78 @@
+#include "edge-agent/adapters/log/log_input_tables.h"
+
+#include <fmt/format.h>
+
+#include "common/base/log.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t receipt_key_bytes = 8, receipt_bytes = 12;
+
+template <class... Values>
+Status run_once(Database& database, const char* sql, Values... values) {
+  auto statement = database.prepare(sql);
+  if (!statement) return std::move(statement).error();
+  int index = 0;
+  (statement->bind(++index, values), ...);
+  return statement->run();
+}
+
+// Calls `use` for each row whose checksum fits. Its `columns` are numbered from 1.
+template <class Use>
+Status each_intact_row(Database& database, const char* table, const char* columns, Use use) {
+  auto exists = database.pragma(fmt::format("SELECT count(*) FROM sqlite_master WHERE name = '{}'", table).c_str());
+  if (!exists) return std::move(exists).error();
+  if (*exists == 0) return Ok{};
+  auto select = database.prepare(fmt::format("SELECT crc = row_crc({0}), {0} FROM {1} ORDER BY 2", columns, table));
+  if (!select) return std::move(select).error();
+  while (true) {
+    auto row = select->step();
+    if (!row) return std::move(row).error();
+    if (!*row) return Ok{};
+    if (select->integer(0) != 0)
+      use(*select);
+    else
+      LOG(warning, "local log: skipping a damaged row of the table {}", table);
+  }
+}
+
+}  // namespace
+
+Status write_receipts(Database& database, const PutReceipts& op) {
+  Buffer hashes(op.receipts.size() * receipt_bytes);
+  for (std::size_t i = 0; i < op.receipts.size(); ++i) {
+    store_big(&hashes[i * receipt_bytes], op.receipts[i].key);
+    store_big(&hashes[i * receipt_bytes + receipt_key_bytes], op.receipts[i].content);
+  }
+  TRY(database.execute("CREATE TABLE IF NOT EXISTS receipts (next INTEGER PRIMARY KEY, hashes BLOB, crc INTEGER)"));
+  TRY(run_once(database, "DELETE FROM receipts WHERE next <= ?1", op.keep_from));
+  return run_once(database, "INSERT OR REPLACE INTO receipts VALUES (?1, ?2, row_crc(?1, ?2))", op.end, Bytes(hashes));
+}
+
+Status write_birth(Database& database, const BirthRow& row) {
+  const std::string_view input = row.input, node = row.node, device = row.device;
+  TRY(
+      database.execute("CREATE TABLE IF NOT EXISTS births (input TEXT, node TEXT, device TEXT, metrics BLOB, "
+                       "crc INTEGER, PRIMARY KEY (input, node, device))"));
+  TRY(run_once(database, "DELETE FROM births WHERE input = ?1 AND node = ?2 AND ?3 IN (device, '')", input, node,
+               device));
+  if (row.metrics.empty()) return Ok{};
+  return run_once(database, "INSERT INTO births VALUES (?1, ?2, ?3, ?4, row_crc(?1, ?2, ?3, ?4))", input, node, device,
+                  as_bytes(row.metrics));
+}
+
+Status read_input_tables(Database& database, Persisted& out) {
+  const auto add_receipts = [&](const Statement& row) {
+    out.receipts_end = row.integer(1);
+    for (Bytes rest = row.blob(2); rest.size() >= receipt_bytes; rest = rest.subspan(receipt_bytes))
+      out.receipts.push_back({load_big<std::uint64_t>(rest.data()), load_big<std::uint32_t>(&rest[receipt_key_bytes])});
+  };
+  TRY(each_intact_row(database, "receipts", "next, hashes", add_receipts));
+  return each_intact_row(database, "births", "input, node, device, metrics", [&](const Statement& row) {
+    out.births.push_back({std::string(row.text(1)), std::string(row.text(2)), std::string(row.text(3)),
+                          std::string(as_text(row.blob(4)))});
+  });
+}
+
+}  // namespace edgelog::agent

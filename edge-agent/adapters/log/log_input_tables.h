@@ -1,0 +1,15 @@
+#pragma once
+// The tables `receipts` and `births`. Each is created with its first row, and older versions ignore both, so the log's
+// format is unchanged. They hold no events: a row with a wrong checksum is skipped, and the log stays in use.
+#include "edge-agent/adapters/log/log_store.h"
+#include "edge-agent/core/effects.h"
+
+namespace edgelog::agent {
+
+// Within the caller's transaction.
+Status write_receipts(Database& database, const PutReceipts& op);
+Status write_birth(Database& database, const BirthRow& row);
+
+Status read_input_tables(Database& database, Persisted& out);
+
+}  // namespace edgelog::agent
