@@ -146,7 +146,7 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
       .add("replication", config.replication,
            "replicas of created topics; creation waits for so many brokers. -1: 3 where there are three brokers, else "
            "the cluster's default.replication.factor",
-           "a single broker works by itself; on a cluster of three, 3 does not take the first one for all; "
+           "a single broker works by itself; set 3 on a cluster, so that creation waits for all brokers; "
            "min.insync.replicas is 2 from 3 on")
       .range = {-1, 32};
   settings

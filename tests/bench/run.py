@@ -279,15 +279,13 @@ PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'in
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
+SCRIPTS = {'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
+           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py'}
+
+
 def main():
-    if sys.argv[1:2] == ['connect']:
-        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/connect/bench.py'), *sys.argv[2:]])
-    if sys.argv[1:2] == ['streams']:
-        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/streams/bench.py'), *sys.argv[2:]])
-    if sys.argv[1:2] == ['transactions']:
-        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/bench/transactions.py'), *sys.argv[2:]])
-    if sys.argv[1:2] == ['console']:
-        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests/bench/console_load.py'), *sys.argv[2:]])
+    if script := SCRIPTS.get(''.join(sys.argv[1:2])):
+        os.execv(sys.executable, [sys.executable, str(ROOT / 'tests' / script), *sys.argv[2:]])
     if sys.argv[1:2] == ['broker']:
         import broker
         return broker.main(sys.argv[2:])
