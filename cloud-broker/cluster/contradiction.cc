@@ -14,8 +14,10 @@ bool cuts_committed(const Partition& partition, const raft::Position& to) {
              [&](const auto& marker) { return marker.epoch > to.epoch && marker.start < partition.committed(); });
 }
 
-// R5: voters leave one at a time.
+// The voters of the metadata never shrink, except by one whose marker was not committed. Other partitions do shrink,
+// and earlier versions dropped the markers of the steps between.
 bool ousts_voters(const Partition& partition, const std::vector<disklog::EpochStart>& markers) {
+  if (partition.id().topic != metadata_topic_id) return false;
   std::size_t voters = partition.epochs().empty() ? 0 : partition.epochs().back().voters.size();
   for (const disklog::EpochStart& marker : markers) {
     if (marker.voters.size() + 1 < voters) return true;
@@ -26,9 +28,7 @@ bool ousts_voters(const Partition& partition, const std::vector<disklog::EpochSt
 }  // namespace
 
 bool contradicts(const Replica& replica, NodeId from, const raft::Message& message) {
-  // The voters of the metadata never shrink, so no member of three leads it alone.
-  const bool usurps = replica.partition->id().topic == metadata_topic_id && message.kind == raft::Kind::leads &&
-                      message.voters.size() == 1 &&
+  const bool usurps = message.kind == raft::Kind::leads && message.voters.size() == 1 &&
                       ousts_voters(*replica.partition, {{message.epoch, message.position.end, message.voters}});
   return usurps || replica.core.refutes(from, message);
 }

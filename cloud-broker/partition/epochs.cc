@@ -28,10 +28,9 @@ void PartitionLog::add_marker(disklog::EpochStart marker) {
     term_ = epoch;
   }
   // Where this replica is the only voter, all before is committed, and markers that nothing followed say nothing any
-  // more. With others they stay: a replica's position depends on them.
-  if (!epochs_.empty() && epochs_.back().voters == voters && voters.size() == 1) {
-    while (!epochs_.empty() && epochs_.back().start == start) epochs_.pop_back();
-  }
+  // more. With others they stay: a follower that cut them off would take itself for a voter again.
+  while (voters.size() == 1 && !epochs_.empty() && epochs_.back().voters == voters && epochs_.back().start == start)
+    epochs_.pop_back();
   change(disklog::MarkerChange{epoch, start, voters});
   epochs_.push_back(std::move(marker));
 }

@@ -39,6 +39,20 @@ TEST(Replicas, ACopyThatTurnsOutToBeDamagedBeginsAgain) {
   EXPECT_TRUE(replicas.find(partition.id())->core.observes());
 }
 
+// Without them, brokers 2 and 3 would truncate back to a marker in which they are a majority.
+TEST(Replicas, ALoneVoterKeepsTheMarkersThatRemovedTheOthers) {
+  testing::StoreWorld world;
+  world.config.replicated = true;
+  world.open();
+  Partition& partition = world.create(1);
+  partition.begin_epoch(LeaderEpoch{1}, {NodeId{1}, NodeId{2}, NodeId{3}});
+  EXPECT_EQ(world.append(partition, {}).error, 0);
+  partition.begin_epoch(LeaderEpoch{2}, {NodeId{1}, NodeId{2}});
+  partition.begin_epoch(LeaderEpoch{3}, {NodeId{1}});
+  partition.begin_epoch(LeaderEpoch{4}, {NodeId{1}});
+  EXPECT_EQ(partition.end_offset_for_epoch(LeaderEpoch{3}).epoch, LeaderEpoch{2});
+}
+
 // The other brokers found its data to be old just then. What a new leader sends must wait (K5).
 TEST(Replicas, AnObserverIsStillBeingTruncated) {
   testing::StoreWorld world;

@@ -71,6 +71,10 @@ TEST_P(NewBeginning, IsWholeOrHasNotComeToBe) {
     }
     ASSERT_TRUE(begins_anew(old)) << dies_at << ": " << old.log().damage();
     EXPECT_EQ(old.log().vote(), observer) << dies_at << ": it may have voted";
+    if (old.log().vote_floor().set) {  // the start found the damage and kept the vote: producers come first (K19)
+      ASSERT_TRUE(old.log().take_producers(Producers().snapshot(), true));
+      old.idle_checkpoint();
+    }
     old.follow(leader);
     ASSERT_EQ(old.bytes(), leader.bytes()) << dies_at;
     ASSERT_EQ(old.log().log().producers().snapshot(), leader.log().log().producers().snapshot()) << dies_at;
