@@ -102,8 +102,8 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
   std::sort(out.brokers.begin(), out.brokers.end());
   if (!nodes.contains(out.node))
     return Error{Code::invalid, "cluster: it lacks this broker, `node` " + std::to_string(node)};
-  if (nodes.size() != 3 && nodes.size() != 4)
-    return Error{Code::invalid, "cluster: expected three or four brokers, got " + std::to_string(nodes.size())};
+  if (nodes.size() < 3 || nodes.size() > 5)
+    return Error{Code::invalid, "cluster: expected three to five brokers, got " + std::to_string(nodes.size())};
   if (secret_file.empty()) {
     if (!local) return Error{Code::invalid, "cluster_secret: set it to connect to other machines"};
     return out;

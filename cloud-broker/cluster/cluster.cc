@@ -177,6 +177,7 @@ void Cluster::role_changed(const PartitionId& id, Replica& replica) {
   state_->transfer.role_changed(ports_.timer.now(), id, replica);
   if (replica.core.leads()) {
     state_->assignments.elected(id);
+    state_->silent.clear();
     for (const auto& [node, peer] : state_->peers.all())
       if (!replica.core.votes(node)) state_->claims[node].items.push_back({id, replica.core.claim()});
   }
@@ -280,6 +281,7 @@ void Cluster::watch_disk() {
 void Cluster::end_of_turn() {
   if (stopped_) return;
   watch_disk();
+  resign_where_outvoted();
   state_->transfer.end_of_turn(ports_.timer.now());
   state_->replicas.end_of_turn(ports_.timer.now());
   for (const auto& [node, claims] : std::exchange(state_->claims, {})) state_->peers.send(node, claims);

@@ -93,6 +93,8 @@ class Cluster final : public Replication, public Service {
   void stage_changed();
   void renew();
   void resign_when_deposed();
+  std::set<NodeId> silent_minority() const;
+  void resign_where_outvoted();
   void joined(NodeId peer);
   void votes(NodeId from, const VotesRequest& request);
   ProveResponse admit(const Introduction& peer);

@@ -78,6 +78,7 @@ struct Cluster::State {
   std::set<NodeId> accusers;                // say that this broker's data is old, as it says of theirs
   std::map<PartitionId, Leader> elsewhere;  // leaders of partitions without a replica here
   std::map<NodeId, VotesRequest> claims;    // of this turn, for brokers that do not vote there
+  std::set<NodeId> silent;                  // they are no majority of any partition that is led here
   Instant answered{};                       // a majority, this broker included, answered what was asked then
   Instant deposed_at = never;               // unless it answers again, the others soon elect somebody else
 };

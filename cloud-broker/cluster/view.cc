@@ -64,8 +64,33 @@ void Cluster::resign_when_deposed() {
   if (!alone()) state_->replicas.resign_all(ports_.timer.now());
 }
 
+// K24: two of five brokers can be silent while the lease holds. Empty where fewer are, since one elects nobody.
+std::set<NodeId> Cluster::silent_minority() const {
+  std::set<NodeId> silent;
+  const Instant now = ports_.timer.now();
+  if (self_.peers.size() < 4 || state_->answered + lease < now) return silent;
+  for (const auto& [node, peer] : state_->peers.all())
+    if (peer.asked + lease < now) silent.insert(node);
+  if (silent.size() < 2) silent.clear();
+  return silent;
+}
+
+void Cluster::resign_where_outvoted() {
+  const std::set<NodeId> silent = silent_minority();
+  if (std::exchange(state_->silent, silent) == silent || silent.empty()) return;
+  const std::set<PartitionId> led = state_->replicas.led();
+  for (const PartitionId& id : led) {
+    Replica& replica = *state_->replicas.find(id);
+    const auto against = std::ranges::count_if(silent, [&](NodeId node) { return replica.core.votes(node); });
+    if (2 * static_cast<std::size_t>(against) <= replica.core.voters().size()) continue;
+    state_->replicas.step(replica,
+                          [this](raft::Core& core, raft::Effects& out) { core.resign(ports_.timer.now(), out); });
+  }
+}
+
 bool Cluster::certain() const {
   if (state_->transfer.holds_requests() || state_->assignments.under_way()) return false;
+  if (silent_minority() != state_->silent) return false;
   // It does not know the topics yet.
   if (state_->replicas.observers().contains(state_->metadata_id)) return false;
   if (state_->answered + lease >= ports_.timer.now() || lone_voter()) return true;

@@ -105,7 +105,7 @@ MetadataDecision Controller::create(const NewTopic& wanted, const Uuid& fresh) c
 Replicas Controller::place(const Uuid& id, std::int32_t first, std::int32_t count, std::int16_t factor) const {
   std::vector<NodeId> nodes = settings_.nodes;
   if (nodes.empty()) return {};
-  constexpr std::size_t usual_factor = 3;
+  const std::size_t usual_factor = nodes.size() < 5 ? 3 : 5;  // survives as many failures as the controller
   const std::size_t copies = factor > 0 ? static_cast<std::size_t>(factor) : std::min(usual_factor, nodes.size());
   if (settings_.reachable) std::erase_if(nodes, std::not_fn(settings_.reachable));
   if (nodes.size() < copies) nodes = settings_.nodes;

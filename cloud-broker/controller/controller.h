@@ -44,7 +44,7 @@ struct Topic : TopicRecord::Value {
 struct NewTopic {
   std::string name;
   std::int32_t partitions = -1;          // -1: the default
-  std::int16_t replication_factor = -1;  // -1: three, or as many as there are brokers
+  std::int16_t replication_factor = -1;  // -1: as many as there are brokers, but three of four
   TopicConfig config;
   Replicas replicas = {};  // chosen by the client, for all partitions or for none
 };

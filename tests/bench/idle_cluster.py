@@ -36,9 +36,9 @@ def measure(bin_dir: Path, partitions: int = 9_000, seconds: float = 30) -> dict
     from confluent_kafka.admin import AdminClient, NewTopic
     with tempfile.TemporaryDirectory() as data, Brokers(bin_dir, Path(data), Path(data) / 'logs', 23_200) as brokers:
         client = AdminClient({'bootstrap.servers': brokers.bootstrap, 'log_level': 0})
-        for first in range(0, partitions, 1_000):
-            count = min(1_000, partitions - first)
-            client.create_topics([NewTopic(f'idle{first}', count, 3)])[f'idle{first}'].result(60)
+        for first in range(0, partitions, 250):
+            topic = NewTopic(f'idle{first}', min(250, partitions - first), 3)
+            client.create_topics([topic])[topic.topic].result(60)
         wait_until(lambda: sum(metrics(url).get('edgelog_cluster_led_partitions', 0) for url in brokers.admins()) > partitions,
                    'all partitions have leaders', 120, brokers.processes)
         time.sleep(SETTLING_SECONDS)

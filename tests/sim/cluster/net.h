@@ -16,7 +16,7 @@
 namespace edgelog::sim::cluster {
 
 inline constexpr int brokers = 3;                // unless a Net has another size
-inline constexpr int outside = 4, machines = 5;  // `outside`: where clients are
+inline constexpr int outside = 5, machines = 6;  // `outside`: where clients are
 
 class ServerPort;
 

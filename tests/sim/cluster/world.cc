@@ -5,11 +5,11 @@
 
 namespace edgelog::sim::cluster {
 
-// Any 28 seeds in a row have every combination of three or four brokers with one, two or three replicas.
+// Any 84 seeds in a row have every combination of three to five brokers with one, two or three replicas.
 World::World(std::uint64_t seed, Trace& trace)
     : random_(seed),
       trace_(trace),
-      net_(events_, random_, seed % 4 == 3 ? 4 : 3),
+      net_(events_, random_, seed % 4 != 3 ? 3 : 4 + static_cast<int>(seed % 12 == 11)),
       replicas_(static_cast<std::int16_t>(std::min<std::uint64_t>(seed % 7 + 1, 3))),
       nodes_(static_cast<std::size_t>(net_.size())) {
   net_.start(outside);
@@ -69,6 +69,12 @@ void World::await_scrub() {
 
 std::size_t World::replicas_of(const PartitionId& partition) const {
   if (partition.topic == edgelog::broker::metadata_topic_id) return nodes_.size();
+  // The internal topics have five replicas among five brokers, unless move_back() gave them three.
+  const bool internal = std::ranges::none_of(topics_, [&](const auto& each) { return each.second == partition.topic; });
+  if (internal && nodes_.size() == 5) {
+    const auto has = [&](const auto& node) { return node->shard().store().find(partition) != nullptr; };
+    if (std::ranges::all_of(nodes_, has)) return 5;
+  }
   return partition.topic == topics_.at(events_topic) ? static_cast<std::size_t>(replicas_) : 3;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Three or four whole brokers, their disks and the ways between them, and clients. See tests/sim/README.md, "Cluster".
+// Three to five whole brokers, their disks and the ways between them, and clients. See tests/sim/README.md, "Cluster".
 #include <fmt/format.h>
 
 #include <array>

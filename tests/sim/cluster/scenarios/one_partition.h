@@ -14,6 +14,8 @@ class OnePartition : public ::testing::Test {
   static constexpr const char* topic = "events";
   static constexpr int record_bytes = 10'000;  // two fill a segment
 
+  explicit OnePartition(int size = brokers) : cluster(size) {}
+
   // `first` leads.
   void create(const std::string& retention_ms = "-1", std::int16_t replicas = brokers) {
     cluster.create_topic(topic, 1, {{"segment.bytes", "25000"}, {"retention.ms", retention_ms}}, replicas);
@@ -22,13 +24,15 @@ class OnePartition : public ::testing::Test {
     id = {described.topic_id, PartitionIndex{0}};
     const int leads = described.partitions.at(0).leader_id.value() - 1;
     first = &cluster.at(leads);
-    second = &cluster.at((leads + 1) % brokers);
-    third = &cluster.at((leads + 2) % brokers);
+    second = &cluster.at((leads + 1) % cluster.net().size());
+    third = &cluster.at((leads + 2) % cluster.net().size());
   }
   edgelog::broker::Partition& log(Node* node) const { return *node->shard().store().find(id); }
   Node* leader() {
-    for (Node* const node : {first, second, third})
-      if (node->running() && node->cluster().leading(id) == edgelog::broker::Leading::yes) return node;
+    for (int each = 0; each < cluster.net().size(); ++each)
+      if (Node* const node = &cluster.at((first->machine() + each) % cluster.net().size());
+          node->running() && node->cluster().leading(id) == edgelog::broker::Leading::yes)
+        return node;
     throw std::runtime_error("the partition has no leader");
   }
 

@@ -10,11 +10,11 @@ namespace edgelog::sim::cluster {
 
 class ThreeBrokers {
  public:
-  ThreeBrokers() {
+  explicit ThreeBrokers(int size = brokers) : net_(events_, random_, size), nodes_(static_cast<std::size_t>(size)) {
     net_.start(outside);
     const Node::Told told{[](Node&) {}, [](Node&) {}, [](const std::string& why) { ADD_FAILURE() << why; },
                           [](const std::string&) {}};
-    for (int each = 0; each < brokers; ++each)
+    for (int each = 0; each < size; ++each)
       nodes_[static_cast<std::size_t>(each)] = std::make_unique<Node>(each, events_, net_, random_, told);
     for (auto& node : nodes_) node->start();
     client_ = std::make_unique<Caller>(events_, net_, random_);
@@ -75,8 +75,8 @@ class ThreeBrokers {
  private:
   Prng random_{1};
   Events events_;
-  Net net_{events_, random_};
-  std::array<std::unique_ptr<Node>, brokers> nodes_;
+  Net net_;
+  std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<Caller> client_;
   std::vector<std::unique_ptr<Caller>> retired_;  // the network may still call them
 };
