@@ -14,11 +14,16 @@ The seed decides schemas, statements and kills, but not the timing of the proces
 import argparse
 import importlib.util
 import json
+import multiprocessing
 import os
 import random
+import shutil
 import sys
+import tempfile
 import time
+import traceback
 from collections import Counter
+from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
@@ -185,12 +190,35 @@ def run_round(seeds: range, world: World, owner: Owner) -> None:
     TOTALS.update({'equal': len(followed), 'refused for good': len(cases) - len(followed)})
 
 
+def try_round(bin_dir: str, seeds: range) -> Counter[str]:
+    """Has servers of its own: each slot decodes the WAL of all schemas on its server."""
+    TOTALS.clear()
+    settings = {'fsync': 'off', 'autovacuum': 'off', 'shared_buffers': '16MB', 'max_wal_senders': '30', 'wal_init_zero': 'off'}
+    try:
+        with Postgres(settings) as postgres, World(bin_dir) as world:
+            owner = Owner(postgres)
+            owner.run(SHARED_TYPES)
+            run_round(seeds, world, owner)
+        say(f'ok  --seed {seeds.start} on PostgreSQL {owner.connection.server_version // 10000}')
+    except Exception:  # the other rounds are still worth running
+        say(f'{traceback.format_exc()}FAILED  --seed {seeds.start} --schemas {len(seeds)}')
+        TOTALS['failed rounds'] += 1
+    return TOTALS
+
+
+def keep_files_in_memory() -> None:
+    """kill -9 leaves the page cache intact, so a disk would show nothing more."""
+    if 'TMPDIR' not in os.environ and os.access('/dev/shm', os.W_OK) and shutil.disk_usage('/dev/shm').free > 2 << 30:
+        tempfile.tempdir = os.environ['TMPDIR'] = '/dev/shm'
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', default='build/quick/bin', help='where edgelog-connect and edgelog-broker are')
     parser.add_argument('--postgres', help='directory with initdb and postgres; default: the installed one')
     parser.add_argument('--seed', type=int, default=0, help='of the first schema')
     parser.add_argument('--schemas', type=int, default=2 * ROUND)
+    parser.add_argument('--jobs', type=int, default=6, help='rounds at a time; they mostly wait (default: 6)')
     args = parser.parse_args()
     if args.postgres:
         if not Path(args.postgres, 'postgres').exists():
@@ -201,15 +229,15 @@ def main() -> int:
         return 77
     raise_when_stopped()
     seeds = range(args.seed, args.seed + args.schemas)
-    settings = {'fsync': 'off', 'autovacuum': 'off', 'shared_buffers': '16MB', 'max_wal_senders': '30'}
-    for at in range(0, len(seeds), ROUND):
-        with Postgres(settings) as postgres, World(args.bin) as world:
-            owner = Owner(postgres)
-            owner.run(SHARED_TYPES)
-            say(f'--seed {seeds[at]} on PostgreSQL {owner.connection.server_version // 10000}')
-            run_round(seeds[at:at + ROUND], world, owner)
-    say(f'{len(seeds)} schemas: {dict(TOTALS)}')
-    return 0
+    rounds = [seeds[at:at + ROUND] for at in range(0, len(seeds), ROUND)]
+    keep_files_in_memory()
+    Postgres.prepare()
+    with multiprocessing.get_context('fork').Pool(args.jobs) as pool:
+        totals = sum(pool.imap_unordered(partial(try_round, args.bin), rounds), Counter())
+        pool.close()
+        pool.join()
+    say(f'{len(seeds)} schemas: {dict(totals)}')
+    return 1 if totals['failed rounds'] else 0
 
 
 if __name__ == '__main__':
