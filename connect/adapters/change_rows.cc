@@ -66,6 +66,10 @@ std::string ChangeRows::shown_columns(const Member* root, const Member* member) 
 Status ChangeRows::describe(const Checkpoint& then, const TableShape& now) {
   const Member* member = now.member(relation_.id);
   problem_ = member == nullptr ? fmt::format("{} is no longer part of the table", relation_.name) : "";
+  // A partition that is published under its own name also reports what is written while it is detached.
+  if (member != nullptr && member->rejoined != 0 && then.fingerprint.members != now.fingerprint.members &&
+      !Snapshot(then.snapshot).sees(member->rejoined))
+    problem_ = fmt::format("{} may have been detached at the time of this change", relation_.name);
   // After ALTER TABLE the catalog does not tell which columns a change had. The stream does, unless some were
   // generated or belong to a child only.
   if (member != nullptr && then.fingerprint.columns != now.fingerprint.columns) {

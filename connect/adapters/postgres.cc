@@ -32,6 +32,19 @@ TextRows texts_of(const PGresult* result) {
   return rows;
 }
 
+std::string error_field(const PGresult* result, int field) {
+  const char* text = PQresultErrorField(result, field);
+  return text == nullptr ? "" : text;
+}
+
+// The owner may still create the partition, but hardly one for NULL or for the time of a clock that was never set.
+Outcome judge_missing_partition(const PGresult* result, const std::string& reason) {
+  const std::string detail = error_field(result, PG_DIAG_MESSAGE_DETAIL);
+  const bool stray = detail.find(") = (null)") != std::string::npos || detail.find(") = (1970-") != std::string::npos;
+  return {Verdict::rejected, fmt::format("{}: {} Create that partition, or a DEFAULT one", reason, detail),
+          stray ? Blame::either : Blame::table};
+}
+
 }  // namespace
 
 std::string_view sqlstate(const PGresult* result) {
@@ -91,11 +104,12 @@ Status Postgres::connect(bool replication) {
     return Error{Code::io, fmt::format("database: {}", why)};
   }
   PQsetNoticeProcessor(connection_.get(), [](void*, const char*) {}, nullptr);
-  // Times without a zone are UTC; nothing waits for ever behind a lock.
+  // Times without a zone are UTC; no wait for a lock is unlimited. Above READ COMMITTED, a table that was
+  // rewritten during such a wait looks empty.
   auto set =
       run("SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET IntervalStyle = 'postgres'; "
           "SET statement_timeout = '60s'; SET lock_timeout = '30s'; SET extra_float_digits = 1; "
-          "SET standard_conforming_strings = on; SET jit = off");
+          "SET standard_conforming_strings = on; SET jit = off; SET default_transaction_isolation = 'read committed'");
   const char* encoding = PQparameterStatus(get(), "server_encoding");
   if (set && settings_.checks_utf8 && encoding != nullptr && std::string_view(encoding) == "SQL_ASCII")
     set = run("SET client_encoding = SQL_ASCII");
@@ -170,25 +184,30 @@ Result<TextRows> Postgres::prepared(const std::string& sql, const std::vector<st
 // SQLSTATE classes: https://www.postgresql.org/docs/current/errcodes-appendix.html
 Outcome Postgres::judge(const PGresult* result) const {
   const std::string_view state = sqlstate(result);
-  const std::string_view kind = state.substr(0, 2);
   const auto is = [&](std::initializer_list<std::string_view> any) {
-    return std::find(any.begin(), any.end(), state) != any.end();
+    return std::any_of(any.begin(), any.end(), [&](std::string_view start) { return state.starts_with(start); });
   };
   const std::string reason = "database: " + message(result);
   // Undefined table or column: somebody changed the table.
   if (is({"42P01", "42703"})) return {Verdict::changed, reason};
-  // Without a constraint's name it is a missing partition, which the owner may still create.
-  if (state == "23514" && PQresultErrorField(result, PG_DIAG_CONSTRAINT_NAME) == nullptr) {
-    const char* detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
-    return {Verdict::failed,
-            fmt::format("{}: {} Create that partition, or a DEFAULT one", reason, detail == nullptr ? "" : detail)};
-  }
-  if (state == "2200H") return {Verdict::failed, reason};  // a sequence is exhausted
+  // The server cannot do it now, or a sequence is exhausted.
+  if (is({"08", "40", "53", "55", "57", "58", "2200H"})) return {Verdict::failed, reason};
+  // A trigger may raise any SQLSTATE, and row-level security uses that of a missing privilege.
+  const std::string origin = error_field(result, PG_DIAG_SOURCE_FUNCTION);
+  if (origin == "exec_stmt_raise" || origin == "ExecWithCheckOptions") return {Verdict::rejected, reason, Blame::either};
+  const std::string constraint = error_field(result, PG_DIAG_CONSTRAINT_NAME);
+  if (state == "23514" && constraint.empty()) return judge_missing_partition(result, reason);
+  // A statement in a trigger may fail whatever the row is.
+  if (is({"21", "22", "23", "54"}) && error_field(result, PG_DIAG_CONTEXT).find("PL/pgSQL") != std::string::npos)
+    return {Verdict::rejected, reason, Blame::either};
   // Data exceptions, limits of a row, duplicates, and two spellings of one key in a statement.
-  if (kind == "22" || kind == "54" || is({"23505", "23P01", "21000"})) return {Verdict::rejected, reason};
-  if (kind == "44" || state == "23514") return {Verdict::rejected, reason, Blame::likely_record};
-  // Constraints and triggers. Types such as tsvector and hstore report bad input as a syntax or internal error.
-  if (kind == "23" || kind == "P0" || is({"42601", "XX000"})) return {Verdict::rejected, reason, Blame::either};
+  if (is({"22", "54", "23505", "23P01", "21000"})) return {Verdict::rejected, reason, Blame::record, constraint};
+  const std::string domain = error_field(result, PG_DIAG_DATATYPE_NAME);
+  if (state == "23502" && domain.empty())
+    return {Verdict::rejected, reason, Blame::either, "", {error_field(result, PG_DIAG_COLUMN_NAME)}};
+  if (is({"23502", "23514"})) return {Verdict::rejected, reason, Blame::either, domain.empty() ? constraint : domain};
+  // Types such as tsvector and hstore report bad input as a syntax or internal error.
+  if (is({"23", "P0", "42601", "XX000"})) return {Verdict::rejected, reason, Blame::either};
   return {Verdict::failed, reason};
 }
 

@@ -86,6 +86,22 @@ Result<std::vector<Member>> read_members(Postgres& database, const std::string& 
   return members;
 }
 
+Status read_rejoined(Postgres& database, const FollowedTable& followed, TableShape& shape) {
+  if (shape.members.size() == 1) return Ok{};
+  const auto rows = database.rows(R"(WITH RECURSIVE up(member, published, ancestor, linked) AS (
+        SELECT prrelid, age(r.xmin), prrelid, r.xmin::text
+        FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $1 UNION
+        SELECT member, published, inhparent, i.xmin::text FROM up JOIN pg_inherits i ON inhrelid = ancestor
+        WHERE ancestor <> $2)
+      SELECT member, linked FROM up WHERE age(linked::xid) < published ORDER BY age(linked::xid) DESC)",
+                                  {followed.publication, std::to_string(shape.root().oid)});
+  if (!rows) return rows.error();
+  for (const auto& row : *rows)
+    for (Member& member : shape.members)
+      if (member.oid == number_in<std::uint32_t>(row[0])) member.rejoined = number_in<std::uint32_t>(row[1]);
+  return Ok{};
+}
+
 Status read_key(Postgres& database, const FollowedTable& followed, TableShape& shape) {
   auto key = key_parts(database, followed.table, followed.key);
   if (!key) return std::move(key).error();

@@ -21,5 +21,7 @@ Result<std::vector<Member>> read_members(Postgres& database, const std::string& 
 Status read_key(Postgres& database, const FollowedTable& followed, TableShape& shape);
 // Code::invalid if reading the table gives other rows than its changes do: a hypertable, or row-level security.
 Status check_ordinary(Postgres& database, const Member& table);
+// Sets Member::rejoined.
+Status read_rejoined(Postgres& database, const FollowedTable& followed, TableShape& shape);
 
 }  // namespace edgelog::connect

@@ -62,6 +62,7 @@ Status PostgresChanges::describe() {
     TRY(check_harmless(shape));
     TRY(read_key(database_, followed_, shape));
     TRY(check_followable(shape));
+    TRY(read_rejoined(database_, followed_, shape));
     shape_ = std::move(shape);
   }
   return Error{Code::locked, fmt::format("table {} is being altered", followed_.table)};

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "common/base/log.h"
+#include "connect/core/violation.h"
 
 namespace edgelog::connect {
 namespace {
@@ -188,7 +189,6 @@ Outcome SqliteStore::judge(const Status& status) const {
     case SQLITE_CONSTRAINT_PRIMARYKEY:
     case SQLITE_MISMATCH:
     case SQLITE_TOOBIG: return {Verdict::rejected, reason};
-    case SQLITE_CONSTRAINT_CHECK: return {Verdict::rejected, reason, Blame::likely_record};
     case SQLITE_ERROR: return {Verdict::rejected, reason, Blame::either};  // of a function, such as malformed JSON
     default: return {(code & 0xff) == SQLITE_CONSTRAINT ? Verdict::rejected : Verdict::failed, reason, Blame::either};
   }
@@ -262,7 +262,11 @@ Outcome SqliteStore::insert(const Write& write) {
     int index = 0;
     for (const std::size_t i : given)
       bind_cell(statement, ++index, write.columns[write.sheet.columns[i]].type, cells[i]);
-    if (const auto status = statement.run(); !status) return judge(status);
+    if (const auto status = statement.run(); !status) {
+      Outcome outcome = judge(status);
+      outcome.columns = sqlite_violated_columns(sqlite3_errmsg(database_.handle()), write.version, write.columns);
+      return outcome;
+    }
   }
   return {};
 }

@@ -32,6 +32,7 @@ struct Member {
   bool full = false;         // REPLICA IDENTITY FULL
   bool primary_key = false;  // one that is not deferrable
   std::vector<MemberColumn> columns = {};
+  std::uint32_t rejoined = 0;  // the transaction that attached it when it was published already
 
   const MemberColumn* column(std::string_view wanted) const;
 };

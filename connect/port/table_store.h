@@ -16,7 +16,9 @@ namespace edgelog::connect {
 
 struct Stored {
   std::int64_t next = 0;
-  std::string last_record = {};  // "OFFSET:HASH", which tells a topic from an earlier one of its name; may be empty
+  // "OFFSET:HASH", which tells a topic from an earlier one of its name; may be empty. If the table was accepting rows,
+  // a space and the hash of its Description::version follow.
+  std::string last_record = {};
   bool operator==(const Stored&) const = default;
 };
 
@@ -42,13 +44,16 @@ enum class Verdict : unsigned char {
 // Whose fault a rejection is.
 enum class Blame : unsigned char {
   record,         // a value that its type does not take, or a duplicate
-  likely_record,  // a CHECK, or a field without a column
-  either,         // NOT NULL, a foreign key, a trigger: the table may refuse every record
+  likely_record,  // a field that no column takes
+  either,         // a constraint or a trigger: the table may refuse every record
+  table,  // it lacks a partition, or its sequence is behind
 };
 struct Outcome {
   Verdict verdict = Verdict::written;
   std::string reason = {};
   Blame blame = Blame::record;
+  std::string constraint = {};  // the violated CHECK, domain or unique index, as the database names it
+  std::vector<std::string> columns = {};  // that a violated NOT NULL or CHECK reads; known for a single row
 };
 
 struct Write {

@@ -86,6 +86,7 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
   if (!known.contains(place)) TRY(store_.begin_at(place, ends->first));
   const Stored stored = known.contains(place) ? known.at(place) : Stored{ends->first};
   stored_[place] = stored.next;
+  writer_.recall(place, stored.last_record);
   const auto start = start_from(stored.next, ends->first, ends->end);
   if (start.stopped || (replaced_.contains(place) && replaced_[place] == stored)) {
     stop_place(place,
@@ -121,7 +122,7 @@ bool Sink::check_identity() {
     const Place& place = reader_.place(record.place);
     const auto found = unchecked_.find(place);
     if (found == unchecked_.end()) return false;
-    if (record.offset == offset_in(found->second) && signature_of(record) != found->second) {
+    if (record.offset == offset_in(found->second) && signature_of(record) != found->second.substr(0, found->second.find(' '))) {
       replaced_[place] = {stored_[place], found->second};
       generation_ = 0;
     }

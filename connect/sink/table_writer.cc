@@ -8,11 +8,14 @@
 
 #include "common/base/log.h"
 #include "connect/core/hash.h"
+#include "connect/core/violation.h"
 
 namespace edgelog::connect {
 namespace {
 
 constexpr std::size_t refusals_in_a_row = 20, probes_max = 32;
+
+std::string accepting_mark(const Description& table) { return fmt::format(" {:x}", hash_of(table.version)); }
 
 }  // namespace
 
@@ -76,7 +79,9 @@ Status TableWriter::write_part(Table& table, Records records) {
 
 // A constraint or trigger may refuse every record. Then the table is at fault, and no record is given up.
 Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
-  if (outcome.blame == Blame::record || settings_.blame_records) return refuse(*record.front(), outcome.reason);
+  const bool own_values = !batch_.rows().empty() && gives_any(batch_.rows().front(), outcome.columns, store_.rules());
+  if (outcome.blame == Blame::record || own_values || settings_.blame_records) return refuse(*record.front(), outcome.reason);
+  if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};
   const Records later =
       Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
   if (table.credit == 0 && outcome.blame == Blame::likely_record && later.size() < 2 && table.doubts < 2) {
@@ -121,13 +126,13 @@ Status TableWriter::refuse(const Record& record, const std::string& reason) {
   return going_on_() ? Status(Ok{}) : Error{Code::closed, "stopping"};
 }
 
-std::vector<Advance> TableWriter::advances(Records records) const {
+std::vector<Advance> TableWriter::advances(Records records, const std::string& mark) const {
   std::map<std::uint32_t, const Record*> last;
   for (const Record* record : records) last[record->place] = record;
   std::vector<Advance> moves;
   for (const auto& [index, record] : last) {
     const Place& place = reader_.place(index);
-    moves.push_back({place, stored_.at(place), record->offset + 1, signature_of(*record)});
+    moves.push_back({place, stored_.at(place), record->offset + 1, signature_of(*record) + mark});
   }
   // In one order, so that two workers cannot wait for each other's rows.
   std::sort(moves.begin(), moves.end(), [](const auto& a, const auto& b) { return a.place < b.place; });
@@ -143,9 +148,22 @@ Status TableWriter::describe(Table& table) {
   return Ok{};
 }
 
+// The sink's own columns have no constraints, so the table keeps its credit.
+Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns) {
+  const std::size_t credit = table.credit;
+  TRY(store_.add_columns(table.name, columns));
+  TRY(describe(table));
+  table.credit = credit;
+  return Ok{};
+}
+
 Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
   if (const Status status = table.known ? Ok{} : describe(table); !status)
     return {Verdict::failed, status.error().what};
+  if (!table.credited && recalled_[reader_.place(records.front()->place)].ends_with(accepting_mark(table.description))) {
+    table.credit = refusals_in_a_row;
+    table.credited = true;
+  }
   std::vector<const Record*> alive;
   for (const Record* record : records)
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
@@ -159,7 +177,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
   const std::string version = table.description.version;
   Status status = describe(table);
   const bool same = version == table.description.version;
-  if (status && same && !sheet.missing.empty()) status = store_.add_columns(table.name, sheet.missing);
+  if (status && same && !sheet.missing.empty()) status = add_columns(table, sheet.missing);
   if (!status) return {Verdict::failed, status.error().what};
   if (!same || !sheet.missing.empty()) return {Verdict::changed, fmt::format("table {} is being altered", table.name)};
   const Refused& refused = sheet.refused.front();
@@ -173,7 +191,7 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
   if (probe) return store_.write({table.name, description.columns, description.version, sheet, {}, {}, true});
   for (const auto& [record, reason] : batch_.bad())
     if (auto status = refuse(*record, reason); !status) return {Verdict::failed, status.error().what};
-  const auto moves = advances(records);
+  const auto moves = advances(records, !sheet.rows.empty() || table.credit > 0 ? accepting_mark(description) : "");
   auto outcome = store_.write({table.name, description.columns, description.version, sheet, batch_.deleted(), moves});
   if (outcome.verdict != Verdict::written) return outcome;
   const std::size_t dead = dead_.size();
@@ -183,6 +201,7 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
   }
   if (!sheet.rows.empty()) {
     table.credit = refusals_in_a_row;
+    table.credited = true;
     table.doubts = 0;
   }
   report_.records.add(records.size() - std::min(records.size(), dead - dead_.size()));

@@ -30,7 +30,7 @@ struct SinkSettings {
   bool blame_records = false;  // also when the table refuses all of them
 };
 
-// Stored::last_record.
+// The first word of Stored::last_record.
 std::string signature_of(const Record& record);
 
 class TableWriter {
@@ -41,6 +41,8 @@ class TableWriter {
 
   // Code::exists: the database has other offsets. Code::invalid: a table refuses every record.
   Status write(const std::vector<Record>& records);
+  // Takes Stored::last_record, which tells whether the table accepted rows before this start.
+  void recall(const Place& place, const std::string& last_record) { recalled_[place] = last_record; }
 
  private:
   using Records = std::span<const Record* const>;
@@ -48,6 +50,7 @@ class TableWriter {
     std::string name;
     Description description = {};
     bool known = false;
+    bool credited = false;  // at some time since the start
     std::size_t credit = 0;                   // how many refusals are blamed on records; an accepted row renews it
     int doubts = 0;                           // records that were blamed without credit since then
     std::vector<const Record*> records = {};  // of the batch under way
@@ -58,10 +61,11 @@ class TableWriter {
   Outcome try_write(Table& table, Records records, bool probe);
   Outcome lay_out_rows(Table& table, Records records, Sheet& sheet);
   Status describe(Table& table);
+  Status add_columns(Table& table, const std::vector<Column>& columns);
   Status blame(Table& table, Records record, const Outcome& outcome);
   Result<bool> accepts_any(Table& table, Records records);
   Status refuse(const Record& record, const std::string& reason);
-  std::vector<Advance> advances(Records records) const;
+  std::vector<Advance> advances(Records records, const std::string& mark) const;
 
   const SinkSettings& settings_;
   const LogReader& reader_;
@@ -72,6 +76,7 @@ class TableWriter {
   std::function<bool()> going_on_;
   Batch batch_;
   std::map<std::string, Table> tables_;
+  std::map<Place, std::string> recalled_;
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
   std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
 };

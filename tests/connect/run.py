@@ -27,6 +27,7 @@ import house
 import java_worker
 import kills
 import lifecycle
+import refusals
 import sink_tables
 import sinks
 import source_tables
@@ -36,7 +37,7 @@ from databases import Postgres, find_postgres
 from world import World, free_port
 
 SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
-             *kills.ALL]
+             *refusals.ALL, *kills.ALL]
 LONG = [*java_worker.ALL]  # only when named, or with --full
 
 

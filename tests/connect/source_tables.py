@@ -122,6 +122,34 @@ def a_source_that_is_behind_writes_true_states(world: World, postgres: Postgres)
     same(world, postgres, 'docs')
 
 
+def writes_to_a_detached_partition_stay_out(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE parts (id int, v text) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF parts DEFAULT;
+        ALTER TABLE one REPLICA IDENTITY FULL; INSERT INTO parts VALUES (1, 'first')""")
+    worker = follow(world, postgres, parts='{id}').start()
+    copied(world, postgres, 1)
+    worker.process.stop()
+    postgres.sql("""ALTER TABLE parts DETACH PARTITION one; UPDATE one SET v = 'outside'; UPDATE one SET v = 'back';
+        ALTER TABLE parts ATTACH PARTITION one DEFAULT""")
+    worker.start()
+    same(world, postgres, 'parts')
+    postgres.sql("UPDATE parts SET v = 'next'; UPDATE parts SET v = 'last'")
+    same(world, postgres, 'parts')
+    history = [json.loads(value)['v'] for _, value, _ in world.read('parts')]
+    assert history == ['first', 'back', 'next', 'last'], history
+
+
+def a_rewritten_table_never_looks_empty(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE rooms (id int PRIMARY KEY, v int); INSERT INTO rooms VALUES (1, 1);
+        ALTER DATABASE postgres SET default_transaction_isolation = 'repeatable read'""")
+    world.worker(source(postgres.url, table='rooms')).start()
+    same(world, postgres, 'rooms')
+    postgres.sql("""SET statement_timeout = '60s'; DO $$ BEGIN ALTER TABLE rooms ALTER v TYPE bigint USING 2;
+        WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP PERFORM pg_sleep(0.02); END LOOP; END $$""")
+    same(world, postgres, 'rooms')
+    history = [value for _, value, _ in world.read('rooms')]
+    assert history == [b'{"id":1,"v":1}', b'{"id":1,"v":2}'], history
+
+
 def comparisons_fit_between_the_changes_of_a_busy_table(world: World, postgres: Postgres) -> None:
     """Three writers count up, and every tenth update also writes the count into a large value."""
     postgres.sql(f"""CREATE TABLE busy (id int PRIMARY KEY, n int, doc text) PARTITION BY LIST (id);
@@ -215,4 +243,5 @@ def a_sqlite_file_may_be_replaced_or_wrong(world: World, _: Postgres) -> None:
 ALL = [the_owners_statements_keep_working, no_change_blocks_a_source, a_source_that_is_behind_writes_true_states,
        an_interrupted_comparison_is_repeated, the_first_formats_in_the_database_are_continued,
        a_byte_that_is_not_utf8_costs_only_its_row, a_sqlite_file_may_be_replaced_or_wrong,
-       comparisons_fit_between_the_changes_of_a_busy_table]
+       comparisons_fit_between_the_changes_of_a_busy_table, writes_to_a_detached_partition_stay_out,
+       a_rewritten_table_never_looks_empty]

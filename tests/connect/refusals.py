@@ -1,0 +1,71 @@
+"""Whose fault it is when a database refuses a row. Each scenario runs many sinks in one worker."""
+from databases import Postgres
+from sink_tables import OURS, file_sink, fill, in_file, written
+from sinks import count, sink
+from world import World
+
+
+def trigger(table: str, body: str) -> str:
+    return f"""CREATE TABLE {table} (n int);
+        CREATE FUNCTION {table}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {body}; RETURN NEW; END $$;
+        CREATE TRIGGER guard BEFORE INSERT ON {table} FOR EACH ROW EXECUTE FUNCTION {table}();"""
+
+
+def dead(world: World, **letters: int) -> None:
+    world.expect(lambda: {name: len(world.dead_letters(name)) for name in letters}, letters)
+
+
+def a_record_with_a_forbidden_value_needs_no_good_one(world: World, postgres: Postgres) -> None:
+    columns = f'{OURS}, n int NOT NULL CHECK (n < 100), CONSTRAINT "not low" CHECK (abs(0) < "n")'
+    postgres.sql(f"""CREATE TABLE bad ({columns}); CREATE DOMAIN percent AS int NOT NULL CHECK (VALUE BETWEEN 1 AND 99);
+        CREATE TABLE typed (key text PRIMARY KEY, {OURS}, n percent)""")
+    in_file(world, f'CREATE TABLE bad ({columns})')
+    fill(world, bad=[(str(n), {'n': n}) for n in (None, 'unavailable', 100, 101, 102, -1)])
+    worker = world.worker(sink(postgres, 'bad', 'bad') + sink(postgres, 'bad', 'typed', table='typed', rows='latest') +
+                          file_sink(world, 'bad')).start()
+    dead(world, bad=6, typed=6, file=6)
+    world.expect(lambda: {one['state'] for one in worker.connectors().values()}, {'running'})
+
+
+def a_table_that_accepted_rows_is_trusted_after_a_restart(world: World, postgres: Postgres) -> None:
+    refuse = "IF NEW.n IS NULL THEN RAISE 'no' USING ERRCODE = '{}'; END IF"
+    postgres.sql(trigger('checks', refuse.format('check_violation')) + trigger('custom', refuse.format('45000')) + """
+        CREATE TABLE needs (n int NOT NULL); CREATE TABLE altered (n int);
+        CREATE TABLE known (id int PRIMARY KEY); INSERT INTO known VALUES (1); CREATE TABLE refers (id int REFERENCES known);
+        CREATE TABLE parts (n int) PARTITION BY LIST (n); CREATE TABLE one PARTITION OF parts FOR VALUES IN (1);
+        CREATE TABLE days (day date) PARTITION BY RANGE (day);
+        CREATE TABLE recent PARTITION OF days FOR VALUES FROM ('2020-01-01') TO (MAXVALUE)""")
+    names = dict.fromkeys(['checks', 'custom', 'needs', 'refers', 'parts', 'days'], 1)
+    fill(world, climate=[('good', {'n': 1, 'id': 1, 'day': '2024-01-01'})])
+    worker = world.worker(''.join(sink(postgres, name=name, table=name) for name in [*names, 'altered'])).start()
+    written(world, worker, altered=1, **names)
+    worker.process.stop()
+    postgres.sql('ALTER TABLE altered ALTER n SET NOT NULL')
+    world.produce('climate', [('bad', {'misspelt': 1, 'id': 2, 'day': '1970-01-01'})])
+    worker.start()
+    world.wait(lambda: 'not-null' in worker.reason('altered'), 'the altered table is not trusted')
+    dead(world, altered=0, **names)
+
+
+def a_bad_table_does_not_discard_a_lone_record(world: World, postgres: Postgres) -> None:
+    postgres.sql(trigger('broken', 'PERFORM 1 / 0') + """CREATE TABLE closed (n int CONSTRAINT never CHECK (false));
+        CREATE TABLE imported (id serial PRIMARY KEY, n int); INSERT INTO imported SELECT generate_series(1, 100);
+        CREATE TABLE numbered (key int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int); CREATE TABLE timed (at int, n int);
+        CREATE TABLE parts (n int) PARTITION BY LIST (n)""")
+    in_file(world, 'CREATE TABLE climate (n int, CONSTRAINT never CHECK (0), CHECK (n > 0))')
+    fill(world, climate=[('7', {'n': 1})])
+    faults = {'broken': 'division by zero', 'closed': 'never', 'imported': 'setval', 'timed': 'time_column'}
+    worker = world.worker(''.join(sink(postgres, name=name, table=name) for name in faults) + file_sink(world, 'climate') +
+                          sink(postgres, name='numbered', table='numbered', rows='latest') +
+                          sink(postgres, name='lossy', table='parts', if_all_refused='dead-letter')).start()
+    faults |= {'numbered': 'BY DEFAULT', 'file': 'never'}
+    world.expect(lambda: [name for name, text in faults.items() if text not in worker.reason(name)], [])
+    for name in ('imported', 'numbered'):
+        postgres.sql(worker.reason(name).rpartition(': ')[2])
+    written(world, worker, imported=1, numbered=1)
+    assert postgres.sql('TABLE numbered') == [['7', '1']] and count(postgres, 'imported') == 101
+    dead(world, lossy=1, **dict.fromkeys(faults, 0))
+
+
+ALL = [a_record_with_a_forbidden_value_needs_no_good_one, a_table_that_accepted_rows_is_trusted_after_a_restart,
+       a_bad_table_does_not_discard_a_lone_record]
