@@ -194,7 +194,8 @@ Outcome Postgres::judge(const PGresult* result) const {
   if (is({"08", "40", "53", "55", "57", "58", "2200H"})) return {Verdict::failed, reason};
   // A trigger may raise any SQLSTATE, and row-level security uses that of a missing privilege.
   const std::string origin = error_field(result, PG_DIAG_SOURCE_FUNCTION);
-  if (origin == "exec_stmt_raise" || origin == "ExecWithCheckOptions") return {Verdict::rejected, reason, Blame::either};
+  if (origin == "exec_stmt_raise" || origin == "ExecWithCheckOptions")
+    return {Verdict::rejected, reason, Blame::either};
   const std::string constraint = error_field(result, PG_DIAG_CONSTRAINT_NAME);
   if (state == "23514" && constraint.empty()) return judge_missing_partition(result, reason);
   // A statement in a trigger may fail whatever the row is.

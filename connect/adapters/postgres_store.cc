@@ -77,7 +77,8 @@ Result<std::vector<Column>> read_columns(Postgres& database, const std::string& 
 // With these types every record would be refused as an invalid value.
 Status check_time_column(const std::string& table, const std::vector<Column>& columns, const std::string& name) {
   for (const Column& column : columns)
-    for (const Type type : {Type::boolean, Type::int16, Type::int32, Type::float32, Type::json, Type::uuid, Type::structured})
+    for (const Type type :
+         {Type::boolean, Type::int16, Type::int32, Type::float32, Type::json, Type::uuid, Type::structured})
       if (column.name == name && column.type == type && !column.generated)
         return Error{Code::invalid, fmt::format("the column \"{}\" of table {} is {} and cannot hold a record's time: "
                                                 "make it timestamptz, or name another with time_column",
@@ -95,10 +96,12 @@ Status blame_sequence(Postgres& database, const Write& write, Outcome& outcome) 
   if (!serial) return serial.error();
   for (const auto& row : *serial) {
     const auto& given = write.sheet.columns;
-    if (std::any_of(given.begin(), given.end(), [&](std::size_t i) { return write.columns[i].name == row[0]; })) continue;
+    if (std::any_of(given.begin(), given.end(), [&](std::size_t i) { return write.columns[i].name == row[0]; }))
+      continue;
     outcome.blame = Blame::table;
-    outcome.reason += fmt::format("; the table's sequence is behind: SELECT setval({}, max({})) FROM {}",
-                                  database.literal(row[1]), database.quoted(row[0]), database.quoted_table(write.table));
+    outcome.reason +=
+        fmt::format("; the table's sequence is behind: SELECT setval({}, max({})) FROM {}", database.literal(row[1]),
+                    database.quoted(row[0]), database.quoted_table(write.table));
   }
   return Ok{};
 }

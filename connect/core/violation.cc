@@ -44,7 +44,8 @@ std::vector<std::string> sqlite_violated_columns(std::string_view message, std::
   constexpr std::string_view check = "CHECK constraint failed: ";
   if (message.starts_with(check)) return words_of_check(message.substr(check.size()), definition);
   for (const Column& column : table)
-    if (message.starts_with("NOT NULL constraint failed: ") && message.ends_with("." + column.name)) return {column.name};
+    if (message.starts_with("NOT NULL constraint failed: ") && message.ends_with("." + column.name))
+      return {column.name};
   return {};
 }
 

@@ -46,13 +46,13 @@ enum class Blame : unsigned char {
   record,         // a value that its type does not take, or a duplicate
   likely_record,  // a field that no column takes
   either,         // a constraint or a trigger: the table may refuse every record
-  table,  // it lacks a partition, or its sequence is behind
+  table,          // it lacks a partition, or its sequence is behind
 };
 struct Outcome {
   Verdict verdict = Verdict::written;
   std::string reason = {};
   Blame blame = Blame::record;
-  std::string constraint = {};  // the violated CHECK, domain or unique index, as the database names it
+  std::string constraint = {};            // the violated CHECK, domain or unique index, as the database names it
   std::vector<std::string> columns = {};  // that a violated NOT NULL or CHECK reads; known for a single row
 };
 

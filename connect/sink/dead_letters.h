@@ -25,14 +25,17 @@ class DeadLetters {
                                 {"__connect.errors.connector.name", connector_},
                                 {"__connect.errors.task.id", "0"},
                                 {"__connect.errors.stage", stage},
-                                {"__connect.errors.exception.message", reason}};
+                                {"__connect.errors.exception.message", reason.substr(0, text_max)}};
     const auto status = send(record.key, record.value, headers, &record);
     if (status || status.error().code != Code::full) return status;
-    headers.back().second += "; the record is too large for a dead letter, which has only its place";
-    return send(std::nullopt, std::nullopt, headers, nullptr);
+    headers.back().second += "; the record is too large for a dead letter, which has only its place and key";
+    return send(record.key ? std::optional(record.key->substr(0, text_max)) : std::nullopt, std::nullopt, headers,
+                nullptr);
   }
 
  private:
+  static constexpr std::size_t text_max = 2'000;  // a database's error can quote a whole value
+
   Status send(std::optional<std::string_view> key, std::optional<std::string_view> value,
               const std::vector<Header>& headers, const Record* copied) {
     TRY(writer_.send(dead_letter_topic, key, value, headers, copied));

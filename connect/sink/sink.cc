@@ -122,7 +122,8 @@ bool Sink::check_identity() {
     const Place& place = reader_.place(record.place);
     const auto found = unchecked_.find(place);
     if (found == unchecked_.end()) return false;
-    if (record.offset == offset_in(found->second) && signature_of(record) != found->second.substr(0, found->second.find(' '))) {
+    if (record.offset == offset_in(found->second) &&
+        signature_of(record) != found->second.substr(0, found->second.find(' '))) {
       replaced_[place] = {stored_[place], found->second};
       generation_ = 0;
     }

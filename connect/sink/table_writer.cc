@@ -80,7 +80,8 @@ Status TableWriter::write_part(Table& table, Records records) {
 // A constraint or trigger may refuse every record. Then the table is at fault, and no record is given up.
 Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
   const bool own_values = !batch_.rows().empty() && gives_any(batch_.rows().front(), outcome.columns, store_.rules());
-  if (outcome.blame == Blame::record || own_values || settings_.blame_records) return refuse(*record.front(), outcome.reason);
+  if (outcome.blame == Blame::record || own_values || settings_.blame_records)
+    return refuse(*record.front(), outcome.reason);
   if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};
   const Records later =
       Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
@@ -160,7 +161,8 @@ Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns
 Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
   if (const Status status = table.known ? Ok{} : describe(table); !status)
     return {Verdict::failed, status.error().what};
-  if (!table.credited && recalled_[reader_.place(records.front()->place)].ends_with(accepting_mark(table.description))) {
+  if (!table.credited &&
+      recalled_[reader_.place(records.front()->place)].ends_with(accepting_mark(table.description))) {
     table.credit = refusals_in_a_row;
     table.credited = true;
   }

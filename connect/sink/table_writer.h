@@ -50,7 +50,7 @@ class TableWriter {
     std::string name;
     Description description = {};
     bool known = false;
-    bool credited = false;  // at some time since the start
+    bool credited = false;                    // at some time since the start
     std::size_t credit = 0;                   // how many refusals are blamed on records; an accepted row renews it
     int doubts = 0;                           // records that were blamed without credit since then
     std::vector<const Record*> records = {};  // of the batch under way

@@ -1,4 +1,6 @@
 """Whose fault it is when a database refuses a row. Each scenario runs many sinks in one worker."""
+import random
+
 from databases import Postgres
 from sink_tables import OURS, file_sink, fill, in_file, written
 from sinks import count, sink
@@ -67,5 +69,13 @@ def a_bad_table_does_not_discard_a_lone_record(world: World, postgres: Postgres)
     dead(world, lossy=1, **dict.fromkeys(faults, 0))
 
 
+def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> None:
+    postgres.sql('CREATE TABLE climate (address inet)')
+    world.create('climate', **{'max.message.bytes': '5000000'})
+    world.produce('climate', [('large', {'address': random.Random(0).randbytes(1_000_000).hex()}), ('good', {'address': '::1'})])
+    written(world, world.worker(sink(postgres)).start(), climate=1)
+    assert [key for key, _ in world.dead_letters('climate')] == ['large']
+
+
 ALL = [a_record_with_a_forbidden_value_needs_no_good_one, a_table_that_accepted_rows_is_trusted_after_a_restart,
-       a_bad_table_does_not_discard_a_lone_record]
+       a_bad_table_does_not_discard_a_lone_record, a_large_bad_record_is_set_aside_by_key]
