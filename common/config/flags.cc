@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <deque>
+#include <filesystem>
 
 namespace edgelog::config {
 namespace {
@@ -20,6 +21,14 @@ std::vector<std::string> spelled_out(int argc, const char* const* argv) {
     if (empty) all.emplace_back();
   }
   return all;
+}
+
+// Of a flag with one value, the last counts. Earlier versions took `--data a --data b` for the directory "a,b", whose
+// log must still open.
+std::string flag_value(const FlagSpec& spec, const std::vector<std::string>& given) {
+  const std::string all = fmt::format("{}", fmt::join(given, ","));
+  std::error_code ignored;
+  return spec.repeats || (spec.key == "data" && std::filesystem::is_directory(all, ignored)) ? all : given.back();
 }
 
 }  // namespace
@@ -50,7 +59,7 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
     } else {
       app.add_option(names(specs[i]), texts[i])
           ->expected(1)
-          ->allow_extra_args(words == nullptr)
+          ->allow_extra_args(specs[i].repeats && words == nullptr)
           ->multi_option_policy(specs[i].repeats ? CLI::MultiOptionPolicy::TakeAll : CLI::MultiOptionPolicy::TakeLast);
     }
   }
@@ -64,9 +73,7 @@ Result<Flags> parse_flags(const std::vector<FlagSpec>& specs, int argc, const ch
   for (const FlagSpec& spec : specs) {
     const auto* option = app.get_option(spec.flag);
     for (const std::string& text : option->results()) flags.each.emplace_back(spec.key, text);
-    if (option->count() == 0) continue;
-    const auto& given = option->results();
-    flags.values.emplace_back(spec.key, spec.repeats ? fmt::format("{}", fmt::join(given, ",")) : given.back());
+    if (option->count() > 0) flags.values.emplace_back(spec.key, flag_value(spec, option->results()));
   }
   return flags;
 }

@@ -18,7 +18,7 @@ struct FlagSpec {
 struct Flags {
   std::string config_file;
   bool check = false, help = false, version = false, print_config = false, print_docs = false;
-  std::vector<std::pair<std::string, std::string>> values;  // key, text; a repeated flag's texts joined by commas
+  std::vector<std::pair<std::string, std::string>> values;  // key, text; a list's texts joined by commas
   std::vector<std::pair<std::string, std::string>> each;    // the same, not joined
 };
 

@@ -117,6 +117,36 @@ TEST(Settings, AnEmptyValueDoesNotTakeTheNextArgument) {
   EXPECT_EQ(values.listen, "");
 }
 
+std::optional<int> check_flags(Settings& settings, std::vector<const char*> argv) {
+  argv.insert(argv.begin(), {"edgelog-x", "--check-config"});
+  return settings.start(static_cast<int>(argv.size()), argv.data());
+}
+
+TEST(Settings, RepeatedListFlagsAddUpAndOthersTakeTheLast) {
+  Values values;
+  Settings settings = settings_of(values);
+  EXPECT_EQ(check_flags(settings, {"--brokers", "a:1,b:2", "c:3", "--listen", "x:1", "--brokers=d:4", "--listen", "y:2"}), 0);
+  EXPECT_THAT(values.brokers, ElementsAre("a:1", "b:2", "c:3", "d:4"));
+  EXPECT_EQ(values.listen, "y:2");
+}
+
+TEST(Settings, AStrayWordDoesNotReplaceAValue) {
+  Values values;
+  Settings settings = settings_of(values);
+  EXPECT_EQ(check_flags(settings, {"--listen", "x:1", "stray"}), exit_bad_config);
+}
+
+TEST(Settings, ADirectoryNamedByTwoJoinedFlagsStillOpens) {
+  const std::string first = ::testing::TempDir() + "edgelog-flags-" + std::to_string(::getpid());
+  std::filesystem::create_directory(first + ",b");
+  std::string data;
+  Settings settings({"edgelog-x", "", {}});
+  settings.add("data", data, "the directory", "none fits all");
+  EXPECT_EQ(check_flags(settings, {"--data", first.c_str(), "--data", "b"}), 0);
+  EXPECT_EQ(data, first + ",b");
+  std::filesystem::remove(first + ",b");
+}
+
 TEST(Settings, RequiredMayComeFromFileOrFlag) {
   std::string id;
   const auto make = [&] {
