@@ -32,6 +32,7 @@ class Consumption {
   Status extend_ranges();
   Status follow();
   void print(const Event& event);
+  void tell_of_open_transactions();
 
   Call& call_;
   Search search_;
@@ -136,6 +137,19 @@ void Consumption::print(const Event& event) {
   print_line(line);
 }
 
+// The high watermarks are read first, so that new events do not count.
+void Consumption::tell_of_open_transactions() {
+  std::vector<Topic> topics = call_.cluster().topics();
+  add_offsets(call_.cluster(), topics);
+  const auto stable = ranges_since(call_.cluster(), search_.topic, at_end);
+  if (!stable) return;
+  std::int64_t waiting = 0;
+  for (const Range& range : *stable)
+    if (const Partition* partition = find_partition(topics, search_.topic, range.partition))
+      waiting += std::max<std::int64_t>(0, partition->end - range.to);
+  if (waiting > 0) tell(fmt::format("edgelog: an open transaction holds back {} of this topic", plural(waiting, "event")));
+}
+
 Status Consumption::run() {
   TRY(read_flags());
   TRY(call_.connect(search_.topic));
@@ -146,6 +160,7 @@ Status Consumption::run() {
   if (last_ > 0) TRY(rewind_to_last());
   if (call_.has("follow")) return follow();
   TRY(print_ranges());
+  tell_of_open_transactions();
   tell(fmt::format("{} found, {} scanned", plural(printed_, "event"), count_text(scanned_)));
   return Ok{};
 }

@@ -19,6 +19,15 @@ Status require_stopped(const Group& group) {
                                          group.members[0].host)};
 }
 
+// The lag of an offline partition is missing from its groups' totals.
+void report_offline(Call& call, const std::vector<Topic>& topics) {
+  for (const Topic& topic : topics) {
+    if (topic.groups.empty() || topic.sum(&Partition::offline) == 0) continue;
+    tell(fmt::format("edgelog: the lag is incomplete: topic {} has partitions offline", topic.name));
+    call.exit_code = 1;
+  }
+}
+
 struct Seek {
   std::vector<Position> positions;
   std::int64_t skipped = 0, repeated = 0;
@@ -48,6 +57,7 @@ Status plan_seek(Cluster& cluster, const Group& group, const std::string& topic,
 Status group_list(Call& call) {
   const auto snapshot = call.survey({.groups = true});
   if (!snapshot) return snapshot.error();
+  report_offline(call, snapshot->topics);
   const auto cells = [](const Group& g) -> Cells {
     return {g.name,
             group_state_text(g),
@@ -68,6 +78,7 @@ Status group_describe(Call& call) {
   std::vector<Topic> topics = call.cluster().topics();
   add_offsets(call.cluster(), topics);
   LagMeter(call.cluster()).measure(groups, topics, io::wall_now().value());
+  report_offline(call, topics);
   const Group& group = groups[0];
   if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, group); });
 

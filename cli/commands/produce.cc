@@ -5,6 +5,7 @@
 #include "cli/commands/commands.h"
 #include "cli/kafka/writer.h"
 #include "common/text/lines.h"
+#include "common/text/utf8.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -50,7 +51,9 @@ Status store_line(const text::Line& line, const LineFormat& format, Writer& writ
   PartitionIndex partition{static_cast<std::int32_t>(format.partition)};
   if (format.partition < 0)
     partition = key ? uplink::partition_of(as_text(*key), format.partitions) : PartitionIndex{0};
-  return writer.add(partition, key, as_bytes(value), format.headers);
+  Status added = writer.add(partition, key, as_bytes(value), format.headers);
+  if (added || added.error().code != Code::full) return added;
+  return Error{Code::full, fmt::format("line {}: {}", line.number, added.error().what)};
 }
 
 Status store_input(const LineFormat& format, Writer& writer) {
@@ -64,7 +67,7 @@ Status store_input(const LineFormat& format, Writer& writer) {
     else
       lines.feed(*bytes);
     for (text::Line line; lines.next(line);)
-      if (!line.text.empty()) TRY(store_line(line, format, writer));
+      if (!line.fault.empty() || !text::trim(line.text).empty()) TRY(store_line(line, format, writer));
     TRY(writer.flush());
     if (writer.stored().events > 1000) show_progress("Stored " + plural(writer.stored().events, "event"));
   }

@@ -188,10 +188,10 @@ void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, s
       if (position.lag >= 0) by_lag.emplace(position.lag, &position);
     }
   }
-  earlier_times_ = std::exchange(times_, {});
+  known_earlier_ = std::exchange(known_, {});
   fetches_left_ = 1000;
   for (const auto& [lag, position] : by_lag)
-    position->lag_ms = lag == 0 ? 0 : age_of_next(*position, find_named(topics, position->topic)->id, now_ms);
+    find_next_event(*position, find_named(topics, position->topic)->id, now_ms);
   for (Group& group : groups)
     for (const Position& position : group.positions) {
       add_known(group.lag, position.lag);
@@ -200,19 +200,40 @@ void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, s
     }
 }
 
-std::int64_t LagMeter::age_of_next(const Position& position, const Uuid& topic_id, std::int64_t now_ms) {
-  Range unread{position.partition, position.end - position.lag, position.end};
-  const Times::key_type place{position.topic, topic_id, unread.partition, unread.from};
-  times_.insert(earlier_times_.extract(place));
-  const Reader::Visit remember = [&](const EventView& event) {
-    times_[place] = event.time_ms;
+LagMeter::Next& LagMeter::remembered(const Position& position, const Uuid& topic_id, std::int64_t from) {
+  const std::tuple place{position.topic, topic_id, position.partition, from};
+  known_.insert(known_earlier_.extract(place));
+  return known_.try_emplace(place, Next{from, {}}).first->second;
+}
+
+// Moves `range.from` to the first event, or as far as it can read.
+std::optional<std::int64_t> LagMeter::first_time(Reader& reader, const std::string& topic, Range& range) {
+  std::optional<std::int64_t> time_ms;
+  const Reader::Visit stop = [&](const EventView& event) {
+    time_ms = event.time_ms;
     return false;
   };
-  while (!times_.contains(place)) {
-    if (unread.size() == 0) return 0;  // only markers are left
-    if (fetches_left_-- <= 0 || !reader_.read_some(position.topic, unread, remember, 4096)) return unknown;
-  }
-  return times_[place] < 0 ? unknown : std::max<std::int64_t>(0, now_ms - times_[place]);
+  while (!time_ms && range.size() > 0 && fetches_left_-- > 0)
+    if (!reader.read_some(topic, range, stop, 4096)) break;
+  if (time_ms) --range.from;
+  return time_ms;
+}
+
+// Many consumers never commit past a final marker or aborted record. Those are no lag, and no loss when they expire.
+void LagMeter::find_next_event(Position& position, const Uuid& topic_id, std::int64_t now_ms) {
+  position.lag_ms = 0;
+  if (position.committed >= position.end) return;
+  const std::int64_t kept_from = position.committed + position.expired;
+  position.expired = std::max<std::int64_t>(0, kept_from - remembered(position, topic_id, position.committed).offset);
+  Next& next = remembered(position, topic_id, position.expired > 0 ? kept_from : position.committed);
+  Range unread{position.partition, next.offset, position.end};
+  if (!next.time_ms) next.time_ms = first_time(reader_, position.topic, unread);
+  next.offset = unread.from;
+  position.lag = unread.size();
+  if (position.lag == 0) return;
+  // An open transaction holds the group up. Its time is not remembered, because it may still be aborted.
+  const std::int64_t time_ms = (next.time_ms ? next.time_ms : first_time(uncommitted_, position.topic, unread)).value_or(unknown);
+  position.lag_ms = time_ms < 0 ? unknown : std::max<std::int64_t>(0, now_ms - time_ms);
 }
 
 }  // namespace edgelog::cli

@@ -18,17 +18,23 @@ Status delete_group(Cluster& cluster, const std::string& group);
 // stands still costs nothing.
 class LagMeter {
  public:
-  explicit LagMeter(Cluster& cluster) : reader_(cluster) {}
+  explicit LagMeter(Cluster& cluster) : reader_(cluster), uncommitted_(cluster, Reader::Isolation::uncommitted) {}
   // Also tells each topic its groups. Read the topics' offsets after the groups: else a group may seem ahead of the
   // end.
   void measure(std::vector<Group>& groups, std::vector<Topic>& topics, std::int64_t now_ms);
 
  private:
-  using Times = std::map<std::tuple<std::string, Uuid, PartitionIndex, std::int64_t>, std::int64_t>;
-  std::int64_t age_of_next(const Position& position, const Uuid& topic_id, std::int64_t now_ms);
+  // The first event from some offset on. Without a time, the search has only come as far as `offset`.
+  struct Next {
+    std::int64_t offset = 0;
+    std::optional<std::int64_t> time_ms;
+  };
+  Next& remembered(const Position& position, const Uuid& topic_id, std::int64_t from);
+  std::optional<std::int64_t> first_time(Reader& reader, const std::string& topic, Range& range);
+  void find_next_event(Position& position, const Uuid& topic_id, std::int64_t now_ms);
 
-  Reader reader_;
-  Times times_, earlier_times_;  // of the first event from an offset on
+  Reader reader_, uncommitted_;
+  std::map<std::tuple<std::string, Uuid, PartitionIndex, std::int64_t>, Next> known_, known_earlier_;
   int fetches_left_ = 0;
 };
 

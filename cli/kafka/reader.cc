@@ -13,11 +13,11 @@ namespace {
 
 using Fetched = wire::FetchResponse::Topic::Partition;
 
-Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& range, std::int64_t bytes_max) {
+Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& range, std::int64_t bytes_max, Reader::Isolation isolation) {
   constexpr wire::Version last_with_names = 12;
   constexpr std::int64_t event_bytes_guess = 1024;
   wire::FetchRequest request;
-  request.isolation_level = 1;
+  request.isolation_level = static_cast<std::int8_t>(isolation);
   request.topics.emplace_back().topic = topic;
   auto& wanted = request.topics[0].partitions.emplace_back();
   wanted.partition = range.partition;
@@ -29,6 +29,12 @@ Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& r
   if (response->topics.empty() || response->topics[0].partitions.empty())
     return Error{Code::timeout, topic + ": the broker throttles this client"};
   return std::move(response->topics[0].partitions[0]);
+}
+
+// No records, although the partition is readable to the end of the range.
+bool seems_compacted(const Fetched& fetched, const Range& range) {
+  return fetched.error_code == wire::ErrorCode::none && fetched.records.value_or(Bytes{}).empty() &&
+         fetched.last_stable_offset.value() >= range.to;
 }
 
 // A transaction is aborted from its first offset to its producer's next marker (KIP-98).
@@ -55,7 +61,12 @@ class AbortedTransactions {
 }  // namespace
 
 Status Reader::read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max) {
-  const auto fetched = fetch(cluster_, topic, range, bytes_max);
+  auto fetched = fetch(cluster_, topic, range, bytes_max, isolation_);
+  if (fetched && seems_compacted(*fetched, range)) {
+    // A leader that was just elected answers the same way. It refuses ListOffsets until it serves its records.
+    TRY(offsets_at(cluster_, topic, at_end));
+    fetched = fetch(cluster_, topic, range, bytes_max, isolation_);
+  }
   if (!fetched) return fetched.error();
   if (fetched->error_code == wire::ErrorCode::offset_out_of_range) return skip_deleted(topic, range);
   const auto place = [&] { return fmt::format("{} {}:{}", topic, range.partition.value(), range.from); };
@@ -74,7 +85,7 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
   }
   if (range.from > began) return Ok{};
-  if (!rest.empty() || fetched->last_stable_offset.value() < range.to)
+  if (!seems_compacted(*fetched, range))
     return Error{Code::timeout, place() + ": not readable yet"};
   range.from = range.to;  // compaction has left nothing here
   return Ok{};

@@ -17,7 +17,8 @@ struct Range {
 class Reader {
  public:
   using Visit = std::function<bool(const EventView&)>;  // false: stop after this event
-  explicit Reader(Cluster& cluster) : cluster_(cluster) {}
+  enum class Isolation : std::int8_t { uncommitted, committed };  // uncommitted: open and aborted transactions too
+  explicit Reader(Cluster& cluster, Isolation isolation = Isolation::committed) : cluster_(cluster), isolation_(isolation) {}
 
   // Fetches once and moves `range.from` behind what was read. Without an error it always moves.
   Status read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);
@@ -27,6 +28,7 @@ class Reader {
   Result<bool> read_batch(Bytes batch, const record::BatchHeader& header, Range& range, const Visit& visit);
 
   Cluster& cluster_;
+  const Isolation isolation_;
   record::Scratch scratch_;
 };
 

@@ -65,7 +65,7 @@ Status Scan::read() {
 }
 
 // A log can only be read forwards. Backwards, a step reads the last offsets of the range; if too much of them matches,
-// it gives the oldest back to the range. The lane changes only if the step succeeds.
+// it gives the oldest back to the range. A step that fails loses no event.
 Status Scan::read_step(Lane& lane) {
   const bool backwards = search_.newest_first;
   const std::int64_t size = std::min(lane.step, lane.range.size());
@@ -94,6 +94,25 @@ Status Scan::read_step(Lane& lane) {
   lane.found = std::move(found);
   lane.reached_ms = reached_ms;
   lane.step = std::clamp<std::int64_t>(read_bytes < step_bytes ? size * 4 : size / 2, 1, step_offsets_max);
+  return read_bytes == 0 && size == step_offsets_max ? skip_hole(lane.range) : Ok{};
+}
+
+// Compaction can leave billions of offsets without an event. A galloping search crosses them in few fetches.
+Status Scan::skip_hole(Range& range) {
+  for (std::int64_t size = step_offsets_max; size >= step_offsets_max && range.size() > 0;) {
+    size = std::min(size, range.size());
+    const std::int64_t begin = search_.newest_first ? range.to - size : range.from;
+    Range probe{range.partition, begin, begin + size};
+    bool any_event = false;
+    const Reader::Visit stop = [&](const EventView&) {
+      any_event = true;
+      return false;
+    };
+    TRY(cluster_.retrying([&] { return reader_.read_some(search_.topic, probe, stop, 4096); }));
+    const bool empty = !any_event && probe.size() == 0;
+    if (empty) (search_.newest_first ? range.to : range.from) = search_.newest_first ? begin : probe.to;
+    size = empty ? size * 2 : size / 4;
+  }
   return Ok{};
 }
 

@@ -45,6 +45,7 @@ class Scan {
   };
 
   Status read_step(Lane& lane);
+  Status skip_hole(Range& range);
   void requeue_first();
 
   Cluster& cluster_;

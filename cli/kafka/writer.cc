@@ -1,15 +1,28 @@
 #include "cli/kafka/writer.h"
 
+#include <fmt/core.h>
+
+#include "cli/kafka/topics.h"
+#include "common/config/quantity.h"
 #include "common/wire/init_producer_id.h"
 #include "common/wire/produce.h"
 
 namespace edgelog::cli {
 
+// A user who may write need not be allowed to read the settings.
+Writer::Writer(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(std::move(topic)) {
+  const auto settings = topic_settings(cluster_, topic_);
+  if (const TopicSetting* limit = settings ? find_named(*settings, "max.message.bytes") : nullptr)
+    if (const auto bytes = config::parse_integer(limit->value)) batch_bytes_max_ = static_cast<std::size_t>(*bytes);
+}
+
 Status Writer::add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
                    std::span<const record::HeaderView> headers) {
-  constexpr std::size_t pending_bytes_max = 256 << 10;
+  const std::size_t pending_bytes_max = std::min<std::size_t>(256 << 10, batch_bytes_max_ / 2);  // leaves room for framing
   const std::size_t bytes = record::BatchBuilder::record_bytes(key, value, headers);
   if (pending_bytes_ + bytes > pending_bytes_max) TRY(flush());
+  if (bytes > batch_bytes_max_)
+    return Error{Code::full, fmt::format("{} bytes are more than max.message.bytes={}, which `edgelog topic set` can raise", bytes, batch_bytes_max_)};
   pending_[partition].batch.append(io::wall_now().value(), key, value, headers);
   pending_bytes_ += bytes;
   return Ok{};

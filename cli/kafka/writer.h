@@ -7,9 +7,9 @@ namespace edgelog::cli {
 
 class Writer {
  public:
-  Writer(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(std::move(topic)) {}
+  Writer(Cluster& cluster, std::string topic);
 
-  // Gathers the event; may flush() those before it.
+  // Gathers the event; may flush() those before it. Code::full: the event is too large for the topic.
   Status add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
              std::span<const record::HeaderView> headers = {});
   Status flush();
@@ -34,7 +34,7 @@ class Writer {
   record::BatchBuilder::Finish producer_;
   record::Compressor compressor_;
   std::map<PartitionIndex, Pending> pending_;
-  std::size_t pending_bytes_ = 0;
+  std::size_t pending_bytes_ = 0, batch_bytes_max_ = SIZE_MAX;
   Stored stored_;
 };
 

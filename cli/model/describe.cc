@@ -230,7 +230,11 @@ void describe(Document& out, const Event& event, bool embed) {
   out.put("bytes", static_cast<std::int64_t>(event.value_bytes));
   if (event.truncated) out.put("truncated", true);
   out.put_object("headers", [&] {
-    for (const auto& [name, value] : event.headers) put_bytes(out, name, value);
+    std::map<std::string_view, int> seen;  // a JSON parser would keep only one member of each name
+    for (const auto& [name, value] : event.headers) {
+      const int count = ++seen[name];
+      put_bytes(out, count == 1 ? name : fmt::format("{}#{}", name, count), value);
+    }
   });
 }
 

@@ -21,6 +21,15 @@ groups:
           cause: "No broker runs, or the console cannot reach any. Sites keep their events meanwhile."
           remedy: "Start the brokers. `edgelog status` names the error."
 
+      - alert: EdgelogFiguresIncomplete
+        expr: edgelog_unreadable_parts > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The console cannot read groups, fleet or losses"
+          cause: "A topic is damaged or offline, or the console may not read it. Alerts on losses and lag may not fire."
+          remedy: "`edgelog status` names the part and the error."
+
       - alert: EdgelogBrokerDown
         expr: edgelog_node_up == 0
         for: 2m

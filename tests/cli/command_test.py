@@ -10,6 +10,7 @@ import sys
 import unittest
 
 from confluent_kafka import Producer, TopicPartition
+from relay import FETCH, LIST_OFFSETS, relay
 from world import BASE, ROOT, SECONDS, kafka, main, now_ms, report, until, world
 
 FENCE = {'headers': {'edgelog.fence': b'\x40\xff' * 4}}
@@ -111,6 +112,47 @@ class Events(unittest.TestCase):
         self.assertEqual(world.run('consume', 'transacted', '--values', '--last', 9).stdout.split(), ['a', 'c'])
         producer.abort_transaction(SECONDS)
 
+    def test_a_new_leader_that_shows_no_records_yet_loses_none(self):
+        world.topic('elected', [DOOR] * 3)
+        asked = []
+
+        def starting(api, request):
+            """Fetches find nothing until a ListOffsets has succeeded after the first one."""
+            asked.append(api)
+            if api == FETCH and LIST_OFFSETS not in asked[asked.index(FETCH):]:
+                fetch_offset_at = request.index(b'elected') + len('elected') + 9
+                struct.pack_into('>q', request, fetch_offset_at, 3)
+
+        with relay(starting) as address:
+            self.assertEqual(len(world.rows('consume', 'elected', '--brokers', address)), 3)
+        self.assertIn(FETCH, asked)
+
+    def test_events_between_large_holes_are_found_in_both_directions(self):
+        world.topic('sparse', [{'value': 'a'}])
+        producer = Producer({**world.kafka, 'transactional.id': 'sparse', 'linger.ms': 5000, 'batch.num.messages': 300_000,
+                             'batch.size': 9_000_000, 'message.max.bytes': 9_000_000, 'queue.buffering.max.messages': 300_000,
+                             'compression.type': 'zstd'})
+        producer.init_transactions(SECONDS)
+        for value in 'bc':
+            producer.begin_transaction()
+            for _ in range(250_000):
+                producer.produce('sparse')
+            producer.flush(SECONDS)
+            producer.abort_transaction(SECONDS)
+            world.produce('sparse', [{'value': value}])
+        until(lambda: world.run('consume', 'sparse', '--values').stdout.split() == ['a', 'b', 'c'], 'all three')
+        self.assertEqual(world.run('consume', 'sparse', '--values', '--last', 2).stdout.split(), ['b', 'c'])
+
+    def test_json_keeps_repeated_and_null_headers_and_every_digit(self):
+        world.topic('exact', [{'value': f'{{"n":{3 ** 50}}}', 'headers': [('a', '1'), ('a', '2'), ('b', None)]}])
+        event, = world.rows('consume', 'exact')
+        self.assertEqual((event['value'], event['headers']), ({'n': 3 ** 50}, {'a': '1', 'a#2': '2', 'b': None}))
+
+    def test_produce_fits_batches_to_the_topic_and_skips_blank_lines(self):
+        world.run('topic', 'create', 'small', 'max.message.bytes=2000')
+        refused = world.run('produce', 'small', stdin='x\n' * 900 + ' \t\n' + 'x' * 2000, code=1)
+        self.assertRegex(refused.stderr, 'line 902: .*max.message.bytes=2000.* stored 900 events')
+
     def test_produce_places_keys_as_the_java_client_does(self):
         world.topic('typed', partitions=5)
         lines = '\ufeff' + ''.join(f'k{i}:a:ü\r\n' for i in range(20)) + '\nno key\n'
@@ -151,6 +193,33 @@ class Events(unittest.TestCase):
 
 
 class Groups(unittest.TestCase):
+    def test_markers_are_no_lag_but_an_open_transaction_is(self):
+        world.topic('held')
+        producer = Producer({**world.kafka, 'transactional.id': 'held', 'transaction.timeout.ms': 600_000})
+        producer.init_transactions(SECONDS)
+        for end in (producer.commit_transaction, producer.abort_transaction, producer.flush):
+            producer.begin_transaction()
+            producer.produce('held', 'x', timestamp=now_ms() - 3_600_000)
+            producer.flush(SECONDS)
+            end(SECONDS)
+        world.commit('waiting', 'held', [1])
+        self.assertIn('waiting (1 h', world.run('status', code=1).stdout)
+        self.assertIn('holds back 1 event', world.run('consume', 'held').stderr)
+        producer.abort_transaction(SECONDS)
+        until(lambda: 'lag 0 events, 0 s' in world.run('group', 'describe', 'waiting').stdout, 'no lag')
+
+    def test_lag_without_an_offline_partition_is_incomplete(self):
+        world.topic('halved', [{'value': 'x', 'partition': 0}], 2)
+        world.commit('partial', 'halved', [0, 0])
+
+        def lose_a_partition(api, request):
+            if api == LIST_OFFSETS and b'halved' in request:
+                struct.pack_into('>i', request, request.index(b'halved') + len('halved') + 1, 99)
+
+        with relay(lose_a_partition) as address:
+            for words in (['list'], ['describe', 'partial']):
+                self.assertIn('incomplete', world.run('group', *words, '--brokers', address, code=1).stderr)
+
     def test_lag_seek_and_delete(self):
         begin = now_ms()
         world.topic('meters', [{'value': 'x', 'timestamp': begin - 3_600_000 * age, 'partition': partition}
