@@ -147,7 +147,8 @@ void Consumption::tell_of_open_transactions() {
   for (const Range& range : *stable)
     if (const Partition* partition = find_partition(topics, search_.topic, range.partition))
       waiting += std::max<std::int64_t>(0, partition->end - range.to);
-  if (waiting > 0) tell(fmt::format("edgelog: an open transaction holds back {} of this topic", plural(waiting, "event")));
+  if (waiting > 0)
+    tell(fmt::format("edgelog: an open transaction holds back {} of this topic", plural(waiting, "event")));
 }
 
 Status Consumption::run() {

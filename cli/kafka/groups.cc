@@ -232,7 +232,8 @@ void LagMeter::find_next_event(Position& position, const Uuid& topic_id, std::in
   position.lag = unread.size();
   if (position.lag == 0) return;
   // An open transaction holds the group up. Its time is not remembered, because it may still be aborted.
-  const std::int64_t time_ms = (next.time_ms ? next.time_ms : first_time(uncommitted_, position.topic, unread)).value_or(unknown);
+  const std::int64_t time_ms =
+      (next.time_ms ? next.time_ms : first_time(uncommitted_, position.topic, unread)).value_or(unknown);
   position.lag_ms = time_ms < 0 ? unknown : std::max<std::int64_t>(0, now_ms - time_ms);
 }
 

@@ -13,7 +13,8 @@ namespace {
 
 using Fetched = wire::FetchResponse::Topic::Partition;
 
-Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& range, std::int64_t bytes_max, Reader::Isolation isolation) {
+Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& range, std::int64_t bytes_max,
+                      Reader::Isolation isolation) {
   constexpr wire::Version last_with_names = 12;
   constexpr std::int64_t event_bytes_guess = 1024;
   wire::FetchRequest request;
@@ -85,8 +86,7 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);
   }
   if (range.from > began) return Ok{};
-  if (!seems_compacted(*fetched, range))
-    return Error{Code::timeout, place() + ": not readable yet"};
+  if (!seems_compacted(*fetched, range)) return Error{Code::timeout, place() + ": not readable yet"};
   range.from = range.to;  // compaction has left nothing here
   return Ok{};
 }

@@ -16,9 +16,10 @@ struct Range {
 
 class Reader {
  public:
-  using Visit = std::function<bool(const EventView&)>;  // false: stop after this event
+  using Visit = std::function<bool(const EventView&)>;            // false: stop after this event
   enum class Isolation : std::int8_t { uncommitted, committed };  // uncommitted: open and aborted transactions too
-  explicit Reader(Cluster& cluster, Isolation isolation = Isolation::committed) : cluster_(cluster), isolation_(isolation) {}
+  explicit Reader(Cluster& cluster, Isolation isolation = Isolation::committed)
+      : cluster_(cluster), isolation_(isolation) {}
 
   // Fetches once and moves `range.from` behind what was read. Without an error it always moves.
   Status read_some(const std::string& topic, Range& range, const Visit& visit, std::int64_t bytes_max = 1 << 20);

@@ -18,11 +18,14 @@ Writer::Writer(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(
 
 Status Writer::add(PartitionIndex partition, std::optional<Bytes> key, std::optional<Bytes> value,
                    std::span<const record::HeaderView> headers) {
-  const std::size_t pending_bytes_max = std::min<std::size_t>(256 << 10, batch_bytes_max_ / 2);  // leaves room for framing
+  const std::size_t pending_bytes_max =
+      std::min<std::size_t>(256 << 10, batch_bytes_max_ / 2);  // leaves room for framing
   const std::size_t bytes = record::BatchBuilder::record_bytes(key, value, headers);
   if (pending_bytes_ + bytes > pending_bytes_max) TRY(flush());
   if (bytes > batch_bytes_max_)
-    return Error{Code::full, fmt::format("{} bytes are more than max.message.bytes={}, which `edgelog topic set` can raise", bytes, batch_bytes_max_)};
+    return Error{Code::full,
+                 fmt::format("{} bytes are more than max.message.bytes={}, which `edgelog topic set` can raise", bytes,
+                             batch_bytes_max_)};
   pending_[partition].batch.append(io::wall_now().value(), key, value, headers);
   pending_bytes_ += bytes;
   return Ok{};

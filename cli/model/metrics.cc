@@ -128,7 +128,8 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.add("edgelog_fleet_lost_events_total", totals.lost, "Events that edgelog.gaps counts as lost.");
     out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
   }
-  out.add("edgelog_unreadable_parts", std::ssize(snapshot.unreadable), "Parts of the log that the console cannot read.");
+  out.add("edgelog_unreadable_parts", std::ssize(snapshot.unreadable),
+          "Parts of the log that the console cannot read.");
   out.add("edgelog_unreachable_workers", std::ssize(snapshot.silent_workers), "Workers that give no status.");
   for (const std::string_view state : agent_state_names) {
     out.labels(labelled("state", state));

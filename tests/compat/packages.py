@@ -20,7 +20,7 @@ CACHE = Path(kafka.CACHE).parent
 
 
 class NoTool(kafka.Unavailable):
-    """Neither Debian's npm nor its Go is in ./run's lists: they are large, and one client each needs them."""
+    """./run installs npm only for --full, and never Go: they are large, and one client each needs them."""
 
 
 def run(what, *command, **more):

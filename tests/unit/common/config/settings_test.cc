@@ -125,7 +125,8 @@ std::optional<int> check_flags(Settings& settings, std::vector<const char*> argv
 TEST(Settings, RepeatedListFlagsAddUpAndOthersTakeTheLast) {
   Values values;
   Settings settings = settings_of(values);
-  EXPECT_EQ(check_flags(settings, {"--brokers", "a:1,b:2", "c:3", "--listen", "x:1", "--brokers=d:4", "--listen", "y:2"}), 0);
+  EXPECT_EQ(
+      check_flags(settings, {"--brokers", "a:1,b:2", "c:3", "--listen", "x:1", "--brokers=d:4", "--listen", "y:2"}), 0);
   EXPECT_THAT(values.brokers, ElementsAre("a:1", "b:2", "c:3", "d:4"));
   EXPECT_EQ(values.listen, "y:2");
 }
