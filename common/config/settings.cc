@@ -33,15 +33,15 @@ std::string quoted(std::string_view text) {
 
 // The target's present value as TOML.
 std::string as_toml(const Target& target) {
-  return std::visit(Overloaded{[](const std::string* value) { return quoted(*value); },
+  return std::visit(Overloaded{[](const std::string* value) { return config::quoted(*value); },
                                [](const std::int64_t* value) { return fmt::format("{}", *value); },
                                [](const double* value) { return fmt::format("{}", *value); },
                                [](const bool* value) { return std::string(*value ? "true" : "false"); },
-                               [](const Duration* value) { return quoted(write_duration(*value)); },
-                               [](const ByteSize* value) { return quoted(write_bytes(*value)); },
+                               [](const Duration* value) { return config::quoted(write_duration(*value)); },
+                               [](const ByteSize* value) { return config::quoted(write_bytes(*value)); },
                                [](const std::vector<std::string>* value) {
                                  std::vector<std::string> items;
-                                 for (const auto& item : *value) items.push_back(quoted(item));
+                                 for (const auto& item : *value) items.push_back(config::quoted(item));
                                  return fmt::format("[{}]", fmt::join(items, ", "));
                                }},
                     target);
