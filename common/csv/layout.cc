@@ -122,7 +122,8 @@ const Row& widest(const std::vector<Row>& rows) {
   bool repeated = false;
   for (std::size_t i = 0; i + 1 < rows.size(); ++i) {
     if (rows[i].cells.size() != rows[i + 1].cells.size() || (i > 0 && has_numbers(rows[i]))) continue;
-    if (rows[i].cells.size() > 2 && is_title(rows[i])) continue;  // spreadsheets pad it to the width of the table
+    // Spreadsheets pad a title to the width of the table. ",value" is a header with an unnamed index.
+    if (is_title(rows[i]) && rows[i].cells.size() > (rows[i].cells[0].empty() ? 2U : 1U)) continue;
     if (!repeated || rows[i].cells.size() > best->cells.size()) best = &rows[i];
     repeated = true;
   }
@@ -145,6 +146,7 @@ Layout any_header(std::span<const std::string> lines, const std::vector<Dialect>
   std::stable_partition(order.begin(), order.end(), [](Dialect d) { return d.delimiter != ','; });
   for (const Dialect dialect : order) {
     const auto rows = rows_of(lines, dialect);
+    if (rows.empty()) return refuse(0, "no header: all cells are empty");
     const Row& row = widest(rows);
     if (regular_behind(rows, row) && row.cells.size() > 1) return check_names(row, dialect);
   }
@@ -160,7 +162,7 @@ Layout without_header(std::span<const std::string> lines, const Form& form, cons
         if (is_title(row)) continue;
         break;
       }
-      const bool header = std::equal(row.cells.begin(), row.cells.end(), form.columns.begin(),
+      const bool header = std::equal(form.columns.begin(), form.columns.end(), row.cells.begin(),
                                      [](const auto& a, const auto& b) { return folded(a) == folded(b); });
       return {dialect, form.columns, header ? row.behind : row.line, {}, 0};
     }
