@@ -10,13 +10,14 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 6> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 7> checkpoint_numbers{{
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
     {"open", &Checkpoint::open},
     {"closed_at", &Checkpoint::closed_at},
     {"newest", &Checkpoint::newest},
     {"ahead", &Checkpoint::ahead},
+    {"split", &Checkpoint::split},
 }};
 
 // Also takes the separator after the number.
@@ -26,10 +27,19 @@ bool take_number(std::string_view& text, std::int64_t& number) {
   return error == std::errc() && number > no_time && number < end_of_time;
 }
 
+bool read_timeline(std::string_view text, Timeline& timeline) {
+  for (text.remove_prefix(1); !text.empty();) {
+    auto& [end, newest, behind] = timeline.stretches.emplace_back();
+    if (!take_number(text, end) || !take_number(text, newest) || !take_number(text, behind)) return false;
+  }
+  return true;
+}
+
 bool read_member(const json::Field& field, Checkpoint& checkpoint) {
   std::string_view text = field.value.raw;
   for (const auto& [name, member] : checkpoint_numbers)
     if (field.name == name) return take_number(text, checkpoint.*member);
+  if (field.name == "timeline") return read_timeline(text, checkpoint.timeline);
   if (field.name != "dirty") return true;
   for (text.remove_prefix(1); !text.empty();) {
     Range range;
@@ -49,6 +59,12 @@ std::string write_metadata(const Checkpoint& checkpoint) {
   if (!checkpoint.dirty.empty()) {
     text += R"(,"dirty":[)";
     for (const Range range : checkpoint.dirty.all()) text += fmt::format("{},{},", range.from, range.to);
+    text.back() = ']';
+  }
+  if (!checkpoint.timeline.stretches.empty()) {
+    text += R"(,"timeline":[)";
+    for (const auto& [end, newest, behind] : checkpoint.timeline.stretches)
+      text += fmt::format("{},{},{},", end, newest, behind);
     text.back() = ']';
   }
   return text + '}';

@@ -7,6 +7,7 @@
 
 #include "common/base/result.h"
 #include "streams/core/ranges.h"
+#include "streams/core/timeline.h"
 
 namespace edgelog::streams {
 
@@ -19,6 +20,8 @@ struct Checkpoint {
   Millis newest = no_time;     // the newest event time so far
   Millis ahead = 0;            // how far an event time has been ahead of its record's timestamp
   Ranges dirty = {};           // closed windows that have to be computed again
+  Timeline timeline = {};
+  std::int64_t split = 0;  // 1 if a task of a split query wrote it
 
   static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
   bool operator==(const Checkpoint&) const = default;

@@ -48,8 +48,10 @@ Status Engine::take(std::size_t index, const Event& event, Millis now) {
   input.position = event.offset + 1;
   // One clock that is ahead must not close the windows of everybody else.
   if (const Millis time = std::min(event.time, event.timestamp); time <= now) input.time = std::max(input.time, time);
-  if (event.time < query_.start) return Ok{};
   const bool fresh = event.offset >= input.saved.offset;
+  if (fresh && windows_ && event.timestamp <= now + future_max)
+    input.saved.timeline.add(event.offset, std::max<Millis>(event.timestamp, 0), windows_);
+  if (event.time < query_.start) return Ok{};
   counts_.records += fresh;
   const auto row = check(event, now);
   if (!row) {

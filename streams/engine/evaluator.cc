@@ -27,9 +27,13 @@ Result<Row> Evaluator::decode(const Event& event) {
 }
 
 void Evaluator::reject(const Event& event, const std::string& reason) {
+  rejections_.rejected(reason);
+  // A dead letter about a query's dead letter would be read and rejected in turn, without end.
+  if (query_.sources[event.source].topic == dead_letter_topic &&
+      (event.key == query_.name || event.value.value_or("").starts_with(R"({"query":)")))
+    return;
   outbox_.dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources[event.source].topic, event.partition,
                                                            event.offset, event.key, event.value.value_or("")}));
-  rejections_.rejected(reason);
 }
 
 Status Evaluator::remember_from(std::size_t first_result) {

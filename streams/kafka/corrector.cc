@@ -36,9 +36,9 @@ Status Corrector::give_up_deleted() {
   if (!complete_from) return complete_from.error();
   const Ranges lost = correction_->give_up_before(query_.windows.first_from(*complete_from));
   if (lost.empty()) return Ok{};
-  const std::string reason =
-      fmt::format("the windows from {} to {} lack late records: retention deleted part of them before their correction",
-                  show_time(lost.all().front().from), show_time(lost.all().back().to));
+  const std::string reason = fmt::format(
+      "the windows from {} to {} may lack late records: retention deleted part of them before their correction",
+      show_time(lost.all().front().from), show_time(lost.all().back().to));
   LOG(warning, "{}: {}", task_.name(), reason);
   evaluator_.outbox().dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources.front().topic}));
   return Ok{};

@@ -28,7 +28,7 @@ std::size_t Feed::index_of(const Place& place) const {
 Status Feed::step(Duration wait, const std::function<Status()>& between) {
   if (io::boottime_now() >= next_probe_) {
     TRY(pace());
-    probe();
+    TRY(probe());
     next_probe_ = io::boottime_now() + probe_interval;
   }
   reader_.poll(poll_records, poll_bytes, wait, records_);
@@ -59,11 +59,11 @@ void Feed::advance() {
 }
 
 // Silence alone proves nothing: the broker may be unreachable, or an open transaction may hold back older records.
-void Feed::probe() {
+Status Feed::probe() {
   const Millis asked = io::wall_now().value();
   const auto ends = reader_.high_watermarks();
   trouble_ = ends ? "" : ends.error().what;
-  if (!ends) return;
+  if (!ends) return ends.error().code == Code::timeout ? Ok{} : check_topics_exist();
   const Instant now = io::boottime_now();
   for (const auto& [place, end] : *ends) {
     const std::size_t input = index_of(place);
@@ -71,11 +71,21 @@ void Feed::probe() {
     partition.end = end;
     if (!partition.mark) partition.mark = {end, asked};
     const std::int64_t position = engine_.position(input);
+    if (end < position)
+      return Error{Code::io, fmt::format("{}-{} was truncated or replaced", place.topic, place.partition)};
     if (std::exchange(partition.probed_position, position) != position || position >= end) partition.moved = now;
     if (now - partition.moved > stall_max)
       trouble_ = fmt::format("{}-{} is stuck at offset {}: {}", place.topic, place.partition, position,
                              reader_.trouble().empty() ? "a transaction may be open" : reader_.trouble());
   }
+  return Ok{};
+}
+
+// In a new topic of the same name, librdkafka would continue at the old offsets.
+Status Feed::check_topics_exist() {
+  const auto places = input_partitions(reader_, task_.query);
+  if (!places && places.error().code == Code::not_found) return places.error();
+  return Ok{};
 }
 
 // Windows close with the slowest partition. When rows pile up, those that are far ahead of it pause.

@@ -38,7 +38,8 @@ class Feed {
   };
   std::size_t index_of(const Place& place) const;
   Status pace();
-  void probe();
+  Status probe();
+  Status check_topics_exist();
   void advance();
 
   const Assignment& task_;

@@ -72,12 +72,14 @@ Status Publisher::ensure_result_topic() {
   return ensure_topic(query_.to, task_.topic_partitions, settings);
 }
 
-Status Publisher::send(const Output& result, Millis now) {
+Status Publisher::send(const Output& result, Millis now, bool newest) {
   // A broker refuses timestamps far in the future, so one wrong clock would stop the query. To librdkafka, 0 means now.
   const Millis timestamp = result.time < 0 ? now : std::clamp<Millis>(result.time, 1, now);
   rdkafka::Outgoing record{.key = std::nullopt, .value = result.value, .at_ms = timestamp};
   if (!result.key.empty()) record.key = result.key;
   if (uses_previous_ && task_.partition) record.partition = *task_.partition;
+  // One header in a batch shows that the query has run, should its offsets expire.
+  if (newest && headers_.empty()) return writer_->send(query_.to, record, {{writer_header, task_.name()}});
   if (result.row == 0) return writer_->send(query_.to, record, headers_);
   return writer_->send(query_.to, record, {headers_.front(), {row_header, std::to_string(result.row)}});
 }
@@ -87,7 +89,8 @@ Status Publisher::send(const Outbox& outbox) {
     TRY(ensure_topic(dead_letter_topic, 1, {}));
   if (transactions_) TRY(transactions_->begin());
   const Millis now = io::wall_now().value();
-  for (const Output& result : outbox.results) TRY(send(result, now));
+  const auto newest = std::ranges::max_element(outbox.results, {}, &Output::time);
+  for (const Output& result : outbox.results) TRY(send(result, now, &result == &*newest));
   for (const std::string& letter : outbox.dead_letters)
     TRY(writer_->send(dead_letter_topic, rdkafka::Outgoing{.key = query_.name, .value = letter}, {}));
   return Ok{};

@@ -27,7 +27,7 @@ class Publisher {
   Status open_transactional(const std::atomic<bool>& stop);
   Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
   Status ensure_result_topic();
-  Status send(const Output& result, Millis now);
+  Status send(const Output& result, Millis now, bool newest);
 
   const Assignment& task_;
   const Query& query_;

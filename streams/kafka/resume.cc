@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/rdkafka/topics.h"
 #include "common/rdkafka/transactions.h"
+#include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
 
 namespace edgelog::streams {
@@ -20,13 +21,14 @@ class Resumption {
   Result<Checkpoints> run(Outbox& outbox, const std::atomic<bool>& stop) {
     const auto stored = rdkafka::read_offsets(reader_, task_.inputs);
     if (!stored) return stored.error();
-    if (select_.uses_previous() || (stored->empty() && query_.windows)) TRY(read_results(stop));
+    if (select_.uses_previous() || stored->empty()) TRY(read_results(stop));
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
     TRY(stored->empty() ? start_without_offsets() : start_from(*stored));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(fit_into_log(outbox));
+    for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
     return checkpoints_;
   }
 
@@ -34,7 +36,7 @@ class Resumption {
   Status read_results(const std::atomic<bool>& stop) {
     auto places = reader_.partitions(query_.to);
     if (!places) return places.error();
-    if (select_.uses_previous()) warn_of_retention();
+    if (select_.uses_previous()) TRY(check_results_last());
     if (select_.uses_previous() && task_.partition) {
       if (std::ssize(*places) < task_.topic_partitions)
         return Error{Code::invalid,
@@ -47,20 +49,23 @@ class Resumption {
     return scan->finish([&](const Record& record) { return take_result(record); }, stop);
   }
 
-  void warn_of_retention() {
+  Status check_results_last() {
     auto settings = rdkafka::topic_settings(reader_.handle(), query_.to, task_.environment.kafka.request_ms);
     if (settings && (*settings)["cleanup.policy"].find("delete") != std::string::npos &&
         (*settings)["retention.ms"] != "-1")
-      LOG(warning,
-          "{}: retention of topic {} deletes results that previous() needs after a restart; set its cleanup.policy to "
-          "compact",
-          task_.name(), query_.to);
+      return Error{Code::invalid, fmt::format("{}: to: retention of topic {} deletes results that previous() needs "
+                                              "after a restart; set its cleanup.policy to compact",
+                                              query_.path, query_.to)};
+    return Ok{};
   }
 
   Status take_result(const Record& record) {
     const Output result = result_of(reader_, record);
     const std::string writer = reader_.header(record, task_header);
-    if (writer == task_.name()) newest_result_ = std::max(newest_result_, result.time);
+    if (writer == task_.name() || reader_.header(record, writer_header) == task_.name()) {
+      oldest_result_ = std::min(oldest_result_, result.time);
+      newest_result_ = std::max(newest_result_, result.time);
+    }
     if (!select_.uses_previous()) return Ok{};
     // Records without the header are accepted: that is how an operator corrects a total.
     if (writer.empty() || writer == task_.name()) return select_.previous().remember(result);
@@ -71,22 +76,30 @@ class Resumption {
 
   // Results without offsets mean that the offsets have expired.
   Status start_without_offsets() {
-    const bool expired = newest_result_ != no_time;
-    Millis time = query_.start_latest ? end_of_time : query_.start;
-    if (expired) {
-      time = newest_result_ + std::max<Millis>(query_.windows.every, 1);
-      LOG(warning, "{}: no committed offsets; continuing after the newest result in topic {}", task_.name(), query_.to);
-    }
-    const auto offsets = offsets_from(reader_, task_.inputs, time),
-               ends = offsets_from(reader_, task_.inputs, end_of_time);
-    if (!offsets || !ends) return (offsets ? ends : offsets).error();
-    for (const Place& place : task_.inputs) {
-      Checkpoint& checkpoint = checkpoints_.emplace_back(Checkpoint::starting_at(offsets->at(place)));
-      if (!expired || !query_.windows) continue;
+    if (newest_result_ == no_time || newest_result_ < query_.start)
+      return start_at(query_.start_latest ? end_of_time : query_.start);
+    const Millis next = newest_result_ + std::max<Millis>(query_.windows.every, 1);
+    if (!query_.windows || select_.uses_previous())
+      return Error{Code::invalid,
+                   fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
+                               "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
+                               "result, or set the offsets of the group {}",
+                               query_.path, query_.to, text::format_iso8601(WallMillis{next}), offsets_group(query_))};
+    LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
+        query_.to);
+    TRY(start_at(next));
+    for (Checkpoint& checkpoint : checkpoints_) {
       checkpoint.origin = 0;
-      checkpoint.open = checkpoint.newest = time;
-      checkpoint.closed_at = ends->at(place);
+      checkpoint.open = checkpoint.newest = next;
+      checkpoint.dirty.add({oldest_result_, next});  // late records may have arrived meanwhile
     }
+    return Ok{};
+  }
+
+  Status start_at(Millis time) {
+    const auto offsets = offsets_from(reader_, task_.inputs, time);
+    if (!offsets) return offsets.error();
+    for (const Place& place : task_.inputs) checkpoints_.push_back(Checkpoint::starting_at(offsets->at(place)));
     return Ok{};
   }
 
@@ -97,6 +110,12 @@ class Resumption {
       auto checkpoint = found == stored.end() ? Checkpoint::starting_at(first_.at(place))
                                               : read_checkpoint(found->second.offset, found->second.metadata);
       if (!checkpoint) return checkpoint.error();
+      // Tasks of the two kinds neither fence each other nor correct each other's results.
+      if (found != stored.end() && !found->second.metadata.empty() && (checkpoint->split != 0) != query_.split)
+        return Error{Code::invalid,
+                     fmt::format("{}: the query has run with split = {}, and a change could repeat results; change it "
+                                 "back, or give the query a new name and a new result topic",
+                                 query_.path, !query_.split)};
       checkpoints_.push_back(std::move(*checkpoint));
     }
     return Ok{};
@@ -145,7 +164,7 @@ class Resumption {
   KafkaReader& reader_;
   Select& select_;
   Positions first_;
-  Millis newest_result_ = no_time;
+  Millis oldest_result_ = end_of_time, newest_result_ = no_time;
   Checkpoints checkpoints_;
 };
 

@@ -29,14 +29,17 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
   return complete_from_;
 }
 
-// Kafka does not say what it has deleted. The oldest remaining record is a bound unless it was late itself, and
-// retention.ms is one unless records were deleted by size or by hand. The later of the two is taken.
+// Kafka does not say what it has deleted. retention.ms is a bound if records were deleted by age alone. The timeline
+// always gives one, but a coarse one where many records were late.
 Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_start, const Checkpoint& checkpoint) {
   auto scan = Scan::between(*reader_, {{place, log_start}}, {{place, checkpoint.offset}});
   if (!scan) return scan.error();
   std::optional<Millis> oldest;
+  Timeline::Bounds deleted;
   const auto note_first = [&](const Record& record) -> Status {
-    if (!oldest) oldest = record.at_ms;
+    if (oldest) return Ok{};
+    oldest = std::clamp<Millis>(record.at_ms, 0, end_of_time);
+    deleted = checkpoint.timeline.newest_before(record.offset, *oldest);
     return Ok{};
   };
   while (!oldest && !scan->done()) TRY(scan->step(note_first, milliseconds(100)));
@@ -48,7 +51,8 @@ Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_st
   Millis retention = -1;
   std::from_chars(text.data(), text.data() + text.size(), retention);
   const Millis expired = retention < 0 ? no_time : io::wall_now().value() - retention;
-  const Millis bound = std::min(std::max(oldest.value_or(end_of_time), expired), end_of_time);
+  const bool by_age = retention >= 0 && (*settings)["retention.bytes"] == "-1" && deleted.at_least <= expired;
+  const Millis bound = std::max({oldest.value_or(end_of_time), expired, by_age ? no_time : deleted.at_most});
   return std::min(checkpoint.newest, bound + checkpoint.ahead);
 }
 

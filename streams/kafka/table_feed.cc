@@ -5,6 +5,9 @@
 #include "common/base/log.h"
 
 namespace edgelog::streams {
+namespace {
+constexpr std::size_t left_out_max = 1'000;
+}  // namespace
 
 Status TableFeed::open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop) {
   auto reader = open_reader(kafka, query);
@@ -31,18 +34,21 @@ Status TableFeed::step() {
 // A bad row is no dead letter, because every start of every task would repeat it.
 Status TableFeed::apply(const Record& record) {
   Status status = table_.apply(record.key.value_or(""), record.value);
-  if (status) rejections_.accepted();
+  const std::hash<std::string_view> hash;
+  const std::size_t row = hash(record.key.value_or(""));
+  left_out_.erase(row);
+  left_out_.erase(hash(""));  // nothing could replace a row without a key
   if (status || status.error().code != Code::invalid) return status;
-  rejections_.rejected(status.error().what);
-  if (std::has_single_bit(++rejected_))
-    LOG(warning, "{}: offset {} of {}-{}: {}; {} rows left out so far", spec_.place, record.offset, spec_.topic,
-        reader_->place(record.place).partition, status.error().what, rejected_);
+  const std::string reason = fmt::format("offset {} of {}-{}: {}", record.offset, spec_.topic,
+                                         reader_->place(record.place).partition, status.error().what);
+  if (left_out_.size() < left_out_max) left_out_[row] = reason;
+  if (std::has_single_bit(++rejected_)) LOG(warning, "{}: {}; {} rows left out so far", spec_.place, reason, rejected_);
   return Ok{};
 }
 
 std::string TableFeed::trouble() const {
-  const std::string complaint = rejections_.complaint();
-  return complaint.empty() ? "" : spec_.place + ": " + complaint;
+  if (left_out_.empty()) return {};
+  return fmt::format("{}: rows are left out, such as {}", spec_.place, left_out_.begin()->second);
 }
 
 }  // namespace edgelog::streams

@@ -1,5 +1,6 @@
 #pragma once
 // Keeps a table equal to its compacted topic. One thread.
+#include <map>
 #include <memory>
 #include <string>
 
@@ -15,6 +16,7 @@ class TableFeed {
   Status open(const KafkaSettings& kafka, const Query& query, const std::atomic<bool>& stop);
   // Applies the changes that have arrived.
   Status step();
+  // Not empty while a row is left out: a join loses its records.
   std::string trouble() const;
 
  private:
@@ -24,7 +26,7 @@ class TableFeed {
   Table& table_;
   std::unique_ptr<KafkaReader> reader_;
   std::uint64_t generation_ = 0, rejected_ = 0;
-  Rejections rejections_;
+  std::map<std::size_t, std::string> left_out_;  // reasons, by the hash of the row's key
 };
 
 }  // namespace edgelog::streams

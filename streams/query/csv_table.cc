@@ -1,6 +1,8 @@
 #include "streams/query/csv_table.h"
 
 #include <fmt/format.h>
+#include <algorithm>
+#include <cctype>
 
 #include <optional>
 
@@ -11,6 +13,22 @@
 
 namespace edgelog::streams {
 namespace {
+
+// As text, TRUE would be false to SQLite.
+Status add_csv_boolean(std::string_view cell, const Field& field, std::string& row) {
+  const auto is = [&](std::string_view word) {
+    return std::ranges::equal(cell, word, [](unsigned char a, char b) { return std::tolower(a) == b; });
+  };
+  const bool yes = is("true") || is("yes") || is("1");
+  if (!yes && !is("false") && !is("no") && !is("0"))
+    return Error{
+        Code::invalid,
+        fmt::format(
+            R"(column {}: expected true, false, yes, no, 1 or 0, got {}; correct it, or declare the column as "text")",
+            field.name, cell)};
+  add_cell(row, std::int64_t{yes});
+  return Ok{};
+}
 
 // Sees all cells of a column once to learn its type and decimal sign, then converts them.
 class CsvColumn {
@@ -24,6 +42,7 @@ class CsvColumn {
     const bool whole = cell.find_first_of(".,") == std::string_view::npos;
     const bool code =
         whole && ((cell[0] == '0' && cell.size() > 1) || (cell[0] == '+' && cell.size() > 6) || cell.size() > 18);
+    has_codes_ |= code && reading != csv::Reading::other;
     if (reading == csv::Reading::other || code)
       ++texts_;
     else if (reading != csv::Reading::good || number_.find_first_of(".eE") != std::string::npos)
@@ -32,13 +51,15 @@ class CsvColumn {
       ++integers_;
   }
 
-  // A few texts among fractions are typing errors, which convert() reports: as text, 21,5 would count as 21.
+  // A few texts among numbers are typing errors, which convert() reports: as text, 21,5 would count as 21, and 9
+  // would be more than 10.
   Type type() const {
     if (fractions_ > 0 && fractions_ + integers_ > texts_) return Type::number;
-    return texts_ == 0 && integers_ > 0 ? Type::integer : Type::text;
+    return !has_codes_ && integers_ > texts_ ? Type::integer : Type::text;
   }
 
   Status convert(std::string_view cell, const Field& field, std::string& row) {
+    if (field.type == Type::boolean && !cell.empty()) return add_csv_boolean(cell, field, row);
     if (field.type != Type::number && field.type != Type::integer && !cell.empty()) {
       add_cell(row, cell);
       return Ok{};
@@ -60,6 +81,7 @@ class CsvColumn {
   csv::NumberColumn numbers_;
   std::string number_;
   std::size_t texts_ = 0, fractions_ = 0, integers_ = 0;
+  bool has_codes_ = false;
 };
 
 template <class Take>

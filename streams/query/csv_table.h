@@ -1,5 +1,5 @@
 #pragma once
-// A CSV file as typed rows. The first column is the key, and text. Another column is numeric if all its cells are.
+// A CSV file as typed rows. The first column is the key, and text. Another column is numeric if most of its cells are.
 #include <functional>
 #include <string_view>
 #include <vector>

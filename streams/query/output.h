@@ -11,6 +11,7 @@
 namespace edgelog::streams {
 
 inline constexpr const char* task_header = "edgelog.query";
+inline constexpr const char* writer_header = "edgelog.writer";  // on a sample of the results without task_header
 inline constexpr const char* row_header = "edgelog.row";
 inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
 inline constexpr std::string_view window_member = R"({"window_start_ms":)";

@@ -114,6 +114,8 @@ Status QueryJob::look_at_topics(KafkaReader& reader) {
   std::size_t table_partitions = 0;
   for (const TableSpec& table : query_.tables) {
     const auto places = table.topic.empty() ? std::vector<Place>() : reader.partitions(table.topic);
+    // If the topic comes back, the tasks read it from its start.
+    if (!places && places.error().code == Code::not_found) table_partitions_ = 0;
     if (!places) return places.error();
     table_partitions += places->size();
   }

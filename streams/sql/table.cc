@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <bit>
-#include <fstream>
 
 #include "streams/query/csv_table.h"
 #include "streams/sql/api.h"
@@ -13,10 +12,28 @@
 namespace edgelog::streams {
 namespace {
 
-bool is_sqlite_file(const std::string& path) {
-  std::string magic(15, ' ');
-  std::ifstream(path, std::ios::binary).read(magic.data(), 15);
-  return magic == "SQLite format 3";
+// Only SQLite may open a database: closing any other descriptor of the file drops the POSIX locks that other tasks hold
+// on it (https://sqlite.org/howtocorrupt.html).
+bool is_sqlite_file(const std::string& path, std::int64_t size) {
+  constexpr std::int64_t page_bytes_min = 512;
+  sqlite3* file = nullptr;
+  const bool found = size >= page_bytes_min &&
+                     sqlite3_open_v2(path.c_str(), &file, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
+                     sqlite3_exec(file, "PRAGMA schema_version", nullptr, nullptr, nullptr) != SQLITE_NOTADB;
+  sqlite3_close(file);
+  return found;
+}
+
+// The copy must compare as the original does. An application's own collations are not available here.
+std::string collation_of(sqlite3_stmt* rows, int column) {
+  const char* const table = sqlite3_column_table_name(rows, column);
+  const char* name = nullptr;
+  if (table != nullptr)
+    sqlite3_table_column_metadata(sqlite3_db_handle(rows), nullptr, table, sqlite3_column_origin_name(rows, column),
+                                  nullptr, &name, nullptr, nullptr, nullptr);
+  for (const char* known : {"NOCASE", "RTRIM"})
+    if (sqlite3_stricmp(name, known) == 0) return fmt::format(" COLLATE {}", known);
+  return {};
 }
 
 }  // namespace
@@ -32,7 +49,7 @@ Status Table::load() {
   if (!spec_.topic.empty()) return located(load_topic());
   file_.reset();
   version_ = file_version();
-  if (is_sqlite_file(spec_.file)) return located(load_sqlite());
+  if (is_sqlite_file(spec_.file, version_[1])) return located(load_sqlite());
   return located(read_csv(
       spec_, [&](const auto& fields) { return create_keyed(fields); },
       [&](std::string_view cells) { return insert(cells); }));
@@ -100,7 +117,7 @@ Status Table::load_sqlite() {
   for (int i = 0; i < count; ++i) {
     const char* const type = sqlite3_column_decltype(rows->handle(), i);
     columns.push_back(identifier(sqlite3_column_name(rows->handle(), i)) + ' ' +
-                      (type == nullptr ? "" : identifier(type)));
+                      (type == nullptr ? "" : identifier(type)) + collation_of(rows->handle(), i));
   }
   key_column_.clear();
   TRY(create(columns, false));

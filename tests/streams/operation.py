@@ -179,7 +179,8 @@ def retention_never_makes_a_result_worse(stage):
         stage.send('trimmed', {}, start + at)
     eventually(found.final, {('a', start): {'n': 3}, ('a', start + HOUR): {'n': 2}})
     letters = stage.results('edgelog.dead-letters')
-    eventually(lambda: [(v['offset'], v['reason'][:8]) for key, v in letters.all() if key == 'hours'], [(4, 'too late')])
+    wanted = [(-1, 'the wind'), (4, 'too late')]
+    eventually(lambda: sorted((v['offset'], v['reason'][:8]) for key, v in letters.all() if key == 'hours'), wanted)
 
 
 def backlogs_stay_within_scratch(stage):

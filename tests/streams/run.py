@@ -15,6 +15,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import mishaps
 import operation
 import promises
 from stage import Stage
@@ -35,6 +36,13 @@ GENTLE = [
     operation.live_windows_go_on_during_a_correction,
     operation.a_clock_that_is_ahead_stops_nothing,
     operation.a_longer_window_gets_all_its_records,
+    mishaps.a_backlog_that_displaces_records_retracts_nothing,
+    mishaps.expired_offsets_neither_repeat_nor_skip,
+    mishaps.a_change_of_split_is_refused,
+    mishaps.a_row_that_is_left_out_shows_until_it_is_repaired,
+    mishaps.replaced_topics_are_read_from_their_start,
+    mishaps.totals_need_a_topic_that_keeps_them,
+    mishaps.two_tables_follow_one_database,
 ]
 SCENARIOS = [*GENTLE, promises.examples_survive_kills]
 

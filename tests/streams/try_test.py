@@ -183,10 +183,29 @@ class Try(unittest.TestCase):
             ((german + 'a;y;1;1').encode(), 'r.csv:5: .*repeats'),
             ((german + 'c;y;2l,5;1').encode(), 'r.csv:5: column area'),
             (b'key;area\na;1,234', 'two readings'),
+            (b'key;area\na;9\nb;10\nc;2O', 'r.csv:4: column area'),
+            (b';;;\r\n;;;\r\n', 'all cells are empty'),
         ]:
             (self.dir / 'r.csv').write_bytes(content)
             self.joined('"r.csv"', code=2)
             self.assertRegex(self.stderr, message)
+
+    def test_csv_of_two_columns_with_a_title_and_booleans(self):
+        (self.dir / 'r.csv').write_text('Doors,\n,\nkey,open\na,TRUE\nb,FALSE\n')
+        for table, wanted in [('"r.csv"', 'TRUE'), ('{ file = "r.csv", fields = { open = "boolean" } }', 1)]:
+            self.assertEqual(self.query('SELECT open FROM t JOIN r USING (key)', ONE, f'tables.r = {table}')[0]['open'], wanted)
+
+    def test_a_table_keeps_its_collation(self):
+        database = sqlite3.connect(self.dir / 'b.db')
+        database.executescript("CREATE TABLE r (mac TEXT COLLATE NOCASE); INSERT INTO r VALUES ('A')")
+        database.close()
+        self.assertEqual(len(self.query('SELECT n FROM t JOIN r ON mac = key', ONE, 'tables.r = "b.db"')), 1)
+
+    def test_dead_letters_of_queries_cause_no_further_ones(self):
+        topic = 'edgelog.dead-letters'
+        lines = ONE + kcat('{"query":"other"}', topic=topic) + kcat('{}', topic=topic)
+        self.query('SELECT n FROM t', lines, f'from."{topic}" = {{ agent = "text" }}')
+        self.assertIn('3 records, 1 results, 1 dead letters', self.stderr)
 
     def test_tables_from_sqlite_and_topics(self):
         database = sqlite3.connect(self.dir / 'b.db')

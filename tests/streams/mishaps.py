@@ -1,0 +1,148 @@
+"""Scenarios in which a query could give wrong or repeated results without anybody noticing."""
+
+import contextlib
+import re
+import sqlite3
+
+from buildings import DAY, HOUR
+from confluent_kafka import Producer
+from stage import eventually, now
+
+
+def complaint(instance, pattern):
+    found = []
+
+    def look():
+        text = instance.get('/readyz')[1].replace('\\"', '"')
+        found.extend(re.findall(pattern, text))
+        return bool(found) or text
+
+    eventually(look)
+    return found
+
+
+def a_backlog_that_displaces_records_retracts_nothing(stage):
+    stage.topic('displaced', **{'retention.ms': str(7 * DAY), 'retention.bytes': str(2**30)})
+    stage.query('sites', 'SELECT key, count(*) AS n FROM displaced GROUP BY key', 'from.displaced = {}', 'window = "1h"')
+    start = now() // HOUR * HOUR - DAY
+    hours = [start + n * HOUR for n in range(4)]
+    for at in hours[:3]:
+        stage.send('displaced', {}, at)
+    instance = stage.start()
+    found = stage.results('sites')
+    eventually(lambda: found.values('n'), [1] * 3)
+    assert instance.stop() == 0
+    for at in hours:
+        stage.send('displaced', {}, at, key='away')
+    stage.flush()
+    stage.delete_records('displaced', 3)
+    instance.start()
+    eventually(lambda: ('away', hours[3]) in found.final())
+    assert set(found.final()) == {*(('a', at) for at in hours[:3]), ('away', hours[3])}, found.all()
+
+
+def expired_offsets_neither_repeat_nor_skip(stage):
+    stage.topic('paused')
+    source, at = 'from.paused = { n = "integer" }', now() - DAY
+    stage.query('each', 'SELECT n FROM paused', source)
+    stage.query('total', 'SELECT sum(n) AS n FROM paused', source, 'window = "1h"')
+    stage.send('paused', {'n': 1}, at // HOUR * HOUR)
+    instance = stage.start()
+    each, total = stage.results('each'), stage.results('total')
+    eventually(lambda: each.values('n') + total.values('n'), [1, 1])
+    assert instance.stop() == 0
+    stage.send('paused', {'n': 2}, at // HOUR * HOUR + 1)
+    stage.flush()
+    for name in ('each', 'total'):
+        stage.delete_group(f'edgelog-streams.{name}')
+    instance.start()
+    eventually(lambda: (each.values('n'), total.values('n')), ([1], [1, 3]))
+    stage.query('each', 'SELECT n FROM paused', source, complaint(instance, r'start = "\S+"')[0])
+    instance.reload()
+    eventually(lambda: each.values('n'), [1, 2])
+
+
+def a_change_of_split_is_refused(stage):
+    stage.topic('halves', 2)
+    lines = 'SELECT key FROM halves', 'from.halves = {}'
+    stage.query('whole', *lines)
+    instance = stage.start().await_ready()
+    stage.query('whole', *lines, 'split = true')
+    instance.reload()
+    complaint(instance, 'has run with split = false')
+    stage.query('whole', *lines)
+    instance.reload()
+    instance.await_ready()
+
+
+def totals_need_a_topic_that_keeps_them(stage):
+    stage.topic('steps')
+    stage.topic('tally', **{'retention.ms': str(DAY)})
+    stage.query('tally', "SELECT key, coalesce(previous(key, 'n'), 0) + 1 AS n FROM steps", 'from.steps = {}')
+    complaint(stage.start(), 'set its cleanup.policy to compact')
+
+
+def a_row_that_is_left_out_shows_until_it_is_repaired(stage):
+    stage.topic('visits')
+    stage.topic('hosts', **{'cleanup.policy': 'compact'})
+    table = 'tables.h = { topic = "hosts", fields = { v = "text" } }'
+    stage.query('hosted', 'SELECT v FROM visits JOIN h USING (key)', 'from.visits = {}', table)
+    stage.send('hosts', {'v': None})
+    stage.send('hosts', {'v': 'x'}, key='b')
+    instance = stage.start()
+    complaint(instance, 'offset 0 of hosts-0: field v is missing')
+    stage.send('hosts', {'v': 'y'})
+    instance.await_ready()
+
+
+def replaced_topics_are_read_from_their_start(stage):
+    def fill(topic, values):
+        stage.topic(topic)
+        stage.producer = Producer(stage.client)
+        for index, n in enumerate(values):
+            stage.send(topic, {'n': n}, key=str(index))
+        stage.flush()
+
+    def delete(topic):
+        stage.flush()
+        stage.admin.delete_topics([topic])[topic].result(60)
+        complaint(instance, f'topic {topic} does not exist')
+
+    table = 'tables.f = { topic = "factors", fields = { n = "integer" } }'
+    lines = 'SELECT again.n * f.n AS n FROM again JOIN f USING (key)', 'from.again = { n = "integer" }', table
+    stage.query('renewed', *lines)
+    fill('factors', [1])
+    fill('again', [1])
+    instance = stage.start()
+    found = stage.results('renewed')
+    eventually(lambda: found.values('n'), [1])
+    delete('factors')
+    fill('factors', [10, 10])
+    eventually(lambda: stage.send('again', {'n': 1}, key='0') or found.values('n')[-1], 10)
+    delete('again')
+    complaint(instance, 'task renewed')
+    fill('again', range(2, 1000))
+    stage.query('renewed', *lines, complaint(instance, r'start = "\S+"')[0])
+    instance.reload()
+    eventually(lambda: found.values('n')[-2:], [20, 30])
+
+
+def two_tables_follow_one_database(stage):
+    def connect():
+        return contextlib.closing(sqlite3.connect(stage.dir / 'b.db'))
+
+    def expect(value):
+        eventually(lambda: stage.send('asked', {}) or found.values('v')[-1:], [value])
+
+    stage.topic('asked')
+    with connect() as database:
+        database.executescript('PRAGMA journal_mode = WAL; CREATE TABLE c AS SELECT 0 AS v; CREATE TABLE d AS SELECT 0 AS v')
+    stage.query('both', 'SELECT c.v + d.v AS v FROM asked, c, d', 'from.asked = {}', 'tables = { c = "b.db", d = "b.db" }')
+    instance = stage.start()
+    found = stage.results('both')
+    expect(0)
+    for value in (1, 2, 3):
+        with connect() as database:  # closing deletes the WAL, unless a reader still has its lock
+            database.executescript(f'UPDATE c SET v = {value}')
+            expect(value)
+    assert instance.json('/queries/both')['last_error'] == ''
