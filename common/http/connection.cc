@@ -57,22 +57,22 @@ ssize_t Connection::retry(short event, Transfer transfer) {
   return -1;
 }
 
-ssize_t Connection::read(char* to, std::size_t size) {
-  failed_ = failed_ || bytes_left_ == 0 || !flush();
-  if (failed_) return -1;
+std::string_view Connection::read(std::size_t size) {
   if (unread_.empty()) {
+    failed_ = failed_ || bytes_left_ == 0 || !flush();
+    if (failed_) return {};
     const ssize_t received = retry(POLLIN, [this] {
       return tls_ ? SSL_read(tls_.get(), buffer_.data(), static_cast<int>(buffer_.size()))
                   : ::recv(socket_, buffer_.data(), buffer_.size(), 0);
     });
     failed_ = received < 0;
-    if (failed_) return -1;
+    if (failed_) return {};
     unread_ = {buffer_.data(), static_cast<std::size_t>(received)};
   }
-  const std::size_t taken = unread_.copy(to, std::min(size, bytes_left_));
-  unread_.remove_prefix(taken);
-  bytes_left_ -= taken;
-  return static_cast<ssize_t>(taken);
+  const std::string_view taken = unread_.substr(0, std::min(size, bytes_left_));
+  unread_.remove_prefix(taken.size());
+  bytes_left_ -= taken.size();
+  return taken;
 }
 
 ssize_t Connection::send_some(std::string_view bytes) {
@@ -107,7 +107,7 @@ void Connection::discard_input() {
   }
 }
 
-std::string Connection::peer() const {
+std::string Connection::find_peer() const {
   sockaddr_storage storage{};
   socklen_t size = sizeof storage;
   auto* address = reinterpret_cast<sockaddr*>(&storage);

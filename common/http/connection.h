@@ -25,28 +25,29 @@ class Connection {
   void allow_time(Duration time);
   // Whether input, or its end, arrives within `time`.
   bool has_input(Duration time);
-  // Both return -1 after an error and beyond what is allowed.
-  ssize_t read(char* to, std::size_t size);
+  // Up to `size` bytes, valid until the next call. Empty after an error and beyond what is allowed.
+  std::string_view read(std::size_t size);
+  // -1 after an error.
   ssize_t write(const char* from, std::size_t size);
-  // Small writes wait for this or the next read, so that head and body of an answer share a packet.
+  // Small writes wait for this or for a read from the socket, so that head and body of an answer share a packet.
   bool flush();
-  // Whether a read has failed. cpp-httplib takes that for the end of a chunked body.
-  bool failed() const { return failed_; }
   // Closing a socket with unread input resets it, and the client may lose the answer (RFC 9112, section 9.6).
   void discard_input();
-  std::string peer() const;
+  const std::string& peer() const { return peer_; }
 
  private:
   template <class Transfer>
   ssize_t retry(short event, Transfer transfer);
   ssize_t send_some(std::string_view bytes);
   bool wait(short event) const;
+  std::string find_peer() const;
 
   int socket_;
+  std::string peer_ = find_peer();
   io::TlsSession tls_;
   std::chrono::steady_clock::time_point deadline_;
   std::size_t bytes_left_ = 0;
-  std::array<char, 16 << 10> buffer_;  // not cleared: a small request touches one page
+  std::array<char, 4 << 10> buffer_;
   std::string unsent_;
   std::string_view unread_;
   bool failed_ = false;

@@ -22,6 +22,8 @@ struct Request {
   Fields headers;    // names in lower case
   std::string body;  // after Content-Encoding was undone; forms are not taken apart
 
+  std::string raw_query = {};  // as it was sent, without the ?
+
   // Empty if absent.
   std::string_view parameter(std::string_view name) const;
   std::string_view header(std::string_view lower_case_name) const;

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <optional>
 
+#include "common/http/body.h"
 #include "common/http/body_budget.h"
 #include "common/http/connection.h"
 #include "common/http/pool.h"
@@ -48,7 +49,10 @@ struct Exchange final : httplib::Stream {
   explicit Exchange(Connection& client) : connection(client) {}
   bool is_readable() const override { return true; }
   bool is_writable() const override { return true; }
-  ssize_t read(char* to, std::size_t size) override { return connection.read(to, size); }
+  ssize_t read(char* to, std::size_t size) override {
+    const std::string_view piece = connection.read(size);
+    return piece.empty() ? -1 : static_cast<ssize_t>(piece.copy(to, size));
+  }
   ssize_t write(const char* from, std::size_t size) override { return connection.write(from, size); }
   void get_remote_ip_and_port(std::string&, int&) const override {}
   void get_local_ip_and_port(std::string&, int&) const override {}
@@ -65,7 +69,8 @@ thread_local Exchange* current_exchange = nullptr;  // cpp-httplib's callbacks h
 
 std::string lower_case(std::string_view text) {
   std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  for (char& c : out) 
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   return out;
 }
 
@@ -76,21 +81,42 @@ bool same_secret(std::string_view given, std::string_view secret) {
   return difference == 0;
 }
 
-// Copies the head, and turns off what cpp-httplib would do by itself: routing by std::regex, ranges, multipart forms,
-// and compression, for which it prefers Brotli at the slowest level.
+// Takes the head away from cpp-httplib, which would otherwise apply ranges and compress the answer, preferring Brotli at
+// the slowest level. It still answers Expect.
 void take_head(httplib::Request& parsed) {
   Request& request = current_exchange->request;
   request.method = parsed.method;
   request.path = parsed.path;
   request.peer = current_exchange->connection.peer();
   request.query.insert(parsed.params.begin(), parsed.params.end());
-  for (const auto& [name, value] : parsed.headers) request.headers.emplace(lower_case(name), value);
+  if (const std::size_t mark = parsed.target.find('?'); mark != std::string::npos)
+    request.raw_query = parsed.target.substr(mark + 1);
+  for (auto& [name, value] : parsed.headers)
+    if (!name.starts_with("REMOTE_") && !name.starts_with("LOCAL_"))  // cpp-httplib's own additions
+      request.headers.emplace(lower_case(name), std::move(value));
   const std::string_view length = request.header("content-length");
   current_exchange->read_whole = (length.empty() || length == "0") && request.header("transfer-encoding").empty();
-  parsed.path = "/";
+  if (lower_case(request.header("connection")).find("close") != std::string::npos) current_exchange->last = true;
   parsed.ranges.clear();
-  parsed.headers.erase("Accept-Encoding");
-  parsed.headers.erase("Content-Type");
+  parsed.headers.clear();
+  if (lower_case(request.header("expect")) == "100-continue") parsed.set_header("Expect", "100-continue");
+}
+
+// Returns the refusal, if the body cannot be read.
+std::optional<Answer> find_body_format(const Request& request, BodyFormat& format) {
+  const std::string length(request.header("content-length"));
+  if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
+  const std::string transfer = lower_case(request.header("transfer-encoding"));
+  const std::string coding = lower_case(request.header("content-encoding"));
+  format.length = std::strtoul(length.c_str(), nullptr, 10);
+  format.chunked = transfer == "chunked";
+  format.compressed = coding == "gzip" || coding == "x-gzip" || coding == "deflate";
+  if (!format.chunked && !transfer.empty() && transfer != "identity")
+    return error(400, "expected Transfer-Encoding: chunked, or none");
+  // Some clients name their charset here.
+  if (!format.compressed && !coding.empty() && coding != "identity" && !coding.starts_with("utf"))
+    return error(415, "expected Content-Encoding: gzip, deflate, or none");
+  return std::nullopt;
 }
 
 std::string content_type_of(std::string_view name) {
@@ -108,7 +134,10 @@ bool Login::admits(const Request& request) const {
   const std::string_view header = request.header("authorization");
   const std::string scheme = lower_case(header.substr(0, header.find(' ')));
   const std::string_view given = header.substr(std::min(header.find_first_not_of(' ', scheme.size()), header.size()));
-  if (scheme == "bearer") return !token.empty() && same_secret(given, token);
+  if (scheme == "bearer") {
+    const std::string decoded = httplib::detail::decode_url(token, false);  // as cpp-httplib does with header values
+    return !decoded.empty() && (same_secret(given, token) || same_secret(given, decoded));
+  }
   return basic && scheme == "basic" &&
          same_secret(fmt::format("Basic {}", given), httplib::make_basic_authentication_header(user, password).second);
 }
@@ -134,16 +163,16 @@ class Server::Engine final : private httplib::Server {
   Result<io::TlsSession> begin_tls(socket_t socket);
   bool await_request(Connection& connection, bool first) const;
   std::optional<Answer> answer_head(Exchange& exchange) const;
-  Answer answer_body(Exchange& exchange, const httplib::ContentReader& read) const;
+  Answer answer_body(Exchange& exchange) const;
   void respond(Answer answer, httplib::Response& response) const;
 
-  // cpp-httplib 0.18 wants the addresses as arguments.
+  // cpp-httplib 0.18 wants the addresses as arguments. `true` saves it from formatting a Keep-Alive header.
   template <class Self>
   static bool process(Self& self, Exchange& exchange) {
-    if constexpr (requires { self.process_request(exchange, false, exchange.last, take_head); })
-      return self.process_request(exchange, false, exchange.last, take_head);
+    if constexpr (requires { self.process_request(exchange, true, exchange.last, take_head); })
+      return self.process_request(exchange, true, exchange.last, take_head);
     else
-      return self.process_request(exchange, "", 0, "", 0, false, exchange.last, take_head);
+      return self.process_request(exchange, "", 0, "", 0, true, exchange.last, take_head);
   }
 
   const ServerOptions options_;
@@ -167,21 +196,15 @@ Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
   });
   set_pre_routing_handler([this](const httplib::Request&, httplib::Response& response) {
     auto answer = answer_head(*current_exchange);
-    if (!answer) return HandlerResponse::Unhandled;
-    respond(std::move(*answer), response);
+    respond(answer ? std::move(*answer) : answer_body(*current_exchange), response);
     return HandlerResponse::Handled;
   });
-  const HandlerWithContentReader with_body = [this](const auto&, auto& response, const auto& read) {
-    respond(answer_body(*current_exchange, read), response);
-  };
-  Post("/", with_body).Put("/", with_body);
   set_post_routing_handler([this](const httplib::Request&, httplib::Response& response) {
     Exchange& exchange = *current_exchange;
     exchange.connection.allow_time(options_.client_timeout);
     exchange.last = exchange.last || !exchange.read_whole || pool_.crowded();
-    response.headers.erase("Keep-Alive");
-    response.headers.erase("Connection");
-    response.set_header("Connection", exchange.last ? "close" : "keep-alive");
+    if (const auto header = response.headers.find("Connection"); header != response.headers.end() && !exchange.last)
+      header->second = "keep-alive";
   });
 }
 
@@ -240,35 +263,32 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
   return answer;
 }
 
-Answer Server::Engine::answer_body(Exchange& exchange, const httplib::ContentReader& read) const {
-  const std::string length(exchange.request.header("content-length"));
-  if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
-  bool too_large = std::strtoull(length.c_str(), nullptr, 10) > options_.body_bytes_max;
+Answer Server::Engine::answer_body(Exchange& exchange) const {
+  BodyFormat format;
+  if (auto refusal = find_body_format(exchange.request, format)) return std::move(*refusal);
+  bool too_large = format.length > options_.body_bytes_max;
   std::string& body = exchange.request.body;
   exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
-  const bool exact =
-      exchange.request.header("content-encoding").empty() && exchange.request.header("transfer-encoding").empty();
-  const std::size_t bytes_max = exact ? std::strtoull(length.c_str(), nullptr, 10) : options_.body_bytes_max;
+  const bool exact = !format.chunked && !format.compressed;
+  const std::size_t bytes_max = exact ? format.length : options_.body_bytes_max;
   BodyBudget::Share share(budget_);
   bool busy = false;
-  exchange.read_whole = !too_large && read([&](const char* data, std::size_t size) {
-    too_large = body.size() + size > options_.body_bytes_max;
+  exchange.read_whole = !too_large && read_body(exchange.connection, format, [&](std::string_view piece) {
+    too_large = body.size() + piece.size() > options_.body_bytes_max;
     if (too_large) return false;
-    if (body.size() + size > small_body_bytes_max && !share.held()) {
+    if (body.size() + piece.size() > small_body_bytes_max && !share.held()) {
       busy = !share.take(bytes_max, budget_patience);
       if (busy) return false;
       body.reserve(bytes_max);
     }
-    body.append(data, size);
+    body.append(piece);
     return true;
   });
   if (busy) return unavailable("too many large requests at once");
-  if (too_large) {
-    const std::string size = body.empty() && exchange.request.header("content-encoding").empty() ? length : "";
+  if (too_large)
     return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
-                                  size.empty() ? "more" : size));
-  }
-  if (!exchange.read_whole || exchange.connection.failed())
+                                  exact ? exchange.request.header("content-length") : "more"));
+  if (!exchange.read_whole)
     return error(400, "the body is incomplete, late, or not encoded as the headers say");
   return exchange.route->handler(exchange.request);
 }

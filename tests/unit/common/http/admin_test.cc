@@ -142,6 +142,26 @@ TEST(HttpServer, AnIncompleteBodyNeverReachesTheHandler) {
   EXPECT_THAT(post(server, "Transfer-Encoding: chunked\r\n", "2\r\n12\r\n"), StartsWith("HTTP/1.1 400"));
 }
 
+TEST(HttpServer, ChunksMayHaveTrailersButNoWrongSize) {
+  Server server;
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  const std::string chunked = "Transfer-Encoding: Chunked\r\n";
+  EXPECT_THAT(post(server, chunked, "00A;x=y\r\n0123456789\r\n0\r\nSum: 1\r\n\r\n"), EndsWith("|0123456789"));
+  for (const std::string size : {"2", "", "-3", "0x3", "10000000000000003"})
+    EXPECT_THAT(post(server, chunked, size + "\r\n123\r\n0\r\n\r\n"), StartsWith("HTTP/1.1 400")) << size;
+}
+
+TEST(HttpServer, ReadsHeaderValuesAsClientsWriteThem) {
+  Server server;
+  server.post("/in/*", echo, {.token = "a%41"});
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(ask(server.port(),
+                  "POST /in/a HTTP/1.1\r\nAuthorization: Bearer a%41\r\nConnection: Close\r\n"
+                  "Expect: 100-Continue\r\nEmpty:\r\nContent-Length: 1\r\n\r\nx"),
+              AllOf(StartsWith("HTTP/1.1 100"), HasSubstr("Connection: close"), EndsWith("|x")));
+}
+
 TEST(HttpServer, ALoginTakesItsTokenOrItsPassword) {
   Server server;
   server.post("/in/*", echo, {"Aladdin", "open sesame", "secret"});

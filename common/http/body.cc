@@ -1,0 +1,91 @@
+#include "common/http/body.h"
+
+#include <zlib.h>
+
+#include <charconv>
+#include <string>
+
+#include "common/base/assert.h"
+
+namespace edgelog::http {
+namespace {
+
+constexpr std::size_t chunk_line_bytes_max = 4096, inflate_step_bytes = 16 << 10;
+constexpr int gzip_or_zlib_window = 32 + MAX_WBITS;
+
+class Inflater {
+ public:
+  Inflater() { ASSERT(inflateInit2(&stream_, gzip_or_zlib_window) == Z_OK); }
+  ~Inflater() { inflateEnd(&stream_); }
+  Inflater(const Inflater&) = delete;
+  Inflater& operator=(const Inflater&) = delete;
+
+  bool feed(std::string_view piece, const BodySink& sink) {
+    stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(piece.data()));
+    stream_.avail_in = static_cast<uInt>(piece.size());
+    do {
+      if (complete_) inflateReset(&stream_);  // another member follows (RFC 1952, 2.2)
+      stream_.next_out = reinterpret_cast<Bytef*>(plain_.data());
+      stream_.avail_out = static_cast<uInt>(plain_.size());
+      const int result = inflate(&stream_, Z_NO_FLUSH);
+      complete_ = result == Z_STREAM_END;
+      if (!complete_ && result != Z_OK && result != Z_BUF_ERROR) return false;
+      if (!sink({plain_.data(), plain_.size() - stream_.avail_out})) return false;
+    } while (stream_.avail_in > 0 || (stream_.avail_out == 0 && !complete_));
+    return true;
+  }
+  bool complete() const { return complete_; }
+
+ private:
+  z_stream stream_{};
+  std::string plain_ = std::string(inflate_step_bytes, '\0');
+  bool complete_ = false;
+};
+
+bool read_exactly(Connection& connection, std::size_t bytes, const BodySink& sink) {
+  while (bytes > 0) {
+    const std::string_view piece = connection.read(bytes);
+    if (piece.empty() || !sink(piece)) return false;
+    bytes -= piece.size();
+  }
+  return true;
+}
+
+bool read_chunk_line(Connection& connection, std::string& line) {
+  for (line.clear(); !line.ends_with('\n');) {
+    const std::string_view next = connection.read(1);
+    if (next.empty() || line.size() == chunk_line_bytes_max) return false;
+    line += next;
+  }
+  if (!line.ends_with("\r\n")) return false;
+  line.resize(line.size() - 2);
+  return true;
+}
+
+// RFC 9112, 7.1. Extensions and trailers are skipped.
+bool read_chunks(Connection& connection, const BodySink& sink) {
+  std::string line;
+  for (std::size_t bytes = 0;;) {
+    if (!read_chunk_line(connection, line)) return false;
+    const auto [end, failure] = std::from_chars(line.data(), line.data() + line.size(), bytes, 16);
+    if (failure != std::errc{} || (*end != '\0' && *end != ';' && *end != ' ' && *end != '\t')) return false;
+    if (bytes == 0) break;
+    if (!read_exactly(connection, bytes, sink) || !read_chunk_line(connection, line) || !line.empty()) return false;
+  }
+  while (read_chunk_line(connection, line))
+    if (line.empty()) return true;
+  return false;
+}
+
+}  // namespace
+
+bool read_body(Connection& connection, BodyFormat format, const BodySink& sink) {
+  const auto read_into = [&](const BodySink& next) {
+    return format.chunked ? read_chunks(connection, next) : read_exactly(connection, format.length, next);
+  };
+  if (!format.compressed) return read_into(sink);
+  Inflater inflater;
+  return read_into([&](std::string_view piece) { return inflater.feed(piece, sink); }) && inflater.complete();
+}
+
+}  // namespace edgelog::http

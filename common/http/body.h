@@ -1,0 +1,24 @@
+#pragma once
+// Reads the body of a request. cpp-httplib's reader takes a cut-off gzip stream or a miscounted chunk for the end of
+// the body, so that a part would be acknowledged as the whole. It also refuses trailers and joined gzip members.
+#include <cstddef>
+#include <functional>
+#include <string_view>
+
+#include "common/http/connection.h"
+
+namespace edgelog::http {
+
+struct BodyFormat {
+  std::size_t length = 0;  // unless it is chunked
+  bool chunked = false;
+  bool compressed = false;  // gzip or zlib
+};
+
+// Receives the next piece; false stops the reading.
+using BodySink = std::function<bool(std::string_view)>;
+
+// True if the body is complete and well-formed, and `sink` took all of it.
+bool read_body(Connection& connection, BodyFormat format, const BodySink& sink);
+
+}  // namespace edgelog::http
