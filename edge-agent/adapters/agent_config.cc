@@ -49,7 +49,8 @@ linger = "0s"                # a batch waits this long for more events; 0s: only
 bytes = "256MiB"             # unacknowledged events, at most; when_full says what then happens
 age = "400d"                 # of what was never published, counted anew when the agent starts
 priority = 10                # the greater goes first
-when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest
+when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest.
+                             # The default is block, but drop-oldest if all inputs are sockets
 )toml";
 
 // MQTT 5, 4.7: a wildcard stands for whole levels, '#' for the last ones.
@@ -168,10 +169,10 @@ Status read_lists(const Table& root, AgentConfig& config) {
   const auto inputs = root.tables("input");
   if (inputs.size() > inputs_max) root.refuse("input", fmt::format("at most {} inputs", inputs_max));
   for (const Table& input : inputs) read_input(input, config);
-  config.core.defaults.when_full = WhenFull::block;  // every kind of input can make its sender wait
   for (const auto& [name, table] : root.named_tables("stream")) {
     if (!uplink::valid_topic(name)) root.refuse("stream", fmt::format("a Kafka topic, not '{}'", name));
     config.core.streams[name] = read_stream(table, config.core.defaults);
+    if (!table.has("when_full")) config.streams_without_when_full.push_back(name);
   }
   return Ok{};
 }
@@ -200,6 +201,15 @@ Status apply_size_limits(AgentConfig& config) {
   // A dead letter has up to 16 KiB of payload, each byte of which may take six. An event also has a key and headers.
   config.core.event_bytes_max = static_cast<std::int32_t>(std::max<std::int64_t>(message + (4 << 10), 128 << 10));
   return Ok{};
+}
+
+// Files, MQTT and HTTP senders keep what is not acknowledged. A program that writes to a socket would hang instead.
+void choose_when_full(AgentConfig& config) {
+  const auto is_socket = [](const InputConfig& one) { return one.kind == "socket"; };
+  const bool only_sockets = !config.inputs.empty() && std::all_of(config.inputs.begin(), config.inputs.end(), is_socket);
+  const WhenFull usual = only_sockets ? WhenFull::drop_oldest : WhenFull::block;
+  config.core.defaults.when_full = usual;
+  for (const std::string& name : config.streams_without_when_full) config.core.streams.at(name).when_full = usual;
 }
 
 Status check(AgentConfig& config) {
@@ -245,6 +255,7 @@ Status check(AgentConfig& config) {
   if (config.drain.value() > 0 && (config.inputs.size() != 1 || config.inputs[0].kind != "stdin"))
     return Error{Code::invalid, "drain: expected stdin as the only input; other inputs never end"};
   TRY(apply_size_limits(config));
+  choose_when_full(config);
   const auto at_once = [](StreamSettings& stream) {
     if (stream.linger.value() == 0) stream.linger = until_answered;
   };

@@ -43,6 +43,7 @@ struct AgentConfig {
   bool dead_letters = true;
   Duration linger{0};
   std::string stdin_mapping;
+  std::vector<std::string> streams_without_when_full;  // their default depends on the inputs, also on --stdin
   Duration drain = seconds(0);
   std::vector<InputConfig> inputs;
   Config core;
