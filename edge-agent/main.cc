@@ -19,6 +19,7 @@
 #include "edge-agent/adapters/inputs/stdin_input.h"
 #include "edge-agent/adapters/inputs/topic_probe.h"
 #include "edge-agent/adapters/json_parser.h"
+#include "edge-agent/adapters/library_pages.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
@@ -50,7 +51,8 @@ void keep_memory_small() {
 class AgentProcess {
  public:
   explicit AgentProcess(AgentConfig config)
-      : config_(std::move(config)), parser_(static_cast<std::size_t>(config_.message_bytes_max.value())) {}
+      : config_(std::move(config)),
+        parser_(static_cast<std::size_t>(config_.message_bytes_max.value()) + list_growth_bytes_max) {}
 
   int run() {
     if (auto status = open(); !status) {
@@ -69,6 +71,7 @@ class AgentProcess {
     if (stdin_input_) stdin_input_->start();
     tick();
     driver_->settle();
+    release_library_pages();
     loop_.run();
     const bool complete = !drain_ || drain_->report();
     return complete && !(stdin_input_ && stdin_input_->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;

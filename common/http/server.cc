@@ -69,7 +69,7 @@ thread_local Exchange* current_exchange = nullptr;  // cpp-httplib's callbacks h
 
 std::string lower_case(std::string_view text) {
   std::string out(text);
-  for (char& c : out) 
+  for (char& c : out)
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   return out;
 }
@@ -81,8 +81,8 @@ bool same_secret(std::string_view given, std::string_view secret) {
   return difference == 0;
 }
 
-// Takes the head away from cpp-httplib, which would otherwise apply ranges and compress the answer, preferring Brotli at
-// the slowest level. It still answers Expect.
+// Takes the head away from cpp-httplib, which would otherwise apply ranges and compress the answer, preferring Brotli
+// at the slowest level. It still answers Expect.
 void take_head(httplib::Request& parsed) {
   Request& request = current_exchange->request;
   request.method = parsed.method;
@@ -288,8 +288,7 @@ Answer Server::Engine::answer_body(Exchange& exchange) const {
   if (too_large)
     return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
                                   exact ? exchange.request.header("content-length") : "more"));
-  if (!exchange.read_whole)
-    return error(400, "the body is incomplete, late, or not encoded as the headers say");
+  if (!exchange.read_whole) return error(400, "the body is incomplete, late, or not encoded as the headers say");
   return exchange.route->handler(exchange.request);
 }
 

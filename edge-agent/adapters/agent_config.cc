@@ -206,7 +206,8 @@ Status apply_size_limits(AgentConfig& config) {
 // Files, MQTT and HTTP senders keep what is not acknowledged. A program that writes to a socket would hang instead.
 void choose_when_full(AgentConfig& config) {
   const auto is_socket = [](const InputConfig& one) { return one.kind == "socket"; };
-  const bool only_sockets = !config.inputs.empty() && std::all_of(config.inputs.begin(), config.inputs.end(), is_socket);
+  const bool only_sockets =
+      !config.inputs.empty() && std::all_of(config.inputs.begin(), config.inputs.end(), is_socket);
   const WhenFull usual = only_sockets ? WhenFull::drop_oldest : WhenFull::block;
   config.core.defaults.when_full = usual;
   for (const std::string& name : config.streams_without_when_full) config.core.streams.at(name).when_full = usual;

@@ -14,7 +14,6 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t delivery_topic_bytes_max = 1024;
-constexpr std::size_t list_growth_bytes_max = 4 << 20;  // every element repeats the common fields
 constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 << 10;
 
 }  // namespace
@@ -90,7 +89,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   mapping_.name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
   const std::size_t bytes = message.payload.whole_bytes;
   decoded_.clear();
-  const std::string_view reason = bytes > message_bytes_max_ ? reason_too_large : decode(rule, payload.bytes);
+  const std::string_view reason = decode_within_limit(rule, message.payload);
   if (reason == reason_too_large)
     return message.refuse(reason, fmt::format("({} bytes{}; message_bytes_max is {})", std::max(bytes, decoded_.size()),
                                               decoded_.empty() ? "" : " as JSON", message_bytes_max_));
@@ -113,6 +112,11 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
     const std::string_view element = elements[position];
     Translated& message = add_message({{}, element.size()});
     message.element = element.substr(0, dead_letter_payload_max);
+    if (element.size() > message_bytes_max_) {
+      message.refuse(reason_too_large,
+                     fmt::format("({} bytes; message_bytes_max is {})", element.size(), message_bytes_max_));
+      continue;
+    }
     if (const std::string_view reason = parse_(as_bytes(element), object_); !reason.empty()) {
       message.refuse(reason);
       continue;
@@ -127,6 +131,18 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
 void Translator::apply(const TopicRule& rule, Translated& message) {
   mapping_.apply(rule, {site_, topic_, &captures_, &object_}, now_, message);
   for (std::size_t i = 0; i < message.count; ++i) bytes_out_ += message.events[i].value.size();
+}
+
+// In a list that the input has read whole, the limit applies to each element.
+std::string_view Translator::decode_within_limit(const TopicRule*& rule, const Payload& payload) {
+  if (payload.whole_bytes <= message_bytes_max_) {
+    const std::string_view reason = decode(rule, payload.bytes);
+    return decoded_.size() > message_bytes_max_ ? reason_too_large : reason;
+  }
+  const bool list = rule->takes_lists() && !rule->sparkplug && payload.whole_bytes == payload.bytes.size() &&
+                    decode(rule, payload.bytes).empty() && rule != nullptr &&
+                    list_of_messages(*rule, object_) != nullptr;
+  return list ? std::string_view() : reason_too_large;
 }
 
 std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {

@@ -17,6 +17,8 @@ using ParseJson = std::function<std::string_view(Bytes, JsonObject&)>;
 
 inline constexpr std::string_view line_topic = "line";  // of messages from stdin or a socket
 inline constexpr std::size_t messages_per_delivery_max = 10'000;
+// A list, and the events made of it, may exceed the limit for one message by this much.
+inline constexpr std::size_t list_growth_bytes_max = 4 << 20;
 
 // Reasons that a protocol has a code of its own for.
 inline constexpr std::string_view reason_too_large = "too large";
@@ -58,7 +60,8 @@ class Translator {
   void translate_one(const Payload& payload, bool retained);
   void translate_list(const TopicRule& rule, const JsonField& list);
   void apply(const TopicRule& rule, Translated& message);
-  // Both parse into object_, and return the reason for a refusal or an empty view. `rule` may become another, or null.
+  // These parse into object_, and return the reason for a refusal or an empty view. `rule` may become another, or null.
+  std::string_view decode_within_limit(const TopicRule*& rule, const Payload& payload);
   std::string_view decode(const TopicRule*& rule, Bytes payload);
   std::string_view decode_json(const TopicRule*& rule, Bytes payload);
   bool overflows() const;

@@ -36,7 +36,7 @@ from procs import (  # noqa: E402
 )
 
 AGENT = 'posting-1'
-TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals')
+TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals', 'gzip', 'queries', 'telegraf')
 SECONDS = 300  # for any one step on a busy machine
 MIB = 1 << 20
 
@@ -111,6 +111,30 @@ class Posting(unittest.TestCase):
         self.assertEqual([self.post(*request)[0] for request in requests], [200] * len(requests))
         self.assertEqual(self.events('forms'), [{'i': str(i)} for i in range(10)])
         self.assertEqual(self.agent.stop(SECONDS), 0)
+
+    def test_a_compressed_body_is_stored_whole_or_not_at_all(self) -> None:
+        self.start('body_bytes_max = "1MiB"')
+        path, coding = '/events/gzip/gate', {'Content-Encoding': 'gzip'}
+        events = [{'i': 1}, {'a': 'x' * 100_000}, {'a': random.Random(1).randbytes(20_000).hex()}]
+        members = [gzip.compress(json.dumps(event).encode() + b'\n') for event in events]
+        self.assertEqual({self.post(path, members[0][:end], coding)[0] for end in range(1, len(members[0]))}, {400})
+        self.assertEqual(self.post(path, gzip.compress(bytes(2 * MIB)), coding)[0], 413)
+        self.assertEqual(self.post(path, 'abc', {'Content-Encoding': 'snappy'})[0], 415)
+        self.assertEqual(self.post(path, b''.join(members), coding)[0], 200)
+        self.assertEqual(self.events('gzip'), events)
+
+    def test_a_query_keeps_every_value(self) -> None:
+        self.start()
+        self.assertEqual(self.post('/events/queries/gate?door=1&door=2&card=QQ==&sum=a=b', '')[0], 200)
+        self.assertEqual(self.events('queries'), [{'door': ['1', '2'], 'card': 'QQ==', 'sum': 'a=b'}])
+
+    def test_the_size_limit_applies_to_each_element_of_a_batch(self) -> None:
+        self.start('mapping = "telegraf"')
+        small, large = ({'name': 'meter', 'fields': {'a': 'x' * size}} for size in (700, MIB))
+        for body, expected in (({'metrics': [small] * 1000}, (200, 1000)), ({'metrics': [large, small]}, (413, 1)),
+                               (large, (413, 0))):
+            status, answer = self.post('/telegraf', json.dumps(body))
+            self.assertEqual((status, answer['stored']), expected)
 
     def test_a_refusal_says_why(self) -> None:
         self.start()

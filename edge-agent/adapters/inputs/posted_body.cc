@@ -73,10 +73,7 @@ Status PostedBody::read(const http::Request& request) {
     add(body);
     return Ok{};
   }
-  if (body.empty() && !request.query.empty()) {
-    const auto members = members_of_form({request.query.begin(), request.query.end()});
-    return members ? add_members(*members) : members.error();
-  }
+  if (body.empty() && !request.raw_query.empty()) return read_fields(request.raw_query, content_type);
   if (type.starts_with("multipart/")) return read_parts(body, content_type);
   // `curl -d` and many devices label JSON as a form.
   if (type == "application/x-www-form-urlencoded" && !looks_like_json(body) && body.find('=') != std::string_view::npos)

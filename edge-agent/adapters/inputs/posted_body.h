@@ -1,6 +1,6 @@
 #pragma once
 // The messages in the body of an HTTP request: docs/inputs.md, "HTTP". Any thread.
-#include <deque>
+#include <list>
 #include <string>
 #include <vector>
 
@@ -38,7 +38,7 @@ class PostedBody {
   std::string_view in_utf8(std::string_view text, std::string_view content_type);
 
   Options options_;
-  std::deque<std::string> texts_;
+  std::list<std::string> texts_;  // a deque would allocate for every request
   std::vector<Payload> payloads_;
   std::size_t files_skipped_ = 0;
 };

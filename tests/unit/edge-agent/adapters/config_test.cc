@@ -44,8 +44,12 @@ TEST(AgentConfig, TheKeepAliveCoversTheTransferOfTheLargestMessage) {
 TEST(AgentConfig, AFullStreamBlocksByDefaultUnlessAllInputsAreSockets) {
   const std::string socket = "[[input]]\nkind = 'socket'\npath = 'agent.sock'\n";
   const std::string proxy = "[[input]]\nkind = 'mqtt-proxy'\nlisten = '127.0.0.1:1'\nserver = '127.0.0.1:2'\n";
-  const std::pair<std::string, WhenFull> usual[] = {
-      {"", WhenFull::block}, {"[[input]]\nkind = 'mqtt'\n", WhenFull::block}, {proxy, WhenFull::block}, {socket, WhenFull::drop_oldest}, {socket + proxy, WhenFull::block}, {"stdin = 'json'\n" + socket, WhenFull::block}};
+  const std::pair<std::string, WhenFull> usual[] = {{"", WhenFull::block},
+                                                    {"[[input]]\nkind = 'mqtt'\n", WhenFull::block},
+                                                    {proxy, WhenFull::block},
+                                                    {socket, WhenFull::drop_oldest},
+                                                    {socket + proxy, WhenFull::block},
+                                                    {"stdin = 'json'\n" + socket, WhenFull::block}};
   for (const auto& [input, expected] : usual) {
     AgentConfig config;
     EXPECT_EQ(read(input + "[stream.doors]\nwhen_full = 'drop-newest'\n[stream.climate]\npriority = 1\n", config), "");
