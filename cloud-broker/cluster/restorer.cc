@@ -79,8 +79,9 @@ bool Restorer::store_producers(const PartitionId& id, const Replica& replica) {
   }
   const bool durable = replica.partition->remembers(*copy.snapshot);
   if (!durable) store_.save();
-  // The commit may need a replica that rebuilds, so that one cannot wait for it.
-  return durable && (replica.core.rebuilds() || replica.partition->committed() >= *copy.snapshot);
+  // A replica cannot wait for a commit that may need it.
+  const bool needed = replica.core.rebuilds() || replica.core.in_every_majority();
+  return durable && (needed || replica.partition->committed() >= *copy.snapshot);
 }
 
 void Restorer::ask(const PartitionId& id, const Replica& replica, Copy& copy) {

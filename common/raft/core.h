@@ -180,6 +180,8 @@ class Core {
   bool informed() const { return observes() && goal().has_value(); }
   // It has all that it may have voted for or acknowledged before, so it may join the voters.
   bool restored() const;
+  // It is one of two voters: nothing is committed while it observes, and nobody is elected who lacks what it has.
+  bool in_every_majority() const { return voters_.size() == 2 && votes(settings_.self); }
   void join(Effects& out);
   // For a leader: a fetch of a voter that observes. What it acknowledged before may be lost.
   void observed(NodeId from);

@@ -63,7 +63,7 @@ std::optional<Offset> Core::goal() const {
 bool Core::restored() const {
   if (!observer_ || !leader() || flushed_.epoch != epoch_) return false;
   if (rebuilds()) return flushed_ >= *floor();
-  return goal() && committed_ >= *goal();
+  return goal() && (in_every_majority() ? flushed_.end : committed_) >= *goal();
 }
 
 void Core::skip(Effects& out) {

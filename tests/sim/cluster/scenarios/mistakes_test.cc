@@ -158,6 +158,16 @@ TEST_F(Mistakes, EitherOfTwoReplicasIsReplacedWithoutHelp) {
   expect_whole({first, second}, 7);
 }
 
+TEST_F(Mistakes, OneOfTwoReplicasIsReplacedWhileTheLeaderHasUncommittedRecords) {
+  create("-1", 2);
+  write(3);
+  Buffer uncommitted = testing::make_batch({});
+  ASSERT_EQ(log(first).append(uncommitted, edgelog::broker::Appender::client, WallMillis{0}).error, 0);
+  replace_disk(second);
+  cluster.pass(seconds(10));
+  expect_whole({first, second}, 4);
+}
+
 TEST_F(Mistakes, ALostOnlyReplicaIsNamedAndCanBeGivenUp) {
   create("-1", 1);
   write(3);
