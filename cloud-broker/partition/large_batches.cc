@@ -12,7 +12,9 @@ bool StoreState::has_large_batch(const PartitionLog& log) const {
     std::uint64_t end = 0;
     for (const Buffer& piece : chunk.pieces) {
       end += piece.size();
-      if (piece.size() > context.config.large_batch_bytes && end > chunk.written) return true;
+      if (piece.size() <= context.config.large_batch_bytes || end <= chunk.written) continue;
+      // When batches arrive faster than slices are synced, the backlog would grow until all appends are refused.
+      return context.pending_bytes - piece.size() <= context.config.pending_bytes_max / 2;
     }
   }
   return false;

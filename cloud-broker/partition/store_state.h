@@ -75,7 +75,7 @@ class StoreState {
   bool plan_part(RoundPlan& plan, PartitionLog& log, std::uint32_t& direct_count);
   Status write_segments(RoundPlan& plan);
   void write_ahead();
-  bool has_large_batch(const PartitionLog& log) const;  // that is not in its file yet (large_batches.cc)
+  bool has_large_batch(const PartitionLog& log) const;  // that is still to be sliced (large_batches.cc)
   Status write_slice();
   Status name_direct(RoundPlan& plan);
   void begin_round(RoundPlan plan);
