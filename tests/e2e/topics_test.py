@@ -11,7 +11,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/compat')]
 from batches import batch  # noqa: E402
 from brokers import Brokers  # noqa: E402
-from procs import wait_until  # noqa: E402
+from confluent_kafka import Producer  # noqa: E402
+from procs import metrics, wait_until  # noqa: E402
 from raw import Connection  # noqa: E402
 
 PORT, SECONDS = 23_400, 90
@@ -120,6 +121,21 @@ class Topics(unittest.TestCase):
         self.assertEqual(ask('AlterPartitionReassignments', 0, 'cold', replicas=[1, 2])['error'], 0)
         wait_until(lambda: self.holds(b'the last cold record', 1), 'the copy', SECONDS)
         self.assertLess(self.read_by_the_loop() - before, count * len(value) / 10)
+
+    def test_a_consumer_waits_behind_an_open_transaction_that_is_not_cached(self):
+        self.assertEqual(create('undecided'), 0)
+        producer = Producer({'bootstrap.servers': self.brokers.bootstrap, 'transactional.id': 'undecided'})
+        producer.init_transactions(SECONDS)
+        producer.begin_transaction()
+        producer.produce('undecided', bytes(900_000))
+        self.assertEqual(producer.flush(SECONDS), 0)
+        self.drop_caches()
+        with Connection(PORT) as broker:
+            fetch = broker.send('Fetch', 11, isolation=1, min_bytes=1, max_wait=SECONDS * 1000,
+                                topics=[{'name': 'undecided', 'partitions': [{'index': 0, 'offset': 0}]}])
+            wait_until(lambda: metrics(self.brokers.admins()[0])['edgelog_broker_parked_fetches'], 'the fetch waits')
+            producer.commit_transaction(SECONDS)
+            self.assertTrue(broker.receive('Fetch', 11, fetch)['topics'][0]['partitions'][0]['records'])
 
     def test_a_deleted_topic_leaves_no_file(self):
         create('deleted')

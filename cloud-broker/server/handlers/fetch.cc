@@ -60,6 +60,10 @@ bool diverges(const Partition& partition, const Request::Topic::Partition& wante
   return true;
 }
 
+Offset readable_end(const Partition& partition, const Request& request) {
+  return request.isolation_level == 1 ? partition.last_stable() : partition.committed();
+}
+
 // The client skips their records; the broker never filters batches.
 std::vector<Answer::Aborted> aborted_between(const Partition& partition, Offset from, Offset to) {
   std::vector<Answer::Aborted> listed;
@@ -82,7 +86,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
   }
   if (answer.error_code == ErrorCode::none) {
     const bool committed_only = request.isolation_level == 1;
-    const Offset limit = committed_only ? partition->last_stable() : partition->committed();
+    const Offset limit = readable_end(*partition, request);
     const auto bytes_max = std::min(static_cast<std::size_t>(std::max(0, wanted.partition_max_bytes)), gathered.left);
     Offset read_to = wanted.fetch_offset;
     if (diverges(*partition, wanted, answer)) {
@@ -186,7 +190,7 @@ bool answer_after_loading(World& world, const Context& context, const Request& r
     const Topic* const known = find_topic(world, context, topic);
     for (const auto& each : topic.partitions) {
       Partition* const partition = known != nullptr ? world.find(*known, each.partition) : nullptr;
-      if (left <= 0 || partition == nullptr || each.fetch_offset >= partition->committed() ||
+      if (left <= 0 || partition == nullptr || each.fetch_offset >= readable_end(*partition, request) ||
           check(world, context, known, partition, -1, each) != ErrorCode::none)
         continue;
       const auto bytes = static_cast<std::size_t>(std::clamp<std::int64_t>(each.partition_max_bytes, 1, left));
