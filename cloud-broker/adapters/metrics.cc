@@ -50,6 +50,8 @@ void list_transactions(MetricList& list, const BrokerMetrics& m) {
            m.transactions_timed_out);
   list.add("edgelog_broker_transactional_ids", "transactional ids that this broker coordinates", m.transactional_ids);
   list.add("edgelog_broker_open_transactions", "transactions that are ongoing or lack markers", m.open_transactions);
+  list.add("edgelog_broker_stable_offset_blocked_seconds",
+           "longest time for which one transaction has blocked a partition led here", m.stable_offset_blocked_seconds);
   const auto age = [&m] {
     const std::int64_t start = m.oldest_transaction_start_ms.value();
     return start == 0 ? 0.0 : static_cast<double>(std::max<std::int64_t>(0, io::wall_now().value() - start)) / 1000;

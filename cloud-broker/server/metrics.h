@@ -17,6 +17,7 @@ struct BrokerMetrics {
   Counter transactions_committed, transactions_aborted, transactions_timed_out;
   Gauge transactional_ids, open_transactions;
   Gauge oldest_transaction_start_ms;  // 0: none is open
+  Gauge stable_offset_blocked_seconds;
 };
 
 }  // namespace edgelog::broker

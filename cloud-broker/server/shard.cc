@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/stable_offset_watch.h"
 #include "cloud-broker/server/transaction_service.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -69,6 +70,7 @@ struct Shard::State {
     groups.emplace(*store, waits, log, controller, *metadata, metrics, prng, settings.groups, leads());
     world.emplace(World{settings, authorizer, routes, *store, controller, *metadata, *groups, waits, produces, fetches,
                         replies, metrics, scratch, compressor, view(), forwarding, elections, deletions});
+    stable_offsets.emplace(*world);
   }
 
   const ClusterView& view() {
@@ -126,6 +128,7 @@ struct Shard::State {
   std::optional<LoneBroker> lone;
   std::optional<World> world;
   std::optional<TransactionService> transactions;
+  std::optional<StableOffsetWatch> stable_offsets;
   // Requests that came while this broker could not know whether it still leads: a process that was stopped, or cut off,
   // would refuse what the new leader has, or tell old offsets.
   struct Held {
@@ -334,6 +337,7 @@ void Shard::end_of_turn(At at) {
   state.metadata->end_of_turn(at.wall);
   if (state.groups->load_some(at)) state.ports.turn_soon();
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
+  state.stable_offsets->end_of_turn(at.now);
   state.elections.end_of_turn(at.now);
   state.deletions.end_of_turn(at.now);
   if (state.ports.cluster != nullptr) {
@@ -361,7 +365,7 @@ Instant Shard::deadline() const {
   const State& state = *state_;
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
-                   state.deletions.deadline(), state.transactions->deadline(),
+                   state.deletions.deadline(), state.transactions->deadline(), state.stable_offsets->deadline(),
                    state.held.empty() ? never : state.held_until});
 }
 
@@ -385,8 +389,9 @@ void Shard::close(std::function<void(Status)> done) {
   state_->store->close(std::move(done));
 }
 std::vector<std::string> Shard::notes() const {
-  const std::string& obstacle = state_->transactions->obstacle();
-  return obstacle.empty() ? std::vector<std::string>{} : std::vector{obstacle};
+  std::vector<std::string> all = state_->stable_offsets->hanging();
+  if (const std::string& obstacle = state_->transactions->obstacle(); !obstacle.empty()) all.push_back(obstacle);
+  return all;
 }
 
 Store& Shard::store() { return *state_->store; }

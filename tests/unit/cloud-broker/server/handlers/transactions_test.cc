@@ -34,6 +34,11 @@ class OneTransaction : public ShardWorld {
     offsets.topics.push_back({"t", {{PartitionIndex{0}, Offset{42}, LeaderEpoch{-1}, ""}}});
     ASSERT_EQ(ask<wire::TxnOffsetCommitResponse>(offsets).topics.at(0).partitions.at(0).error_code, ErrorCode::none);
   }
+  // Of topic "t", once it was written to.
+  Partition& log() {
+    const auto partitions = shard->store().all();
+    return **std::ranges::find_if(partitions, [](const Partition* each) { return each->producer_count() > 0; });
+  }
   auto fetched() { return ask<wire::FetchResponse>(fetch_request("t", 0), 11).topics.at(0).partitions.at(0); }
   auto group_offset() {
     wire::OffsetFetchRequest request;
@@ -86,6 +91,25 @@ TEST_F(OneTransaction, WritesThatAwaitVerificationKeepTheirOrder) {
   EXPECT_EQ(written(second).base_offset, Offset{1});
 }
 
+TEST_F(OneTransaction, AMarkerThatOvertakesAVerdictVoidsIt) {
+  begin();
+  end(true);
+  settle();
+  add();
+  const Ticket late = write();
+  shard->end_of_turn(at);  // the coordinator agrees, and says so after this round
+
+  Buffer frame;
+  wire::encode_request({wire::end_txn_api.key, 3, 1, "test"}, wire::EndTxnRequest{"id", producer, epoch, false}, frame);
+  shard->request(at, ConnectionId{2}, Ticket{999}, MutableBytes(frame).subspan(wire::frame_size_bytes));
+  record::Compressor compressor;
+  Buffer marker = record::marker_batch({producer, epoch, false, LeaderEpoch{0}}, 1, compressor);
+  ASSERT_EQ(log().append(marker, Appender::coordinator, at.wall).error, 0);
+  disk.complete(disk.first_of_round());
+  settle();
+  EXPECT_EQ(written(late).error_code, ErrorCode::invalid_txn_state);
+}
+
 TEST_F(OneTransaction, AWriteThatCannotBeVerifiedClosesItsConnection) {
   add();
   const Ticket held = write();
@@ -103,6 +127,29 @@ TEST_F(OneTransaction, ADelayedEndOnAnOlderConnectionHasNoEffect) {
   settle();
   EXPECT_EQ(closed_, std::vector{older});
   EXPECT_EQ(fetched().last_stable_offset, Offset{0});
+}
+
+TEST_F(OneTransaction, OneThatNoCoordinatorKnowsIsReportedUntilItIsAborted) {
+  begin();
+  end(true);
+  settle();
+  Buffer orphan = make_batch({.producer = producer, .epoch = 0, .sequence = sequence, .transactional = true});
+  ASSERT_EQ(log().append(orphan, Appender::client, at.wall).error, 0);
+  settle();
+  later(seconds(30));
+  later(settings.transactions.timeout_max);
+  EXPECT_EQ(shard->metrics().open_transactions.value(), 0);
+  EXPECT_EQ(shard->metrics().stable_offset_blocked_seconds.value(), 3600);
+  EXPECT_TRUE(shard->notes().empty());
+  later(seconds(60));
+  EXPECT_TRUE(shard->notes().at(0).starts_with("t-0: the transaction at offset 2 "));
+
+  add();
+  end(false);
+  settle();
+  later(seconds(5));
+  EXPECT_EQ(shard->metrics().stable_offset_blocked_seconds.value(), 0);
+  EXPECT_TRUE(shard->notes().empty());
 }
 
 TEST_F(OneTransaction, ItTimesOutOnAFullDisk) {
