@@ -86,13 +86,14 @@ Status change_topic(Cluster& cluster, const std::string& topic, const auto& requ
 
 Result<Offsets> offsets_at(Cluster& cluster, const std::string& name, std::int64_t time_ms) {
   std::vector<Topic> topics;
-  TRY(cluster.retrying([&]() -> Status {
+  const auto attempt = [&]() -> Status {
     const auto topic = cluster.topic(name);
     if (!topic) return topic.error();
     topics = {*topic};
     if (time_ms >= 0) TRY(list_offsets(cluster, topics, {at_end, &Partition::end, true}));
     return list_offsets(cluster, topics, {time_ms, &Partition::end, true});
-  }));
+  };
+  TRY(cluster.retrying(attempt));
   Offsets offsets;
   for (const Partition& partition : topics[0].partitions) offsets.push_back(partition.end);
   return offsets;
