@@ -16,6 +16,7 @@ namespace {
 
 constexpr wire::Version fetch_by_name = 12;  // from 13 on topics have ids only
 constexpr auto fetch_wait = wire::Millis{500};
+constexpr Duration doubt_max = seconds(5);  // enough to ask every other broker
 
 bool asks_for_metadata(ErrorCode error) {
   switch (error) {
@@ -155,11 +156,28 @@ void Client::ask_metadata() {
       [this](ErrorCode error, wire::MetadataResponse& response) { took_metadata(error, response); });
 }
 
+// A server that was set up again without its cluster's settings answers at the old address, as a cluster of one.
+// What it acknowledges is lost to the others. So it is believed only when nobody else answers.
+bool Client::doubts(const wire::MetadataResponse& response) {
+  const std::string id = response.cluster_id.value_or("");
+  if (id == metadata_.cluster_id()) return false;
+  const bool alone = response.brokers.size() == 1 && options_.bootstrap.size() >= 3;
+  if (!alone && metadata_.brokers().size() < 2) return false;
+  if (doubts_until_ == never) {
+    doubts_until_ = timer_.now() + doubt_max;
+    LOG(warning, "a broker answers for an unexpected cluster, {} with {} brokers; asking the other addresses first", id,
+        response.brokers.size());
+  }
+  return timer_.now() < doubts_until_;
+}
+
 void Client::took_metadata(ErrorCode error, const wire::MetadataResponse& response) {
   metadata_asked_ = false;
   const Instant now = timer_.now();
-  if (error == ErrorCode::none) note_replaced_leaders(response);
-  if (error == ErrorCode::none && metadata_.take(response, now)) {
+  const bool believed = error == ErrorCode::none && !doubts(response);
+  if (believed) note_replaced_leaders(response);
+  if (believed && metadata_.take(response, now)) {
+    doubts_until_ = never;
     metadata_failures_ = 0;
     metadata_next_ = now + options_.metadata_pause_min;
     metrics_.metadata_answers.add();

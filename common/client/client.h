@@ -132,6 +132,7 @@ class Client final : public LinkOwner {
   void later(std::function<void()> work);
   void ask_metadata();
   void took_metadata(wire::ErrorCode error, const wire::MetadataResponse& response);
+  bool doubts(const wire::MetadataResponse& response);
   void move_links();
   void note_error(wire::ErrorCode error);
   void schedule();
@@ -161,6 +162,7 @@ class Client final : public LinkOwner {
   };
   std::map<const BrokerLink*, Wait> waits_;  // of links that owe an answer
   Instant next_silence_check_{};
+  Instant doubts_until_ = never;
   NodeId metadata_node_{-1};  // which was asked last
   std::uint64_t any_turn_ = 0;
   std::uint64_t last_token_ = 0;

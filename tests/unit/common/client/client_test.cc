@@ -33,7 +33,7 @@ std::shared_ptr<const Buffer> batch(char fill, std::size_t size = 100) {
 
 class ClientTest : public testing::Test {
  protected:
-  ClientTest() : client(options(), links, timer, 1) {}
+  explicit ClientTest(ClientOptions chosen = options()) : client(std::move(chosen), links, timer, 1) {}
   static ClientOptions options() {
     ClientOptions out;
     out.bootstrap = {{"seed", 9092}};
@@ -327,6 +327,45 @@ TEST(MetadataTest, RefusesWhatMakesNoSense) {
   port.brokers[0].port = 70'000;
   EXPECT_FALSE(metadata.take(port, Instant{1}));
   EXPECT_FALSE(metadata.known());
+}
+
+class StrayBroker : public ClientTest {
+ protected:
+  StrayBroker() : ClientTest(three_addresses()) { client.start(); }
+  static ClientOptions three_addresses() {
+    ClientOptions out;
+    out.bootstrap = {{"one", 9092}, {"two", 9092}, {"three", 9092}};
+    return out;
+  }
+  // For ten seconds. `stray` answers as a cluster of its own. Returns the cluster that the client believes in.
+  std::string serve(const std::string& stray, bool others_run = true) {
+    for (int step = 0; step < 100; ++step) {
+      client.refresh_metadata();
+      run(milliseconds(100));
+      const auto open = links.open;
+      for (const auto& [id, link] : open) {
+        const bool strays = link.address.host == stray;
+        if (!strays && !others_run) continue;
+        if (id > accepted_) links.accept(accepted_ = id);
+        auto response = cluster();
+        response.cluster_id = strays ? "stray" : "ours";
+        if (strays) response.brokers = {{NodeId{1}, stray, 9092}};
+        while (!links.open.at(id).asked.empty()) links.answer(id, response);
+      }
+    }
+    return client.metadata().cluster_id();
+  }
+
+ private:
+  LinkId accepted_{0};
+};
+
+TEST_F(StrayBroker, IsPassedOverAtTheStart) { EXPECT_EQ(serve("one"), "ours"); }
+
+TEST_F(StrayBroker, IsBelievedOnlyWhenTheKnownClusterIsGone) {
+  ASSERT_EQ(serve("none"), "ours");
+  EXPECT_EQ(serve("one"), "ours");
+  EXPECT_EQ(serve("one", false), "stray");
 }
 
 }  // namespace
