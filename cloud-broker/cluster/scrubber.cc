@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::uint64_t scrub_step_bytes = 256 << 10;  // read at once, while requests wait
+constexpr std::uint64_t scrub_step_bytes = 256 << 10;  // checked at once, while requests wait
+constexpr Duration scrub_load_pause = milliseconds(10);
 constexpr Duration scrub_rest_min = seconds(30), scrub_rest_max = seconds(86'400);
 constexpr std::int64_t scrub_rest_factor = 10;  // times the length of the pass
 }  // namespace
@@ -26,7 +28,12 @@ void Scrubber::tick(Instant now) {
   if (left_.empty()) begin_pass(now);
   for (; !left_.empty(); left_.pop_back(), cursor_ = {}) {
     Replica* const replica = replicas_.find(left_.back());
-    const std::uint64_t bytes = replica != nullptr ? check(*replica) : 0;
+    const auto read = replica != nullptr ? check(*replica) : std::uint64_t{0};
+    if (!read) {
+      step_at_ = now + scrub_load_pause;
+      return;
+    }
+    const std::uint64_t bytes = *read;
     if (bytes == 0) continue;
     bytes_.add(bytes);
     // A small read costs a seek as well.
@@ -50,7 +57,7 @@ void Scrubber::end_pass(Instant now) {
   step_at_ = now + std::clamp(Duration{(now - begun_).value() * scrub_rest_factor}, scrub_rest_min, scrub_rest_max);
 }
 
-std::uint64_t Scrubber::check(Replica& replica) {
+std::optional<std::uint64_t> Scrubber::check(Replica& replica) {
   PartitionLog& log = replica.partition->log();
   // An only replica cannot be repaired. Marking it would take its whole records away too.
   if (replica.core.voters().size() < 2 || replica.truncating() || !log.damage().empty()) return 0;
@@ -62,7 +69,17 @@ std::uint64_t Scrubber::check(Replica& replica) {
   return 0;
 }
 
-std::uint64_t Scrubber::check(PartitionLog& log, const Segment& segment) {
+// Cold bytes are read in the background first. A step may run over by a batch.
+bool Scrubber::loads(port::FileId file, const disklog::WalkPlan& plan) {
+  if (loaded_ && !*loaded_) return true;
+  const std::uint64_t size = std::min(plan.to - plan.from, 8 * scrub_step_bytes);
+  if (std::exchange(loaded_, nullptr) || size == 0 || disk_.cached(file, plan.from, size)) return false;
+  loaded_ = std::make_shared<bool>(false);
+  disk_.load(file, plan.from, size, [loaded = loaded_] { *loaded = true; });
+  return true;
+}
+
+std::optional<std::uint64_t> Scrubber::check(PartitionLog& log, const Segment& segment) {
   if (cursor_.position == 0 || cursor_.file != segment.key || cursor_.truncations != log.truncations())
     cursor_ = {segment.info.base, cursor_.until, segment.key, 0, log.truncations()};
   const auto damaged = [&](const std::string& why) {
@@ -72,6 +89,7 @@ std::uint64_t Scrubber::check(PartitionLog& log, const Segment& segment) {
   const auto file = log.file(segment);
   if (!file) return file.error().code == Code::not_found ? damaged("the file is missing") : 0;
   const disklog::WalkPlan plan{cursor_.position, log.disk_bytes(segment), cursor_.next, segment.info.jumps()};
+  if (loads(*file, plan)) return std::nullopt;
   bool misplaced = false;  // the checksum covers neither offset nor epoch
   const auto walked = disklog::walk(disk_, *file, plan, [&](const record::BatchHeader& header, std::uint64_t position) {
     misplaced = disklog::reaches_beyond(header, segment.info.end) ||

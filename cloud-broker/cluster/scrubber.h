@@ -26,9 +26,10 @@ class Scrubber {
 
   void begin_pass(Instant now);
   void end_pass(Instant now);
-  // Each returns the bytes that it read; 0: the partition is done.
-  std::uint64_t check(Replica& replica);
-  std::uint64_t check(PartitionLog& log, const Segment& segment);
+  // Each returns the bytes that it read; 0: the partition is done; none: they are being loaded.
+  std::optional<std::uint64_t> check(Replica& replica);
+  std::optional<std::uint64_t> check(PartitionLog& log, const Segment& segment);
+  bool loads(port::FileId file, const disklog::WalkPlan& plan);
 
   Replicas& replicas_;
   port::Disk& disk_;
@@ -37,6 +38,7 @@ class Scrubber {
   Instant step_at_, begun_{};
   std::vector<PartitionId> left_;  // of this pass; the last one is being checked
   Cursor cursor_;
+  std::shared_ptr<bool> loaded_;  // of the next step; none: not asked for
   Counter bytes_, passes_;
 };
 
