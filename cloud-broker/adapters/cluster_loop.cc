@@ -37,13 +37,6 @@ Result<std::pair<NodeId, Address>> read_broker(const std::string& text) {
   return std::pair{NodeId{std::stoi(number)}, Address{endpoint->host, endpoint->port}};
 }
 
-std::string names_of(const ClusterConfig& config) {
-  std::string names;
-  for (const auto& [node, address] : config.brokers)
-    names += std::to_string(node.value()) + "=" + address.host + ":" + std::to_string(address.port) + ",";
-  return names;
-}
-
 const Address& own_address(const ClusterConfig& config) {
   return std::find_if(config.brokers.begin(), config.brokers.end(),
                       [&](const auto& each) { return each.first == config.node; })
@@ -52,7 +45,8 @@ const Address& own_address(const ClusterConfig& config) {
 
 cluster::Self self_of(const ClusterConfig& config, const config::Endpoint& clients) {
   cluster::Self self;
-  self.cluster_id = cluster::derive_cluster_id(config.secret, names_of(config));
+  // Only an empty directory uses it. Two clusters that were formed with the same settings must not mix their logs.
+  self.cluster_id = cluster::derive_cluster_id(config.secret, std::to_string(load_big<std::uint64_t>(fresh_nonce().data())));
   self.node = config.node;
   // Who listens everywhere is reached by clients where the other brokers reach it.
   const bool everywhere = clients.host.empty() || clients.host == "0.0.0.0" || clients.host == "::";

@@ -28,6 +28,7 @@ Otherwise choose:
 constexpr const char* recovered_together = R"(
 Once all brokers run, each partition continues from its best replica. The log names the offsets.
 Lost: records, offsets and topics that none of the brokers has any more, even if they were acknowledged.
+A damaged replica counts as empty and is overwritten, even by a shorter one: copy its files first to keep them.
 Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
 )";
 

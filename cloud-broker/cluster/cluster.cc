@@ -31,7 +31,7 @@ Status Cluster::start(Store& store, Partition& metadata, Events events) {
   }
   self_.directory = store.identity().directory;
   self_.start = store.identity().epoch;
-  self_.cluster_id = store.identity().cluster_id;  // addresses may have changed since it was derived from them
+  self_.cluster_id = store.identity().cluster_id;
   state_ = std::make_unique<State>(*this, store, metadata, std::move(events));
   state_->known.load();
   if (state_->salvager.consented()) self_.observes = true;
@@ -105,8 +105,9 @@ ProveResponse Cluster::admit(const Introduction& peer) {
       return {fmt::format("The cluster uses {}, which broker {} lacks. Upgrade it.", feature, peer.node.value()),
               false};
   if (std::string why = objection_to(peer); !why.empty()) return {std::move(why), false};
-  // A broker whose own data is old does not know who was replaced since.
-  if (!self_.observes && state_->known.outdated(peer)) return {"Its data is older than what it had before.", true};
+  // A broker whose own data is old does not know who was replaced since, until it has met them.
+  const bool knows_peer = !self_.observes || state_->known.met(peer.node);
+  if (knows_peer && state_->known.outdated(peer)) return {"Its data is older than what it had before.", true};
   state_->known.remember(peer);
   return {};
 }

@@ -126,10 +126,11 @@ void Fetcher::add_due(Source& source, ReplicateRequest& request) {
       source.later[id] = timer_.now() + retry_pause;
       continue;
     }
+    const bool knows_start = !damaged || replica->core.rebuilds();  // K20: whoever votes must report it
     const auto horizons = replica->partition->horizons();
     request.items.push_back({id, replica->core.epoch(), position_of(*replica->partition),
                              horizons.empty() ? Offset{-1} : horizons.back().at, replica->observes(), true,
-                             replica->leaves(), damaged ? Offset{-1} : replica->partition->flushed_start(),
+                             replica->leaves(), knows_start ? replica->partition->flushed_start() : Offset{-1},
                              replica->core.floor().value_or(no_log).end});
     source.asked_in[id] = source.requests;
   }

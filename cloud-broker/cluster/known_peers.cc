@@ -41,6 +41,7 @@ bool KnownPeers::outdated(const Introduction& peer) const {
 }
 
 void KnownPeers::remember(const Introduction& peer) {
+  met_.insert(peer.node);
   Known& known = peers_[peer.node];
   if (known.life == peer.life) return;
   known = {peer.directory, peer.life, peer.start};

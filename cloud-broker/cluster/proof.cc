@@ -35,10 +35,10 @@ bool proves(Bytes claimed, const Proof& expected) {
 
 Proof derive_key(const std::string& secret) { return hmac(secret, as_bytes("encryption between brokers")); }
 
-std::string derive_cluster_id(const std::string& secret, const std::string& members) {
+std::string derive_cluster_id(const std::string& secret, const std::string& unique) {
   constexpr char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
   constexpr std::size_t characters = 22;  // of 16 bytes, as Kafka writes ids
-  const std::string message = "cluster id " + members;
+  const std::string message = "cluster id " + unique;
   const Proof digest = hmac(secret, as_bytes(message));
   std::string out;
   for (std::size_t i = 0; i < characters; ++i) {

@@ -20,7 +20,7 @@ bool proves(Bytes claimed, const Proof& expected);
 // Of the connections between the brokers.
 Proof derive_key(const std::string& secret);
 
-// The id of a cluster: the same at all of its brokers before they have met. `members`: as they are configured.
-std::string derive_cluster_id(const std::string& secret, const std::string& members);
+// The id of a new cluster. `unique`: text that no other cluster has used.
+std::string derive_cluster_id(const std::string& secret, const std::string& unique);
 
 }  // namespace edgelog::broker::cluster

@@ -59,6 +59,7 @@ class Replica {
 
   // ---- The vote. K16: its positions count again only when the disk says that it votes.
   bool observes() const { return core.observes() || joining_; }
+  bool joining() const { return joining_; }
   void begin_joining() { joining_ = true; }
   bool end_joining();  // false: it was not joining
 

@@ -13,6 +13,17 @@ namespace edgelog::broker::cluster {
 namespace {
 constexpr std::string_view consent_file = "recovering";
 constexpr Duration salvage_interval = milliseconds(500);
+
+// A partition that stays offline must not keep the consent alive, or it would cover later losses too.
+bool needs_consent(const Replica& replica, NodeId self) {
+  const raft::Core& core = replica.core;
+  if (!core.lost_data()) return replica.joining();
+  return !std::ranges::all_of(core.copies(), [&](NodeId node) {
+    if (node == self) return core.log() == no_log;
+    const auto holding = core.holdings().find(node);
+    return holding != core.holdings().end() && holding->second.log == no_log;
+  });
+}
 }  // namespace
 
 Status consent_to_loss(port::Disk& disk) {
@@ -20,6 +31,11 @@ Status consent_to_loss(port::Disk& disk) {
   if (!file) return std::move(file).error();
   disk.close(*file);
   return disk.sync_now({std::string(consent_file)}, {""});
+}
+
+Status forget_consent(port::Disk& disk) {
+  TRY(disk.remove(consent_file));
+  return disk.sync_directory("");
 }
 
 Salvager::Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name)
@@ -35,8 +51,8 @@ void Salvager::tick(Instant now, bool knows_topics) {
   stranded_.clear();
   const std::vector<PartitionId> observers(replicas_.observers().begin(), replicas_.observers().end());
   for (const PartitionId& id : observers) consider(now, *replicas_.find(id), knows_topics);
-  const auto recovered = [](const auto& each) { return !each.second->observes() && each.second->core.leader(); };
-  if (consented_ && knows_topics && std::ranges::all_of(replicas_.all(), recovered)) withdraw_consent();
+  const auto waits = [this](const auto& each) { return needs_consent(*each.second, replicas_.self()); };
+  if (consented_ && knows_topics && std::ranges::none_of(replicas_.all(), waits)) withdraw_consent();
 }
 
 void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
@@ -63,7 +79,7 @@ void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
 void Salvager::withdraw_consent() {
   if (!disk_.remove(consent_file)) return;
   consented_ = false;
-  LOG(info, "the recovery is complete");
+  LOG(info, "the recovery has chosen all replicas; any further loss needs another `edgelog-broker recover`");
   disk_.sync({}, {""}, port::Urgency::background, [](const Status& synced) {
     if (!synced) LOG(warning, "the end of the recovery cannot be stored: {}", synced.error().what);
   });

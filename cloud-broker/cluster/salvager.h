@@ -7,8 +7,9 @@
 
 namespace edgelog::broker::cluster {
 
-// Stores the operator's consent in a data directory. It holds until every replica there has caught up with a leader.
+// Stores the operator's consent in a data directory. It holds until every replica there has its vote back.
 Status consent_to_loss(port::Disk& disk);
+Status forget_consent(port::Disk& disk);  // waits for the disk
 
 class Salvager {
  public:

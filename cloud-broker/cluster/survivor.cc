@@ -2,6 +2,7 @@
 
 #include "cloud-broker/cluster/known_peers.h"
 #include "cloud-broker/cluster/restorer.h"
+#include "cloud-broker/cluster/salvager.h"
 #include "cloud-broker/controller/controller.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "cloud-broker/server/internal_log.h"
@@ -43,6 +44,7 @@ Result<std::vector<SurvivingPartition>> surviving_partitions(Store& store) {
 Status continue_alone(Store& store, port::Disk& disk, const std::string& cluster_id) {
   TRY(store.adopt_cluster(cluster_id));  // first: no old member may see the markers below
   TRY(KnownPeers::forget_all(disk));
+  TRY(forget_consent(disk));  // of `recover together`, which would wait for the others
   const NodeId self = store.identity().node;
   const LeaderEpoch epoch{store.identity().epoch.value() + raft::epochs_skipped};
   for (Partition* const partition : store.all()) {

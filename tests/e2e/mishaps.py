@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -21,7 +22,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
 from brokers import Brokers
-from procs import Process, Trouble, get, programs, raise_when_stopped, say, wait_until
+from procs import Process, Trouble, get, metrics, programs, raise_when_stopped, say, wait_until
 
 BASE_PORT, SKIPPED = 22_400, 77
 
@@ -85,6 +86,40 @@ def wrong_settings(cluster: Cluster) -> None:
         wait_until(lambda clone=clone: clone.tail().count('already running') >= 2, 'the copy is refused', 60, [clone])
         clone.kill()
     cluster.check()
+
+
+def unmounted_disks(cluster: Cluster) -> None:
+    """All start on empty directories and form a second cluster. Then one after the other gets its disk back."""
+    cluster.start().write()
+    cluster.stop()
+    for index in range(3):
+        cluster.directory(index).rename(cluster.data / f'disk{index}')
+    cluster.start().kcat('-P', text='-1\n')
+    for index, process in enumerate(cluster.processes):
+        cluster.lose_disks(index)
+        (cluster.data / f'disk{index}').rename(cluster.directory(index))
+        process.start()
+        if index == 0:
+            cluster.await_complaint(index, 'belongs to cluster')
+        else:
+            cluster.await_ready(index)
+    cluster.check()
+
+
+def cold_scrub(cluster: Cluster) -> None:
+    """The thread that serves clients does not wait for the scrub's reads."""
+    def read_by_loop() -> int:
+        pid = cluster.processes[0].pid
+        return int(Path(f'/proc/{pid}/task/{pid}/io').read_text().split('read_bytes:')[1].split()[0])
+    cluster.start().write(160, digits=100_000)
+    for segment in cluster.directory(0).glob('partitions/*/*.log'):
+        with segment.open() as file:
+            os.fsync(file)
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    before = read_by_loop()
+    wait_until(lambda: metrics(cluster.admins()[0])['edgelog_cluster_scrubbed_bytes_total'] >= 16e6, 'the scrub', 180)
+    if (read := read_by_loop() - before) > 6e6:
+        raise Trouble(f'the loop read {read} bytes from the disk')
 
 
 def last_survivor(cluster: Cluster) -> None:
@@ -177,7 +212,8 @@ def slow_links(cluster: Cluster) -> None:
     cluster.check()
 
 
-MISHAPS = {each.__name__: each for each in (wrong_settings, last_survivor, rolling_backup, two_lost_disks, hung_disk, slow_links)}
+MISHAPS = {each.__name__: each for each in (wrong_settings, unmounted_disks, cold_scrub, last_survivor, rolling_backup,
+                                            two_lost_disks, hung_disk, slow_links)}
 
 
 def main() -> int:

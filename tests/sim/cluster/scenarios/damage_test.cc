@@ -76,6 +76,42 @@ TEST_F(Damage, ADamagedReplicaElectsNobodyWhoLacksCommittedRecords) {
   expect_whole({first, second, third}, 12);
 }
 
+TEST_F(Damage, DeletedRecordsDoNotReturnThroughTheVoteOfADamagedReplica) {
+  third->kill(false);
+  ASSERT_EQ(delete_before(Offset{5}), wire::ErrorCode::none);
+  second->kill(false);
+  rot(first, 3);
+  find_damage(first, 6);
+  third->start();
+  cluster.pass(seconds(5));
+  ASSERT_EQ(leader(), third);
+  EXPECT_EQ(log(third).log_start(), Offset{5});
+}
+
+TEST_F(Damage, ARepairThatCrashesAtAnyStepKeepsTheProducersOfDeletedRecords) {
+  ASSERT_EQ(produce({.producer = ProducerId{7}, .epoch = 0, .sequence = 0}).base_offset, Offset{10});
+  write(5);
+  ASSERT_EQ(delete_before(Offset{13}), wire::ErrorCode::none);
+  int crashes = 0;
+  for (std::uint64_t effects = 1; effects < 45; ++effects) {
+    log(second).log().failed({Code::corrupt, "a bad sector"});
+    second->die_within(effects);
+    cluster.pass(seconds(1));
+    if (second->running())
+      second->kill(true);
+    else
+      ++crashes;
+    second->die_within(0);
+    second->start();
+    ASSERT_EQ(log(second).damage().find("snapshot"), std::string::npos) << effects;
+    cluster.pass(seconds(3));
+    ASSERT_FALSE(second->cluster().observes()) << effects;
+    ASSERT_EQ(log(second).end(), Offset{16});
+    ASSERT_EQ(log(second).log().producers().snapshot(), log(first).log().producers().snapshot()) << effects;
+  }
+  EXPECT_GT(crashes, 10);
+}
+
 TEST_F(Damage, TheScrubRepairsWhatNobodyReads) {
   rot(second, 1);
   third->disk().flip_bit(segment(third, 4), 14, 1);  // the leader epoch, which no checksum covers

@@ -1,6 +1,7 @@
 // Operators' mistakes, lost disks and backups.
 #include "cloud-broker/cluster/salvager.h"
 #include "cloud-broker/cluster/survivor.h"
+#include "cloud-broker/partition/partition_log.h"
 #include "tests/sim/cluster/scenarios/one_partition.h"
 
 namespace edgelog::sim::cluster {
@@ -123,6 +124,51 @@ TEST_F(Mistakes, ASurvivorContinuesAloneAndTheOldMembersRefuseIt) {
   cluster.pass(seconds(2));
   write(1);
   expect_whole({first, second}, 6);
+}
+
+TEST_F(Mistakes, ASurvivorContinuesAloneAfterItWaitedForTheOthersInVain) {
+  create();
+  write(5);
+  for (Node* const node : {second, third}) node->kill(false);
+  recover_together({first});
+  change_offline(
+      first, [&](Store& store) { ASSERT_TRUE(edgelog::broker::cluster::continue_alone(store, first->disk(), "new")); });
+  first->start();
+  cluster.pass(seconds(5));
+  write(1);
+  expect_whole({first}, 6);
+}
+
+TEST_F(Mistakes, AReplacedBrokerRecognisesAnOldCopyOfAnother) {
+  create();
+  write(3);
+  second->kill(false);
+  second->back_up();
+  second->start();
+  replace_disk(third);
+  cluster.pass(seconds(15));
+  for (Node* const node : {first, second}) cluster.net().cut(node->machine(), third->machine());
+  cluster.pass(seconds(10));
+  write(4);
+  for (Node* const node : {first, second}) node->kill(false);
+  cluster.net().heal();
+  ASSERT_TRUE(second->return_disk());
+  second->start();
+  cluster.pass(seconds(10));
+  EXPECT_THROW(leader(), std::runtime_error) << "neither has the last four records";
+  first->start();
+  cluster.pass(seconds(10));
+  expect_whole({first, second, third}, 7);
+}
+
+TEST_F(Mistakes, ConsentEndsAlthoughAPartitionCannotBeRecovered) {
+  create("-1", 1);
+  write(3);
+  log(first).log().failed({Code::corrupt, "a bad sector"});
+  cluster.pass(seconds(40));
+  recover_together({first});
+  EXPECT_TRUE(complains(first, "events-0"));
+  EXPECT_FALSE(first->disk().contents("recovering"));
 }
 
 TEST_F(Mistakes, ARollingBackupContinuesFromItsNewestCopy) {
