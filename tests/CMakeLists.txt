@@ -61,7 +61,7 @@ edgelog_script(e2e.released LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/r
 edgelog_script(e2e.released.cluster LABEL e2e COMMAND ${PYTHON3} tests/e2e/released_cluster.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.faults LABEL e2e TIMEOUT 900
   COMMAND ${PYTHON3} tests/e2e/faults.py --bin ${CMAKE_BINARY_DIR}/bin bad_config bad_input few_descriptors garbage second_process)
-edgelog_script(e2e.cluster LABEL e2e TIMEOUT 600
+edgelog_script(e2e.cluster LABEL e2e TIMEOUT 600 THROUGH ${PYTHON3} tests/e2e/librdkafka.py
   COMMAND ${PYTHON3} tests/e2e/cluster.py --bin ${CMAKE_BINARY_DIR}/bin --seconds 60)
 edgelog_script(e2e.servers LABEL e2e TIMEOUT 600
   COMMAND ${PYTHON3} tests/e2e/servers.py --bin ${CMAKE_BINARY_DIR}/bin --once kill freeze)
@@ -70,7 +70,8 @@ edgelog_script(e2e.mishaps LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/mi
 edgelog_script(e2e.upgrading LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/e2e/upgrading.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.topics LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/topics_test.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.growing LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/growing.py --bin ${CMAKE_BINARY_DIR}/bin)
-edgelog_script(e2e.moving LABEL e2e TIMEOUT 300 COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.moving LABEL e2e TIMEOUT 300 THROUGH ${PYTHON3} tests/e2e/librdkafka.py
+  COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.moving.java LABEL full TIMEOUT 600
   COMMAND ${PYTHON3} tests/e2e/moving.py --bin ${CMAKE_BINARY_DIR}/bin --java)
 edgelog_script(e2e.posting LABEL e2e TIMEOUT 600 COMMAND ${PYTHON3} tests/e2e/posting.py --bin ${CMAKE_BINARY_DIR}/bin)

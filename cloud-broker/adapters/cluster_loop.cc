@@ -46,7 +46,8 @@ const Address& own_address(const ClusterConfig& config) {
 cluster::Self self_of(const ClusterConfig& config, const config::Endpoint& clients) {
   cluster::Self self;
   // Only an empty directory uses it. Two clusters that were formed with the same settings must not mix their logs.
-  self.cluster_id = cluster::derive_cluster_id(config.secret, std::to_string(load_big<std::uint64_t>(fresh_nonce().data())));
+  self.cluster_id =
+      cluster::derive_cluster_id(config.secret, std::to_string(load_big<std::uint64_t>(fresh_nonce().data())));
   self.node = config.node;
   // Who listens everywhere is reached by clients where the other brokers reach it.
   const bool everywhere = clients.host.empty() || clients.host == "0.0.0.0" || clients.host == "::";

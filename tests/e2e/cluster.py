@@ -23,7 +23,6 @@ import random
 import shutil
 import signal
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
@@ -36,11 +35,10 @@ from statistics import median
 
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY), str(DIRECTORY.parent / 'compat')]
-import kafka  # noqa: E402
 import machines  # noqa: E402
-import packages  # noqa: E402
 from batches import batch  # noqa: E402
 from brokers import Brokers  # noqa: E402
+from librdkafka import choose_librdkafka  # noqa: E402
 from procs import Stopped, Trouble, get, has_librdkafka, metrics, programs, raise_when_stopped, say, wait_until  # noqa: E402
 from raw import Connection  # noqa: E402
 from site_events import SiteEvents  # noqa: E402
@@ -51,7 +49,6 @@ SMALL, SMALL_MIB = 2, 512  # the broker whose disk can be filled
 NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS_AFTER_APPEND = 6, 20
 SITE_PORT = 1_000  # of the site's processes, above the base
 SKIPPED = 77
-LIBRDKAFKA = 0x02030000  # older ones can take a request that timed out for a fatal error (confluentinc/librdkafka#4438)
 
 
 def arguments() -> argparse.Namespace:
@@ -380,17 +377,6 @@ def run(args: argparse.Namespace, data: Path) -> dict[str, object]:
     return result
 
 
-def choose_librdkafka() -> None:
-    known = subprocess.run([sys.executable, '-c', 'import confluent_kafka; print(confluent_kafka.libversion()[1])'],
-                           capture_output=True, text=True, check=True)
-    if int(known.stdout) >= LIBRDKAFKA:
-        return
-    try:
-        sys.path.insert(0, str(packages.confluent_kafka()))
-    except kafka.Unavailable as why:
-        say(f'this librdkafka is so old that it may fail by itself; a newer one cannot be had: {why}')
-
-
 def main() -> int:
     args = arguments()
     raise_when_stopped()
@@ -420,7 +406,7 @@ def main() -> int:
             say(f'data and logs are kept in {data}')
     left_out = [name for name in args.faults or FAULTS if name in NEED_MACHINES and not machines.entered()]
     if good and left_out:
-        say(f'skipped: {", ".join(left_out)}; the other faults held')
+        say(f'skipped: {", ".join(left_out)}, for lack of network namespaces; the other faults held')
         return SKIPPED
     return 0 if good else 1
 

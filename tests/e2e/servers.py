@@ -5,7 +5,8 @@ gateway is killed, only a broker frozen, and two brokers are killed, which gatew
 
 Every event must arrive once and in order. `pauses_s` has, for each fault, the longest time that an event of any site took
 until it could be read; `after_return_s` the same while the server came back. The goals are 5 s after a kill and 15 s
-after a freeze. Exit code 0: all held; 1: not; 77: no network namespaces or no librdkafka here.
+after a freeze. Exit code 0: all held; 1: not; 77: no librdkafka here.
+Without network namespaces the servers use loopback addresses: none is cut off, and no site uses a name.
 
   ./run e2e servers
   ./run e2e servers --once kill freeze     each of these faults on one server
@@ -135,7 +136,7 @@ def lose_majority(servers: list[Server], sites: list[Site]) -> None:
 
 def disturb(args: argparse.Namespace, servers: list[Server], sites: list[Site], traffic: Traffic) -> dict[str, object]:
     pauses, returns = defaultdict(list), defaultdict(list)
-    for fault in args.faults or [*FAULTS, NO_MAJORITY]:
+    for fault in args.faults:
         traffic.await_flow()
         if fault == NO_MAJORITY:
             lose_majority(servers, sites)
@@ -167,12 +168,17 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     args = arguments()
-    if not has_librdkafka() or not machines.possible():
-        say('skipped: it needs python3-confluent-kafka and network namespaces')
+    if not has_librdkafka():
+        say('skipped: it needs python3-confluent-kafka')
         return 77
     bin_dir = programs(args.bin)
     sys.argv += ['--bin', str(bin_dir)]
-    machines.enter()
+    args.faults = args.faults or [*FAULTS, NO_MAJORITY]
+    if machines.possible():
+        machines.enter()
+    elif 'cut' in args.faults or args.ipv6:
+        say('skipped: cuts and IPv6, for lack of network namespaces')
+        args.faults = [fault for fault in args.faults if fault != 'cut']
     os.environ.update(no_proxy='*', RESOLV_MULTI='on')  # all addresses that /etc/hosts has for a name
 
     def work(folder: Path, started) -> int:
