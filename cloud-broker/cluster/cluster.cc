@@ -144,27 +144,46 @@ void Cluster::stage_changed() {
 void Cluster::joined(NodeId peer) {
   state_->accusers.erase(peer);
   state_->replicas.heard(ports_.timer.now(), peer);
-  // Raft tells the voters only; everybody answers clients.
+  send_claims(peer);
+}
+
+void Cluster::send_claims(NodeId peer) {
   VotesRequest leads;
   for (const auto& [id, replica] : state_->replicas.all())
     if (replica->core.leads() && !replica->core.votes(peer)) leads.items.push_back({id, replica->core.claim()});
   if (!leads.items.empty()) state_->peers.send(peer, leads);
 }
 
+// Pings wake the cluster more often than this is due, so it needs no alarm of its own.
+void Cluster::repeat_claims() {
+  if (ports_.timer.now() < state_->repeat_claims_at) return;
+  state_->repeat_claims_at = ports_.timer.now() + claim_interval;
+  for (const auto& [node, peer] : state_->peers.all())
+    if (peer.heard) send_claims(node);
+}
+
+void Cluster::note_claims(NodeId from, const VotesRequest& request) {
+  for (const auto& item : request.items)
+    if (item.message.kind == raft::Kind::leads && item.partition != state_->metadata_id &&
+        state_->replicas.find(item.partition) == nullptr)
+      state_->elsewhere[item.partition].update({{from, item.message.epoch}, ports_.timer.now()});
+}
+
 void Cluster::votes(NodeId from, const VotesRequest& request) {
-  if (self_.stage != Stage::active || stopped_) return;
+  if (stopped_) return;
+  // Leaders send their claims as soon as they connect, even if this broker is still joining.
+  if (self_.stage != Stage::active) return note_claims(from, request);
   for (const auto& item : request.items) {
     const Replica* const replica = state_->replicas.find(item.partition);
     if (replica != nullptr && contradicts(*replica, from, item.message)) return shun(from, item.partition);
   }
+  note_claims(from, request);
   std::vector<PartitionId> preferred;
   std::vector<Settled> settled;
   for (const auto& item : request.items) {
     if (item.message.kind == prefer_notice) preferred.push_back(item.partition);
     if (item.message.kind == settled_notice)
       settled.push_back({item.partition.topic, item.partition.index, static_cast<std::int32_t>(item.message.nonce)});
-    if (item.message.kind == raft::Kind::leads && state_->replicas.find(item.partition) == nullptr)
-      state_->elsewhere[item.partition] = {from, item.message.epoch};
   }
   if (!preferred.empty()) state_->transfer.prefer(ports_.timer.now(), preferred);
   if (!settled.empty()) state_->events.settled(settled);
@@ -252,7 +271,7 @@ bool Cluster::may_drop_copy(const PartitionId& partition) {
 void Cluster::drop_copy(const PartitionId& partition) {
   const Leader known = leader(partition);
   remove(partition);
-  if (known.node.value() >= 0) state_->elsewhere[partition] = known;
+  if (known.node.value() >= 0) state_->elsewhere[partition] = {known, ports_.timer.now()};
 }
 
 void Cluster::flushed(std::span<Partition* const> partitions) {
@@ -302,6 +321,7 @@ void Cluster::on_alarm() {
   alarm_at_ = never;
   state_->peers.tick();
   resign_when_deposed();
+  repeat_claims();
   state_->replicas.wake(ports_.timer.now());
   state_->health.tick(ports_.timer.now());
   state_->detours.tick();

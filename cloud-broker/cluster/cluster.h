@@ -96,6 +96,9 @@ class Cluster final : public Replication, public Service {
   std::set<NodeId> silent_minority() const;
   void resign_where_outvoted();
   void joined(NodeId peer);
+  void send_claims(NodeId peer);
+  void repeat_claims();
+  void note_claims(NodeId from, const VotesRequest& request);
   void votes(NodeId from, const VotesRequest& request);
   ProveResponse admit(const Introduction& peer);
   void outdated(NodeId by, bool both);

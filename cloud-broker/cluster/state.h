@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cloud-broker/cluster/assignments.h"
+#include "cloud-broker/cluster/claim.h"
 #include "cloud-broker/cluster/cluster.h"
 #include "cloud-broker/cluster/disk_watch.h"
 #include "cloud-broker/cluster/known_peers.h"
@@ -75,12 +76,13 @@ struct Cluster::State {
   bool knows_metadata = false;
   // Until all have. Under load there may be no moment at which all of them have everything.
   std::set<PartitionId> caught_up;
-  std::set<NodeId> accusers;                // say that this broker's data is old, as it says of theirs
-  std::map<PartitionId, Leader> elsewhere;  // leaders of partitions without a replica here
-  std::map<NodeId, VotesRequest> claims;    // of this turn, for brokers that do not vote there
-  std::set<NodeId> silent;                  // they are no majority of any partition that is led here
-  Instant answered{};                       // a majority, this broker included, answered what was asked then
-  Instant deposed_at = never;               // unless it answers again, the others soon elect somebody else
+  std::set<NodeId> accusers;               // say that this broker's data is old, as it says of theirs
+  std::map<PartitionId, Claim> elsewhere;  // leaders of partitions without a replica here
+  Instant repeat_claims_at{};
+  std::map<NodeId, VotesRequest> claims;  // of this turn, for brokers that do not vote there
+  std::set<NodeId> silent;                // they are no majority of any partition that is led here
+  Instant answered{};                     // a majority, this broker included, answered what was asked then
+  Instant deposed_at = never;             // unless it answers again, the others soon elect somebody else
 };
 
 }  // namespace edgelog::broker::cluster

@@ -144,7 +144,7 @@ Leader Cluster::leader(const PartitionId& partition) const {
   if (const Replica* const replica = state_->replicas.find(partition)) {
     known = {replica->core.leader().value_or(NodeId{-1}), replica->core.epoch()};
   } else if (const auto found = state_->elsewhere.find(partition); found != state_->elsewhere.end()) {
-    if (state_->peers.heard(found->second.node)) known = found->second;
+    if (state_->peers.heard(found->second.leader.node)) known = found->second.leader;
   }
   const auto reported = state_->detours.leader(partition);
   return reported && reported->epoch >= known.epoch ? *reported : known;
@@ -156,7 +156,7 @@ ReachResponse Cluster::reach(NodeId asker, NodeId lost) {
   for (const auto& [id, replica] : state_->replicas.all())
     if (replica->core.leader() == lost) out.leads.push_back({id, replica->core.epoch()});
   for (const auto& [id, known] : state_->elsewhere)
-    if (known.node == lost) out.leads.push_back({id, known.epoch});
+    if (known.leader.node == lost) out.leads.push_back({id, known.leader.epoch});
   return out;
 }
 
