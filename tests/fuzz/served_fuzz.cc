@@ -39,7 +39,7 @@ class Reader {
       if (f != Uuid{}) fuzz::Known::note(known_.ids, f);
     } else if constexpr (std::is_same_v<T, std::string>) {
       if (!f.empty() && f.size() < 100) fuzz::Known::note(known_.words, f);
-    } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T> || wire::detail::is_strong<T> ||
+    } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || wire::detail::is_strong<T> ||
                          std::is_same_v<T, Bytes>) {
     } else if constexpr (wire::detail::is_vector<T>) {
       for (std::size_t i = 0; i < std::min<std::size_t>(f.size(), 3); ++i) read(f[i]);
