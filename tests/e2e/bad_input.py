@@ -116,7 +116,7 @@ def judge_letters(stack):
         found = [letter for letter, raw in letters if raw == payload[:LIMIT + 1] and letter.get('topic') == topic]
         check(len(found) == 1, f'one dead letter of "{name}", not {len(found)}')
         check(reason.lower() in f'{found[0]["reason"]} {found[0].get("detail")}'.lower(), f'"{name}" says why: {found[0]}')
-        check(found[0]['bytes'] == str(min(len(payload), LIMIT + 1)), f'"{name}": its size')
+        check(found[0]['bytes'] == str(len(payload)), f'"{name}": its size')
     for name, line in LINES.items():
         found = [letter for letter, raw in letters if raw[:4000] == line[:4000] and letter['input'] == 'lines']
         check(len(found) == 1, f'one dead letter of the line "{name}", not {len(found)}')
