@@ -48,6 +48,14 @@ groups:
           cause: "Too many of their replicas are down."
           remedy: "Start the brokers. `edgelog topic list --show attention` names the topics."
 
+      - alert: EdgelogTransactionBlocksReaders
+        expr: edgelog_broker_stable_offset_blocked_seconds > 1200
+        labels: {severity: warning}
+        annotations:
+          summary: "An open transaction has blocked read_committed consumers on {{ $labels.instance }} for 20 minutes"
+          cause: "Its coordinator cannot reach the partition, or no longer knows the transaction."
+          remedy: "The broker's /readyz names it. Abort it as docs/transactions.md describes."
+
       - alert: EdgelogUnderReplicated
         expr: sum by (instance) (kafka_topic_partition_under_replicated_partition) > 0
         for: 10m
