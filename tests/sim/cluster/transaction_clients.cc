@@ -68,8 +68,11 @@ void TransactionClients::consumed(std::size_t place, const wire::FetchResponse::
 // Deletes what the consumer has read, so that copies of the log begin in the middle of transactions.
 void TransactionClients::trim() {
   const Consumer& consumer = consumers_[trimmed_place];
+  const LedgerPlace& place = ledger_places[trimmed_place];
+  // The checker reads a log only between turns, so the consumer of a busy broker can be ahead of it.
+  const Offset checked = world_.checker.committed({topics_.at(place.topic), place.index});
   wire::DeleteRecordsRequest request;
-  request.topics.push_back({ledger_places[trimmed_place].topic, {{ledger_places[trimmed_place].index, consumer.next}}});
+  request.topics.push_back({place.topic, {{place.index, std::min(consumer.next, checked)}}});
   caller_.call<wire::DeleteRecordsResponse>(consumer.leader, request, 2, patience, [](const auto*) {});
 }
 
