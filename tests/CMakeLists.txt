@@ -111,3 +111,7 @@ target_link_libraries(sync_shim PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(sync_shim PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 edgelog_script(e2e.failed_sync LABEL full TIMEOUT 900
   COMMAND ${PYTHON3} tests/e2e/failed_sync.py --bin ${CMAKE_BINARY_DIR}/bin)
+file(GLOB suites CONFIGURE_DEPENDS suites/*.cmake)
+foreach(suite IN LISTS suites)
+  include(${suite})
+endforeach()
