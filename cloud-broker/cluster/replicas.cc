@@ -77,16 +77,16 @@ void Replicas::open(Instant now, Partition& partition, std::vector<NodeId> voter
   events_.turn_soon();
 }
 
-void Replicas::remove(const PartitionId& id) {
+std::unique_ptr<Replica> Replicas::remove(const PartitionId& id) {
   const auto found = replicas_.find(id);
-  if (found == replicas_.end()) return;
+  if (found == replicas_.end()) return nullptr;
   deadlines_.erase({found->second->core.deadline(), id});
   committed_.erase(id);
   changed_.erase(id);
   observers_.erase(id);
   led_.erase(id);
   touched_.insert(id);
-  replicas_.erase(found);
+  return std::move(replicas_.extract(found).mapped());
 }
 
 Replica* Replicas::find(const PartitionId& id) {
@@ -164,11 +164,10 @@ void Replicas::salvage(Instant now, const PartitionId& id, const raft::Salvaged&
 
 // Replaces `replica` by one that is made from the partition's stored state.
 void Replicas::open_again(Instant now, const Replica& replica, std::vector<NodeId> voters) {
-  const Replica earlier = replica;
-  const PartitionId id = earlier.partition->id();
-  remove(id);
-  open(now, *earlier.partition, std::move(voters));
-  replicas_.at(id)->succeed(earlier);
+  const PartitionId id = replica.partition->id();
+  const std::unique_ptr<Replica> earlier = remove(id);
+  open(now, *earlier->partition, std::move(voters));
+  replicas_.at(id)->succeed(*earlier);
   changed_.insert(id);
 }
 

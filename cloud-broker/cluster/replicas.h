@@ -30,7 +30,7 @@ class Replicas {
 
   // `voters`: those that began the group; what the log says counts more. Empty: this broker does not know.
   void open(Instant now, Partition& partition, std::vector<NodeId> voters);
-  void remove(const PartitionId& id);
+  std::unique_ptr<Replica> remove(const PartitionId& id);
   Replica* find(const PartitionId& id);
   const Counter& elections() const { return elections_; }  // that this broker won
   NodeId self() const { return self_; }
