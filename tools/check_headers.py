@@ -2,13 +2,16 @@
 """Each header of ours compiles alone, which a unity build does not show.
 
 Most of that time would go to the standard library. So a few sets of its headers are precompiled, and each of our headers
-gets the largest set that it includes anyway, directly or not. A missing include still fails."""
+gets the largest set that it includes anyway, directly or not. A missing include still fails. A header is skipped if it
+has passed before with the same text, and the same text of everything of ours that it includes."""
 import functools
+import hashlib
 import re
 import subprocess
 import tempfile
 from pathlib import Path
 
+import passed
 import sources
 
 FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', '/usr/include/postgresql', '-x', 'c++-header']
@@ -28,6 +31,13 @@ def system_includes(root: Path, header: Path) -> Includes:
     return frozenset(found)
 
 
+@functools.cache
+def digest(root: Path, header: Path) -> bytes:
+    text = (root / header).read_text()
+    ours = [Path(name) for mark, name in INCLUDE.findall(text) if mark == '"' and (root / name).exists()]
+    return hashlib.sha256(text.encode() + b''.join(digest(root, each) for each in ours)).digest()
+
+
 def largest_within(wanted: Includes, sets: list[Includes]) -> Includes:
     return max((each for each in sets if each <= wanted), key=len)
 
@@ -44,7 +54,11 @@ def sets_to_precompile(wanted: list[Includes]) -> list[Includes]:
 
 def check(root: Path) -> list[str]:
     compiler = [sources.tool('clang++-19', 'clang++'), *FLAGS]
-    headers = sources.cpp_files(root, endings=('.h',))
+    command = ' '.join(compiler).encode()
+    marks = {each: passed.mark('headers', command + digest(root, each)) for each in sources.cpp_files(root, endings=('.h',))}
+    headers = [header for header, mark in marks.items() if not mark.exists()]
+    if not headers:
+        return []
     sets = sets_to_precompile([system_includes(root, header) for header in headers])
 
     def precompile(number: int) -> None:
@@ -59,6 +73,7 @@ def check(root: Path) -> list[str]:
         run = subprocess.run([*compiler, '-fsyntax-only', '-include-pch', f'{folder}/{number}.pch', header], cwd=root,
                              capture_output=True, text=True)
         if run.returncode == 0:
+            marks[header].touch()
             return None
         lines = run.stderr.splitlines()
         return f'{header}:1: does not compile alone: ' + next((line for line in lines if 'error' in line), run.stderr[:200])

@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """clang-tidy over the C++ files that are newer than the release in new_files.py, with the checks of .clang-tidy. It reads
-them in the units of a configured build/release, and skips a unit whose preprocessed text passed before: the hashes of
-such texts are kept in ~/.cache/edgelog/tidy."""
-import hashlib
-import os
+them in the units of a configured build/release, and skips a unit whose preprocessed text passed before."""
 import re
 import subprocess
 import sys
 from pathlib import Path
 
 import new_files
+import passed
 import sources
 
 FLAGS = ['-std=c++20', '-I.', '-isystem', '/usr/include/postgresql', '-w', '-DEDGELOG_VERSION=""']
@@ -41,12 +39,10 @@ def check(root: Path) -> list[str]:
         sys.exit(sources.SKIPPED)
     tidy, clang = sources.tool('clang-tidy-19', 'clang-tidy'), sources.tool('clang++-19', 'clang++')
     rules = (root / '.clang-tidy').read_bytes()
-    passed = Path(os.environ.get('XDG_CACHE_HOME', Path.home() / '.cache')) / 'edgelog/tidy'
-    passed.mkdir(parents=True, exist_ok=True)
 
     def look(path: Path) -> list[str]:
         text = subprocess.run([clang, *FLAGS, '-E', str(path)], cwd=root, capture_output=True, check=False)
-        mark = passed / hashlib.sha256(rules + text.stdout).hexdigest()
+        mark = passed.mark('tidy', rules + text.stdout)
         if text.returncode == 0 and mark.exists():
             return []
         run = subprocess.run([tidy, '--quiet', r'--header-filter=\.cc$', str(path), '--', *FLAGS], cwd=root,
