@@ -5,9 +5,12 @@
 #include "common/wire/add_partitions_to_txn.h"
 #include "common/wire/alter_configs.h"
 #include "common/wire/alter_partition_reassignments.h"
+#include "common/wire/alter_user_scram_credentials.h"
 #include "common/wire/api_versions.h"
+#include "common/wire/create_acls.h"
 #include "common/wire/create_partitions.h"
 #include "common/wire/create_topics.h"
+#include "common/wire/delete_acls.h"
 #include "common/wire/delete_groups.h"
 #include "common/wire/delete_records.h"
 #include "common/wire/delete_topics.h"
@@ -20,6 +23,7 @@
 #include "common/wire/describe_producers.h"
 #include "common/wire/describe_quorum.h"
 #include "common/wire/describe_transactions.h"
+#include "common/wire/describe_user_scram_credentials.h"
 #include "common/wire/elect_leaders.h"
 #include "common/wire/end_txn.h"
 #include "common/wire/fetch.h"
@@ -93,6 +97,10 @@ void for_each_api(Visit&& visit) {
   visit.template operator()<ListTransactionsRequest, ListTransactionsResponse>();
   visit.template operator()<SaslHandshakeRequest, SaslHandshakeResponse>();
   visit.template operator()<SaslAuthenticateRequest, SaslAuthenticateResponse>();
+  visit.template operator()<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>();
+  visit.template operator()<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>();
+  visit.template operator()<DeleteAclsRequest, DeleteAclsResponse>();
+  visit.template operator()<CreateAclsRequest, CreateAclsResponse>();
 }
 
 }  // namespace edgelog::wire

@@ -52,6 +52,10 @@ constexpr std::array table{
     describe_producers_api,
     describe_transactions_api,
     list_transactions_api,
+    describe_user_scram_credentials_api,
+    delete_acls_api,
+    create_acls_api,
+    alter_user_scram_credentials_api,
 };
 
 }  // namespace

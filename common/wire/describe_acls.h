@@ -10,7 +10,7 @@ struct DescribeAclsRequest {
   static constexpr const Api& api = describe_acls_api;
   std::int8_t resource_type = 0;
   std::optional<std::string> resource_name;
-  std::int8_t pattern_type = 0;
+  std::int8_t pattern_type = 3;  // LITERAL, which is all that version 0 knows
   std::optional<std::string> principal;
   std::optional<std::string> host;
   std::int8_t operation = 0;
@@ -45,7 +45,7 @@ struct DescribeAclsResponse {
     };
     std::int8_t resource_type = 0;
     std::string resource_name;
-    std::int8_t pattern_type = 0;
+    std::int8_t pattern_type = 3;  // LITERAL, which is all that version 0 knows
     std::vector<Acl> acls;
     static void describe(auto& v, auto& m) {
       v.field(m.resource_type);
