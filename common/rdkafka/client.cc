@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "common/base/log.h"
+#include "common/rdkafka/remedy.h"
 
 namespace edgelog::rdkafka {
 namespace {
@@ -46,11 +47,7 @@ Status check_properties(const KafkaProperties& properties) {
 void note_error(int error, const char* reason, std::string& trouble) {
   LOG(debug, "kafka: {}: {}", rd_kafka_err2name(static_cast<rd_kafka_resp_err_t>(error)), reason);
   if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !trouble.empty()) return;
-  trouble = reason;
-  if (error == RD_KAFKA_RESP_ERR__AUTHENTICATION && trouble.find("SCRAM") != std::string::npos &&
-      rd_kafka_version() < 0x020601ff)
-    trouble +=
-        fmt::format("; SCRAM with Apache Kafka 4 needs librdkafka 2.6.1, and this is {}", rd_kafka_version_str());
+  trouble = with_remedy(reason);
 }
 
 Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& settings, const KafkaProperties& defaults,
@@ -69,6 +66,7 @@ Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& setti
     return Error{Code::invalid, fmt::format("kafka: {}", error.data())};
   }
   rd_kafka_conf_set_opaque(conf, callbacks.opaque);
+  watch_certificates(conf);
   rd_kafka_conf_set_log_cb(conf, write_log);
   if (callbacks.error != nullptr) rd_kafka_conf_set_error_cb(conf, callbacks.error);
   if (callbacks.rebalance != nullptr) rd_kafka_conf_set_rebalance_cb(conf, callbacks.rebalance);

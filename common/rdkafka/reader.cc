@@ -6,6 +6,8 @@
 #include <array>
 #include <set>
 
+#include "common/rdkafka/remedy.h"
+
 namespace edgelog::rdkafka {
 namespace {
 
@@ -33,7 +35,7 @@ PartitionList list_of(const std::vector<std::pair<Place, std::int64_t>>& offsets
 
 Error failed(const std::string& what, rd_kafka_resp_err_t error) {
   const bool late = error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__TRANSPORT;
-  return Error{late ? Code::timeout : Code::io, fmt::format("{}: {}", what, rd_kafka_err2str(error))};
+  return Error{late ? Code::timeout : Code::io, fmt::format("{}: {}", what, error_text(error))};
 }
 
 std::vector<Place> places_in(const Positions& positions) {
@@ -199,7 +201,7 @@ Status KafkaReader::usable() const {
   std::array<char, 256> text{};
   const auto error = rd_kafka_fatal_error(client_.get(), text.data(), text.size());
   if (!error) return Ok{};
-  return Error{error == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID ? Code::locked : Code::io, text.data()};
+  return Error{error == RD_KAFKA_RESP_ERR_FENCED_INSTANCE_ID ? Code::locked : Code::io, with_remedy(text.data())};
 }
 
 std::uint32_t KafkaReader::index_of(const rd_kafka_message_t& message) {
@@ -223,7 +225,7 @@ void KafkaReader::take(rd_kafka_message_t* message, std::vector<Record>& to) {
     return;
   }
   if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-    trouble_ = rd_kafka_message_errstr(message);
+    trouble_ = with_remedy(rd_kafka_message_errstr(message));
     return;
   }
   trouble_.clear();
@@ -315,8 +317,12 @@ Result<std::map<Place, std::int64_t>> KafkaReader::committed() {
   if (const auto error = rd_kafka_committed(client_.get(), list.get(), settings_.request_ms))
     return failed("read committed offsets", error);
   std::map<Place, std::int64_t> offsets;
-  for (int i = 0; i < list->cnt; ++i)
-    if (const auto& item = list->elems[i]; item.offset >= 0) offsets[{item.topic, item.partition}] = item.offset;
+  for (int i = 0; i < list->cnt; ++i) {
+    const auto& item = list->elems[i];
+    if (item.err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)  // must not pass for "no offset"
+      return failed(fmt::format("read committed offsets of topic {}", item.topic), item.err);
+    if (item.offset >= 0) offsets[{item.topic, item.partition}] = item.offset;
+  }
   return offsets;
 }
 

@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "common/rdkafka/remedy.h"
+
 namespace edgelog::rdkafka {
 namespace {
 
@@ -40,7 +42,8 @@ Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int part
       rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event->get()), &count);
   if (count == 0 || !rd_kafka_topic_result_error(results[0])) return true;
   if (rd_kafka_topic_result_error(results[0]) == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) return false;
-  return Error{Code::io, fmt::format("create topic {}: {}", topic, rd_kafka_topic_result_error_string(results[0]))};
+  const char* reason = rd_kafka_topic_result_error_string(results[0]);
+  return Error{Code::io, fmt::format("create topic {}: {}", topic, with_remedy(reason))};
 }
 
 Result<std::map<std::string, std::string>> topic_settings(rd_kafka_t* client, const std::string& topic, int wait_ms) {

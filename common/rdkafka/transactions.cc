@@ -4,6 +4,8 @@
 
 #include <cstring>
 
+#include "common/rdkafka/remedy.h"
+
 namespace edgelog::rdkafka {
 namespace {
 
@@ -24,7 +26,7 @@ PartitionList list_with_metadata(const GroupOffsets& offsets) {
 
 Status check_partitions(std::string_view what, rd_kafka_resp_err_t error, const rd_kafka_topic_partition_list_t* list) {
   for (int i = 0; !error && list != nullptr && i < list->cnt; ++i) error = list->elems[i].err;
-  if (error) return Error{Code::io, fmt::format("{}: {}", what, rd_kafka_err2str(error))};
+  if (error) return Error{Code::io, fmt::format("{}: {}", what, error_text(error))};
   return Ok{};
 }
 
@@ -71,7 +73,8 @@ Status Transactions::retry(std::string_view what, Call call) {
     const Owned<rd_kafka_error_t> error(call());
     if (!error) return Ok{};
     if (!rd_kafka_error_is_retriable(error.get()) || tries == transaction_tries || stop_)
-      return Error{transaction_code(error.get()), fmt::format("{}: {}", what, rd_kafka_error_string(error.get()))};
+      return Error{transaction_code(error.get()),
+                   fmt::format("{}: {}", what, with_remedy(rd_kafka_error_string(error.get())))};
   }
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/log.h"
+#include "common/rdkafka/remedy.h"
 #include "common/rdkafka/topics.h"
 
 namespace edgelog::rdkafka {
@@ -67,8 +68,7 @@ void KafkaWriter::on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, vo
   if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) return self.trouble_.clear();
   self.failing_.push_back(reinterpret_cast<std::size_t>(message->_private));
   if (!self.failure_.empty()) return;
-  self.failure_ =
-      fmt::format("write to topic {}: {}", rd_kafka_topic_name(message->rkt), rd_kafka_err2str(message->err));
+  self.failure_ = fmt::format("write to topic {}: {}", rd_kafka_topic_name(message->rkt), error_text(message->err));
   self.too_large_ =
       message->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE || message->err == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE;
 }
@@ -91,7 +91,7 @@ Status KafkaWriter::replace_if_broken() {
   rd_kafka_fatal_error(client_.get(), fatal.data(), fatal.size());
   for (const auto& property : fixed_)
     if (property.first == "transactional.id" || property.first == "enable.gapless.guarantee")
-      return Error{Code::closed, fmt::format("kafka: {}", fatal.data())};
+      return Error{Code::closed, fmt::format("kafka: {}", with_remedy(fatal.data()))};
   LOG(warning, "kafka: {}; opening another producer", fatal.data());
   drop();
   return start();
@@ -129,7 +129,7 @@ Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL || tries * 100 > delivery_ms) {
       if (all != nullptr) rd_kafka_headers_destroy(all);
       return Error{error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ? Code::full : Code::io,
-                   fmt::format("write to topic {}: {}", topic, rd_kafka_err2str(error))};
+                   fmt::format("write to topic {}: {}", topic, error_text(error))};
     }
     rd_kafka_poll(client_.get(), 100);
   }
@@ -139,7 +139,7 @@ Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const
 
 Status KafkaWriter::flush() {
   const auto error = rd_kafka_flush(client_.get(), delivery_ms + 5'000);
-  if (error && failure_.empty()) failure_ = fmt::format("write to the log: {}", rd_kafka_err2str(error));
+  if (error && failure_.empty()) failure_ = fmt::format("write to the log: {}", error_text(error));
   if (!failure_.empty()) drop();
   sent_ = 0;
   undelivered_ = std::exchange(failing_, {});
