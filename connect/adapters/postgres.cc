@@ -109,6 +109,7 @@ Status Postgres::connect(bool replication) {
   auto set =
       run("SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET IntervalStyle = 'postgres'; "
           "SET statement_timeout = '60s'; SET lock_timeout = '30s'; SET extra_float_digits = 1; "
+          "SET array_nulls = on; SET bytea_output = hex; SET xmloption = content; "
           "SET standard_conforming_strings = on; SET jit = off; SET default_transaction_isolation = 'read committed'");
   const char* encoding = PQparameterStatus(get(), "server_encoding");
   if (set && settings_.checks_utf8 && encoding != nullptr && std::string_view(encoding) == "SQL_ASCII")
@@ -181,8 +182,14 @@ Result<TextRows> Postgres::prepared(const std::string& sql, const std::vector<st
   return texts_of(result.get());
 }
 
-// SQLSTATE classes: https://www.postgresql.org/docs/current/errcodes-appendix.html
 Outcome Postgres::judge(const PGresult* result) const {
+  Outcome outcome = classify(result);
+  outcome.sqlstate = sqlstate(result);
+  return outcome;
+}
+
+// SQLSTATE classes: https://www.postgresql.org/docs/current/errcodes-appendix.html
+Outcome Postgres::classify(const PGresult* result) const {
   const std::string_view state = sqlstate(result);
   const auto is = [&](std::initializer_list<std::string_view> any) {
     return std::any_of(any.begin(), any.end(), [&](std::string_view start) { return state.starts_with(start); });

@@ -64,6 +64,7 @@ class Postgres {
   struct Finish {
     void operator()(PGconn* connection) const { PQfinish(connection); }
   };
+  Outcome classify(const PGresult* result) const;
   Error failed(const std::string& what, const PGresult* result) const;
 
   PostgresSettings settings_;

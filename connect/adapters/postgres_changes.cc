@@ -33,6 +33,7 @@ Status PostgresChanges::connect() {
 Status PostgresChanges::check() {
   TRY(connect());
   TRY(slot_.check());
+  TRY(slot_.check_ours(followed_.table));
   TRY(describe());
   TRY(stream_.origin());
   return Ok{};
@@ -42,6 +43,7 @@ Status PostgresChanges::claim() {
   TRY(connect());
   if (!claimed_) TRY(slot_.lock());
   claimed_ = true;
+  TRY(slot_.check_ours(followed_.table));
   TRY(slot_state());
   TRY(describe());
   return slot_.check();
@@ -136,6 +138,23 @@ Status PostgresChanges::demand_comparison() {
 
 Status PostgresChanges::add_unsure(std::string_view key) {
   return checkpoint_.unsure.add(key) ? slot_.save(checkpoint_) : Ok{};
+}
+
+Status PostgresChanges::set_topic_mark(const TopicMark& mark) {
+  checkpoint_.topic = mark;
+  return slot_.save(checkpoint_);
+}
+
+Status PostgresChanges::distrust_topic() {
+  continuous_ = false;
+  if (follows()) checkpoint_.phase = Phase::stale;
+  return set_topic_mark({});
+}
+
+// PostgreSQL does not shut down while a stream that has unconfirmed changes answers. It ends other sessions first.
+Status PostgresChanges::keep_alive() {
+  TRY(slot_state());
+  return stream_.report(false);
 }
 
 Result<std::vector<Change>> PostgresChanges::poll(Duration wait) {
@@ -310,7 +329,8 @@ Status PostgresChanges::compared(const UnsureKeys& except) {
                  std::exchange(frozen_, {}),
                  mark_,
                  checkpoint_.void_position,
-                 except};
+                 except,
+                 checkpoint_.topic};
   continuous_ = true;
   beyond_snapshot_ = false;
   return slot_.save(checkpoint_);

@@ -35,12 +35,15 @@ class PostgresChanges : public ChangeLog {
   Result<Opened> open(const std::string& after) override;
   Result<std::vector<Change>> poll(Duration wait) override;
   Status confirm() override { return stream_.confirm(); }
-  Status keep_alive() override { return stream_.report(false); }
+  Status keep_alive() override;
   Result<std::string> generated(const Change& change) override;
 
   bool continuous() const override { return continuous_ && checkpoint_.fingerprint == shape_.fingerprint; }
   bool needs_comparison() const override { return checkpoint_.phase != Phase::equal || !continuous(); }
   const UnsureKeys& unsure() const override { return checkpoint_.unsure; }
+  const TopicMark& topic_mark() const override { return checkpoint_.topic; }
+  Status set_topic_mark(const TopicMark& mark) override;
+  Status distrust_topic() override;
   Status demand_comparison() override;
   Status add_unsure(std::string_view key) override;
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 
 #include "connect/adapters/postgres_arrays.h"
 
@@ -83,23 +84,49 @@ Outcome copy_rows(Postgres& database, const Write& write) {
   return outcome;
 }
 
+// ON CONFLICT draws a number from each sequence even if it updates, until the owner's INSERTs fail too. So a row that
+// exists is offered with the number that it has.
+std::string kept_number(const Postgres& database, const Write& write, const Column& column, const std::string& key,
+                        const std::string& key_value) {
+  return fmt::format("coalesce((SELECT stored.{} FROM {} stored WHERE stored.{} = {} LIMIT 1), {})",
+                     database.quoted(column.name), database.quoted_table(write.table), database.quoted(key), key_value,
+                     column.next_number);
+}
+
+// SQL: the rows whose keys are in the first parameter.
+std::string rows_with_keys(const Postgres& database, const Write& write, const std::string& key) {
+  std::string declared = "text";
+  for (const Column& column : write.columns)
+    if (column.name == key) declared = column.declared;
+  return fmt::format("FROM {} WHERE {} = ANY ($1::text[]::{}[])", database.quoted_table(write.table),
+                     database.quoted(key), declared);
+}
+
 // One INSERT from an array per column. With a `key`, each key may occur once: ON CONFLICT cannot change a row twice.
 Outcome insert_arrays(Postgres& database, const Write& write, const Sheet& sheet, const std::string& key) {
   std::vector<std::string> values, arrays, aliases, updates;
+  std::string names = column_list(database, write, sheet), key_value;
   ArrayParameters parameters;
   for (std::size_t i = 0; i < sheet.columns.size(); ++i) {
     const Column& column = write.columns[sheet.columns[i]];
     const bool doubles = column.type == Type::float64;
     aliases.push_back(fmt::format("c{}", i));
-    values.push_back(converted(column, aliases.back()));
+    values.push_back(converted(column, "u." + aliases.back()));
+    if (column.name == key) key_value = values.back();
     arrays.push_back(fmt::format("${}::{}[]", i + 1, doubles ? "float8" : "text"));
     if (column.name != key) updates.push_back(fmt::format("{0} = EXCLUDED.{0}", database.quoted(column.name)));
     doubles ? parameters.add_doubles(sheet, i) : parameters.add_texts(sheet, i);
   }
+  for (std::size_t i = 0; i < write.columns.size() && !key_value.empty(); ++i) {
+    if (write.columns[i].next_number.empty() || std::count(sheet.columns.begin(), sheet.columns.end(), i) > 0) continue;
+    names += ", " + database.quoted(write.columns[i].name);
+    values.push_back(kept_number(database, write, write.columns[i], key, key_value));
+  }
   // The alias allows a table called "excluded".
-  std::string sql = fmt::format("INSERT INTO {} AS target ({}) SELECT {} FROM unnest({}) AS u({})",
-                                database.quoted_table(write.table), column_list(database, write, sheet),
-                                fmt::join(values, ", "), fmt::join(arrays, ", "), fmt::join(aliases, ", "));
+  std::string sql =
+      fmt::format("INSERT INTO {} AS target ({}){} SELECT {} FROM unnest({}) AS u({})",
+                  database.quoted_table(write.table), names, key.empty() ? "" : " OVERRIDING SYSTEM VALUE",
+                  fmt::join(values, ", "), fmt::join(arrays, ", "), fmt::join(aliases, ", "));
   if (!key.empty())
     sql += fmt::format(" ON CONFLICT ({}) DO {}{}", database.quoted(key), updates.empty() ? "NOTHING" : "UPDATE SET ",
                        fmt::join(updates, ", "));
@@ -134,7 +161,7 @@ Outcome insert_values(Postgres& database, const Write& write, std::size_t begin,
 
 }  // namespace
 
-Outcome append_rows(Postgres& database, const Write& write) {
+Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
   constexpr std::size_t cells_per_statement = 4'000;
   const Sheet& sheet = write.sheet;
   if (sheet.columns.empty()) {
@@ -145,7 +172,7 @@ Outcome append_rows(Postgres& database, const Write& write) {
   if (!sheet.uneven) {
     const bool structured = std::any_of(sheet.columns.begin(), sheet.columns.end(),
                                         [&](std::size_t i) { return write.columns[i].type == Type::structured; });
-    return structured ? insert_arrays(database, write, sheet, "") : copy_rows(database, write);
+    return structured || !may_copy ? insert_arrays(database, write, sheet, "") : copy_rows(database, write);
   }
   Outcome outcome;
   const std::size_t step = cells_per_statement / sheet.columns.size();
@@ -162,15 +189,29 @@ Outcome upsert_rows(Postgres& database, const Write& write, const std::string& k
 }
 
 Outcome delete_rows(Postgres& database, const Write& write, const std::string& key) {
-  std::string declared = "text";
-  for (const Column& column : write.columns)
-    if (column.name == key) declared = column.declared;
   ArrayParameters parameters;
   parameters.add_texts(write.deleted);
-  return outcome_of(
-      database,
-      parameters.run(database.get(), fmt::format("DELETE FROM {} WHERE {} = ANY ($1::text[]::{}[])",
-                                                 database.quoted_table(write.table), database.quoted(key), declared)));
+  return outcome_of(database, parameters.run(database.get(), "DELETE " + rows_with_keys(database, write, key)));
+}
+
+Outcome check_deleted(Postgres& database, const Write& write, const std::string& key, bool row_security) {
+  const Sheet& sheet = write.sheet;
+  std::set<std::string_view> gone(write.deleted.begin(), write.deleted.end());
+  bool respelt = false;
+  for (std::size_t i = 0; i < sheet.columns.size() && !sheet.rows.empty(); ++i) {
+    const Column& column = write.columns[sheet.columns[i]];
+    if (column.name != key) continue;
+    respelt = column.declared != "text" && column.declared != "character varying";
+    for (std::size_t row = 0; row < sheet.rows.size(); ++row) gone.erase(sheet.row(row)[i].text());
+  }
+  if (gone.empty() || (!respelt && !row_security)) return {};
+  ArrayParameters parameters;
+  parameters.add_texts(std::vector(gone.begin(), gone.end()));
+  const auto result = parameters.run(database.get(), "SELECT " + rows_with_keys(database, write, key));
+  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return database.judge(result.get());
+  if (PQntuples(result.get()) == 0) return {};
+  return {Verdict::rejected, "the row is still there: row-level security does not let this user delete it",
+          Blame::either};
 }
 
 }  // namespace edgelog::connect

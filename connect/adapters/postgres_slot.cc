@@ -47,6 +47,30 @@ Status PostgresSlot::check() {
   return Ok{};
 }
 
+// A publication of just this table may come from an administrator, or from an interrupted start of version 1.
+Status PostgresSlot::check_ours(const std::string& table) {
+  const auto foreign = database_.value(R"(SELECT 'publication' FROM pg_publication p WHERE pubname = $1
+      AND coalesce(obj_description(p.oid, 'pg_publication'), '') !~ '^(edgelog-[0-9]+|[0-9a-f]{32}) '
+      AND NOT coalesce((SELECT bool_and(prrelid = to_regclass($2) OR prrelid IN (
+          SELECT inhrelid FROM pg_inherits WHERE inhparent = to_regclass($2)))
+        FROM pg_publication_rel WHERE prpubid = p.oid), false) UNION
+      SELECT 'replication slot' FROM pg_replication_slots
+      WHERE slot_name = $1 AND database = current_database() AND plugin <> 'pgoutput')",
+                                       {name_, database_.quoted_table(table)});
+  if (!foreign) return foreign.error();
+  if (foreign->empty()) return Ok{};
+  return Error{Code::invalid,
+               fmt::format("the {} {} was not created by this source: give the source another name", *foreign, name_)};
+}
+
+Result<std::int64_t> PostgresSlot::abandoned_bytes() {
+  const auto bytes = database_.value(R"(SELECT pg_current_wal_lsn() - restart_lsn FROM pg_replication_slots
+      WHERE slot_name = $1 AND database = current_database() AND NOT active AND NOT pg_is_in_recovery())",
+                                     {name_});
+  if (!bytes) return bytes.error();
+  return number_in<std::int64_t>(*bytes);
+}
+
 Result<PostgresSlot::State> PostgresSlot::state() {
   const auto rows = database_.prepared(R"(SELECT
       wal_status <> 'lost' AND coalesce(to_json(s.*) ->> 'invalidation_reason', '') = ''
@@ -74,7 +98,8 @@ Status PostgresSlot::publish(const TableShape& shape) {
   for (const Member* member : to_publish(shape)) missing.insert(member->name);
   std::string sql;
   if (rows->empty())
-    sql = fmt::format("CREATE PUBLICATION {} WITH ({});", name_, options);
+    sql = fmt::format("CREATE PUBLICATION {0} WITH ({1}); COMMENT ON PUBLICATION {0} IS {2};", name_, options,
+                      database_.literal(encode(Checkpoint{})));
   else if (rows->front()[0] != "t")
     sql = fmt::format("ALTER PUBLICATION {} SET ({});", name_, options);
   for (const auto& row : *rows)

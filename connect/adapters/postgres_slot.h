@@ -18,6 +18,8 @@ class PostgresSlot {
   Status lock();
   // Code::invalid if the server cannot have this slot.
   Status check();
+  // Code::invalid if somebody else has a slot or publication of this name. `table` is the source's.
+  Status check_ours(const std::string& table);
 
   struct State {
     bool usable = false;  // slot and publication exist, and the WAL is still there
@@ -25,6 +27,8 @@ class PostgresSlot {
     std::int64_t retained_bytes = 0;
   };
   Result<State> state();
+  // The WAL that the slot holds while nobody reads it; 0 if it is read or does not exist.
+  Result<std::int64_t> abandoned_bytes();
 
   // Creates or alters the publication.
   Status publish(const TableShape& shape);

@@ -4,40 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 
 #include "common/base/log.h"
 #include "connect/adapters/postgres_rows.h"
 
 namespace edgelog::connect {
 namespace {
-
-struct TypeName {
-  const char* name;  // pg_type.typname
-  Type type;
-};
-constexpr std::array types{TypeName{"bool", Type::boolean},
-                           TypeName{"int2", Type::int16},
-                           TypeName{"int4", Type::int32},
-                           TypeName{"int8", Type::int64},
-                           TypeName{"float4", Type::float32},
-                           TypeName{"float8", Type::float64},
-                           TypeName{"numeric", Type::numeric},
-                           TypeName{"text", Type::text},
-                           TypeName{"varchar", Type::text},
-                           TypeName{"bpchar", Type::text},
-                           TypeName{"json", Type::json},
-                           TypeName{"jsonb", Type::json},
-                           TypeName{"timestamptz", Type::timestamptz},
-                           TypeName{"timestamp", Type::timestamp},
-                           TypeName{"date", Type::date},
-                           TypeName{"uuid", Type::uuid}};
-
-Type type_named(std::string_view name) {
-  for (const auto& [known, type] : types)
-    if (name == known) return type;
-  return Type::other;
-}
 
 const char* declaration(Type type) {
   switch (type) {
@@ -47,31 +19,6 @@ const char* declaration(Type type) {
     case Type::json: return "jsonb";
     default: return "text";
   }
-}
-
-Result<std::vector<Column>> read_columns(Postgres& database, const std::string& table) {
-  const auto rows = database.rows(R"(SELECT a.attname, t.typname, format_type(base.oid, -1), base.modifier,
-      a.atthasdef OR a.attidentity = 'd' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = a.atttypid),
-      a.attgenerated <> '' OR a.attidentity = 'a', t.typcategory IN ('A', 'C'),
-      t.typnamespace = 'pg_catalog'::regnamespace, a.attrelid < 16384 FROM pg_attribute a, )" +
-                                      base_type_sql("a.atttypid", "a.atttypmod") + R"(
-      JOIN pg_type t ON t.oid = base.oid
-      WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum)",
-                                  {database.quoted_table(table)});
-  if (!rows) return rows.error();
-  std::vector<Column> columns;
-  for (const auto& row : *rows) {
-    if (row[8] == "t")
-      return Error{Code::invalid,
-                   fmt::format("{} is a system table: name another with table = \"SCHEMA.TABLE\"", table)};
-    Column column{row[0], row[6] == "t" ? Type::structured : row[7] == "t" ? type_named(row[1]) : Type::other, row[2]};
-    const auto modifier = number_in<std::int64_t>(row[3]);
-    if (column.type == Type::text && modifier > 4) column.characters_max = modifier - 4;
-    column.has_default = row[4] == "t";
-    column.generated = row[5] == "t";
-    columns.push_back(std::move(column));
-  }
-  return columns;
 }
 
 // With these types every record would be refused as an invalid value.
@@ -184,18 +131,9 @@ Status PostgresStore::begin_at(const Place& place, std::int64_t offset) {
   return Ok{};
 }
 
-Result<std::string> PostgresStore::version(const std::string& table) {
-  return database_.value(R"(SELECT concat(to_regclass($1)::oid,
-      ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum),
-      ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = to_regclass($1) ORDER BY conname),
-      ARRAY(SELECT (xmin, (SELECT xmin FROM pg_proc WHERE oid = tgfoid))
-            FROM pg_trigger WHERE tgrelid = to_regclass($1) ORDER BY tgname)))",
-                         {database_.quoted_table(table)});
-}
-
 Result<Description> PostgresStore::describe(const std::string& table) {
   for (int tries = 0; tries < 2; ++tries) {
-    auto current = version(table);
+    auto current = read_version(database_, table);
     if (!current) return std::move(current).error();
     auto columns = read_columns(database_, table);
     if (!columns) return std::move(columns).error();
@@ -205,6 +143,9 @@ Result<Description> PostgresStore::describe(const std::string& table) {
     }
     if (settings_.latest) TRY(check_key(table));
     TRY(check_time_column(table, *columns, settings_.rules.at));
+    const auto traits = read_traits(database_, table);
+    if (!traits) return traits.error();
+    traits_[table] = *traits;
     const auto ours =
         database_.value("SELECT 1 FROM pg_description WHERE objoid = to_regclass($1) AND description = $2",
                         {database_.quoted_table(table), device_time_comment});
@@ -277,10 +218,12 @@ Status PostgresStore::add_columns(const std::string& table, const std::vector<Co
     if (settings_.rules.reserved.size() > settings_.rules.columns_max) settings_.rules.add_columns = false;
     return Ok{};
   }
+  // The user does not own the table, or it is a view or a partition.
+  const bool never = state == "42501" || state == "42809";
   if (!status)
-    return Error{Code::io,
+    return Error{never ? Code::unsupported : Code::io,
                  fmt::format("add columns {} to table {}: {}{}", fmt::join(names, ", "), table, status.error().what,
-                             state == "42501" ? "; add them, or set add_columns = false" : "")};
+                             never ? "; add them, or set add_columns = false" : "")};
   LOG(info, "{}: added columns {} to table {}", settings_.connector, fmt::join(names, ", "), table);
   return Ok{};
 }
@@ -293,7 +236,8 @@ Outcome PostgresStore::back(Outcome why) {
 }
 
 // Moves the offsets first: their rows stay locked until the end, so a second worker waits here and then finds that it
-// is late.
+// is late. After that it waits only briefly for a lock: in a deadlock with the owner, we give up before PostgreSQL,
+// after a second, picks a victim.
 Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
   std::string sql = rehearses_ ? "SAVEPOINT edgelog" : "BEGIN";
   for (const auto& [place, before, after, last] : advances)
@@ -302,6 +246,7 @@ Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
         "= {}",
         after, last_records_ && !last.empty() ? ", last_record = " + database_.literal(last) : "",
         database_.literal(settings_.connector), database_.literal(place.topic), place.partition, before);
+  sql += "; SET LOCAL lock_timeout = '500ms'";
   if (PQsendQuery(database_.get(), sql.c_str()) == 0)
     return {Verdict::failed, "database: " + database_.message(nullptr)};
   std::size_t moved = 0;
@@ -324,25 +269,59 @@ Outcome PostgresStore::end(const char* sql) {
 
 Outcome PostgresStore::unless_changed(const Write& write, Outcome outcome) {
   if (write.table.empty()) return outcome;
-  const auto current = version(write.table);
+  const auto current = read_version(database_, write.table);
   if (!current) return outcome.verdict == Verdict::failed ? outcome : Outcome{Verdict::failed, current.error().what};
   if (*current != write.version) return {Verdict::changed, fmt::format("table {} is being altered", write.table)};
   return outcome;
 }
 
-Outcome PostgresStore::write(const Write& write) {
-  if (database_.get() == nullptr) return {Verdict::failed, "database: not connected"};
+Outcome PostgresStore::write_rows(const Write& write) {
+  const std::string& key = settings_.rules.key;
+  const TableTraits traits = traits_[write.table];
+  Outcome outcome;
+  const auto good = [&] { return outcome.verdict == Verdict::written; };
+  if (!write.deleted.empty()) outcome = delete_rows(database_, write, key);
+  if (good() && !write.sheet.rows.empty())
+    outcome = settings_.latest ? upsert_rows(database_, write, key) : append_rows(database_, write, traits.may_copy);
+  return good() && !write.deleted.empty() ? check_deleted(database_, write, key, traits.row_security) : outcome;
+}
+
+Outcome PostgresStore::transact(const Write& write) {
   Outcome outcome = begin(write.advances);
   const auto good = [&] { return outcome.verdict == Verdict::written; };
-  if (good() && !write.deleted.empty()) outcome = delete_rows(database_, write, settings_.rules.key);
-  if (good() && !write.sheet.rows.empty())
-    outcome = settings_.latest ? upsert_rows(database_, write, settings_.rules.key) : append_rows(database_, write);
+  if (good()) outcome = write_rows(write);
   // Writing has locked the table. With outdated types, PostgreSQL may have rounded a value without an error.
   if (good()) outcome = unless_changed(write, {});
   if (good() && write.probe) return back(end("SET CONSTRAINTS ALL IMMEDIATE"));
   if (good()) outcome = end(rehearses_ ? "RELEASE SAVEPOINT edgelog" : "COMMIT");
-  if (good()) return outcome;
-  outcome = unless_changed(write, back(std::move(outcome)));
+  return good() ? outcome : unless_changed(write, back(std::move(outcome)));
+}
+
+// The invalid value may be the table's own, such as a default that overflows. Then a row with nothing but the time
+// fails in the same way.
+bool PostgresStore::fails_without_fields(const Write& write, const std::string& reason) {
+  Sheet bare;
+  bare.rows = {0};
+  for (std::size_t i = 0; i < write.sheet.columns.size(); ++i) {
+    if (write.columns[write.sheet.columns[i]].name != settings_.rules.at) continue;
+    bare.columns = {write.sheet.columns[i]};
+    bare.cells = {write.sheet.row(0)[i]};
+  }
+  Outcome outcome = begin({});
+  if (outcome.verdict == Verdict::written)
+    outcome = append_rows(database_, {write.table, write.columns, write.version, bare, {}, {}}, false);
+  return back(std::move(outcome)).reason == reason;
+}
+
+Outcome PostgresStore::write(const Write& write) {
+  constexpr int lock_tries = 60;  // half a minute
+  if (database_.get() == nullptr) return {Verdict::failed, "database: not connected"};
+  Outcome outcome = transact(write);
+  for (int tries = 1; outcome.sqlstate == "55P03" && tries < lock_tries; ++tries) outcome = transact(write);
+  if (outcome.verdict != Verdict::rejected) return outcome;
+  if (outcome.blame == Blame::record && outcome.sqlstate.starts_with("22") && write.sheet.rows.size() == 1 &&
+      fails_without_fields(write, outcome.reason))
+    outcome.blame = Blame::either;
   const Status explained = explain_violation(database_, write, outcome);
   return explained ? outcome : Outcome{Verdict::failed, explained.error().what};
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "connect/adapters/postgres.h"
+#include "connect/adapters/postgres_columns.h"
 #include "connect/port/table_store.h"
 
 namespace edgelog::connect {
@@ -31,13 +32,16 @@ class PostgresStore : public TableStore {
   Outcome begin(const std::vector<Advance>& advances);
   Status prepare_offsets();
   Status alter(const std::string& sql, std::string& state);
-  Result<std::string> version(const std::string& table);
+  Outcome transact(const Write& write);
+  Outcome write_rows(const Write& write);
+  bool fails_without_fields(const Write& write, const std::string& reason);
   Outcome unless_changed(const Write& write, Outcome outcome);
   Outcome end(const char* sql);
   Outcome back(Outcome why);
 
   Postgres database_;
   Settings settings_;
+  std::map<std::string, TableTraits> traits_;  // as of describe()
   bool rehearses_ = false;
   bool last_records_ = false;  // edgelog_offsets has that column
 };

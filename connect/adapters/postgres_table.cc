@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "common/base/log.h"
 #include "common/text/utf8.h"
+#include "connect/adapters/postgres_slot.h"
 
 namespace edgelog::connect {
 
@@ -58,11 +60,23 @@ Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std:
   return status;
 }
 
+// A source that was switched from "changes" to "compare" has left its slot, which fills the disk.
+void PostgresTable::watch_old_slot() {
+  PostgresSlot slot(database_, connector_);
+  const auto bytes = slot.abandoned_bytes();
+  may_have_slot_ = bytes && *bytes > 0;
+  if (may_have_slot_ && retained_wal_.value() == 0)
+    LOG(warning, "{0}: nobody reads the replication slot {1}, so PostgreSQL keeps all WAL: run --remove-source {0}",
+        connector_, slot.name());
+  retained_wal_.set(may_have_slot_ ? *bytes : 0);
+}
+
 Status PostgresTable::read(const Row& row) {
   TRY(database_.connect());
   // Reading a large table takes as long as the log takes to accept its rows. In a deadlock we give up before
   // PostgreSQL, after a second, picks a victim.
   TRY(database_.run("SET statement_timeout = 0; SET lock_timeout = '500ms'"));
+  if (may_have_slot_) watch_old_slot();
   const auto parts = key_parts(database_, table_, key_);
   if (!parts) return parts.error();
   return read_rows(database_, *parts, database_.quoted_table(table_) + " t", row);

@@ -2,6 +2,7 @@
 // A table or view of PostgreSQL as a source: one SELECT is one moment. The JSON is PostgreSQL's own.
 #include <string>
 
+#include "common/base/metrics.h"
 #include "connect/adapters/postgres.h"
 #include "connect/core/key_format.h"
 #include "connect/port/table_reader.h"
@@ -20,13 +21,22 @@ Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std:
 
 class PostgresTable : public TableReader {
  public:
-  PostgresTable(PostgresSettings database, std::string table, std::string key)
-      : database_(std::move(database)), table_(std::move(table)), key_(std::move(key)) {}
+  PostgresTable(PostgresSettings database, std::string connector, std::string table, std::string key,
+                Gauge& retained_wal)
+      : database_(std::move(database)),
+        connector_(std::move(connector)),
+        table_(std::move(table)),
+        key_(std::move(key)),
+        retained_wal_(retained_wal) {}
   Status read(const Row& row) override;
 
  private:
+  void watch_old_slot();
+
   Postgres database_;
-  std::string table_, key_;
+  std::string connector_, table_, key_;
+  Gauge& retained_wal_;
+  bool may_have_slot_ = true;
 };
 
 }  // namespace edgelog::connect

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "common/base/log.h"
+#include "connect/core/fit.h"
 #include "connect/core/violation.h"
 
 namespace edgelog::connect {
@@ -18,15 +19,16 @@ namespace {
 
 // By the words in a declaration, as SQLite itself does: https://www.sqlite.org/datatype3.html, 3.1. A value that does
 // not fit would be stored as a text there.
-Type type_declared(std::string declared) {
+Type type_declared(std::string declared, bool strict) {
   std::transform(declared.begin(), declared.end(), declared.begin(),
                  [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
   const auto has = [&](const char* word) { return declared.find(word) != std::string::npos; };
   if (has("BOOL")) return Type::boolean;
   if (has("INT")) return Type::int64;
   if (has("CHAR") || has("CLOB") || has("TEXT")) return Type::text;
+  if (has("BLOB") || declared.empty() || (strict && declared == "ANY")) return Type::any;
   if (has("REAL") || has("FLOA") || has("DOUB")) return Type::float64;
-  return has("NUM") || has("DEC") ? Type::numeric : Type::other;
+  return has("NUM") || has("DEC") ? Type::number : Type::number_or_text;
 }
 
 const char* sqlite_declaration(Type type) {
@@ -37,21 +39,48 @@ const char* sqlite_declaration(Type type) {
   }
 }
 
-void bind_cell(sqlite::Statement& statement, int index, Type type, const Cell& cell) {
+// "\x00ff", as a source writes a blob.
+std::optional<Buffer> blob_in(std::string_view text) {
+  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
+  Buffer bytes;
+  for (const char* at = text.data() + 2; at != text.data() + text.size(); at += 2) {
+    unsigned char byte = 0;
+    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
+    bytes.push_back(std::byte{byte});
+  }
+  return bytes;
+}
+
+// How a value is stored in a column that has no single type. A number that a double would change stays text.
+Type storage_of(Type type, const Cell& cell) {
+  if (type != Type::number && type != Type::number_or_text && type != Type::any) return type;
+  if (type == Type::any && cell.kind == Json::boolean) return Type::boolean;
+  if (type != Type::number && cell.kind != Json::number) return Type::text;
+  if (std::to_string(number_in<std::int64_t>(cell.text())) == cell.text()) return Type::int64;
+  return double_keeps(cell.text()) ? Type::float64 : Type::text;
+}
+
+void bind_text(sqlite::Statement& statement, int index, const Column& column, std::string_view text) {
+  const auto blob =
+      column.type == Type::any && folded(column.declared, true).ends_with("blob") ? blob_in(text) : std::nullopt;
+  if (!blob)
+    statement.bind(index, text);
+  else if (blob->empty())
+    sqlite3_bind_zeroblob(statement.handle(), index, 0);
+  else
+    sqlite3_bind_blob64(statement.handle(), index, blob->data(), blob->size(), SQLITE_TRANSIENT);
+}
+
+void bind_cell(sqlite::Statement& statement, int index, const Column& column, const Cell& cell) {
   if (cell.data == nullptr) {
     statement.bind_null(index);
-  } else if (type == Type::boolean) {
-    statement.bind(index, static_cast<std::int64_t>(cell.text() == "true" ? 1 : 0));
-  } else if (type == Type::int64) {
-    std::int64_t value = 0;
-    std::from_chars(cell.data, cell.data + cell.size, value);
-    statement.bind(index, value);
-  } else if (type == Type::float64) {
-    double value = 0;
-    std::from_chars(cell.data, cell.data + cell.size, value);
-    statement.bind_real(index, value);
-  } else {
-    statement.bind(index, cell.text());
+    return;
+  }
+  switch (storage_of(column.type, cell)) {
+    case Type::boolean: statement.bind(index, static_cast<std::int64_t>(cell.text() == "true" ? 1 : 0)); break;
+    case Type::int64: statement.bind(index, number_in<std::int64_t>(cell.text())); break;
+    case Type::float64: statement.bind_real(index, number_in<double>(cell.text())); break;
+    default: bind_text(statement, index, column, cell.text());
   }
 }
 
@@ -59,6 +88,7 @@ void bind_cell(sqlite::Statement& statement, int index, Type type, const Cell& c
 
 SqliteStore::SqliteStore(std::string path, Settings settings) : path_(std::move(path)), settings_(std::move(settings)) {
   settings_.rules.ignores_case = true;
+  settings_.rules.reserved = {"rowid", "_rowid_"};  // such a column would change what the owner's statements mean
 }
 
 Status SqliteStore::connect() {
@@ -82,6 +112,8 @@ Status SqliteStore::prepare_offsets() {
   const auto tables = database_.pragma("SELECT count(*) FROM sqlite_schema");
   if (!tables) return tables.error();
   if (*tables == 0 && !rehearses_) TRY(database_.execute("PRAGMA journal_mode = WAL"));
+  // Each connection has to ask for foreign keys. If they are declared wrongly, no program can be using them.
+  if (database_.prepare("PRAGMA foreign_key_check")) TRY(database_.execute("PRAGMA foreign_keys = ON"));
   TRY(database_.execute(R"(PRAGMA synchronous = FULL; BEGIN IMMEDIATE;
       CREATE TABLE IF NOT EXISTS edgelog_offsets (connector TEXT, topic TEXT, "partition" INTEGER,
       next INTEGER NOT NULL, PRIMARY KEY (connector, topic, "partition")) WITHOUT ROWID)"));
@@ -131,6 +163,11 @@ Result<std::string> SqliteStore::version(const std::string& table) {
   return found->front().front();
 }
 
+bool SqliteStore::is_strict(const std::string& table) {
+  const auto found = rows("SELECT 1 FROM pragma_table_list(?) WHERE strict", table);
+  return found && !found->empty();
+}
+
 Result<Description> SqliteStore::describe(const std::string& table) {
   for (int tries = 0; tries < 2; ++tries) {
     const auto sql = version(table);
@@ -142,8 +179,9 @@ Result<Description> SqliteStore::describe(const std::string& table) {
         table);
     if (!found) return found.error();
     Description description{{}, *sql, sql->find(device_time_comment) != std::string::npos};
+    const bool strict = is_strict(table);
     for (const auto& row : *found)
-      description.columns.push_back({row[0], type_declared(row[1]), row[1], 0, row[2] == "1", row[3] == "1"});
+      description.columns.push_back({row[0], type_declared(row[1], strict), row[1], 0, row[2] == "1", row[3] == "1"});
     if (!description.columns.empty()) return description;
     TRY(create(table));
   }
@@ -170,10 +208,10 @@ Status SqliteStore::create(const std::string& table) {
 }
 
 Status SqliteStore::add_columns(const std::string& table, const std::vector<Column>& columns) {
-  const auto strict = rows("SELECT 1 FROM pragma_table_list(?) WHERE strict", table);
+  const bool strict = is_strict(table);
   for (const Column& column : columns) {
     // A STRICT table has no BOOLEAN.
-    const Type type = column.type == Type::boolean && strict && !strict->empty() ? Type::text : column.type;
+    const Type type = column.type == Type::boolean && strict ? Type::text : column.type;
     TRY(database_.execute(fmt::format("ALTER TABLE {} ADD COLUMN {} {}", sqlite::identifier(table),
                                       sqlite::identifier(column.name), sqlite_declaration(type))));
     LOG(info, "{}: added column {} to table {}", settings_.connector, column.name, table);
@@ -260,8 +298,7 @@ Outcome SqliteStore::insert(const Write& write) {
       statement = std::move(*prepared);
     }
     int index = 0;
-    for (const std::size_t i : given)
-      bind_cell(statement, ++index, write.columns[write.sheet.columns[i]].type, cells[i]);
+    for (const std::size_t i : given) bind_cell(statement, ++index, write.columns[write.sheet.columns[i]], cells[i]);
     if (const auto status = statement.run(); !status) {
       Outcome outcome = judge(status);
       outcome.columns = sqlite_violated_columns(sqlite3_errmsg(database_.handle()), write.version, write.columns);
@@ -276,8 +313,16 @@ Outcome SqliteStore::remove(const Write& write) {
   auto statement = database_.prepare(fmt::format("DELETE FROM {0} WHERE {0}.{1} = ?", sqlite::identifier(write.table),
                                                  sqlite::identifier(settings_.rules.key)));
   if (!statement) return {Verdict::failed, statement.error().what};
-  for (const std::string_view key : write.deleted)
-    if (const auto status = statement->bind(1, key).run(); !status) return judge(status);
+  for (const Column& column : write.columns) {
+    if (folded(column.name, true) != folded(settings_.rules.key, true)) continue;
+    for (const std::string_view key : write.deleted) {
+      // No row has a key that does not fit, but SQLite would take "007" for 7.
+      const auto text = fit(column, {Json::string, key, key});
+      if (!text) continue;
+      bind_cell(*statement, 1, column, {text->empty() ? "" : text->data(), text->size()});
+      if (const auto status = statement->run(); !status) return judge(status);
+    }
+  }
   return {};
 }
 

@@ -29,6 +29,7 @@ class SqliteStore : public TableStore {
   Status prepare_offsets();
   Result<std::vector<std::vector<std::string>>> rows(const char* sql, const std::string& parameter);
   Result<std::string> version(const std::string& table);
+  bool is_strict(const std::string& table);
   Result<sqlite::Statement> prepare_insert(const Write& write, const std::vector<std::size_t>& cells);
   Outcome judge(const Status& status) const;
   Outcome move(const std::vector<Advance>& advances);

@@ -35,10 +35,12 @@ bool UnsureKeys::contains(std::string_view key) const { return all || hashes.con
 std::string encode(const Checkpoint& checkpoint) {
   const auto word = [](const std::string& text) { return text.empty() ? "-" : text; };
   const auto& [columns, members, publication] = checkpoint.fingerprint;
-  return fmt::format("edgelog-2 {} {} {} {} {} {} {} {} {:d} {:d} {}", static_cast<char>(checkpoint.phase),
+  const auto& [position, end] = checkpoint.topic;
+  const std::string mark = position.empty() ? "" : fmt::format(" topic {} {}", position, end);
+  return fmt::format("edgelog-2 {} {} {} {} {} {} {} {} {:d} {:d} {}{}", static_cast<char>(checkpoint.phase),
                      word(checkpoint.origin), word(columns), word(members), word(publication),
                      word(checkpoint.snapshot), word(checkpoint.void_position), checkpoint.snapshot_lsn,
-                     checkpoint.computed, checkpoint.unsure.all, fmt::join(checkpoint.unsure.hashes, " "));
+                     checkpoint.computed, checkpoint.unsure.all, fmt::join(checkpoint.unsure.hashes, " "), mark);
 }
 
 std::optional<Checkpoint> decode_checkpoint(const std::string& text) {
@@ -56,6 +58,8 @@ std::optional<Checkpoint> decode_checkpoint(const std::string& text) {
     return std::nullopt;
   checkpoint.phase = static_cast<Checkpoint::Phase>(phase);
   for (std::uint64_t hash = 0; from >> hash;) checkpoint.unsure.hashes.insert(hash);
+  from.clear();
+  if (std::string word; from >> word && word == "topic") from >> checkpoint.topic.position >> checkpoint.topic.end;
   return checkpoint;
 }
 

@@ -38,6 +38,13 @@ struct UnsureKeys {
   bool empty() const { return !all && hashes.empty(); }
 };
 
+// How far the topic was at some time. A topic that is behind this has lost records.
+struct TopicMark {
+  std::string position;  // of a record of ours; empty: no mark
+  std::int64_t end = 0;  // of the first partition
+  bool operator==(const TopicMark&) const = default;
+};
+
 struct Checkpoint {
   enum class Phase : char {
     fresh = 'f',  // the slot is new, and the first comparison is not finished
@@ -53,6 +60,7 @@ struct Checkpoint {
   std::uint64_t snapshot_lsn = 0;  // all of them committed before this
   std::string void_position;       // in the topic, from before a restore of the database
   UnsureKeys unsure;
+  TopicMark topic = {};
 };
 
 std::string encode(const Checkpoint& checkpoint);

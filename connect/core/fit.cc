@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstdint>
 #include <limits>
+#include <string>
 
 #include "common/text/iso8601.h"
 
@@ -59,6 +60,49 @@ Digits significant(std::string_view number) {
 }
 
 template <class T>
+bool keeps_digits(std::string_view number) {
+  T value = 0;
+  if (std::from_chars(number.data(), number.data() + number.size(), value).ec != std::errc{}) return false;
+  const Digits digits = significant(number);
+  if (digits.too_many) return false;
+  if (digits.count <= std::numeric_limits<T>::digits10) return true;
+  std::array<char, 32> written{};
+  const auto end = std::to_chars(written.data(), written.data() + written.size(), value, std::chars_format::scientific,
+                                 static_cast<int>(digits.count) - 1);
+  const Digits kept = significant({written.data(), static_cast<std::size_t>(end.ptr - written.data())});
+  return kept.count == digits.count && kept.text == digits.text;
+}
+
+// A number as 0.DIGITS times ten to the power of `whole`. Zero has no digits.
+struct Decimal {
+  std::string digits;
+  std::int64_t whole = 0;
+  std::int64_t places() const { return std::ssize(digits) - whole; }
+};
+Decimal decimal_of(std::string_view number) {
+  if (number.starts_with('-')) number.remove_prefix(1);
+  const std::size_t e = std::min(number.find_first_of("eE"), number.size());
+  std::string_view exponent = number.substr(std::min(e + 1, number.size()));
+  if (exponent.starts_with('+')) exponent.remove_prefix(1);
+  std::string digits(number.substr(0, e));
+  const std::size_t point = std::min(digits.find('.'), digits.size());
+  digits.erase(point, 1);
+  const std::size_t first = digits.find_first_not_of('0');
+  if (first == std::string::npos) return {};
+  return {digits.substr(first, digits.find_last_not_of('0') + 1 - first),
+          static_cast<std::int64_t>(point) - static_cast<std::int64_t>(first) + number_in<std::int32_t>(exponent)};
+}
+
+bool overflows(const Column& column, std::string_view number) {
+  if (column.precision == 0) return false;
+  const auto [digits, whole] = decimal_of(number);
+  const int whole_max = column.precision - column.scale.value_or(0);
+  if (digits.empty() || whole < whole_max) return false;
+  // 999.95 is rounded up to 1000.0.
+  return whole > whole_max || digits >= std::string(static_cast<std::size_t>(column.precision), '9') + '5';
+}
+
+template <class T>
 bool integer_fits(std::string_view text) {
   T value{};
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -88,8 +132,29 @@ std::optional<std::string_view> fit_number(const Column& column, const Value& va
     case Type::int64: return integer_fits<std::int64_t>(whole) ? std::optional(whole) : std::nullopt;
     case Type::float32: return in_range<float>(value.text) ? std::optional(value.text) : std::nullopt;
     case Type::float64: return double_keeps(value.text) ? std::optional(value.text) : std::nullopt;
-    default: return value.text;
+    case Type::number:
+      return integer_fits<std::int64_t>(whole) ? std::optional(whole)
+             : double_keeps(value.text)        ? std::optional(value.text)
+                                               : std::nullopt;
+    default: return overflows(column, value.text) ? std::nullopt : std::optional(value.text);
   }
+}
+
+// SQLite would store "007", " 7", "+7" and "7e0" as 7: https://www.sqlite.org/datatype3.html, 3.
+bool changes_as_number(std::string_view text) {
+  constexpr std::string_view space = " \t\n\v\f\r";
+  if (std::to_string(number_in<std::int64_t>(text)) == text) return false;
+  text.remove_prefix(std::min(text.find_first_not_of(space), text.size()));
+  text = text.substr(0, text.find_last_not_of(space) + 1);
+  if (text.starts_with('+') || text.starts_with('-')) text.remove_prefix(1);
+  if (text.empty() || (!is_digit(text.front()) && text.front() != '.')) return false;
+  double value = 0;
+  return std::from_chars(text.data(), text.data() + text.size(), value).ptr == text.data() + text.size();
+}
+
+std::optional<std::string_view> fit_number_or_text(const Value& value) {
+  if (value.kind == Json::number) return fit_number({"", Type::number}, value);
+  return changes_as_number(value.text) ? std::nullopt : std::optional(value.text);
 }
 
 std::optional<std::string_view> fit_boolean(const Value& value) {
@@ -102,13 +167,27 @@ std::size_t characters(std::string_view utf8) {
   return static_cast<std::size_t>(std::count_if(utf8.begin(), utf8.end(), [](char c) { return (c & 0xc0) != 0x80; }));
 }
 
+// The digits of a time's fraction of a second, without trailing zeros.
+std::int64_t second_places(std::string_view time) {
+  const std::size_t point = time.find('.');
+  if (point == std::string_view::npos) return 0;
+  const std::string_view fraction = time.substr(point + 1, time.find_first_not_of("0123456789", point + 1) - point - 1);
+  return static_cast<std::int64_t>(fraction.find_last_not_of('0') + 1);
+}
+
+// The database would drop a date or a zone, and replace "now".
+std::optional<std::string_view> fit_time_of_day(const Value& value) {
+  const bool plain = value.text.find_first_not_of("0123456789:. AaPpMm") == std::string_view::npos;
+  return plain ? std::optional(value.text) : std::nullopt;
+}
+
 std::optional<std::string_view> fit_time(Type type, const Value& value) {
   if (value.kind != Json::string) return std::nullopt;
   const auto parts = text::parse_iso8601(value.text);
   if (!parts) return std::nullopt;
   // The database would round, shift or refuse these.
   const std::int64_t offset_hours = parts->offset_minutes.value_or(0) / 60;
-  if (parts->date.year < 1 || parts->hour > 23 || parts->second > 59 || parts->fraction.size() > 6 ||
+  if (parts->date.year < 1 || parts->hour > 23 || parts->second > 59 || second_places(value.text) > 6 ||
       offset_hours < -14 || offset_hours > 14 || value.text.find(',') != std::string_view::npos)
     return std::nullopt;
   // A column without a zone would drop the one that is written; a date would drop the time.
@@ -129,17 +208,16 @@ bool is_uuid(std::string_view text) {
 
 }  // namespace
 
-bool double_keeps(std::string_view number) {
-  double value = 0;
-  if (std::from_chars(number.data(), number.data() + number.size(), value).ec != std::errc{}) return false;
-  const Digits digits = significant(number);
-  if (digits.too_many) return false;
-  if (digits.count <= std::numeric_limits<double>::digits10) return true;
-  std::array<char, 32> written{};
-  const auto end = std::to_chars(written.data(), written.data() + written.size(), value, std::chars_format::scientific,
-                                 static_cast<int>(digits.count) - 1);
-  const Digits kept = significant({written.data(), static_cast<std::size_t>(end.ptr - written.data())});
-  return kept.count == digits.count && kept.text == digits.text;
+bool double_keeps(std::string_view number) { return keeps_digits<double>(number); }
+
+bool is_rounded(const Column& column, const Value& value) {
+  if (column.type == Type::float32) return !keeps_digits<float>(value.text);
+  if (!column.scale) return false;
+  if (column.type == Type::timestamptz || column.type == Type::timestamp || column.type == Type::time)
+    return second_places(value.text) > *column.scale;
+  if (!is_number(value.text)) return false;
+  const Decimal number = decimal_of(value.text);
+  return !number.digits.empty() && number.places() > *column.scale;
 }
 
 Type type_of(Json kind) {
@@ -164,6 +242,9 @@ std::optional<std::string_view> fit(const Column& column, const Value& value) {
     case Type::date: return fit_time(column.type, value);
     case Type::uuid:
       return value.kind == Json::string && is_uuid(value.text) ? std::optional(value.text) : std::nullopt;
+    case Type::time: return fit_time_of_day(value);
+    case Type::number_or_text: return fit_number_or_text(value);
+    case Type::any:
     case Type::other: return value.text;
     default: return fit_number(column, value);
   }

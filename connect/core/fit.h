@@ -1,6 +1,6 @@
 #pragma once
-// Whether a JSON value fits a column, and how it is written there. Nothing is rounded or guessed: what would change its
-// meaning is a misfit, and the caller keeps the original.
+// Whether a JSON value fits a column, and how it is written there. Nothing is guessed: what would change its meaning
+// is a misfit, and the caller keeps the original.
 #include <optional>
 #include <string_view>
 
@@ -10,6 +10,9 @@ namespace edgelog::connect {
 
 // The text to write, which lives as long as `value` or for ever; nothing: it does not fit. `value` is not null.
 std::optional<std::string_view> fit(const Column& column, const Value& value);
+
+// Whether the column keeps fewer digits than a value that fits it has, as numeric(4, 1) does with 21.45.
+bool is_rounded(const Column& column, const Value& value);
 
 // The type of a new column, by the first value seen: a number is float64, an object or array json.
 Type type_of(Json kind);

@@ -48,8 +48,12 @@ enum class Type : unsigned char {
   timestamptz,
   timestamp,
   date,
+  time,  // of day, without a zone
   uuid,
-  structured,  // an array or a composite type
+  structured,      // an array or a composite type
+  number,          // SQLite: an int64 or a float64
+  number_or_text,  // SQLite: turns text that looks like a number into one
+  any,             // SQLite: keeps the type of each value
   other
 };
 
@@ -60,6 +64,9 @@ struct Column {
   std::int64_t characters_max = 0;  // of varchar(n); 0: no limit
   bool has_default = false;         // written only when a record has the field
   bool generated = false;           // never written
+  int precision = 0;                // of numeric(p, s); 0: no limit
+  std::optional<int> scale = {};    // the database rounds a number or a second to this many decimal places
+  std::string next_number = {};     // SQL of a default that draws from a sequence which can run out
   bool operator==(const Column&) const = default;
 };
 

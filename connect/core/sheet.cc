@@ -62,6 +62,8 @@ class Layout {
   }
 
  private:
+  enum class Fits : unsigned char { no, rounded, yes };
+
   // How often a new field had a value of each type. The most frequent one decides, so that one "unavailable" does not
   // make a text of a temperature.
   struct Seen {
@@ -138,34 +140,42 @@ class Layout {
 
   Cell time(std::size_t column, std::int64_t ms) {
     const Type type = table_[column].type;
-    if (type == Type::int64 || type == Type::numeric || type == Type::float64) return keep(fmt::format("{}", ms));
+    if (type == Type::int64 || type == Type::numeric || type == Type::float64 || type == Type::number)
+      return keep(fmt::format("{}", ms));
     return keep(write_time(ms, type != Type::timestamp));
   }
 
   bool has_nul(std::string_view text) const { return rules_.refuses_nul && text.find('\0') != std::string_view::npos; }
 
-  bool put(std::size_t place, const Value& value, const Row& row, Cell* cells) const {
+  Fits put(std::size_t place, const Value& value, const Row& row, Cell* cells) const {
     const Column& column = table_[place];
     auto text = column.type == Type::structured ? value.raw : fit(column, value);
+    const bool rounded = text && is_rounded(column, value);
     if (!text && row.from_table && rules_.special_values && is_special_value(column.type, value.text))
       text = value.text;
-    cells[slots_[place]] = text ? Cell{text->empty() ? "" : text->data(), text->size()} : Cell{};
-    return text.has_value();
+    cells[slots_[place]] = text ? Cell{text->empty() ? "" : text->data(), text->size(), value.kind} : Cell{};
+    return !text ? Fits::no : rounded ? Fits::rounded : Fits::yes;
   }
 
-  // False if the field is a misfit.
+  // A rounded key could be that of another row.
+  bool put_key(std::string_view key, const Row& row, Cell* cells) const {
+    return !has_nul(key) && put(key_, {Json::string, key, key}, row, cells) == Fits::yes;
+  }
+
+  // False if the field is a misfit. So is one that its column rounds, if the table can keep the original.
   bool put_field(std::size_t place, const Field& field, const Row& row, Cell* cells) const {
     const bool null = field.value.kind == Json::null;
     if (place == nowhere) return null || (key_ != nowhere && field.name == rules_.key && field.value.text == row.key);
     // Two fields whose names differ in case only share a column; the second one is kept beside it.
     if (rules_.ignores_case && cells[slots_[place]].data != nullptr) return null;
     if (null) cells[slots_[place]] = {};
-    return null || put(place, field.value, row, cells);
+    const Fits fits = null ? Fits::yes : put(place, field.value, row, cells);
+    return fits == Fits::yes || (fits == Fits::rounded && misfits_ == nowhere);
   }
 
   std::optional<Refused> fill_cells(std::size_t index, const std::size_t* places, Cell* cells) {
     const Row& row = rows_[index];
-    if (key_ != nowhere && row.key && (has_nul(*row.key) || !put(key_, {Json::string, *row.key, *row.key}, row, cells)))
+    if (key_ != nowhere && row.key && !put_key(*row.key, row, cells))
       return Refused{index, fmt::format("the key does not fit the column \"{}\"", rules_.key), true};
     if (at_ != nowhere) cells[slots_[at_]] = time(at_, row.at_ms);
     if (device_time_ != nowhere && row.device_ms) cells[slots_[device_time_]] = time(device_time_, *row.device_ms);

@@ -36,6 +36,7 @@ struct TableRules {
 struct Cell {
   const char* data = nullptr;  // nullptr: NULL
   std::size_t size = 0;
+  Json kind = Json::string;  // of the value in the record
   std::string_view text() const { return {data, size}; }
   // The record lacks the field, and the column has a default.
   static Cell omission() { return {nullptr, 1}; }

@@ -35,7 +35,7 @@ class ChangeLog : public TableReader {
   virtual Result<std::vector<Change>> poll(Duration wait) = 0;
   // Everything that poll() gave is in the topic or set aside.
   virtual Status confirm() = 0;
-  // For long pauses between two polls. Confirms nothing new.
+  // For long pauses between two polls. Confirms nothing new. Fails when the database shuts down.
   virtual Status keep_alive() = 0;
   // The generated columns that depend on `unchanged`, as a JSON object, once `json` is complete.
   virtual Result<std::string> generated(const Change& change) = 0;
@@ -44,7 +44,11 @@ class ChangeLog : public TableReader {
   virtual bool continuous() const = 0;
   virtual bool needs_comparison() const = 0;
   virtual const UnsureKeys& unsure() const = 0;
-  // These two are durable when they return.
+  virtual const TopicMark& topic_mark() const = 0;
+  // These four are durable when they return.
+  virtual Status set_topic_mark(const TopicMark& mark) = 0;
+  // The topic has lost records: demands a comparison, and ends continuous().
+  virtual Status distrust_topic() = 0;
   virtual Status demand_comparison() = 0;
   virtual Status add_unsure(std::string_view key) = 0;
 

@@ -24,7 +24,7 @@ struct Stored {
 
 struct Description {
   std::vector<Column> columns;
-  std::string version;       // changes with the table's columns, constraints and triggers
+  std::string version;       // changes with the table's columns, constraints, triggers and policies
   bool device_time = false;  // the sink created the table, and may add the device's time
 };
 
@@ -54,6 +54,7 @@ struct Outcome {
   Blame blame = Blame::record;
   std::string constraint = {};            // the violated CHECK, domain or unique index, as the database names it
   std::vector<std::string> columns = {};  // that a violated NOT NULL or CHECK reads; known for a single row
+  std::string sqlstate = {};
 };
 
 struct Write {
@@ -89,7 +90,7 @@ class TableStore {
   virtual Status begin_at(const Place& place, std::int64_t offset) = 0;
   // Creates the table if it does not exist.
   virtual Result<Description> describe(const std::string& table) = 0;
-  // A column that the table can never have becomes a reserved name of rules().
+  // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;
   // From connect() on, everything is one transaction, which disconnect() takes back.

@@ -11,6 +11,7 @@ void Batch::read(std::span<const Record* const> records, const std::vector<Colum
   json_.clear(bytes, records.size());
   envelope_.clear();
   count_ = 0;
+  sample_ = nullptr;
   deleted_.clear();
   bad_.clear();
   if (!latest_) {
@@ -35,9 +36,11 @@ Row* Batch::add_row(const Record& record, Text key, Text value) {
   }
   row.key = key;
   row.at_ms = record.at_ms;
-  row.device_ms = time_in(reader_.header(record, "edgelog.time"));
-  row.device_clock = reader_.header(record, "edgelog.clock");
-  row.from_table = !reader_.header(record, source_header).empty();
+  const auto header = [&](const char* name) { return record.owner ? reader_.header(record, name) : std::string(); };
+  row.device_ms = time_in(header("edgelog.time"));
+  row.device_clock = header("edgelog.clock");
+  row.from_table = !header(source_header).empty();
+  if (sample_ == nullptr && value) sample_ = &record;
   ++count_;
   return &row;
 }

@@ -21,6 +21,8 @@ class Batch {
   void read(std::span<const Record* const> records, const std::vector<Column>& table, const TableRules& rules);
 
   std::span<const Row> rows() const { return {rows_.data(), count_}; }
+  // The record of one row that is no tombstone, or null.
+  const Record* sample() const { return sample_; }
   // To be deleted before the rows are written.
   const std::vector<std::string_view>& deleted() const { return deleted_; }
   // Records that are no rows, and why.
@@ -38,6 +40,7 @@ class Batch {
   Envelope envelope_;
   std::vector<Row> rows_;  // may have more than count_, kept for their memory
   std::size_t count_ = 0;
+  const Record* sample_ = nullptr;
   std::vector<std::string_view> deleted_;
   std::vector<std::pair<const Record*, std::string>> bad_;
 };

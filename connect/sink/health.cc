@@ -1,5 +1,6 @@
 #include "connect/sink/health.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace edgelog::connect {
@@ -48,12 +49,32 @@ std::string Health::why_stuck() {
   return clock_() - moved_ >= seconds(15) ? "the log has records that cannot be fetched. " + fetch_trouble_ : "";
 }
 
+void Health::busy() {
+  report_.state(forbidden_.empty() ? "running" : "waiting", forbidden_.empty() ? absent_ : forbidden_);
+}
+
+void Health::look_for(const std::vector<std::string>& topics) {
+  if (clock_() < next_look_) return;
+  next_look_ = clock_() + quiet_max;
+  absent_.clear();
+  forbidden_.clear();
+  const auto& assigned = reader_.assigned();
+  for (const std::string& topic : topics) {
+    if (std::any_of(assigned.begin(), assigned.end(), [&](const Place& place) { return place.topic == topic; }))
+      continue;
+    const auto places = reader_.partitions(topic);
+    if (places) continue;
+    if (places.error().code == Code::timeout) return;  // why_stuck() reports that
+    (places.error().code == Code::not_found ? absent_ : forbidden_) = places.error().what;
+  }
+}
+
 void Health::running(const std::string& stopped) {
   report_.lag.set(reader_.lag());
-  const std::string stuck = why_stuck();
+  const std::string stuck = forbidden_.empty() ? why_stuck() : forbidden_;
   worked(stopped.empty() && stuck.empty());
   if (stopped.empty())
-    report_.state(stuck.empty() ? "running" : "waiting", stuck);
+    report_.state(stuck.empty() ? "running" : "waiting", stuck.empty() ? absent_ : stuck);
   else
     report_.state("stopped", stopped);
 }

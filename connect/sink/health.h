@@ -3,6 +3,7 @@
 // working as long as the log answers. One thread.
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "common/base/time.h"
 #include "connect/port/log.h"
@@ -17,6 +18,10 @@ class Health {
 
   // Between two tries, or without partitions. `topic` is one that the sink reads.
   void idle(const std::string& topic);
+  // While records are being written.
+  void busy();
+  // Now and then, looks for topics of the sink that it does not read. running() reports them.
+  void look_for(const std::vector<std::string>& topics);
   // After a turn in which nothing failed. `stopped`: why a partition needs a person; empty if none does.
   void running(const std::string& stopped);
 
@@ -29,6 +34,8 @@ class Health {
   Clock clock_;
   Instant worked_;
   std::string fetch_trouble_;
+  std::string absent_, forbidden_;  // of look_for(): a topic does not exist, or may not be read
+  Instant next_look_{};
   Positions positions_;
   Instant moved_;    // when they last changed, or were known to be at the end
   Instant asked_{};  // when a standby last asked the log whether its trouble is over

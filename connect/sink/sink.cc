@@ -64,6 +64,7 @@ void Sink::step() {
     if (const auto at_end = reader_.at_end(); !at_end || !*at_end) return;
   paused_ = refused_ = false;
   backoff_.succeeded();
+  health_.look_for(settings_.topics);
   health_.running(stopped_.empty() ? std::string() : stopped_.begin()->second);
 }
 
@@ -160,7 +161,7 @@ void Sink::gather() {
 }
 
 bool Sink::going_on() {
-  if (!paused_ && stopped_.empty()) report_.state("running", "");
+  if (!paused_ && stopped_.empty()) health_.busy();
   return stop_ == nullptr || !*stop_;
 }
 

@@ -85,6 +85,11 @@ Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) 
   if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};
   const Records later =
       Records(table.records).subspan(static_cast<std::size_t>(record.data() - table.records.data()) + 1);
+  if (table.credit > 0) {
+    const auto broken = refuses_accepted(table);
+    if (!broken) return broken.error();
+    if (*broken) table.credit = 0;
+  }
   if (table.credit == 0 && outcome.blame == Blame::likely_record && later.size() < 2 && table.doubts < 2) {
     ++table.doubts;
     return refuse(*record.front(), outcome.reason);
@@ -104,12 +109,33 @@ Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) 
   return refuse(*record.front(), outcome.reason);
 }
 
+void TableWriter::note_accepted(Table& table) const {
+  using Text = std::optional<std::string>;
+  if (const Record* record = batch_.sample())
+    table.accepted = Sample{record->place, record->at_ms, Text(record->key), Text(record->value)};
+}
+
+// A table can break without being altered: a trigger reads another table, or the rows that a foreign key refers to are
+// deleted. Then it also refuses a record that it took before, and not just as a duplicate.
+Result<bool> TableWriter::refuses_accepted(Table& table) {
+  if (!table.accepted) return false;
+  const Sample sample = *table.accepted;
+  const Record record{sample.place, -1, sample.at_ms, sample.key, sample.value};
+  const Record* const pointer = &record;
+  const Outcome outcome = try_write(table, {&pointer, 1}, true);
+  if (outcome.verdict == Verdict::failed || outcome.verdict == Verdict::changed) return Error{Code::io, outcome.reason};
+  return outcome.verdict == Verdict::rejected && outcome.blame == Blame::either;
+}
+
 // Tries the newest record, then a sample of the others.
 Result<bool> TableWriter::accepts_any(Table& table, Records records) {
   const std::size_t step = records.size() / probes_max + 1, shift = searches_++ % step;
   for (std::size_t back = 0; back < records.size(); back += back == 0 ? shift + 1 : step) {
     const Outcome outcome = try_write(table, records.subspan(records.size() - 1 - back, 1), true);
-    if (outcome.verdict == Verdict::written && !batch_.rows().empty()) return true;
+    if (outcome.verdict == Verdict::written && !batch_.rows().empty()) {
+      note_accepted(table);
+      return true;
+    }
     if (outcome.verdict == Verdict::changed) return Error{Code::io, outcome.reason};
   }
   return false;
@@ -143,7 +169,10 @@ std::vector<Advance> TableWriter::advances(Records records, const std::string& m
 Status TableWriter::describe(Table& table) {
   auto description = store_.describe(table.name);
   if (!description) return std::move(description).error();
-  if (description->version != table.description.version) table.credit = 0;
+  if (description->version != table.description.version) {
+    table.credit = 0;
+    table.fixed_columns = false;
+  }
   table.description = std::move(*description);
   table.known = true;
   return Ok{};
@@ -152,7 +181,15 @@ Status TableWriter::describe(Table& table) {
 // The sink's own columns have no constraints, so the table keeps its credit.
 Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns) {
   const std::size_t credit = table.credit;
-  TRY(store_.add_columns(table.name, columns));
+  if (auto added = store_.add_columns(table.name, columns); !added) {
+    const auto& present = table.description.columns;
+    const auto keeps_misfits = [&](const Column& column) { return column.name == store_.rules().misfits; };
+    if (added.error().code != Code::unsupported || std::none_of(present.begin(), present.end(), keeps_misfits))
+      return added;
+    LOG(warning, "{}: {}; until then new fields are misfits", settings_.name, added.error().what);
+    table.fixed_columns = true;
+    return Ok{};
+  }
   TRY(describe(table));
   table.credit = credit;
   return Ok{};
@@ -171,6 +208,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
   TableRules rules = store_.rules();
   if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
+  if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
   batch_.read(alive, table.description.columns, rules);
   sheet = lay_out(batch_.rows(), table.description.columns, rules, settings_.latest);
   if (sheet.missing.empty() && sheet.refused.empty()) return {};
@@ -205,6 +243,7 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
     table.credit = refusals_in_a_row;
     table.credited = true;
     table.doubts = 0;
+    note_accepted(table);
   }
   report_.records.add(records.size() - std::min(records.size(), dead - dead_.size()));
   report_.misfits.add(sheet.misfits);

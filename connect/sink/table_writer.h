@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -46,6 +47,12 @@ class TableWriter {
 
  private:
   using Records = std::span<const Record* const>;
+  // A copy of a record, without its headers.
+  struct Sample {
+    std::uint32_t place = 0;
+    std::int64_t at_ms = 0;
+    std::optional<std::string> key, value;
+  };
   struct Table {
     std::string name;
     Description description = {};
@@ -54,6 +61,8 @@ class TableWriter {
     std::size_t credit = 0;                   // how many refusals are blamed on records; an accepted row renews it
     int doubts = 0;                           // records that were blamed without credit since then
     std::vector<const Record*> records = {};  // of the batch under way
+    std::optional<Sample> accepted = {};      // a record that it has taken
+    bool fixed_columns = false;               // we cannot add any
   };
 
   // Halves the records until the one that the database refuses is alone.
@@ -63,6 +72,8 @@ class TableWriter {
   Status describe(Table& table);
   Status add_columns(Table& table, const std::vector<Column>& columns);
   Status blame(Table& table, Records record, const Outcome& outcome);
+  void note_accepted(Table& table) const;
+  Result<bool> refuses_accepted(Table& table);
   Result<bool> accepts_any(Table& table, Records records);
   Status refuse(const Record& record, const std::string& reason);
   std::vector<Advance> advances(Records records, const std::string& mark) const;

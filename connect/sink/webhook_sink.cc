@@ -49,7 +49,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     if (clock_() < retry_ || reader_.assigned().empty()) {
       records_.clear();
       reader_.poll(1, 1, turn, records_);
-      return health_.idle(topic_);
+      return health_.idle(topics_.front());
     }
     const std::uint64_t generation = reader_.generation();
     if (const auto status = begin(); !status) return pause(status.error().what, {});
@@ -61,7 +61,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   const Positions before = next_;
   Status status = Ok{};
   for (const Record& record : records_) {
-    if (failing_.empty()) report_.state("running", "");
+    if (failing_.empty()) health_.busy();
     status = stop ? Error{Code::closed, "stopping"} : deliver(record);
     if (!status) break;
     next_[reader_.place(record.place)] = record.offset + 1;
@@ -76,6 +76,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   if (!failing_.empty())
     if (const auto at_end = reader_.at_end(); !at_end || !*at_end) return;
   failing_.clear();
+  health_.look_for(topics_);
   health_.running("");
 }
 

@@ -21,11 +21,10 @@ namespace edgelog::connect {
 class WebhookSink {
  public:
   using Clock = std::function<Instant()>;
-  // `topic`: one of those that the reader has.
-  WebhookSink(std::string name, std::string topic, LogReader& reader, DeadLetters& dead_letters, Webhook& webhook,
-              Report& report, Clock clock)
+  WebhookSink(std::string name, std::vector<std::string> topics, LogReader& reader, DeadLetters& dead_letters,
+              Webhook& webhook, Report& report, Clock clock)
       : name_(std::move(name)),
-        topic_(std::move(topic)),
+        topics_(std::move(topics)),
         reader_(reader),
         dead_letters_(dead_letters),
         webhook_(webhook),
@@ -44,7 +43,8 @@ class WebhookSink {
   Status deliver(const Record& record);
   void pause(const std::string& reason, Duration least);
 
-  std::string name_, topic_;
+  std::string name_;
+  std::vector<std::string> topics_;
   LogReader& reader_;
   DeadLetters& dead_letters_;
   Webhook& webhook_;

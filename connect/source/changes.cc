@@ -35,6 +35,11 @@ Changes::Changes(std::string name, std::string topic, LogReader& reader, LogWrit
 
 Status Changes::run() {
   TRY(open());
+  auto status = follow();
+  return stop_ ? mark_topic() : status;
+}
+
+Status Changes::follow() {
   while (!stop_) {
     TRY(log_.needs_comparison() && clock_() >= next_comparison_ ? compare() : step());
     TRY(watch_topic());
@@ -56,8 +61,27 @@ Status Changes::open() {
     report_.missing.add();
     LOG(warning, "{}: {}", name_, note_);
   }
+  TRY(check_topic(*last));
   // The topic may be new, or may now take rows that were too large.
   return last->empty() || !log_.unsure().empty() ? log_.demand_comparison() : Ok{};
+}
+
+// The slot has forgotten what the log once acknowledged. A restored log lacks it, and so does this log if a worker of
+// another one has read the slot meanwhile.
+Status Changes::check_topic(const std::string& last) {
+  const auto ends = reader_.ends({topic_, 0});
+  if (!ends) return ends.error();
+  topic_end_ = ends->end;
+  const TopicMark& mark = log_.topic_mark();
+  if (last >= mark.position && topic_end_ >= mark.end) return Ok{};
+  // Compaction can remove our last records too, but does not move the end. After a change of the settings, the mark
+  // may be another topic's.
+  if (topic_end_ < mark.end && log_.continuous()) {
+    note_ = "the topic has lost records: it is equal to the table again, but misses what happened in between";
+    report_.missing.add();
+  }
+  LOG(warning, "{}: topic {} lacks records that were written; comparing it with the table", name_, topic_);
+  return log_.distrust_topic();
 }
 
 Result<std::string> Changes::last_position() {
@@ -66,7 +90,9 @@ Result<std::string> Changes::last_position() {
     TRY(scan_.begin(tail));
     ordered_ = reader_.positions().size() == 1;
     TRY(scan_.catch_up([&](const Record& record) -> Status {
-      if (scan_.is_ours(record)) last = reader_.header(record, position_header);
+      if (!scan_.is_ours(record)) return Ok{};
+      std::string position = reader_.header(record, position_header);
+      if (ordered_ || position > last) last = std::move(position);
       return Ok{};
     }));
     if (!last.empty()) break;
@@ -150,7 +176,19 @@ Status Changes::watch_topic() {
   if (!places) return places.error();
   const auto ends = reader_.ends({topic_, 0});
   if (!ends) return ends.error();
-  return ends->end < std::exchange(topic_end_, ends->end) ? log_.demand_comparison() : Ok{};
+  if (ends->end < std::exchange(topic_end_, ends->end)) return log_.distrust_topic();
+  return clock_() >= next_mark_ ? mark_topic() : Ok{};
+}
+
+// Seldom, because to PostgreSQL this is DDL: it fires event triggers and may be logged.
+Status Changes::mark_topic() {
+  if (outbox_.position().empty()) return Ok{};
+  const auto ends = reader_.ends({topic_, 0});
+  if (!ends) return ends.error();
+  const TopicMark mark{outbox_.position(), ends->end};
+  if (mark == log_.topic_mark()) return Ok{};
+  next_mark_ = clock_() + seconds(600);
+  return log_.set_topic_mark(mark);
 }
 
 }  // namespace edgelog::connect

@@ -23,13 +23,16 @@ class Changes {
 
  private:
   Status open();
-  // Of our last record in the topic; empty if there is none.
+  // The highest of our records in the topic; empty if there is none.
   Result<std::string> last_position();
+  Status check_topic(const std::string& last);
+  Status follow();
   Status step();
   Status step_until_reached();
   Status load_cache();
   Status compare();
   Status watch_topic();
+  Status mark_topic();
 
   std::string name_, topic_;
   LogReader& reader_;
@@ -47,7 +50,7 @@ class Changes {
   std::string position_;   // of the last change in the topic
   std::string note_;       // for the status page, while all is well
   std::string blocked_;    // why a comparison cannot begin
-  Instant next_comparison_{}, watched_{};
+  Instant next_comparison_{}, watched_{}, next_mark_{};
   std::int64_t topic_end_ = 0;
 };
 

@@ -68,6 +68,7 @@ Status Outbox::deliver(std::span<Letter> letters) {
   Counter& counter = first.reason.empty() ? report_.records : report_.dead_letters;
   if (status) {
     counter.add(letters.size());
+    if (first.reason.empty()) position_ = letters.back().position;
     if (!first.reason.empty())
       LOG(warning, "{}: key {}: {}; set aside in {} with {} more", name_,
           first.key.value_or("NULL").substr(0, shown_bytes), first.reason, dead_letter_topic, letters.size() - 1);

@@ -29,6 +29,8 @@ class Outbox {
   Status add(Letter letter);
   // Ok once every letter is in the topic or set aside.
   Status flush();
+  // Of the last record that the topic took; empty before the first.
+  const std::string& position() const { return position_; }
 
   // Called for a record that the log refuses, before a later one is sent.
   std::function<Status(const Letter&)> refused = [](const Letter&) -> Status { return Ok{}; };
@@ -38,7 +40,7 @@ class Outbox {
   Status deliver(std::span<Letter> letters);
   Status deliver_smaller(Letter& letter, const std::string& refusal);
 
-  std::string name_, topic_;
+  std::string name_, topic_, position_;
   LogWriter& writer_;
   Report& report_;
   std::vector<Letter> letters_, dead_;

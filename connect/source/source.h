@@ -28,7 +28,8 @@ class Source {
   Source(SourceSettings settings, LogReader& reader, LogWriter& writer, TableReader& table, Report& report, Clock clock,
          const std::atomic<bool>& stop);
 
-  // Until `stop` is set, or the reader or the topic has to be opened again.
+  // Until `stop` is set, or the reader or the topic has to be opened again. Code::unsupported: it may not join the
+  // reader's group.
   Status run();
 
  private:

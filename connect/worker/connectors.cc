@@ -29,13 +29,13 @@ using rdkafka::KafkaWriter;
 
 // Runs `work` as a static member of the connector's group. Containers that share a kernel and a host name get the
 // same id; the one that is fenced continues as a dynamic member.
-Status as_member(const KafkaSettings& kafka, const std::string& kind, const std::string& name,
+Status as_member(const KafkaSettings& kafka, const std::string& kind, const std::string& name, const std::string& group,
                  const std::vector<std::string>& topics, const std::function<Status(LogReader&)>& work) {
   const InstanceId id(fmt::format("{} {} {}", kind, name, fmt::join(kafka.brokers, ",")));
   for (bool dynamic = id.text().empty();; dynamic = true) {
     KafkaSettings settings = kafka;
     if (!dynamic) settings.properties.insert(settings.properties.begin(), {"group.instance.id", id.text()});
-    const auto reader = KafkaReader::open(settings, "connect-" + name, topics);
+    const auto reader = KafkaReader::open(settings, group, topics);
     if (!reader) return reader.error();
     auto status = work(**reader);
     if (status || status.error().code != Code::locked || dynamic) return status;
@@ -47,12 +47,11 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
   auto writer = KafkaWriter::open(kafka);
   if (!writer) return std::move(writer).error();
   DeadLetters dead_letters(**writer, config.name);
-  return as_member(kafka, "sink", config.name, config.topics, [&](LogReader& reader) {
+  return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](LogReader& reader) {
     if (config.webhook.empty())
       return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
     HttpWebhook webhook(config.webhook, config.headers_file, config.timeout, stop);
-    return WebhookSink(config.name, config.topics.front(), reader, dead_letters, webhook, report, io::boottime_now)
-        .run(stop);
+    return WebhookSink(config.name, config.topics, reader, dead_letters, webhook, report, io::boottime_now).run(stop);
   });
 }
 
@@ -95,11 +94,17 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   auto writer = KafkaWriter::open(kafka, Outbox::writer_properties());
   if (!writer) return std::move(writer).error();
   TRY((*writer)->ensure_topic(config.topic, true));
-  return as_member(kafka, "source", config.name, {config.topic}, [&](LogReader& reader) {
-    return Source({config.name, config.topic, config.every}, reader, **writer, *make_table(config), report,
-                  io::boottime_now, stop)
+  const auto table = make_table(config, report.retained_wal);
+  const auto compare = [&](LogReader& reader) {
+    return Source({config.name, config.topic, config.every}, reader, **writer, *table, report, io::boottime_now, stop)
         .run();
-  });
+  };
+  // In one group, a sink of the same name would compete with the source for the topic's partition. But access lists
+  // may allow only that group, which earlier releases used.
+  auto status = as_member(kafka, "source", config.name, "connect-" + config.name + ".source", {config.topic}, compare);
+  if (status || status.error().code != Code::unsupported) return status;
+  LOG(warning, "{0}: may not join the group connect-{0}.source; trying connect-{0}", config.name);
+  return as_member(kafka, "source", config.name, "connect-" + config.name, {config.topic}, compare);
 }
 
 StoreSettings store_settings(const SinkConfig& config) {
@@ -145,10 +150,10 @@ SinkSettings sink_settings(const SinkConfig& config) {
   return settings;
 }
 
-std::unique_ptr<TableReader> make_table(const SourceConfig& config) {
+std::unique_ptr<TableReader> make_table(const SourceConfig& config, Gauge& retained_wal) {
   if (config.database.sqlite()) return std::make_unique<SqliteTable>(config.database.path(), config.table, config.key);
   return std::make_unique<PostgresTable>(PostgresSettings{config.database.url, config.database.password_file, true},
-                                         config.table, config.key);
+                                         config.name, config.table, config.key, retained_wal);
 }
 
 std::unique_ptr<TableStore> make_store(const SinkConfig& config) {

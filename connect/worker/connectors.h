@@ -20,6 +20,6 @@ PostgresChanges::Settings changes_settings(const SourceConfig& config);
 SinkSettings sink_settings(const SinkConfig& config);
 // The database of a sink, and the table of a source.
 std::unique_ptr<TableStore> make_store(const SinkConfig& config);
-std::unique_ptr<TableReader> make_table(const SourceConfig& config);
+std::unique_ptr<TableReader> make_table(const SourceConfig& config, Gauge& retained_wal);
 
 }  // namespace edgelog::connect

@@ -15,6 +15,7 @@ Status remove_slot(const SourceConfig& source) {
     return locked.error().code == Code::exists
                ? Error{Code::locked, "a worker still runs this source: stop all workers first"}
                : locked.error();
+  TRY(slot.check_ours(source.table));
   const auto removed = slot.remove();
   if (!removed) return removed.error();
   std::printf("%s: %s %s. Remove [source.%s] from the file, or the next start creates them again.\n",

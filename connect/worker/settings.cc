@@ -185,6 +185,8 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
   settings.add("brokers", config.brokers, "host:port of the log's brokers, one is enough", "where ./run up has them");
   settings.add("admin", config.admin, "host:port of the status page, /readyz and /metrics",
                "loopback: safe by default");
+  settings.add("kafka_config", config.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
+               "programs can share one; its properties replace those of the own [kafka] table");
   settings.nested(sample, [&](const config::Table& root) { return read_connectors(root, config); });
   settings.check([&]() -> Status {
     if (config.sinks.empty() && config.sources.empty())
@@ -192,7 +194,9 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
     const auto admin = config::parse_endpoint(config.admin);
     if (!admin) return Error{Code::invalid, fmt::format("admin: {}", admin.error().what)};
     config.admin_endpoint = *admin;
-    return Ok{};
+    if (config.kafka_config.empty()) return Ok{};
+    TRY(config::read_kafka_file(config.kafka_config, config.kafka));
+    return rdkafka::check_properties(config.kafka);
   });
   const auto arguments = without_removal(argc, argv, config);
   const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data());

@@ -19,18 +19,23 @@ int say(const std::string& name, const Error& error) {
   return error.code == Code::invalid || error.code == Code::full ? 2 : 1;
 }
 
-Result<std::vector<Place>> places_of(rdkafka::KafkaReader& log, const std::vector<std::string>& topics) {
+// Leaves out topics that one of `sources` is going to create.
+Result<std::vector<Place>> places_of(rdkafka::KafkaReader& log, const std::vector<std::string>& topics,
+                                     const std::vector<SourceConfig>& sources) {
   std::vector<Place> all;
   for (const std::string& topic : topics) {
     const auto places = log.partitions(topic);
+    const auto creates = [&](const SourceConfig& source) { return source.topic == topic; };
+    if (!places && places.error().code == Code::not_found && std::any_of(sources.begin(), sources.end(), creates))
+      continue;
     if (!places) return places.error();
     all.insert(all.end(), places->begin(), places->end());
   }
   return all;
 }
 
-int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
-  auto places = places_of(log, config.topics);
+int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vector<SourceConfig>& sources) {
+  auto places = places_of(log, config.topics, sources);
   if (!places) return say(config.name, places.error());
   if (!config.webhook.empty()) {
     if (const auto lines = read_header_lines(config.headers_file); !lines) return say(config.name, lines.error());
@@ -41,6 +46,9 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
   TrialStore trial(*store);
   if (const auto status = trial.connect(); !status) return say(config.name, status.error());
   std::printf("%s:\n", config.name.c_str());
+  for (const std::string& table : config.table.empty() ? config.topics : std::vector{config.table})
+    if (const auto described = trial.describe(table); !described)
+      return say(config.name, {Code::invalid, described.error().what});
   TrialReader reader(log, std::move(*places));
   TrialWriter writer;
   DeadLetters dead_letters(writer, config.name);
@@ -51,7 +59,7 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
   };
   Sink sink(sink_settings(config), reader, dead_letters, trial, report, io::boottime_now);
   const Instant give_up = io::boottime_now() + seconds(30);
-  for (bool end = false; !end && trouble.empty() && io::boottime_now() < give_up;) {
+  for (bool end = reader.assigned().empty(); !end && trouble.empty() && io::boottime_now() < give_up;) {
     sink.step();
     const auto at_end = reader.at_end();
     end = at_end && *at_end;
@@ -59,6 +67,8 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
   trial.disconnect();
   if (!trouble.empty()) return say(config.name, {Code::invalid, trouble});
   const std::uint64_t tried = report.records.value();
+  if (tried == 0 && report.dead_letters.value() > 0)
+    return say(config.name, {Code::invalid, "every record that was tried would go to the dead letters"});
   if (tried == 0)
     std::printf("  log and database can be reached; the topics are empty, so no record was tried\n");
   else
@@ -67,12 +77,12 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config) {
 }
 
 int try_source(const SourceConfig& config) {
+  Gauge retained_wal;
   if (config.changes) {
-    Gauge retained_wal;
     PostgresChanges log(changes_settings(config), retained_wal);
     if (const auto status = log.check(); !status) return say(config.name, status.error());
   }
-  const auto table = make_table(config);
+  const auto table = make_table(config, retained_wal);
   std::set<std::string, std::less<>> keys;
   const Instant begin = io::boottime_now();
   const auto status = table->read([&](const TableRow& row) -> Status {
@@ -100,7 +110,7 @@ int try_config(const ConnectConfig& config) {
   const auto log = rdkafka::KafkaReader::open_alone({config.brokers, config.kafka, "edgelog-connect"});
   if (!log) return say("kafka", log.error());
   int worst = 0;
-  for (const SinkConfig& sink : config.sinks) worst = std::max(worst, try_sink(**log, sink));
+  for (const SinkConfig& sink : config.sinks) worst = std::max(worst, try_sink(**log, sink, config.sources));
   for (const SourceConfig& source : config.sources) worst = std::max(worst, try_source(source));
   return worst;
 }

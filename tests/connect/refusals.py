@@ -69,6 +69,24 @@ def a_bad_table_does_not_discard_a_lone_record(world: World, postgres: Postgres)
     dead(world, lossy=1, **dict.fromkeys(faults, 0))
 
 
+def a_table_that_breaks_unaltered_discards_no_record(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE known (n int PRIMARY KEY); INSERT INTO known VALUES (1), (2);
+        CREATE TABLE refers (n int REFERENCES known); CREATE SEQUENCE wide START 32767;
+        CREATE TABLE numbered (id smallint DEFAULT nextval('wide'), n int); CREATE TABLE timed (at varchar(10), n int);""" +
+                 trigger('gated', "IF NOT EXISTS (TABLE known) THEN RAISE 'closed'; END IF"))
+    fill(world, climate=[('a', {'n': 1})])
+    faults = {'refers': 'foreign key', 'gated': 'closed', 'numbered': 'out of range', 'timed': 'too long'}
+    worker = world.worker(''.join(sink(postgres, name=name, table=name) for name in faults)).start()
+    written(world, worker, refers=1, gated=1, numbered=1)
+    postgres.sql('TRUNCATE known CASCADE')
+    world.produce('climate', [('a', {'n': 2})] * 3)
+    world.expect(lambda: [name for name, text in faults.items() if text not in worker.reason(name)], [])
+    postgres.sql('INSERT INTO known VALUES (1), (2); ALTER TABLE numbered ALTER id TYPE int; ALTER TABLE timed ALTER at TYPE text')
+    written(world, worker, **dict.fromkeys(faults, 4))
+    world.produce('climate', [('a', {'n': 3})])
+    dead(world, refers=1, gated=0, numbered=0, timed=0)
+
+
 def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE climate (address inet)')
     world.create('climate', **{'max.message.bytes': '5000000'})
@@ -78,4 +96,5 @@ def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> 
 
 
 ALL = [a_record_with_a_forbidden_value_needs_no_good_one, a_table_that_accepted_rows_is_trusted_after_a_restart,
-       a_bad_table_does_not_discard_a_lone_record, a_large_bad_record_is_set_aside_by_key]
+       a_bad_table_does_not_discard_a_lone_record, a_large_bad_record_is_set_aside_by_key,
+       a_table_that_breaks_unaltered_discards_no_record]

@@ -27,8 +27,10 @@ import house
 import java_worker
 import kills
 import lifecycle
+import neighbours
 import refusals
 import sink_tables
+import sink_values
 import sinks
 import source_tables
 import sources
@@ -37,7 +39,7 @@ from databases import Postgres, find_postgres
 from world import World, free_port
 
 SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
-             *refusals.ALL, *kills.ALL]
+             *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *kills.ALL]
 LONG = [*java_worker.ALL]  # only when named, or with --full
 
 

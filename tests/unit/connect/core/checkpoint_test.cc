@@ -20,6 +20,16 @@ TEST(Checkpoint, ReadsAndWritesVersion2) {
   for (const char* other : {"", "ask Maria", "edgelog-2 e 7.1"}) EXPECT_FALSE(decode_checkpoint(other));
 }
 
+TEST(Checkpoint, KeepsTheTopicsMarkWithAndWithoutUnsureKeys) {
+  for (const std::string unsure : {"", "12 34"}) {
+    const std::string text = "edgelog-2 e 7.1 a b c - - 0 0 0 " + unsure + " topic 7.1/0a/02 99";
+    const auto checkpoint = decode_checkpoint(text);
+    ASSERT_TRUE(checkpoint);
+    EXPECT_EQ(checkpoint->topic, (TopicMark{"7.1/0a/02", 99}));
+    EXPECT_EQ(encode(*checkpoint), text);
+  }
+}
+
 TEST(Checkpoint, TooManyUnsureKeysMakeAllUnsure) {
   UnsureKeys keys;
   for (int i = 0; i < 2'000; ++i) keys.add(std::to_string(i));

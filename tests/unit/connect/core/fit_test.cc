@@ -47,6 +47,28 @@ TEST(Fit, ATimeKeepsItsZoneOrDoesNotFit) {
   EXPECT_EQ(number(Type::timestamptz, "1700000000"), std::nullopt);
 }
 
+TEST(Fit, ANumericColumnRefusesWhatOverflowsAndReportsWhatItRounds) {
+  Column column{"x", Type::numeric};
+  column.precision = 4;
+  column.scale = 1;
+  const auto value = [](std::string_view digits) { return Value{Json::number, digits, digits}; };
+  for (const char* exact : {"0", "0.000", "-999.9", "21.50", "2.15e1", "1e2", "0e99"})
+    EXPECT_TRUE(fit(column, value(exact)) && !is_rounded(column, value(exact))) << exact;
+  for (const char* rounded : {"21.45", "999.949", "1e-2", "-0.01"})
+    EXPECT_TRUE(fit(column, value(rounded)) && is_rounded(column, value(rounded))) << rounded;
+  for (const char* large : {"1000", "-999.95", "1E+3"}) EXPECT_FALSE(fit(column, value(large))) << large;
+  EXPECT_FALSE(is_rounded({"x", Type::float32}, value("21.3")));
+  EXPECT_FALSE(is_rounded({"x", Type::float32}, value("21.299999237060547")));
+  EXPECT_TRUE(is_rounded({"x", Type::float32}, value("16777217")));
+}
+
+TEST(Fit, SqliteMustNotTakeATextForAnotherNumber) {
+  for (const char* good : {"7", "-7", "", "7a", "inf", "2024-01-01", "0x10"})
+    EXPECT_EQ(text(Type::number_or_text, good), good);
+  for (const char* bad : {"007", " 7", "+7", "7e0", "1.10", ".5", "5.", "12345678901234567890"})
+    EXPECT_EQ(text(Type::number_or_text, bad), std::nullopt) << bad;
+}
+
 TEST(Fit, ATextTakesEverythingUpToItsLengthInCharacters) {
   EXPECT_EQ(fit({"x", Type::text, "", 3}, {Json::string, "äöü", "\"äöü\""}), "äöü");
   EXPECT_EQ(fit({"x", Type::text, "", 3}, {Json::string, "äöüß", "\"äöüß\""}), std::nullopt);

@@ -1,0 +1,115 @@
+"""Connectors beside the owner's rules, rights, sequences, transactions and publications, and beside each other."""
+import json
+import shutil
+import signal
+from contextlib import closing
+
+from databases import Postgres
+from sink_tables import OURS, fill, written
+from sinks import count, sink
+from source_tables import LARGE, copied, follow, same
+from sources import source
+from world import World
+
+
+def a_sink_respects_views_rules_and_rights(world: World, postgres: Postgres) -> None:
+    postgres.sql(f"""CREATE TABLE base (key text, {OURS}, n int, unit text DEFAULT 'C'); CREATE VIEW seen AS TABLE base;
+        CREATE TABLE ruled (LIKE base); CREATE TABLE routed (LIKE base); CREATE TABLE guarded (LIKE base);
+        CREATE RULE route AS ON INSERT TO ruled DO INSTEAD INSERT INTO routed (n) VALUES (NEW.n);
+        CREATE TABLE keyed (LIKE base, PRIMARY KEY (key)); CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app;
+        ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY small ON guarded USING (n IS DISTINCT FROM 2);
+        ALTER TABLE keyed ENABLE ROW LEVEL SECURITY; CREATE POLICY everything ON keyed USING (true);
+        CREATE POLICY keep ON keyed AS RESTRICTIVE FOR DELETE USING (false); GRANT ALL ON ALL TABLES IN SCHEMA public TO app""")
+    fill(world, climate=[('a', {'n': 1, 'unit': 'F'}), ('b', {'n': 2, 'new': 1}), ('c', {'n': 3})])
+    config = ''.join(sink(postgres, name=name, table=name) for name in ('seen', 'ruled', 'guarded'))
+    config += sink(postgres, 'climate,later', 'keyed', table='keyed', rows='latest')
+    worker = world.worker(config.replace('user=edgelog', 'user=app')).start()
+    written(world, worker, seen=3, ruled=3, guarded=2, keyed=3)
+    assert postgres.sql('SELECT unit, misfits FROM base') == [['F', ''], ['C', '{"new": 1}'], ['C', '']]
+    assert (count(postgres, 'ruled'), count(postgres, 'routed')) == (0, 3)
+    world.expect(lambda: (worker.state('keyed'), worker.reason('keyed')), ('running', 'topic later does not exist'))
+    world.produce('climate', [('a', None)])
+    world.expect(lambda: [key for key, reason in world.dead_letters('keyed') if 'row-level security' in reason], ['a'])
+
+
+def a_sink_uses_up_no_sequence_and_yields_in_a_deadlock(world: World, postgres: Postgres) -> None:
+    import psycopg2
+    postgres.sql("""CREATE TABLE climate (id serial UNIQUE, c0 int GENERATED ALWAYS AS IDENTITY, key text PRIMARY KEY, n int)""")
+    fill(world, climate=[(key, {'n': n}) for n in range(5) for key in 'ab'])
+    worker = world.worker(sink(postgres, rows='latest', batch=2, linger='1s')).start()
+    written(world, worker, climate=10)
+    with closing(psycopg2.connect(postgres.url)) as owner:
+        owner.cursor().execute("UPDATE climate SET n = -1 WHERE key = 'b'")
+        world.produce('climate', [('a', {'n': 5}), ('b', {'n': 5})])
+        world.wait(lambda: bool(postgres.sql('SELECT 1 FROM pg_locks WHERE NOT granted')), 'the sink waits for the owner')
+        # After its own check for a deadlock, a sink that kept waiting would make the owner the victim.
+        owner.cursor().execute("SELECT pg_sleep(1.5); SET deadlock_timeout = '10s'; UPDATE climate SET n = -1 WHERE key = 'a'")
+        owner.commit()
+    written(world, worker, climate=12)
+    postgres.sql("INSERT INTO climate (key) VALUES ('c')")
+    assert postgres.sql('TABLE climate ORDER BY key') == [['1', '1', 'a', '5'], ['2', '2', 'b', '5'], ['3', '3', 'c', '']]
+
+
+def a_source_shares_its_name_with_a_sink_but_no_publication(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE rooms (id int PRIMARY KEY); INSERT INTO rooms VALUES (1); CREATE TABLE theirs (LIKE rooms);
+        CREATE PUBLICATION edgelog_taken FOR TABLE theirs;
+        SELECT pg_create_logical_replication_slot('edgelog_rooms', 'pgoutput')""")
+    config = source(postgres.url, table='rooms') + sink(postgres, 'rooms', 'rooms', table='copy')
+    code, said = world.worker(config).check()
+    assert code == 0, said
+    code, said = world.worker(config.replace('"copy"', '"theirs"\nrows = "latest"')).check()
+    assert code == 2 and 'no unique index' in said, said
+    world.create('rooms', **{'cleanup.policy': 'compact'})
+    worker = world.worker(config + source(postgres.url, 'taken', table='rooms', mode='changes')).start()
+    world.expect(lambda: count(postgres, 'copy'), 1)
+    assert '--remove-source rooms' in worker.process.log.read_text(), 'the slot of an earlier mode = "changes" is reported'
+    world.wait(lambda: 'another name' in worker.reason('taken'), 'the publication is left alone')
+    worker.process.stop()
+    assert worker.check('--remove-source=taken')[0] == 1
+    assert postgres.sql('SELECT tablename FROM pg_publication_tables') == [['theirs']]
+
+
+def a_log_from_a_backup_is_compared(world: World, postgres: Postgres) -> None:
+    postgres.sql("CREATE TABLE rooms (id int PRIMARY KEY, n int, doc text); INSERT INTO rooms VALUES (1, 0, 'old'), (2, 0, '')")
+    worker = follow(world, postgres, rooms='').start()
+    copied(world, postgres, 1)
+    world.broker.signal(signal.SIGSTOP)
+    shutil.copytree(world.data / 'broker', world.data / 'backup')
+    world.broker.signal(signal.SIGCONT)
+    postgres.sql(f'DELETE FROM rooms WHERE id = 2; UPDATE rooms SET doc = {LARGE}')
+    same(world, postgres, 'rooms')
+    worker.process.stop()
+    world.broker.stop()
+    shutil.rmtree(world.data / 'broker')
+    (world.data / 'backup').rename(world.data / 'broker')
+    world.start_broker()
+    postgres.sql('UPDATE rooms SET n = 1')
+    worker.start()
+    same(world, postgres, 'rooms')
+    assert {'id': 1, 'n': 1, 'doc': 'old'} not in [json.loads(value) for _, value, _ in world.read('rooms') if value]
+    assert worker.metric('missing_records_total', 'rooms') == 1
+
+
+def a_waiting_source_lets_postgres_shut_down(world: World, postgres: Postgres) -> None:
+    from confluent_kafka import Producer
+    postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY)')
+    worker = follow(world, postgres, rooms='').start()
+    copied(world, postgres, 1)
+    foreign = Producer({'bootstrap.servers': world.brokers, 'transactional.id': 'foreign', 'transaction.timeout.ms': 300_000})
+    foreign.init_transactions(60)
+    foreign.begin_transaction()
+    foreign.produce('rooms', '{"id": 99}', '99')
+    foreign.flush(60)
+    postgres.sql('TRUNCATE rooms')
+    world.wait(lambda: 'transaction' in worker.reason('rooms'), 'the source waits')
+    postgres.sql('INSERT INTO rooms VALUES (1)')
+    postgres.process.signal(signal.SIGINT)
+    world.wait(lambda: not postgres.process.running(), 'PostgreSQL has shut down')
+    foreign.abort_transaction(60)
+    postgres.start()
+    same(world, postgres, 'rooms')
+
+
+ALL = [a_sink_respects_views_rules_and_rights, a_sink_uses_up_no_sequence_and_yields_in_a_deadlock,
+       a_source_shares_its_name_with_a_sink_but_no_publication, a_log_from_a_backup_is_compared,
+       a_waiting_source_lets_postgres_shut_down]

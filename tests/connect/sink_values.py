@@ -1,0 +1,41 @@
+"""A database changes some values without an error. The sink lets none of that pass unnoticed."""
+import json
+
+from databases import Postgres
+from sink_tables import file_sink, fill, in_file, written
+from sinks import sink
+from world import World
+
+
+def what_postgres_would_round_or_cut_is_kept(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE plain (fixed numeric(4,1), single real, second timestamp(0), clock time, letter "char");
+        CREATE TABLE kept (misfits jsonb, LIKE plain); CREATE TABLE ids (id int PRIMARY KEY, v int)""")
+    exact = {'fixed': 21.5, 'single': 21.3, 'second': '2024-01-01T00:00:01.000000000', 'clock': '12:00', 'letter': 'a'}
+    rounded = {'fixed': 21.46, 'single': 16777217, 'second': '2024-01-01T00:00:00.7'}
+    unfit = {'fixed': 12345, 'clock': '12:00+02:00', 'letter': 'abc'}
+    fill(world, climate=[('a', exact), ('b', rounded), ('c', unfit)],
+         ids=[('1', {'v': 1}), ('01', None), ('02', None), ('2', {'v': 2})])
+    worker = world.worker(sink(postgres, name='kept', table='kept') + sink(postgres, name='plain', table='plain') +
+                          sink(postgres, 'ids', 'ids', rows='latest', key_column='id')).start()
+    written(world, worker, kept=3, plain=2, ids=4)
+    rows = [['21.5', '21.3', '2024-01-01 00:00:01', '12:00:00', 'a'], ['21.5', '1.6777216e+07', '2024-01-01 00:00:01', '', '']]
+    assert [(json.loads(row[0] or '{}'), row[1:]) for row in postgres.sql('TABLE kept')] == \
+        [({}, rows[0]), (rounded, rows[1]), (unfit, [''] * 5)]
+    assert postgres.sql('TABLE plain') == rows and postgres.sql('TABLE ids') == [['2', '2']]
+
+
+def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
+    in_file(world, 'CREATE TABLE sites (id INTEGER PRIMARY KEY)')
+    in_file(world, """CREATE TABLE climate (key STRING PRIMARY KEY, misfits, loose, code STRING, exact DECIMAL, raw BLOB,
+        site INT REFERENCES sites)""")
+    fill(world, climate=[('7', {'loose': 21.5, 'code': '007', 'exact': 2**63 - 1, 'raw': '\\x00ff', 'rowid': 9}), ('007', None),
+                         ('orphan', {'site': 1}), ('b', {'loose': '21.5', 'code': 'a', 'exact': 2**64 + 1}),
+                         ('c', {'loose': True})])
+    written(world, world.worker(file_sink(world, 'climate', 'rows = "latest"')).start(), file=4)
+    rows = in_file(world, 'SELECT * FROM climate ORDER BY rowid')
+    assert rows == [(7, '{"code":"007","rowid":9}', 21.5, None, 2**63 - 1, b'\0\xff', None),
+                    ('b', f'{{"exact":{2**64 + 1}}}', '21.5', 'a', None, None, None), ('c', None, 1, None, None, None, None)], rows
+    assert [key for key, _ in world.dead_letters('file')] == ['orphan']
+
+
+ALL = [what_postgres_would_round_or_cut_is_kept, sqlite_keeps_the_type_of_each_value]
