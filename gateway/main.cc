@@ -2,7 +2,10 @@
 #include <fmt/ranges.h>
 
 #include <cstdlib>
+#include <functional>
+#include <optional>
 #include <random>
+#include <utility>
 
 #include "common/base/log.h"
 #include "common/http/admin.h"
@@ -35,18 +38,35 @@ gateway::Bridge::Events to_readiness(http::Readiness& readiness) {
   return events;
 }
 
-client::LinkOptions link_options(const io::KafkaSecurity& security, http::Readiness& readiness) {
-  for (const std::string& warning : security.warnings) LOG(warning, "{}", warning);
-  client::LinkOptions options;
-  options.client_id = "edgelog-gateway";
-  options.login = security.login;
-  options.access = [&readiness, shown = std::string()](const std::string& trouble) mutable {
-    if (trouble == shown) return;
-    shown = trouble;
-    to_readiness(readiness).state("access", trouble);
-  };
-  return options;
-}
+// A client of one log, with its connections and its timer.
+class LogClient {
+ public:
+  // `access` hears why TLS or the login fails, and an empty text when they work again.
+  LogClient(io::Loop& loop, const std::vector<Address>& brokers, const io::KafkaSecurity& security,
+            std::function<void(const std::string&)> access)
+      : links_(loop, {.tls = io::make_tls(security.tls)}),
+        timer_(loop, [this] { client_.on_alarm(); }),
+        client_(options(brokers, security, std::move(access)), links_, timer_, fresh_seed()) {}
+  client::Client& client() { return client_; }
+
+ private:
+  static client::ClientOptions options(const std::vector<Address>& brokers, const io::KafkaSecurity& security,
+                                       std::function<void(const std::string&)> access) {
+    for (const std::string& warning : security.warnings) LOG(warning, "{}", warning);
+    client::ClientOptions options;
+    options.bootstrap = brokers;
+    options.link.client_id = "edgelog-gateway";
+    options.link.login = security.login;
+    options.link.access = [access = std::move(access), shown = std::string()](const std::string& trouble) mutable {
+      if (std::exchange(shown, trouble) != trouble) access(trouble);
+    };
+    return options;
+  }
+
+  io::TcpClient links_;
+  io::LoopTimer timer_;
+  client::Client client_;
+};
 
 }  // namespace
 
@@ -61,23 +81,23 @@ int main(int argc, char** argv) {
 
   io::Loop loop;
   http::Readiness readiness;
-  io::TcpClient links(loop, {.tls = io::make_tls(config.security.tls)});
-  client::ClientOptions options;
-  options.bootstrap = config.bootstrap;
-  options.link = link_options(config.security, readiness);
-  client::Client* client_alarm = nullptr;
+  const gateway::Bridge::Events events = to_readiness(readiness);
+  LogClient current(loop, config.bootstrap, config.security, std::bind_front(events.state, "access"));
+  std::optional<LogClient> former;
+  if (!config.former_bootstrap.empty())
+    former.emplace(loop, config.former_bootstrap, config.former_security,
+                   std::bind_front(events.state, "access to the former log"));
   gateway::Bridge* bridge_alarm = nullptr;
-  io::LoopTimer client_timer(loop, [&] { client_alarm->on_alarm(); });
   io::LoopTimer bridge_timer(loop, [&] { bridge_alarm->on_alarm(); });
-  client::Client client(options, links, client_timer, seed);
   gateway::MqttUplink uplink(loop, config.mqtt_options);
-  gateway::Bridge bridge(config.bridge, {client, uplink, bridge_timer, [] { return io::wall_now(); }},
-                         to_readiness(readiness), seed);
-  client_alarm = &client;
+  gateway::Bridge bridge(
+      config.bridge,
+      {current.client(), uplink, bridge_timer, [] { return io::wall_now(); }, former ? &former->client() : nullptr},
+      events, seed);
   bridge_alarm = &bridge;
 
   MetricList metrics;
-  gateway::list_metrics(bridge, client, metrics);
+  gateway::list_metrics(bridge, current.client(), metrics);
   http::Admin admin(metrics, readiness);
   if (const auto status = admin.start(config.admin_endpoint.host, config.admin_endpoint.port); !status) {
     LOG(error, "{}", status.error().what);

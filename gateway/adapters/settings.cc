@@ -38,6 +38,52 @@ void describe_security(config::Settings& settings, GatewayConfig& config) {
 
 Status bad(const char* key, const Error& error) { return Error{Code::invalid, fmt::format("{}: {}", key, error.what)}; }
 
+Status read_brokers(const char* key, const std::vector<std::string>& brokers, std::vector<Address>& to) {
+  to.clear();
+  for (const std::string& broker : brokers) {
+    const auto endpoint = config::parse_endpoint(broker);
+    if (!endpoint) return bad(key, endpoint.error());
+    to.push_back({endpoint->host, endpoint->port});
+  }
+  return Ok{};
+}
+
+Status resolve_move(GatewayConfig& config) {
+  config.bridge.generation = {static_cast<std::int32_t>(config.log_generation)};
+  TRY(read_brokers("former_brokers", config.former_brokers, config.former_bootstrap));
+  if (!config.former_brokers.empty() && config.log_generation == 0)
+    return Error{Code::invalid, "log_generation: expected one more than the former log's gateways have: 1 at first"};
+  if (std::ranges::find_first_of(config.former_brokers, config.brokers) != config.former_brokers.end())
+    return Error{Code::invalid, "former_brokers: expected other addresses than those in brokers"};
+  config::KafkaProperties properties;
+  if (!config.former_kafka_config.empty()) TRY(config::read_kafka_file(config.former_kafka_config, properties));
+  auto security = io::read_kafka_security(properties);
+  if (!security) return bad("former_kafka_config", security.error());
+  config.former_security = std::move(*security);
+  return Ok{};
+}
+
+void describe_move(config::Settings& settings, GatewayConfig& config) {
+  settings
+      .add("log_generation", config.log_generation, "how often the fleet has moved to another log; never lower it",
+           "none yet: see docs/moving-to-kafka.md")
+      .range = {0, Generation::last};
+  settings.add("former_brokers", config.former_brokers, "host:port of brokers of the log that the fleet moves from",
+               "only during a move: agents look there for events that were not acknowledged");
+  settings.add("former_kafka_config", config.former_kafka_config, "as kafka_config, for former_brokers",
+               "neither TLS nor a login");
+}
+
+// The log forgets producers with their records, and what is older than half of that needs a look.
+Status read_retention(const std::string& text, Duration& to) {
+  const auto age = text == "unlimited" ? unlimited_retention : config::parse_duration(text);
+  if (!age || (*age < seconds(1) && *age != unlimited_retention) || *age > seconds(36'500LL * 86'400))
+    return Error{Code::invalid,
+                 fmt::format("retention: expected a duration from 1s to 36500d, or unlimited, got \"{}\"", text)};
+  to = *age;
+  return Ok{};
+}
+
 Status read_topics(GatewayConfig& config) {
   auto& rules = config.bridge.topics.rules;
   rules.clear();
@@ -69,12 +115,8 @@ Status judge_bounds(const GatewayConfig& config) {
 }
 
 Status resolve(GatewayConfig& config) {
-  config.bootstrap.clear();
-  for (const std::string& broker : config.brokers) {
-    const auto endpoint = config::parse_endpoint(broker);
-    if (!endpoint) return bad("brokers", endpoint.error());
-    config.bootstrap.push_back({endpoint->host, endpoint->port});
-  }
+  TRY(read_brokers("brokers", config.brokers, config.bootstrap));
+  TRY(resolve_move(config));
   const auto mqtt = config::parse_endpoint(config.mqtt);
   if (!mqtt) return bad("mqtt", mqtt.error());
   const auto admin = config::parse_endpoint(config.admin);
@@ -96,7 +138,7 @@ Status resolve(GatewayConfig& config) {
   if (auto status = read_topics(config); !status) return status;
   if (auto status = judge_bounds(config); !status) return status;
   config.bridge.topics.partitions = static_cast<std::int32_t>(config.partitions);
-  config.bridge.topics.retention = config.retention;
+  TRY(read_retention(config.retention, config.bridge.topics.retention));
   config.bridge.topics.replication = static_cast<std::int16_t>(config.replication);
   config.bridge.topics.batch_bytes_max = config.bridge.core.batch_bytes_max = config.batch_bytes_max.value();
   config.bridge.core.in_hand_bytes_max = config.in_hand_bytes_max.value();
@@ -137,11 +179,9 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
       .range = {0, 10'000};
   settings.add("group", config.group, "consumer group in which gateways share the 64 shards",
                "one for all: only gateways on the same MQTT server share shards");
-  settings
-      .add("retention", config.retention, "retention.ms of created topics; a warning names topics that keep less",
-           "outage plus reading time")
-      // The log forgets producers with their records, and what is older than half of that needs a look.
-      .range = {seconds(1).value(), seconds(100LL * 365 * 86'400).value()};
+  settings.add("retention", config.retention,
+               "how long created topics keep events, such as 90d, or unlimited; a warning names topics that keep less",
+               "outage plus reading time");
   settings
       .add("replication", config.replication,
            "replicas of created topics; creation waits for so many brokers. -1: 3 where there are three brokers, else "
@@ -157,6 +197,7 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
       .add("in_hand_bytes_max", config.in_hand_bytes_max, "bytes of batches that wait for the log, of all agents",
            "beyond it batches are dropped, and the agents send them again")
       .range = {1 << 20, std::int64_t{16} << 30};
+  describe_move(settings, config);
   describe_security(settings, config);
   settings.check([&config] { return resolve(config); });
   return settings.start(argc, argv);

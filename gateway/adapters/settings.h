@@ -22,19 +22,22 @@ struct GatewayConfig {
   std::vector<std::string> topics{"*"};
   std::int64_t partitions = 3;
   std::string group = "edgelog-gateway";
-  Duration retention = seconds(7 * 86'400);
+  std::string retention = "7d";
   std::int64_t replication = replication_of_cluster;
   config::ByteSize batch_bytes_max{768 * 1024};
   config::ByteSize in_hand_bytes_max{64 << 20};
   std::string kafka_config;
   config::KafkaProperties kafka;
+  std::int64_t log_generation = 0;
+  std::vector<std::string> former_brokers;
+  std::string former_kafka_config;
 
   // Made of the above by read_config(), once all is known to be good.
-  std::vector<Address> bootstrap;
+  std::vector<Address> bootstrap, former_bootstrap;
   config::Endpoint admin_endpoint;
   io::MqttOptions mqtt_options;
   BridgeConfig bridge;
-  io::KafkaSecurity security;
+  io::KafkaSecurity security, former_security;
 };
 
 // Gives the code to exit with where the program shall not run.

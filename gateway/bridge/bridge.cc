@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/uplink/spread.h"
 #include "gateway/bridge/batch_facts.h"
+#include "gateway/core/errors.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -48,18 +49,37 @@ bool is_of_a_shard(const std::string& filter) {
 Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t seed)
     : ports_(std::move(ports)),
       events_(std::move(events)),
+      generation_(config.generation),
       core_(config.core, seed),
-      topics_(config.topics, ports_.client, ports_.timer,
-              {[this](const TopicsKnown& known) { topics_known(known); },
-               [this](const std::vector<std::string>& findings) { events_.findings(findings); }}),
+      topics_(config.topics, ports_.client, ports_.timer, topic_events()),
       outbox_(ports_.uplink),
-      reader_(ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
+      reader_(generation_, ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
       fleet_(config.fleet, config.name, ports_.client, ports_.timer),
       read_check_(config.name),
       membership_(
           config.group, ports_.client, ports_.timer, [this](const Shards& shards) { own(shards); },
           [this](const std::string& trouble) { events_.state("group", trouble); }, seed ^ 0x5eed),
-      tokens_(seed) {}
+      tokens_(seed) {
+  if (ports_.former != nullptr) follow_former_log(config);
+}
+
+Topics::Events Bridge::topic_events() {
+  return {[this](TopicsKnown known) { topics_known(std::move(known)); },
+          [this](const std::vector<std::string>& findings) { events_.findings(findings); },
+          [this](const std::string& reason) {
+            events_.state("topics", reason);
+            if (!reason.empty()) events_.state("log", "");
+          },
+          [this](const std::string& topic) { return former_ ? former_->partitions(topic) : 0; }};
+}
+
+void Bridge::follow_former_log(const BridgeConfig& config) {
+  former_.emplace(
+      config.group, config.topics.rules, FormerLog::Ports{*ports_.former, ports_.timer, ports_.wall},
+      FormerLog::Events{[this](const std::string& reason) { events_.state("former log", reason); },
+                        [this](const std::string& topic) { topics_.needed(topic); }, [this] { topics_.start(); }});
+  reader_.add_former(*former_, *ports_.former);
+}
 
 void Bridge::start() {
   events_.state("log", "no broker has answered yet");
@@ -69,6 +89,7 @@ void Bridge::start() {
     schedule();
   });
   ports_.client.start();
+  if (former_) former_->start();
   topics_.start();
   events_.state("group", "waiting for the MQTT connection");
   // Until the group has spoken every shard is served, so that one that starts again after a crash need not
@@ -97,6 +118,7 @@ void Bridge::own(const Shards& shards) {
 
 void Bridge::on_alarm() {
   due_ = false;
+  if (former_) former_->tick();
   topics_.tick();
   attend();
   membership_.tick();
@@ -111,17 +133,37 @@ void Bridge::on_alarm() {
   schedule();
 }
 
-void Bridge::topics_known(const TopicsKnown& known) {
+void Bridge::topics_known(TopicsKnown known) {
   log_reached_ = true;
   events_.state("log", "");
   for (const uplink::TopicEntry& topic : known.topics)
     for (std::size_t i = 0; i < topic.partitions.size(); ++i)
       if (topic.partitions[i].end.value() >= 0)
         stuck_.reachable({topic.name, PartitionIndex{static_cast<std::int32_t>(i)}}, ports_.timer.now());
+  if (former_ && !former_->closed()) return;
+  if (former_) known.producer_memory_ms = std::min(known.producer_memory_ms, to_millis(FormerLog::memory));
+  for (uplink::TopicEntry& topic : known.topics)
+    for (uplink::TopicPartition& partition : topic.partitions)
+      partition = {generation_.for_agents(partition.end), generation_.for_agents(partition.leader_epoch)};
   feed(known);
 }
 
+void Bridge::judge_look(const std::string& topic, std::int16_t error) {
+  const auto known = static_cast<wire::ErrorCode>(error);
+  if (known == wire::ErrorCode::none) obstacles_.passed("read " + topic);
+  if (known == wire::ErrorCode::topic_authorization_failed)
+    obstacles_.met("read " + topic, denial_text("read", topic), ports_.timer.now());
+}
+
 void Bridge::judge_delivery() {
+  if (fleet_.denied())
+    obstacles_.met("fleet", denial_text("write", uplink::fleet_topic), ports_.timer.now());
+  else
+    obstacles_.passed("fleet");
+  if (std::string now = obstacles_.trouble(ports_.timer.now()); now != obstacle_trouble_) {
+    events_.state("agents", now);
+    obstacle_trouble_ = std::move(now);
+  }
   std::string trouble = stuck_.trouble(ports_.timer.now());
   if (trouble == delivery_trouble_) return;
   if (delivery_trouble_.empty()) LOG(warning, "{}", trouble);
@@ -164,6 +206,7 @@ void Bridge::schedule() {
   if (due_) return;
   Instant at = std::min(
       {core_.deadline(), topics_.deadline(), membership_.deadline(), fleet_.deadline(), attendance_.deadline()});
+  if (former_) at = std::min(at, former_->deadline());
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
     at = std::min({at, outbox_.deadline(), list_ ? list_retry_at_ : never, read_check_.deadline(ports_.timer.now())});
@@ -276,6 +319,7 @@ void Bridge::batch_came(const uplink::UpAddress& address, UplinkMessage& message
   const Ticket ticket{++last_ticket_};
   BatchArrived arrived{ticket, address.agent, address.topic, parse_partition(message.partition),
                        read_facts(message.payload, scratch_)};
+  arrived.in_former_log = former_ && former_->has_producer(arrived.facts.producer_id);
   payloads_.emplace(ticket, Payload{std::make_shared<const Buffer>(std::move(message.payload)), ports_.timer.now()});
   feed(arrived);
 }
@@ -283,6 +327,13 @@ void Bridge::batch_came(const uplink::UpAddress& address, UplinkMessage& message
 void Bridge::look_came(const uplink::UpAddress& address, const UplinkMessage& message) {
   LookArrived arrived{address.agent, address.topic, {}};
   if (!uplink::decode(message.payload, arrived.request)) return metrics_.bad_messages.add();
+  // An answer would make the agent report all its events as lost.
+  if (const auto& last = arrived.request.expected; last && Generation::of(last->offset).number > generation_.number) {
+    const std::string reason =
+        fmt::format("agent {} has moved to a log of generation {}: check brokers and log_generation", address.agent,
+                    Generation::of(last->offset).number);
+    return obstacles_.met("generation", reason, ports_.timer.now());
+  }
   feed(arrived);
 }
 
@@ -309,11 +360,18 @@ void Bridge::produced(Ticket ticket, const client::ProduceResult& result) {
     metrics_.produced_error.add();
     if (!result.message.empty()) LOG(debug, "produce: error {}: {}", wire::code(result.error), result.message);
   }
-  feed(Produced{ticket, wire::code(result.error), result.offset, result.leader_epoch});
+  feed(Produced{ticket, wire::code(result.error), generation_.for_agents(result.offset),
+                generation_.for_agents(result.leader_epoch)});
 }
 
 void Bridge::perform(const AnswerBatch& effect) { outbox_.add(effect.agent, effect.answer); }
-void Bridge::perform(const AnswerLook& effect) { outbox_.add(effect.agent, effect.answer); }
+void Bridge::perform(const AnswerLook& effect) {
+  const uplink::LookAnswer& answer = effect.answer;
+  if (former_ && answer.from < generation_.first_offset() && is_retriable(answer.error))
+    obstacles_.met("former", "agents wait for their last events to be looked up: check that former_brokers answer",
+                   ports_.timer.now());
+  outbox_.add(effect.agent, answer);
+}
 
 void Bridge::perform(const Released& effect) {
   const auto found = payloads_.find(effect.ticket);
@@ -326,7 +384,10 @@ void Bridge::perform(const AskRange& effect) {
   reader_.ask(effect, [this](const RangeKnown& known) { feed(known); });
 }
 void Bridge::perform(const Read& effect) {
-  reader_.read(effect, [this](const RangeRead& read) { feed(read); });
+  reader_.read(effect, [this, topic = effect.topic](const RangeRead& read) {
+    judge_look(topic, read.error);
+    feed(read);
+  });
 }
 
 void Bridge::perform(const PublishTopics& effect) {

@@ -11,10 +11,11 @@
 #include "common/client/client.h"
 #include "common/record/batch.h"
 #include "gateway/bridge/fleet.h"
+#include "gateway/bridge/joined_log.h"
 #include "gateway/bridge/membership.h"
+#include "gateway/bridge/obstacles.h"
 #include "gateway/bridge/outbox.h"
 #include "gateway/bridge/read_check.h"
-#include "gateway/bridge/reader.h"
 #include "gateway/bridge/stuck_partitions.h"
 #include "gateway/bridge/topics.h"
 #include "gateway/bridge/uplink.h"
@@ -29,6 +30,7 @@ struct BridgeConfig {
   FleetConfig fleet;
   std::string group = "edgelog-gateway";
   std::string name = "gateway";  // of this process, in the fleet's records
+  Generation generation;
 };
 
 struct BridgeMetrics {
@@ -45,6 +47,7 @@ class Bridge final : public UplinkEvents {
     Uplink& uplink;
     Timer& timer;  // its alarm calls on_alarm()
     std::function<WallMillis()> wall;
+    client::Client* former = nullptr;  // of the log that the fleet moves away from
   };
   // What is worth a line in /readyz.
   struct Events {
@@ -95,7 +98,10 @@ class Bridge final : public UplinkEvents {
   void own(const Shards& shards);
   void produced(Ticket ticket, const client::ProduceResult& result);
   void publish_list();
-  void topics_known(const TopicsKnown& known);
+  Topics::Events topic_events();
+  void follow_former_log(const BridgeConfig& config);
+  void topics_known(TopicsKnown known);
+  void judge_look(const std::string& topic, std::int16_t error);
   void judge_log();
   void judge_delivery();
   void publish_token();
@@ -107,10 +113,12 @@ class Bridge final : public UplinkEvents {
 
   Ports ports_;
   Events events_;
+  const Generation generation_;
   Core core_;
   Topics topics_;
   Outbox outbox_;
-  Reader reader_;
+  std::optional<FormerLog> former_;
+  JoinedLog reader_;
   Fleet fleet_;
   ReadCheck read_check_;
   Attendance attendance_;
@@ -118,7 +126,8 @@ class Bridge final : public UplinkEvents {
   Prng tokens_;
   Instant token_due_{};
   StuckPartitions stuck_;
-  std::string delivery_trouble_;
+  Obstacles obstacles_;
+  std::string delivery_trouble_, obstacle_trouble_;
   BridgeMetrics metrics_;
   record::Scratch scratch_;
   std::map<Ticket, Payload> payloads_;

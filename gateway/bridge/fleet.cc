@@ -166,6 +166,7 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
   client_.produce({std::string(uplink::fleet_topic), PartitionIndex{0}}, 0, std::move(batch),
                   timer_.now() + write_timeout, [this, agents](const client::ProduceResult& result) {
                     writing_ = false;
+                    denied_ = result.error == wire::ErrorCode::topic_authorization_failed;
                     if (result.error == wire::ErrorCode::none) return metrics_.records.add(agents.size());
                     metrics_.failures.add();
                     next_flush_ = timer_.now() + failure_pause;

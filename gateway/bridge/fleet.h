@@ -58,6 +58,8 @@ class Fleet {
   void tick(WallMillis wall);
   Instant deadline() const;
   const FleetMetrics& metrics() const { return metrics_; }
+  // The last write was refused for a missing right.
+  bool denied() const { return denied_; }
 
  private:
   struct Entry {
@@ -90,7 +92,7 @@ class Fleet {
   std::map<std::string, Entry> agents_;
   std::set<Place> changed_;  // in the order in which they are written
   Instant next_flush_{};
-  bool writing_ = false;
+  bool writing_ = false, denied_ = false;
   record::BatchBuilder builder_;
   record::Compressor compressor_;
 };

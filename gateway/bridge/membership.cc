@@ -46,7 +46,9 @@ client::GroupMember::Events Membership::events() {
   // that was away for some seconds would otherwise leave the agents without anyone.
   events.lost = [this] { troubled_("the session with the group has ended; joining again"); };
   events.refused = [this](wire::ErrorCode error) {
-    troubled_(fmt::format("the group refused to let this gateway join: error {}", wire::code(error)));
+    const bool denied = error == wire::ErrorCode::group_authorization_failed;
+    troubled_(fmt::format("the group refused to let this gateway join: {}{}", wire::error_name(error),
+                          denied ? "; run `edgelog user add USER --role gateway --groups GROUP`" : ""));
   };
   return events;
 }

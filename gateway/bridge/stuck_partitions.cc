@@ -15,17 +15,13 @@ constexpr Duration stuck_after = seconds(8);      // longer than a leader electi
 constexpr Duration failure_memory = seconds(75);  // agents resend at least once a minute
 constexpr Duration retries_over = seconds(3);     // the gateway retries at least once a second
 
-bool is_denied(ErrorCode error) {
-  return error == ErrorCode::topic_authorization_failed || error == ErrorCode::cluster_authorization_failed;
-}
-
 bool is_unreachable(ErrorCode error) {
   return error == ErrorCode::network_exception || error == ErrorCode::leader_not_available ||
          error == ErrorCode::not_leader_or_follower;
 }
 
 const char* remedy_for(ErrorCode error) {
-  if (is_denied(error)) return "let the gateway's user write the topic";
+  if (is_denied(error)) return "let the gateway's user write the topic: `edgelog user add USER --role gateway`";
   if (error == ErrorCode::kafka_storage_error) return "check the disk of its leader";
   return "check that its brokers run, reach each other and can be reached from here";
 }

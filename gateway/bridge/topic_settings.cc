@@ -95,10 +95,11 @@ std::vector<std::string> judge_topic(const std::string& topic, const SettingsMap
     out.push_back(fmt::format(
         "topic {}: message.timestamp.after.max.ms is {}, expected {}: an agent whose clock runs ahead would be refused",
         topic, *ahead, no_limit));
+  const bool unlimited = expected.retention == unlimited_retention;
   if (const auto kept = number_of(settings, "retention.ms");
-      kept && *kept >= 0 && *kept < to_millis(expected.retention))
-    out.push_back(fmt::format("topic {}: retention.ms is {}, expected at least {}: outage plus reading time", topic,
-                              *kept, to_millis(expected.retention)));
+      kept && *kept >= 0 && (unlimited || *kept < to_millis(expected.retention)))
+    out.push_back(fmt::format("topic {}: retention.ms is {}, expected {}{}: outage plus reading time", topic, *kept,
+                              unlimited ? "" : "at least ", to_millis(expected.retention)));
   if (const auto most = number_of(settings, "retention.bytes"); most && *most >= 0)
     out.push_back(
         fmt::format("topic {}: retention.bytes is {}, expected -1: a busy day would delete events before "

@@ -11,8 +11,9 @@
 
 namespace edgelog::gateway {
 
-inline constexpr std::int16_t replication_of_cluster = -1;  // by its default.replication.factor
-inline constexpr std::int16_t safe_replication = 3;         // one may be away, and two are in sync
+inline constexpr std::int16_t replication_of_cluster = -1;         // by its default.replication.factor
+inline constexpr std::int16_t safe_replication = 3;                // one may be away, and two are in sync
+inline constexpr Duration unlimited_retention = milliseconds(-1);  // Kafka's mark
 
 using SettingsMap = std::map<std::string, std::string>;
 

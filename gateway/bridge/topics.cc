@@ -7,8 +7,9 @@
 
 #include "common/base/log.h"
 #include "common/uplink/names.h"
-#include "common/wire/create_topics.h"
 #include "common/wire/describe_configs.h"
+#include "gateway/bridge/obstacles.h"
+#include "gateway/core/errors.h"
 
 namespace edgelog::gateway {
 using wire::ErrorCode;
@@ -127,6 +128,7 @@ std::vector<std::pair<std::string, std::int32_t>> Topics::missing_topics() {
 void Topics::create_missing() {
   step_ = Step::creating;
   create_errors_.clear();
+  denied_.clear();
   const auto& there = client_.metadata().topics();
   std::vector<std::string> missing;
   ExpectedSettings wanted = expected();
@@ -142,7 +144,8 @@ void Topics::create_missing() {
     topic.replication_factor = wanted.replication;
     for (auto& [key, value] : settings_to_create(compacted, wanted)) topic.configs.push_back({key, value});
   };
-  for (const auto& [name, partitions] : missing_topics()) add(name, partitions, false);
+  for (const auto& [name, partitions] : missing_topics())
+    if (const auto former = events_.former_partitions(name)) add(name, std::max(partitions, *former), false);
   if (!there.contains(uplink::fleet_topic)) add(std::string(uplink::fleet_topic), 1, true);
   if (!enough_brokers(missing)) return describe();
   const NodeId controller = client_.metadata().controller();
@@ -151,18 +154,31 @@ void Topics::create_missing() {
       client::Way::control, std::move(request), step_timeout,
       [this](ErrorCode error, wire::CreateTopicsResponse& response) {
         if (error != ErrorCode::none) return end_cycle(false);
-        bool made = false;
-        for (const auto& topic : response.topics) {
-          made |= topic.error_code == ErrorCode::none || topic.error_code == ErrorCode::topic_already_exists;
-          if (topic.error_code == ErrorCode::none) LOG(info, "created topic {}", topic.name);
-          if (topic.error_code == ErrorCode::none || topic.error_code == ErrorCode::topic_already_exists) continue;
-          create_errors_[topic.name] = fmt::format("topic {}: cannot create it: error {} {}", topic.name,
-                                                   wire::code(topic.error_code), topic.error_message.value_or(""));
-        }
-        if (!made) return describe();
-        step_ = Step::metadata;  // with what was made
-        client_.refresh_metadata();
+        created(response);
       });
+}
+
+void Topics::created(const wire::CreateTopicsResponse& response) {
+  bool made = false;
+  const std::set<std::string> existed = std::exchange(existing_, {});
+  for (const auto& topic : response.topics) {
+    const bool exists = topic.error_code == ErrorCode::topic_already_exists;
+    if (exists) existing_.insert(topic.name);
+    if (topic.error_code == ErrorCode::none) LOG(info, "created topic {}", topic.name);
+    if (topic.error_code == ErrorCode::none || (exists && !existed.contains(topic.name)))
+      made = true;
+    else if (exists)  // Metadata lags behind, or hides it from this user.
+      create_errors_[topic.name] = fmt::format("topic {}: exists, but the log does not show it: if that lasts, {}",
+                                               topic.name, denial_text("describe", topic.name));
+    else if (topic.error_code == ErrorCode::topic_authorization_failed)
+      denied_.insert(topic.name);
+    else
+      create_errors_[topic.name] = fmt::format("topic {}: cannot create it: error {} {}", topic.name,
+                                               wire::code(topic.error_code), topic.error_message.value_or(""));
+  }
+  if (!made) return describe();
+  step_ = Step::metadata;  // with what was made
+  client_.refresh_metadata();
 }
 
 // Whether there is something to create, and enough brokers for its replicas.
@@ -197,7 +213,9 @@ void Topics::describe() {
                                                if (error != ErrorCode::none) return end_cycle(false);
                                                std::map<std::string, Settings> topics;
                                                Settings settings_of_broker;
+                                               settings_denied_ = false;
                                                for (const auto& resource : response.results) {
+                                                 settings_denied_ |= is_denied(resource.error_code);
                                                  if (resource.error_code != ErrorCode::none) continue;
                                                  Settings& settings = resource.resource_type == topic_resource
                                                                           ? topics[resource.resource_name]
@@ -217,8 +235,28 @@ void Topics::took_settings(std::map<std::string, Settings> topics, Settings brok
   list_ends();
 }
 
+std::vector<std::string> Topics::blocking() const {
+  std::vector<std::string> reasons;
+  reasons.reserve(denied_.size());
+  for (const std::string& name : denied_) reasons.push_back(denial_text("see or create", name));
+  for (const auto& [name, state] : client_.metadata().topics()) {
+    const bool used = names(config_.rules, name) || demand_.contains(name);
+    const std::int32_t former = used && listed(name, state) ? events_.former_partitions(name).value_or(0) : 0;
+    if (former > std::ssize(state.partitions))
+      reasons.push_back(
+          fmt::format("topic {0} has fewer partitions than in the former log, and agents keep theirs: "
+                      "run `edgelog topic set {0} --partitions {1}`",
+                      name, former));
+  }
+  return reasons;
+}
+
 void Topics::judge() {
-  std::vector<std::string> findings = judge_broker(broker_settings_);
+  std::vector<std::string> findings = blocking();
+  events_.blocked(findings.empty() ? "" : findings.front());
+  for (std::string& finding : judge_broker(broker_settings_)) findings.push_back(std::move(finding));
+  if (settings_denied_)
+    findings.emplace_back("the log hides its settings, so they are not checked: give the user the role gateway");
   for (const auto& [name, error] : create_errors_) findings.push_back(error);
   for (const auto& [name, settings] : topic_settings_) {
     // Where agents may write any topic, most may belong to others.
@@ -226,7 +264,7 @@ void Topics::judge() {
     auto more = judge_topic(name, settings, name == uplink::fleet_topic, told_shape(name), expected());
     findings.insert(findings.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
   }
-  if (findings == findings_ && last_known_ != never) return;
+  if (findings == findings_ && (last_known_ != never || !findings.empty())) return;
   findings_ = std::move(findings);
   if (events_.findings) events_.findings(findings_);
 }

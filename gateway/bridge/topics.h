@@ -9,11 +9,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "common/client/client.h"
+#include "common/wire/create_topics.h"
 #include "gateway/bridge/topic_demand.h"
 #include "gateway/bridge/topic_rules.h"
 #include "gateway/bridge/topic_settings.h"
@@ -38,6 +40,12 @@ class Topics {
     std::function<void(TopicsKnown)> known;
     // What is wrong with the log's settings, a sentence each; complete, and only when it has changed.
     std::function<void(const std::vector<std::string>&)> findings;
+    // Why a topic that is needed cannot be used, after each cycle; empty if all can.
+    std::function<void(const std::string&)> blocked = [](const std::string&) {};
+    // How many partitions a topic has in the former log: agents keep theirs. Nothing: not known yet.
+    std::function<std::optional<std::int32_t>(const std::string&)> former_partitions = [](const std::string&) {
+      return 0;
+    };
   };
   Topics(TopicsConfig config, client::Client& client, Timer& timer, Events events);
   void start();
@@ -64,6 +72,7 @@ class Topics {
   void begin();
   void create_missing();
   std::vector<std::pair<std::string, std::int32_t>> missing_topics();  // with their partitions
+  void created(const wire::CreateTopicsResponse& response);
   bool enough_brokers(const std::vector<std::string>& missing);
   void describe();
   void took_settings(std::map<std::string, Settings> topics, Settings broker);
@@ -74,6 +83,7 @@ class Topics {
   void end_cycle(bool good);
   std::int64_t producer_memory_ms() const;
   void judge();
+  std::vector<std::string> blocking() const;
 
   TopicsConfig config_;
   client::Client& client_;
@@ -88,6 +98,9 @@ class Topics {
   std::map<std::string, Settings> topic_settings_;
   Settings broker_settings_;
   std::map<std::string, std::string> create_errors_;
+  std::set<std::string> denied_;    // to create, in this cycle
+  std::set<std::string> existing_;  // said the last CreateTopics, while metadata did not
+  bool settings_denied_ = false;
   std::vector<std::string> findings_;
   Shape shape_;  // of what was told last: as it was when the ends were asked for, since no end is of a later leader
   struct Missing {

@@ -96,6 +96,7 @@ std::int16_t Core::refusal(const BatchArrived& in) const {
   if (const auto error = place_refusal(in.topic, in.partition.value_or(PartitionIndex{-1}).value())) return error;
   if (facts.bytes > config_.batch_bytes_max) return code(ErrorCode::message_too_large);
   if (!shape_is_right(facts)) return code(ErrorCode::invalid_record);
+  if (in.in_former_log && !is_fence(facts)) return code(ErrorCode::invalid_producer_epoch);
   return 0;
 }
 

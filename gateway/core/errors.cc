@@ -8,4 +8,9 @@ bool is_retriable(std::int16_t error) {
   return known == ErrorCode::unknown_topic_or_partition || wire::may_pass(known);
 }
 
+bool is_denied(ErrorCode error) {
+  return error == ErrorCode::topic_authorization_failed || error == ErrorCode::group_authorization_failed ||
+         error == ErrorCode::cluster_authorization_failed;
+}
+
 }  // namespace edgelog::gateway

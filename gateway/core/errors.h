@@ -11,5 +11,7 @@ using wire::ErrorCode;
 
 // The same question may succeed a moment later; whether it has taken effect already is not known.
 bool is_retriable(std::int16_t error);
+// The log's ACLs forbid it.
+bool is_denied(ErrorCode error);
 
 }  // namespace edgelog::gateway

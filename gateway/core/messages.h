@@ -42,6 +42,7 @@ struct BatchArrived {
   std::string agent, topic;                 // from the MQTT topic
   std::optional<PartitionIndex> partition;  // user property `p`; nothing: absent or no number
   BatchFacts facts;
+  bool in_former_log = false;  // its producer id has written to the log that the fleet has moved away from
 };
 struct LookArrived {
   std::string agent, topic;

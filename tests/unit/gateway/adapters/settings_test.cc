@@ -22,6 +22,7 @@ std::string complaint(std::vector<const char*> flags) {
 TEST(GatewaySettingsTest, TakesWhatWorks) {
   EXPECT_EQ(complaint({"--topics", "doors:3,climate,site.*", "--retention", "2s", "--replication", "3"}), "");
   EXPECT_EQ(complaint({"--batch-bytes-max", "1MiB", "--in-hand-bytes-max", "1MiB"}), "");
+  EXPECT_EQ(complaint({"--retention", "unlimited", "--former-brokers", "old:9092", "--log-generation", "1"}), "");
 }
 
 TEST(GatewaySettingsTest, NamesWhatCannotWork) {
@@ -30,6 +31,8 @@ TEST(GatewaySettingsTest, NamesWhatCannotWork) {
   EXPECT_THAT(complaint({"--batch-bytes-max", "2MiB", "--in-hand-bytes-max", "1MiB"}), HasSubstr("batch_bytes_max"));
   EXPECT_THAT(complaint({"--retention", "0s"}), HasSubstr("retention"));
   EXPECT_THAT(complaint({"--replication", "0"}), HasSubstr("replication"));
+  EXPECT_THAT(complaint({"--former-brokers", "old:9092"}), HasSubstr("log_generation: expected one more"));
+  EXPECT_THAT(complaint({"--former-brokers", "127.0.0.1:9092", "--log-generation", "1"}), HasSubstr("other addresses"));
 }
 
 }  // namespace
