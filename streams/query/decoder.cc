@@ -35,11 +35,17 @@ bool add_integer(std::string& row, std::string_view text) {
   return true;
 }
 
+// A comparison in another query gives 1 or 0.
+bool add_boolean(std::string& row, const json::Value& value) {
+  add_cell(row, std::int64_t{value.raw == "true" || value.raw == "1"});
+  return value.kind == json::Kind::boolean || value.raw == "1" || value.raw == "0";
+}
+
 bool add_value(std::string& row, Type type, const json::Value& value) {
   switch (type) {
     case Type::number: return value.kind == json::Kind::number && add_parsed<double>(row, value.raw);
     case Type::integer: return value.kind == json::Kind::number && add_integer(row, value.raw);
-    case Type::boolean: add_cell(row, std::int64_t{value.raw == "true"}); return value.kind == json::Kind::boolean;
+    case Type::boolean: return add_boolean(row, value);
     case Type::text: add_cell(row, value.text); return value.kind == json::Kind::string;
     case Type::json: add_cell(row, value.raw); return true;
   }

@@ -1,6 +1,8 @@
 #include "streams/query/keyed_rows.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 
 namespace edgelog::streams {
 namespace {
@@ -12,6 +14,7 @@ constexpr std::size_t group_overhead = sizeof(KeyedRows::Group) + 64, extent_ove
 void KeyedRows::clear() {
   sorted_.clear();
   if (groups_.empty()) return;
+  by_number_.clear();
   by_key_.clear();
   groups_.clear();
   resident_ = overhead_ = 0;
@@ -44,6 +47,12 @@ void KeyedRows::sort() {
   for (Group& group : groups_) sorted_.push_back(&group);
   std::sort(sorted_.begin(), sorted_.end(), [](const Group* a, const Group* b) { return a->key < b->key; });
   for (std::size_t i = 0; i < sorted_.size(); ++i) sorted_[i]->rank = i;
+  for (Group* group : sorted_) {
+    const char* const end = group->key.data() + group->key.size();
+    const auto parsed = std::from_chars(group->key.data(), end, group->number);
+    if (parsed.ec == std::errc() && parsed.ptr == end && std::isfinite(group->number)) by_number_.push_back(group);
+  }
+  std::ranges::stable_sort(by_number_, {}, &Group::number);
 }
 
 void KeyedRows::set(const Row& row) {
@@ -55,6 +64,11 @@ void KeyedRows::set(const Row& row) {
 KeyedRows::Groups KeyedRows::find(std::string_view key) const {
   const auto found = by_key_.find(key);
   return found == by_key_.end() ? Groups() : all().subspan(found->second->rank, 1);
+}
+
+KeyedRows::Groups KeyedRows::find_number(double number) const {
+  const auto found = std::ranges::equal_range(by_number_, number, {}, &Group::number);
+  return {found.begin(), found.end()};
 }
 
 }  // namespace edgelog::streams

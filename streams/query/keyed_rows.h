@@ -20,6 +20,7 @@ class KeyedRows {
     std::string key;
     Bucket cells = {};     // of all its rows
     std::size_t rank = 0;  // in all()
+    double number = 0;     // that the key spells, if it does
   };
   using Groups = std::span<Group* const>;
 
@@ -34,6 +35,7 @@ class KeyedRows {
 
   Groups all() const { return sorted_; }
   Groups find(std::string_view key) const;
+  Groups find_number(double number) const;  // 7 finds the keys 7, 007 and 7.0
 
  private:
   Status spill();
@@ -43,6 +45,7 @@ class KeyedRows {
   std::deque<Group> groups_;
   std::unordered_map<std::string_view, Group*> by_key_;
   std::vector<Group*> sorted_;
+  std::vector<Group*> by_number_;  // those whose key is a number
   Group single_;
   std::size_t resident_ = 0;  // bytes of cells in memory
   std::size_t overhead_ = 0;  // bytes that cannot be spilled

@@ -29,11 +29,13 @@ inline void return_cell(sqlite3_context* context, const Cell& cell) {
 using sqlite::identifier;
 
 inline constexpr std::string_view json_column_type = "JSON_TEXT";  // SQLite treats it as TEXT
+inline constexpr const char* boolean_column_type = "BOOLEAN";
 
 inline std::string column_definition(const Field& field) {
   std::string_view type = "INTEGER";
   if (field.type == Type::number) type = "REAL";
   if (field.type == Type::text) type = "TEXT";
+  if (field.type == Type::boolean) type = boolean_column_type;
   if (field.type == Type::json) type = json_column_type;
   return identifier(field.name).append(" ").append(type);
 }

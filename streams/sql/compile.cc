@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <utility>
 
 #include "streams/sql/api.h"
+#include "streams/sql/pitfalls.h"
 #include "streams/sql/source_table.h"
 
 namespace edgelog::streams {
@@ -67,6 +69,27 @@ bool orders_records(sqlite::Database& database, const Query& query) {
   return false;
 }
 
+// Whether input topics are read twice, other than by the parts of a compound SELECT such as UNION ALL.
+bool joins_records(sqlite::Database& database, const Query& query) {
+  struct Step {
+    std::int64_t parent = 0;
+    std::string detail;
+    bool reads = false;
+  };
+  auto plan = database.prepare("EXPLAIN QUERY PLAN " + query.sql);
+  if (!plan) return false;
+  std::map<std::int64_t, Step> steps;
+  for (auto row = plan->step(); row && *row; row = plan->step()) {
+    std::int64_t id = plan->integer(0);
+    steps[id] = {plan->integer(1), std::string(plan->text(3))};
+    if (plan->text(3).find(source_plan_mark) == std::string_view::npos) continue;
+    if (steps[plan->integer(1)].detail.starts_with("RIGHT-JOIN")) continue;  // a second pass over the same table
+    for (; id != 0 && !steps[id].reads; id = steps[id].parent) steps[id].reads = true;
+    if (std::exchange(steps[id].reads, true) && steps[id].detail != "COMPOUND QUERY") return true;
+  }
+  return false;
+}
+
 // An aggregate without GROUP BY shows only in the bytecode: it steps inside the loop over an input topic, and is read
 // after that loop.
 bool aggregates_records(sqlite::Database& database, const Query& query) {
@@ -91,12 +114,22 @@ bool is_one_select(sqlite::Database& database, sqlite3_stmt* statement, const st
   return sqlite3_column_count(statement) > 0 && second && second->handle() == nullptr;
 }
 
+Status check_without_window(sqlite::Database& database, const Query& query, const ColumnNames& reads) {
+  if (orders_records(database, query) || aggregates_records(database, query))
+    return needs_window(query, "groups, aggregates or sorts");
+  if (joins_records(database, query)) return needs_window(query, "compares records with each other");
+  for (const Source& source : query.sources)
+    if (reads.contains({source.topic, "window_start_ms"}))
+      return needs_window(query, "reads window_start_ms (in another query's results, that is time_ms)");
+  return Ok{};
+}
+
 }  // namespace
 
-Error needs_window(const Query& query) {
+Error needs_window(const Query& query, std::string_view action) {
   return query.sql_error(
       Code::invalid,
-      R"(the SELECT groups, aggregates or sorts, but sees one record at a time; add a window, such as window = "5m")");
+      fmt::format(R"(the SELECT {}, but sees one record at a time; add a window, such as window = "5m")", action));
 }
 
 Result<Compiled> compile(sqlite::Database& database, const Query& query) {
@@ -112,8 +145,11 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   if (!one_select) return query.sql_error(Code::invalid, only_select);
   if (compiled.uses_previous && query.windows.every != query.windows.size)
     return query.sql_error(Code::invalid, "previous() needs windows that do not overlap; remove `every`");
-  if (!query.windows && (orders_records(database, query) || aggregates_records(database, query)))
-    return needs_window(query);
+  if (sqlite3_bind_parameter_count(compiled.statement.handle()) > 0)
+    return query.sql_error(Code::invalid,
+                           "a parameter such as ? or :name would be NULL; write its value, or join a table");
+  if (!query.windows) TRY(check_without_window(database, query, compiled.reads));
+  TRY(check_pitfalls(database, query));
   return compiled;
 }
 

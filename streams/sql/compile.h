@@ -18,6 +18,7 @@ struct Compiled {
 };
 
 Result<Compiled> compile(sqlite::Database& database, const Query& query);
-Error needs_window(const Query& query);
+// `action` continues "the SELECT".
+Error needs_window(const Query& query, std::string_view action);
 
 }  // namespace edgelog::streams

@@ -46,6 +46,11 @@ void append_value(std::string& to, sqlite3_value* value) {
   }
 }
 
+bool is_zero_or_one(sqlite3_value* value) {
+  return sqlite3_value_type(value) == SQLITE_INTEGER &&
+         (sqlite3_value_int64(value) == 0 || sqlite3_value_int64(value) == 1);
+}
+
 // A UNION can put any text into a JSON column, and that text must not add members to the result.
 bool is_one_json_value(std::string_view text) {
   thread_local Decoder decoder;
@@ -72,8 +77,9 @@ Result<Encoder> Encoder::of(const sqlite::Statement& statement, const Query& que
       continue;
     }
     const char* const type = sqlite3_column_decltype(statement.handle(), column);
-    encoder.members_.push_back(
-        {column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', type != nullptr && type == json_column_type});
+    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':',
+                                type != nullptr && type == json_column_type,
+                                sqlite3_stricmp(type, boolean_column_type) == 0});
     fields.push_back(name);
   }
   return encoder;
@@ -88,6 +94,8 @@ void Encoder::encode(const sqlite::Statement& statement, Output& result) {
     text_ += member.label;
     if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value)))
       text_ += text_of(value);
+    else if (member.boolean && is_zero_or_one(value))
+      text_ += sqlite3_value_int64(value) == 1 ? "true" : "false";
     else
       append_value(text_, value);
   }

@@ -19,8 +19,8 @@ class Encoder {
  private:
   struct Member {
     int column = 0;
-    std::string label;  // "name":
-    bool json = false;
+    std::string label;                   // "name":
+    bool json = false, boolean = false;  // as its column is declared
   };
   int key_ = -1;
   bool windowed_ = false;

@@ -25,6 +25,8 @@ void call_previous(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (std::string cell; value.kind == json::Kind::number && add_number(cell, value.raw)) {
     std::string_view packed = cell;
     return_cell(context, take_cell(packed));
+  } else if (value.kind == json::Kind::boolean) {
+    sqlite3_result_int(context, value.raw == "true" ? 1 : 0);
   } else if (value.kind != json::Kind::null) {
     return_text(context, value.text);
   }

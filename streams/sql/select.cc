@@ -61,7 +61,7 @@ Status Select::check_without_rows() {
   if (query_.windows) return Ok{};
   std::vector<Output> results;
   TRY(run(0, results));
-  if (!results.empty()) return needs_window(query_);
+  if (!results.empty()) return needs_window(query_, "has results that need no record");
   return Ok{};
 }
 

@@ -17,8 +17,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
       : sqlite3_vtab_cursor{}, table_(table), cells_(table.source.fields.size() + 1) {}
 
   int start(sqlite3_value* key) {
-    groups_ = table_.rows.all();
-    if (key != nullptr) groups_ = text_of(key).empty() ? KeyedRows::Groups() : table_.rows.find(text_of(key));
+    groups_ = key == nullptr ? table_.rows.all() : candidates(key);
     rest_ = {};
     chunk_ = row_ = 0;
     return next();
@@ -60,6 +59,13 @@ class SourceCursor : public sqlite3_vtab_cursor {
   int ended() const { return groups_.empty(); }
 
  private:
+  // Whether a number is compared as a number or as text depends on the other operand, so SQLite checks each row again.
+  KeyedRows::Groups candidates(sqlite3_value* key) const {
+    const int type = sqlite3_value_type(key);
+    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return table_.rows.find_number(sqlite3_value_double(key));
+    return text_of(key).empty() ? KeyedRows::Groups() : table_.rows.find(text_of(key));
+  }
+
   const SourceTable& table_;
   KeyedRows::Groups groups_;  // the current one and those after it
   std::size_t chunk_ = 0, row_ = 0;
@@ -99,7 +105,7 @@ bool use_key_constraint(sqlite3_index_info* plan) {
     const auto& constraint = plan->aConstraint[i];
     if (!constraint.usable || constraint.iColumn != key_column || constraint.op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
     if (sqlite3_stricmp(sqlite3_vtab_collation(plan, i), "BINARY") != 0) continue;
-    plan->aConstraintUsage[i] = {.argvIndex = 1, .omit = 1};
+    plan->aConstraintUsage[i] = {.argvIndex = 1, .omit = 0};
     return true;
   }
   return false;

@@ -34,7 +34,8 @@ std::optional<int> read_options(std::vector<const char*> arguments, TrialOptions
   }
   config::Settings settings(
       {"edgelog-streams try FILE",
-       "Runs one query and prints its results. It reads lines of `kcat -J` from standard input, or JSON objects with "
+       "Runs one query and prints its results. It reads lines of `edgelog consume --json` or `kcat -J` from standard "
+       "input, or JSON objects with "
        "key and time_ms.",
        {"kcat -b log:9092 -C -t climate -J -e > climate.jsonl", "edgelog-streams try overheating.toml < climate.jsonl",
         "edgelog-streams try overheating.toml --expect alarms.jsonl < climate.jsonl",

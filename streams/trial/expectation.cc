@@ -19,7 +19,7 @@ Status Expectation::read(const std::string& path) {
   TRY(lines_.open());
   TRY(lines_.read(path, [&](const LineRecord& record) -> Status {
     const Output result{record.key, record.value.value_or(""), record.timestamp};
-    if (!record.from_kcat) return count(result.value, 1);
+    if (!record.wrapped) return count(result.value, 1);
     const auto window = window_of(result.value);
     if (!window) return count(flat_json(result), 1);
     auto& current = windows[{record.key, *window}];

@@ -45,20 +45,24 @@ LineRecord JsonLines::parse(std::string_view line, std::int64_t number) {
         members_.is_null(1) ? std::nullopt : std::optional<std::string>(members_.text(1));
   members_.reset();
   const auto integer = [&](const char* name, std::int64_t fallback) {
-    const auto parsed = config::parse_integer(members[name].value_or(""));
+    std::string text = members[name].value_or("");
+    if (text.ends_with(".0")) text.resize(text.size() - 2);  // as data frames and spreadsheets export whole numbers
+    const auto parsed = config::parse_integer(text);
     return parsed ? *parsed : fallback;
   };
   LineRecord record;
-  record.from_kcat = members.contains("payload") && members.contains("ts");
+  const bool from_kcat = members.contains("payload") && members.contains("ts");
+  record.wrapped =
+      from_kcat || (members.contains("offset") && members.contains("bytes") && members.contains("headers"));
   record.topic = members["topic"].value_or("");
   record.key = members["key"].value_or("");
   record.timestamp = integer("time_ms", integer("ts", -1));
   record.offset = number;
   record.value = line;
-  if (!record.from_kcat) return record;
+  if (!record.wrapped) return record;
   record.partition = static_cast<std::int32_t>(integer("partition", 0));
   record.offset = integer("offset", number);
-  record.value = members["payload"];
+  record.value = members[from_kcat ? "payload" : "value"];
   read_headers(members["headers"].value_or("[]"), record);
   return record;
 }

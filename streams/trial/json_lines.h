@@ -1,5 +1,6 @@
 #pragma once
-// Records from lines of JSON: the output of `kcat -J`, or plain objects with `key` and `time_ms` among their fields.
+// Records from lines of JSON: the output of `kcat -J` or `edgelog consume --json`, or plain objects with `key` and
+// `time_ms` among their fields.
 // kcat copies the bytes of binary headers into its strings; SQLite's JSON parser accepts that, and strict ones do not.
 #include <functional>
 #include <optional>
@@ -18,7 +19,8 @@ struct LineRecord {
   std::string key;
   std::optional<std::string> value;
   std::string clock, device_time, row;  // from the headers
-  bool from_kcat = false, fence = false;
+  bool wrapped = false;                 // the value is a member of the line
+  bool fence = false;
 };
 
 class JsonLines {

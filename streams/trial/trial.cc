@@ -8,11 +8,15 @@ namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t dead_letters_shown = 100;
+constexpr Millis seconds_of_2001 = 1'000'000'000;
 constexpr std::uint64_t progress_records = 1'000'000;
 
 }  // namespace
 
 Status Trial::take(const LineRecord& record) {
+  if (record.topic.empty() && query_.sources.size() > 1)
+    return Error{Code::invalid,
+                 fmt::format(R"(record {}: the query reads several topics; add "topic" to each line)", record.offset)};
   bool used = false;
   for (std::size_t i = 0; i < query_.tables.size(); ++i) {
     if (record.topic.empty() || query_.tables[i].topic != record.topic) continue;
@@ -38,9 +42,14 @@ Status Trial::take_table_row(std::size_t table, const LineRecord& record) {
 }
 
 Status Trial::take(const Event& event) {
-  if (event.time >= 0 && event.time < query_.start) return Ok{};
+  seconds_ += event.time >= seconds_of_2001 && event.time < 4 * seconds_of_2001;
+  if (event.time >= 0 && event.time < query_.start) {
+    ++early_;
+    return Ok{};
+  }
   if (++records_ % progress_records == 0) fmt::print(stderr, "{} records so far\n", records_);
   const auto row = evaluator_.decode(event);
+  if (row) note_fields(event.source, *row);
   if (!row) {
     evaluator_.reject(event, row.error().what);
   } else if (!query_.windows) {
@@ -56,6 +65,23 @@ Status Trial::take(const Event& event) {
     if (store_.crowded()) TRY(store_.spill());
   }
   return print();
+}
+
+void Trial::note_fields(std::size_t source, const Row& row) {
+  const std::vector<Field>& fields = query_.sources[source].fields;
+  std::string_view cells = row.cells;
+  take_cell(cells);  // the time
+  for (const Field& field : fields)
+    if (take_cell(cells).tag != Cell::is_null && field.optional) seen_fields_.insert(&field);
+}
+
+// A misspelled optional field causes no dead letter.
+void Trial::report_unseen_fields() const {
+  for (const Source& source : query_.sources)
+    for (const Field& field : source.fields)
+      if (field.optional && !seen_fields_.contains(&field))
+        fmt::print(stderr, "from.{}: no record has the field {}; check its spelling and case\n", source.topic,
+                   field.name);
 }
 
 Status Trial::close_windows() {
@@ -88,6 +114,10 @@ Status Trial::finish() {
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
     return Error{Code::io, "could not write all results to standard output"};
   for (const std::string& letter : first_dead_letters_) fmt::print(stderr, "dead letter: {}\n", letter);
+  if (records_ > dead_letters_) report_unseen_fields();
+  if (seconds_ > 0)
+    fmt::print(stderr, "{} records are from 1970; their times seem to be seconds, not milliseconds\n", seconds_);
+  if (early_ > 0) fmt::print(stderr, "skipped {} records before `start`\n", early_);
   if (foreign_ > 0) fmt::print(stderr, "skipped {} records of topics that the query does not read\n", foreign_);
   fmt::print(stderr, "{} records, {} results, {} dead letters, {} late records\n", records_, results_, dead_letters_,
              late_);

@@ -2,6 +2,7 @@
 // Runs a query over records in any order, and prints what it would write. All windows close at the end of the input, so
 // the results are the final ones, after all corrections. One thread.
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,8 @@ class Trial {
 
  private:
   Status take_table_row(std::size_t table, const LineRecord& record);
+  void note_fields(std::size_t source, const Row& row);
+  void report_unseen_fields() const;
   Status close_windows();
   Status print();
 
@@ -36,8 +39,10 @@ class Trial {
   WindowStore store_;
   Expectation* expectation_;
   std::map<std::pair<std::size_t, std::int32_t>, Millis> newest_;  // by source and partition
+  std::set<const Field*> seen_fields_;                             // of the optional ones
   std::vector<std::string> first_dead_letters_;
   std::uint64_t records_ = 0, results_ = 0, dead_letters_ = 0, late_ = 0, foreign_ = 0;
+  std::uint64_t early_ = 0, seconds_ = 0;  // records before `start`; those whose time looks like seconds
 };
 
 }  // namespace edgelog::streams

@@ -3,6 +3,7 @@
 
 import argparse
 import json
+import re
 import shutil
 import sqlite3
 import subprocess
@@ -61,6 +62,9 @@ class Try(unittest.TestCase):
             ('SELECT n\nFROM other', '', ':4: sql: no such table: other; declare'),
             ('SELECT n\nFROM t\nWHERE WHERE', '', ':5: .*syntax error'),
             ('SELECT n, n FROM t', '', 'rename it'),
+            ('SELECT n FROM t WHERE n > :limit_c', '', 'would be NULL'),
+            ('SELECT n / 1000 AS window_start_ms FROM t', WINDOW, 'choose another name'),
+            ('SELECT n FROM t JOIN u USING (key)', 'from.u = {}', 'add a window'),
             ('SELECT n FROM t', 'windw = "1s"', ':6: windw: unknown key'),
             ('SELECT n FROM t', WINDOW + 'every = "300ms"', ':7: every'),
             ('SELECT n FROM t', 'start = "2026-02-30"', ':6: start'),
@@ -88,6 +92,11 @@ class Try(unittest.TestCase):
                     'SELECT DISTINCT n FROM t',
                     'SELECT count(*) FROM t HAVING count(*) > 3',
                     'SELECT lag(n) OVER (ORDER BY time_ms) FROM t',
+                    'SELECT n - avg(n) OVER () FROM t',
+                    'SELECT n FROM t WHERE n > (SELECT n FROM t)',
+                    'SELECT n FROM t WHERE n > (SELECT avg(n) FROM t)',
+                    'SELECT a.n FROM t a JOIN t b ON a.n < b.n',
+                    'SELECT window_start_ms FROM t',
                 )
             ),
         ]:
@@ -95,6 +104,75 @@ class Try(unittest.TestCase):
                 self.query(sql, more=more, code=2)
                 self.assertRegex(self.stderr, 'q.toml.*' + message)
         self.assertFalse((self.dir / 'x').exists())
+
+    def test_selects_that_sqlite_would_misread_are_refused(self):
+        site = "split_part(key, '/', 1)"
+        for sql, message in [
+            (f'SELECT {site} AS key, count(*) AS c FROM t\nGROUP BY key', ':4: sql: key names both'),
+            (f'SELECT * FROM (SELECT {site} "Key", sum(n) AS c FROM t GROUP BY n, [KEY] ORDER BY 1)', 'key names both'),
+            ('SELECT key, avg(n) AS n FROM t GROUP BY key\n\nHAVING (abs(n) > 3)', ':5: sql: n names both'),
+            ('SELECT key, count(*) AS c FROM t', 'add GROUP BY'),
+            (f'SELECT {site} AS key, round(avg(n)) AS c FROM t -- GROUP BY 1', 'add GROUP BY'),
+        ]:
+            with self.subTest(sql):
+                self.query(sql, more=WINDOW, code=2)
+                self.assertIn(message, self.stderr)
+        lines = kcat({'n': 1}, 'a/x') + kcat({'n': 3}, 'a/y')
+        for sql, wanted in [
+            (f'SELECT {site} AS key, sum(n) AS n FROM t GROUP BY 1 HAVING sum(n) FILTER (WHERE n > 0) > 3', [('a', 4)]),
+            (f'SELECT {site} AS key, sum(n) AS n FROM t GROUP BY {site}', [('a', 4)]),
+            (f'SELECT {site} AS key, sum(n) AS n FROM t GROUP BY t.key', [('a', 1), ('a', 3)]),
+            (f'SELECT s AS key, sum(n) AS n FROM (SELECT {site} AS s, n FROM t) GROUP BY key', [('a', 4)]),
+            ('SELECT t.key AS key, sum(n) AS n FROM t GROUP BY key', [('a/x', 1), ('a/y', 3)]),
+            ("SELECT 'it''s key' AS key, sum(n) AS n FROM t /* GROUP BY key */;", [("it's key", 4)]),
+            ('SELECT key, max(n) AS n, count(*) AS c FROM t', [('a/y', 3)]),
+            ('SELECT key, sum(n) OVER () AS n FROM t', [('a/x', 4), ('a/y', 4)]),
+        ]:
+            with self.subTest(sql):
+                self.assertEqual([(r['key'], r['n']) for r in self.query(sql, lines, WINDOW)], wanted)
+
+    def test_selects_that_need_no_window(self):
+        lines = ONE + kcat({}, topic='u')
+        for sql, count in [
+            ('SELECT key FROM (SELECT key FROM t UNION ALL SELECT key FROM u UNION ALL SELECT key FROM t)', 3),
+            ('SELECT key FROM t UNION SELECT key FROM u', 2),
+            ("SELECT n FROM json_each('[1]') j RIGHT JOIN t ON j.value = n", 1),
+            ("SELECT (SELECT count(*) FROM json_each('[1,2]') WHERE value > n) AS c FROM t", 1),
+        ]:
+            with self.subTest(sql):
+                self.assertEqual(len(self.query(sql, lines, 'from.u = {}')), count)
+
+    def test_keys_compare_as_in_a_plain_table(self):
+        keys = ['7', '007', '7.0', '3', 'x', 'nan']
+        database = sqlite3.connect(self.dir / 'b.db')
+        database.executescript(
+            "CREATE TABLE r (i INTEGER, x REAL, s TEXT, a); INSERT INTO r VALUES (7, 7, '7', 7), ('x', 3, '007', '3');"
+            'CREATE TABLE t (key TEXT)'
+        )
+        database.executemany('INSERT INTO t VALUES (?)', zip(keys))
+        database.commit()
+        lines = b''.join(kcat({'n': 1}, key) for key in keys)
+        for other in ('i', 'x', 's', 'a', '7', '7.0', 'NULL'):
+            sql = f'SELECT key FROM r LEFT JOIN t ON key = {other} ORDER BY 1'
+            found = self.query(sql, lines, WINDOW + 'tables.r = "b.db"')
+            self.assertEqual([(r['key'],) for r in found], database.execute(sql).fetchall(), other)
+        database.close()
+
+    def test_a_filter_keeps_booleans(self):
+        lines = b''.join(kcat({'open': value}) for value in (True, 1, False, 0, 2, True))
+        found = self.query("SELECT key, open FROM t WHERE open IS NOT previous(key, 'open')", lines, fields='open = "boolean"')
+        self.assertEqual(json.dumps([r['open'] for r in found]), '[true, false, true]')
+        self.assertIn(' 1 dead letters', self.stderr)
+
+    def test_output_of_the_edgelog_command_is_read(self):
+        headers = {'edgelog.time': '2500', 'edgelog.clock': 'ok'}
+        line = {'partition': 0, 'offset': 7, 'time_ms': 9000, 'key': 'a', 'value': {'n': 5}, 'bytes': 7, 'headers': headers}
+        lines, more = json.dumps(line).encode(), WINDOW + 'time = "device"\n'
+        found = self.query('SELECT key, n FROM t', lines, more, fields='n = "integer?", N2 = "text?"')
+        self.assertEqual(found, [{'key': 'a', 'window_start_ms': 2000, 'n': 5}])
+        self.assertEqual(re.findall(r'no record has the field (\w+)', self.stderr), ['N2'])
+        self.query('SELECT key, n FROM t', lines, more + 'from.u = {}', code=1)
+        self.assertIn('add "topic"', self.stderr)
 
     def test_greedy_queries_are_stopped(self):
         for sql, more, message in [
@@ -221,7 +299,7 @@ class Try(unittest.TestCase):
         )
 
     def test_expect_takes_own_output_and_a_result_topic(self):
-        self.query('SELECT key, avg(n) AS n FROM t', more=WINDOW)
+        self.query('SELECT key, avg(n) AS n FROM t GROUP BY key', more=WINDOW)
         for content, code in [
             (b'{"n": 1, "window_start_ms": 1000, "key": "a"}', 0),
             (b'{"n":2,"window_start_ms":1000,"key":"a"}', 1),

@@ -1,0 +1,13 @@
+// Finds SELECTs that SQLite accepts, but answers differently from what their author means. It reads tokens, not a
+// grammar, so it may miss a case; what it reports is certain to be ambiguous.
+#pragma once
+
+#include "streams/query/query.h"
+#include "streams/sql/api.h"
+
+namespace edgelog::streams {
+
+// `database` has prepared the query's SELECT without an error.
+Status check_pitfalls(sqlite::Database& database, const Query& query);
+
+}  // namespace edgelog::streams
