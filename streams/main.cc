@@ -1,6 +1,7 @@
 // edgelog-streams: joins settings, queries and their HTTP routes.
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <malloc.h>
 #include <sys/file.h>
 #include <sys/resource.h>
 
@@ -40,6 +41,12 @@ void allow_many_descriptors() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// librdkafka allocates and frees megabytes for each fetch. By default, glibc returns them to the kernel each time.
+void keep_freed_memory() {
+  ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
+  ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
+}
+
 // Before any thread starts, so that only sigwait() receives them.
 sigset_t block_signals() {
   std::signal(SIGPIPE, SIG_IGN);
@@ -53,6 +60,7 @@ sigset_t block_signals() {
 Status serve(const streams::StreamsConfig& config) {
   const sigset_t signals = block_signals();
   allow_many_descriptors();
+  keep_freed_memory();
   TRY(streams::query_files(config.queries));
   TRY(claim_directory(config.environment.data));
   http::Readiness readiness;

@@ -13,7 +13,7 @@
 namespace edgelog::rdkafka {
 namespace {
 
-constexpr int delivery_ms = 30'000;
+constexpr int delivery_ms = 30'000, look_up_ms = 1'000;
 
 rd_kafka_headers_t* make_headers(const Record* copied, const std::vector<Header>& headers) {
   rd_kafka_headers_t* theirs = nullptr;
@@ -154,6 +154,13 @@ Status KafkaWriter::ensure_topic(const std::string& topic, bool compacted) {
   const auto created = create_topic(client_.get(), topic, 1, wanted, settings_.request_ms);
   if (!created) return Error{created.error().code, created.error().what + cause()};
   return compacted && !*created ? check_retention(topic) : Ok{};
+}
+
+void KafkaWriter::look_up(const std::string& topic) {
+  const Owned<rd_kafka_topic_t> named(rd_kafka_topic_new(client_.get(), topic.c_str(), nullptr));
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (named && !rd_kafka_metadata(client_.get(), 0, named.get(), &metadata, look_up_ms))
+    rd_kafka_metadata_destroy(metadata);
 }
 
 Status KafkaWriter::check_retention(const std::string& topic) {

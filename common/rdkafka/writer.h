@@ -30,6 +30,8 @@ class KafkaWriter : public LogWriter {
   Status flush() override;
   std::vector<std::size_t> undelivered() const override { return undelivered_; }
   Status ensure_topic(const std::string& topic, bool compacted) override;
+  // Finds the leaders of an existing topic. Otherwise its first record waits up to a second for librdkafka's own scan.
+  void look_up(const std::string& topic);
   // For transactions and admin calls. Valid until the next send().
   rd_kafka_t* handle() const { return client_.get(); }
 

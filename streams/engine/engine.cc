@@ -75,7 +75,9 @@ Status Engine::take_into_window(Input& input, const Event& event, const Row& row
     const auto usable = mark_dirty(pane);
     if (!usable) return usable.error();
     if (!*usable) {
-      evaluator_.reject(event, "too late: retention has deleted records of its window; raise the topic's retention");
+      evaluator_.reject(event,
+                        "too late: the log may have deleted records of its window; raise the topic's retention.ms, or "
+                        "its min.compaction.lag.ms if it is compacted");
       return Ok{};
     }
   }
@@ -126,6 +128,7 @@ Millis Engine::event_time() const {
 Result<bool> Engine::close_next() {
   if (!windows_ || restoring() || event_time() == no_time) return false;  // S2
   const Millis first_unfinished = windows_.first_containing(event_time() - query_.wait);
+  TRY(skip_deleted_windows(first_unfinished));
   const Millis next = query_.empty && open_ != no_time ? open_ : store_.next_window(open_);
   if (next >= first_unfinished) {
     if (open_ != no_time || query_.empty) open_from(first_unfinished);
@@ -135,6 +138,17 @@ Result<bool> Engine::close_next() {
   open_from(next + windows_.every);
   TRY(make_room());
   return true;
+}
+
+// After a long stop, retention may have emptied the oldest open windows. Their sensors were not silent.
+Status Engine::skip_deleted_windows(Millis first_unfinished) {
+  if (!query_.empty || open_ == no_time || open_ >= first_unfinished || std::exchange(past_deleted_, true)) return Ok{};
+  const Millis until = std::min(first_unfinished, store_.next_window(open_));
+  if (until == open_) return Ok{};
+  const auto complete_from = complete_from_();
+  if (!complete_from) return complete_from.error();
+  open_from(std::min(until, windows_.first_from(*complete_from)));
+  return Ok{};
 }
 
 Result<bool> Engine::correct_next() {

@@ -56,6 +56,7 @@ class Engine {
   Result<Row> check(const Event& event, Millis now);
   Status take_into_window(Input& input, const Event& event, const Row& row);
   Result<bool> mark_dirty(Millis pane);
+  Status skip_deleted_windows(Millis first_unfinished);
   void open_from(Millis window);
   void keep_from(Millis window);
   Status make_room();
@@ -68,6 +69,7 @@ class Engine {
   WindowStore store_;
   Millis open_ = no_time;       // the oldest open window
   Millis kept_from_ = no_time;  // the store has all rows from here on
+  bool past_deleted_ = false;
   Ranges dirty_;
   Counts counts_;
 };

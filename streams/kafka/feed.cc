@@ -110,6 +110,12 @@ std::int64_t Feed::lag(std::size_t input) const {
   return std::max<std::int64_t>(partitions_[input].end - engine_.position(input), 0);
 }
 
+bool Feed::is_behind_by(std::int64_t records) const {
+  for (std::size_t input = 0; input < partitions_.size(); ++input)
+    if (lag(input) >= records) return true;
+  return false;
+}
+
 bool Feed::has_caught_up() const {
   return std::all_of(partitions_.begin(), partitions_.end(),
                      [](const Partition& partition) { return partition.caught_up; });

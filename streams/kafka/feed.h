@@ -19,6 +19,7 @@ class Feed {
   Status step(Duration wait, const std::function<Status()>& between);
 
   std::int64_t lag(std::size_t input) const;
+  bool is_behind_by(std::int64_t records) const;  // in any partition
   // Whether each partition has been read to its end at least once.
   bool has_caught_up() const;
   // Why records do not arrive; empty if all is well.

@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
+#include "streams/kafka/retention.h"
 
 namespace edgelog::streams {
 
@@ -15,11 +16,17 @@ Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_prev
 }
 
 Status Publisher::open(const std::atomic<bool>& stop) {
+  TRY(open_as_guaranteed(stop));
+  TRY(ensure_result_topic());
+  writer_->look_up(query_.to);
+  return Ok{};
+}
+
+Status Publisher::open_as_guaranteed(const std::atomic<bool>& stop) {
   const Guarantee wanted = task_.environment.guarantee;
   if (wanted != Guarantee::at_least_once) {
     Status status = open_transactional(stop);
-    if (status) return ensure_result_topic();
-    if (status.error().code != Code::unsupported) return status;
+    if (status || status.error().code != Code::unsupported) return status;
     if (wanted == Guarantee::exactly_once)
       return Error{Code::unsupported,
                    "the log has no transactions; upgrade its brokers, or pass --guarantee at-least-once"};
@@ -27,14 +34,14 @@ Status Publisher::open(const std::atomic<bool>& stop) {
         task_.name());
     transactions_.reset();
   }
-  TRY(open_writer({}));
-  return ensure_result_topic();
+  return open_writer({});
 }
 
 Status Publisher::open_writer(rdkafka::KafkaProperties fixed) {
   KafkaSettings settings = task_.environment.kafka;
   settings.properties.insert(settings.properties.begin(), {{"linger.ms", "100"},  // a commit does not wait for it
                                                            {"reconnect.backoff.max.ms", "1000"},
+                                                           {"delivery.report.only.error", "true"},
                                                            {"queue.buffering.max.messages", "30000"}});
   fixed.emplace_back("partitioner", "murmur2");  // as Java's; results without a key share a partition and stay in order
   fixed.emplace_back("sticky.partitioning.linger.ms", "0");
@@ -61,14 +68,32 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
   return Ok{};
 }
 
+// The longest of the input topics; end_of_time if one is unlimited.
+Result<Millis> Publisher::input_retention() {
+  Millis longest = 0;
+  for (const Source& source : query_.sources) {
+    const auto policy = retention_policy(reader_, source.topic, task_.environment.kafka);
+    if (!policy) return policy.error();
+    longest = std::max(longest, policy->age_max.value_or(0));
+  }
+  return longest;
+}
+
+// Results carry the time of their window or record. With a shorter retention than the input's, those of old records
+// would be deleted as soon as they are written, and a correction would not find what it has to retract.
 Status Publisher::ensure_result_topic() {
-  // Results carry their window's time, and a correction needs those of a site's whole absence.
-  const std::string history = std::to_string(std::max(query_.keep, Millis{30} * 86'400'000));
-  rdkafka::KafkaProperties settings;
+  constexpr Millis day = 86'400'000, history_min = 30 * day, kafka_default = 7 * day;
+  if (reader_.partitions(query_.to)) return Ok{};
+  const Millis history = std::max(query_.keep, history_min);
   if (uses_previous_)
-    settings = {{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", history}};
-  else if (query_.windows || query_.keep > 0)
-    settings = {{"retention.ms", history}};
+    return ensure_topic(query_.to, task_.topic_partitions,
+                        {{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", std::to_string(history)}});
+  const auto of_input = input_retention();
+  if (!of_input) return of_input.error();
+  const Millis retention = query_.windows || query_.keep > 0 ? std::max(history, *of_input) : *of_input;
+  rdkafka::KafkaProperties settings;
+  if (retention > kafka_default)
+    settings = {{"retention.ms", std::to_string(retention == end_of_time ? -1 : retention)}};
   return ensure_topic(query_.to, task_.topic_partitions, settings);
 }
 
@@ -85,8 +110,10 @@ Status Publisher::send(const Output& result, Millis now, bool newest) {
 }
 
 Status Publisher::send(const Outbox& outbox) {
-  if (!outbox.dead_letters.empty() && !std::exchange(has_dead_letter_topic_, true))
+  if (!outbox.dead_letters.empty() && !std::exchange(has_dead_letter_topic_, true)) {
     TRY(ensure_topic(dead_letter_topic, 1, {}));
+    writer_->look_up(dead_letter_topic);
+  }
   if (transactions_) TRY(transactions_->begin());
   const Millis now = io::wall_now().value();
   const auto newest = std::ranges::max_element(outbox.results, {}, &Output::time);

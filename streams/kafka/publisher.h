@@ -23,9 +23,11 @@ class Publisher {
   bool exactly_once() const { return transactions_.has_value(); }
 
  private:
+  Status open_as_guaranteed(const std::atomic<bool>& stop);
   Status open_writer(rdkafka::KafkaProperties fixed);
   Status open_transactional(const std::atomic<bool>& stop);
   Status ensure_topic(const std::string& topic, std::int32_t partitions, const rdkafka::KafkaProperties& settings);
+  Result<Millis> input_retention();
   Status ensure_result_topic();
   Status send(const Output& result, Millis now, bool newest);
 

@@ -21,7 +21,9 @@ class Resumption {
   Result<Checkpoints> run(Outbox& outbox, const std::atomic<bool>& stop) {
     const auto stored = rdkafka::read_offsets(reader_, task_.inputs);
     if (!stored) return stored.error();
-    if (select_.uses_previous() || stored->empty()) TRY(read_results(stop));
+    const bool moved =
+        query_.windows && std::ranges::any_of(*stored, [](const auto& each) { return each.second.metadata.empty(); });
+    if (select_.uses_previous() || stored->empty() || moved) TRY(read_results(stop));
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
@@ -116,8 +118,22 @@ class Resumption {
                      fmt::format("{}: the query has run with split = {}, and a change could repeat results; change it "
                                  "back, or give the query a new name and a new result topic",
                                  query_.path, !query_.split)};
+      if (found != stored.end() && found->second.metadata.empty()) TRY(keep_windows_whole(place, *checkpoint));
       checkpoints_.push_back(std::move(*checkpoint));
     }
+    return Ok{};
+  }
+
+  // An operator has moved the offset. A fresh start there would replace whole windows by parts of them, so the windows
+  // that have results stay closed, and the records from that offset on correct them.
+  Status keep_windows_whole(const Place& place, Checkpoint& checkpoint) {
+    if (!query_.windows || select_.uses_previous() || newest_result_ == no_time) return Ok{};
+    const Millis next = newest_result_ + query_.windows.every;
+    const auto offsets = offsets_from(reader_, {place}, next);
+    if (!offsets) return offsets.error();
+    checkpoint.origin = 0;
+    checkpoint.from = std::min(checkpoint.offset, offsets->at(place));
+    checkpoint.open = checkpoint.newest = next;
     return Ok{};
   }
 

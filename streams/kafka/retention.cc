@@ -1,11 +1,27 @@
 #include "streams/kafka/retention.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
 
 namespace edgelog::streams {
+
+Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka) {
+  auto settings = rdkafka::topic_settings(reader.handle(), topic, kafka.request_ms);
+  if (!settings) return settings.error();
+  const auto duration = [&](const std::string& name) -> std::optional<Millis> {
+    const std::string& text = (*settings)[name];
+    Millis millis = 0;
+    if (std::from_chars(text.data(), text.data() + text.size(), millis).ec != std::errc()) return std::nullopt;
+    return millis < 0 ? end_of_time : std::min(millis, end_of_time);
+  };
+  RetentionPolicy policy{duration("retention.ms"), (*settings)["retention.bytes"] == "-1", std::nullopt};
+  if ((*settings)["cleanup.policy"].find("compact") != std::string::npos)
+    policy.compaction_lag = duration("min.compaction.lag.ms").value_or(0);
+  return policy;
+}
 
 Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) {
   if (reader_ && io::boottime_now() - checked_ < age_max) return complete_from_;
@@ -16,17 +32,31 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
   }
   const auto starts = offsets_from(*reader_, task_.inputs, no_time);
   if (!starts) return starts.error();
+  Millis ahead = 0;
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Place& place = task_.inputs[i];
     const std::int64_t start = starts->at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
+    ahead = std::max(ahead, checkpoint.ahead);
     if (start <= checkpoint.origin || std::exchange(log_starts_[place], start) == start) continue;
     const auto newest = newest_deleted(place, start, checkpoint);
     if (!newest) return newest.error();
     complete_from_ = std::max(complete_from_, *newest + 1);
   }
+  TRY(allow_for_compaction(ahead));
   checked_ = io::boottime_now();
   return complete_from_;
+}
+
+// Compaction does not move the start of a partition.
+Status Retention::allow_for_compaction(Millis ahead) {
+  for (const Source& source : task_.query.sources) {
+    const auto policy = retention_policy(*reader_, source.topic, task_.environment.kafka);
+    if (!policy) return policy.error();
+    if (policy->compaction_lag)
+      complete_from_ = std::max(complete_from_, io::wall_now().value() - *policy->compaction_lag + ahead);
+  }
+  return Ok{};
 }
 
 // Kafka does not say what it has deleted. retention.ms is a bound if records were deleted by age alone. The timeline
@@ -45,13 +75,11 @@ Result<Millis> Retention::newest_deleted(const Place& place, std::int64_t log_st
   while (!oldest && !scan->done()) TRY(scan->step(note_first, milliseconds(100)));
   TRY(reader_->read_from({}));
 
-  auto settings = rdkafka::topic_settings(reader_->handle(), place.topic, task_.environment.kafka.request_ms);
-  if (!settings) return settings.error();
-  const std::string& text = (*settings)["retention.ms"];
-  Millis retention = -1;
-  std::from_chars(text.data(), text.data() + text.size(), retention);
-  const Millis expired = retention < 0 ? no_time : io::wall_now().value() - retention;
-  const bool by_age = retention >= 0 && (*settings)["retention.bytes"] == "-1" && deleted.at_least <= expired;
+  const auto policy = retention_policy(*reader_, place.topic, task_.environment.kafka);
+  if (!policy) return policy.error();
+  const bool ages = policy->age_max.value_or(end_of_time) != end_of_time;
+  const Millis expired = ages ? io::wall_now().value() - *policy->age_max : no_time;
+  const bool by_age = ages && policy->by_age_only && deleted.at_least <= expired;
   const Millis bound = std::max({oldest.value_or(end_of_time), expired, by_age ? no_time : deleted.at_most});
   return std::min(checkpoint.newest, bound + checkpoint.ahead);
 }

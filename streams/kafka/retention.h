@@ -3,11 +3,21 @@
 // a good result by a worse one. One thread.
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "streams/engine/engine.h"
 #include "streams/kafka/assignment.h"
 
 namespace edgelog::streams {
+
+// What a topic's settings let the log delete. All is unset for a user who may not read them.
+struct RetentionPolicy {
+  std::optional<Millis> age_max;         // end_of_time: unlimited
+  bool by_age_only = false;              // there is no limit on its size
+  std::optional<Millis> compaction_lag;  // set if it is compacted
+};
+
+Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka);
 
 class Retention {
  public:
@@ -17,6 +27,7 @@ class Retention {
   Result<Millis> complete_from(const Engine& engine, Duration age_max);
 
  private:
+  Status allow_for_compaction(Millis ahead);
   Result<Millis> newest_deleted(const Place& place, std::int64_t log_start, const Checkpoint& checkpoint);
 
   const Assignment& task_;

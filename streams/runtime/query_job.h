@@ -23,6 +23,7 @@ class QueryJob {
   const Query& query() const { return query_; }
   const Totals& totals() const { return totals_; }
   worker::JobStatus status() const { return job_.status(); }
+  worker::JobStatus keeper_status() const { return keeper_ ? keeper_->status() : worker::JobStatus{}; }
   Tasks tasks() const { return shown_.load(); }
 
  private:

@@ -56,10 +56,12 @@ Status read_access(const std::string& admin, const std::string& token_file, Stre
 std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig& config) {
   Environment& environment = config.environment;
   environment.data = "/var/lib/edgelog-streams";
-  std::string admin = "127.0.0.1:9500", guarantee = "auto", token_file;
+  std::string admin = "127.0.0.1:9500", guarantee = "auto", token_file, kafka_config;
   config::Settings settings(streams_program());
   settings.add("brokers", environment.kafka.brokers, "host:port of the log's brokers, one is enough",
                "where ./run up has them");
+  settings.add("kafka_config", kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
+               "programs can share one; its properties replace those of this file's [kafka] table");
   settings.add("queries", config.queries, "directory of query files, or one file; read again on SIGHUP",
                "beside the other configuration");
   settings.add("data", environment.data, "directory for kept results and scratch files; needs no backup",
@@ -74,7 +76,10 @@ std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig&
   settings.nested(kafka_sample, [&](const config::Table& root) {
     return config::read_kafka(root.table("kafka"), environment.kafka.properties);
   });
-  settings.check([&] { return rdkafka::check_properties(environment.kafka.properties); });
+  settings.check([&]() -> Status {
+    if (!kafka_config.empty()) TRY(config::read_kafka_file(kafka_config, environment.kafka.properties));
+    return rdkafka::check_properties(environment.kafka.properties);
+  });
   settings.check([&] { return read_access(admin, token_file, config); });
   // A normal start goes on with the good queries.
   if (std::find(argv, argv + argc, std::string_view("--check-config")) != argv + argc)

@@ -29,12 +29,20 @@ void add_task(Summary& sum, const TaskJob& task, bool first) {
     sum.last_results.insert(sum.last_results.end(), part.last_results.begin(), part.last_results.end());
 }
 
+// Whatever makes /readyz fail has to show in the state too, which the console and the metric `ready` go by.
+void add_other_trouble(worker::JobStatus& status, const Catalog::Entry& entry) {
+  if (const worker::JobStatus keeper = entry.job->keeper_status(); keeper.state == "waiting")
+    status = {keeper.state, "keep: " + keeper.reason, keeper.since};
+  if (!entry.error.empty()) status = {"waiting", entry.error + "; the previous version keeps running", status.since};
+}
+
 Summary summarise(const Catalog::Entry& entry) {
   Summary sum;
   sum.status = entry.job ? entry.job->status() : worker::JobStatus{"stopped", entry.error, {}};
   bool first = true;
   if (entry.job)
     for (const auto& [number, task] : entry.job->tasks()) add_task(sum, *task, std::exchange(first, false));
+  if (sum.status.state == "running" || sum.status.state == "standby") add_other_trouble(sum.status, entry);
   if (!entry.error.empty()) sum.last_error = entry.error;
   if (sum.last_error.empty() && sum.status.state == "waiting") sum.last_error = sum.status.reason;
   return sum;

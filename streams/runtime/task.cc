@@ -7,6 +7,9 @@ namespace edgelog::streams {
 namespace {
 
 constexpr Duration commit_with_output = milliseconds(100), commit_without_output = seconds(10);
+// A commit stops the task for several round trips, and the results of a backlog are late anyway.
+constexpr Duration commit_in_backlog = seconds(1);
+constexpr std::int64_t backlog_min = 10'000;
 constexpr Duration commit_when_idle = seconds(3'600);  // the offsets of a group without members expire
 constexpr Duration report_interval = milliseconds(100), idle_wait = milliseconds(50);
 constexpr Duration windows_turn = milliseconds(500);
@@ -92,8 +95,9 @@ Status Task::deliver() {
   TRY(send());
   const Duration age = io::boottime_now() - committed_at_;
   const bool output = uncommitted_.results + uncommitted_.dead_letters > 0;
+  const bool urgent = output && age >= commit_with_output && !feed_->is_behind_by(backlog_min);
   const bool due =
-      age >= (output ? commit_with_output : commit_when_idle) || (age >= commit_without_output && has_moved());
+      urgent || age >= (output ? commit_in_backlog : commit_when_idle) || (age >= commit_without_output && has_moved());
   return due ? commit() : Ok{};
 }
 

@@ -5,7 +5,8 @@ import re
 import sqlite3
 
 from buildings import DAY, HOUR
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import ConfigResource
 from stage import eventually, now
 
 
@@ -60,6 +61,82 @@ def expired_offsets_neither_repeat_nor_skip(stage):
     stage.query('each', 'SELECT n FROM paused', source, complaint(instance, r'start = "\S+"')[0])
     instance.reload()
     eventually(lambda: each.values('n'), [1, 2])
+
+
+def a_moved_offset_leaves_windows_whole(stage):
+    stage.topic('rewound')
+    lines = 'from.rewound = {}', 'window = "1h"'
+    stage.query('recounted', 'SELECT key, count(*) AS n FROM rewound GROUP BY key', *lines)
+    first = now() // HOUR * HOUR - DAY
+    second = first + HOUR
+    for at in (first, first, second, second, second):
+        stage.send('rewound', {}, at)
+    instance = stage.start()
+    found = stage.results('recounted')
+    eventually(lambda: found.values('n'), [2, 3])
+    assert instance.stop() == 0
+    with contextlib.closing(Consumer({**stage.client, 'group.id': 'edgelog-streams.recounted'})) as tool:
+        tool.committed([TopicPartition('rewound', 0)], 60)  # waits for the coordinator
+        tool.commit(offsets=[TopicPartition('rewound', 0, 4)], asynchronous=False)
+    stage.query('recounted', 'SELECT key, 10 * count(*) AS n FROM rewound GROUP BY key', *lines)
+    instance.start()
+    eventually(found.final, {('a', first): {'n': 2}, ('a', second): {'n': 30}})
+    stage.send('rewound', {}, first, key='late')
+    eventually(found.final, {('a', first): {'n': 20}, ('late', first): {'n': 10}, ('a', second): {'n': 30}})
+
+
+def results_last_as_long_as_their_input(stage):
+    def retention(topic):
+        stage.results(topic)
+        (answer,) = stage.admin.describe_configs([ConfigResource('topic', topic)]).values()
+        return None if answer.exception(60) else int(answer.result()['retention.ms'].value)
+
+    wanted = {}
+    for topic, of_input, of_windows in (('brief', 7 * DAY, 30 * DAY), ('long', 90 * DAY, 90 * DAY), ('lasting', -1, -1)):
+        stage.topic(topic, **{'retention.ms': str(of_input)})
+        stage.query(f'{topic}-sum', f'SELECT count(*) AS n FROM {topic}', f'from.{topic} = {{}}', 'window = "1h"')
+        wanted[f'{topic}-sum'] = of_windows
+    stage.query('long-copy', 'SELECT key FROM long', 'from.long = {}')
+    wanted['long-copy'] = 90 * DAY
+    stage.start()
+    eventually(lambda: {topic: retention(topic) for topic in wanted}, wanted)
+
+
+def windows_that_compaction_may_have_thinned_stay(stage):
+    stage.topic('states', **{'cleanup.policy': 'compact', 'min.compaction.lag.ms': str(2 * DAY)})
+    stage.query('changes', 'SELECT key, count(*) AS n FROM states GROUP BY key', 'from.states = {}', 'window = "1h"')
+    old, recent = (now() // HOUR * HOUR - days * DAY for days in (3, 1))
+    for at in (old, old, recent):
+        stage.send('states', {}, at)
+    stage.start()
+    found = stage.results('changes')
+    eventually(lambda: found.values('n'), [1, 2])
+    for at in (old, recent):
+        stage.send('states', {}, at, key='late')
+    eventually(found.final, {('a', old): {'n': 2}, ('a', recent): {'n': 1}, ('late', recent): {'n': 1}})
+    letters = stage.results('edgelog.dead-letters')
+    eventually(lambda: [value['offset'] for key, value in letters.all() if key == 'changes'], [3])
+
+
+def deleted_records_are_no_silence(stage):
+    stage.topic('beats')
+    start = now() // HOUR * HOUR - 10 * HOUR
+    lines = 'SELECT count(*) AS n FROM beats', 'from.beats = {}', 'window = "1h"', 'empty = true'
+    stage.query('pulse', *lines, f'wait = "{now() - start - HOUR}ms"')
+    stage.send('beats', {}, start)
+    instance = stage.start()
+    found = stage.results('pulse')
+    eventually(lambda: found.values('n'), [1])
+    assert instance.stop() == 0
+    for hour in (1, 2, 3, 5):
+        stage.send('beats', {}, start + hour * HOUR)
+    stage.flush()
+    stage.delete_records('beats', 3)
+    stage.query('pulse', *lines)
+    instance.start()
+    eventually(
+        lambda: found.final(start + 6 * HOUR), {('', start + hour * HOUR): {'n': int(hour != 4)} for hour in (0, 3, 4, 5)}
+    )
 
 
 def a_change_of_split_is_refused(stage):

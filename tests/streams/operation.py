@@ -54,6 +54,8 @@ def bad_queries_do_not_stop_good_ones(stage):
     stage.query('good', 'SELECT nothing', source)
     instance.reload()
     eventually(lambda: 'good.toml:1' in instance.get('/readyz')[1])
+    eventually(lambda: 'previous version keeps running' in instance.json('/queries/good')['reason'])
+    assert 'edgelog_streams_ready{query="good"} 0' in instance.get('/metrics')[1]
     stage.send('mixed', {'n': 20})
     eventually(lambda: good.values('n'), list(range(21)))
 
@@ -164,7 +166,7 @@ def an_open_transaction_holds_windows_back(stage):
 
 def retention_never_makes_a_result_worse(stage):
     stage.topic('trimmed')
-    stage.query('hours', 'SELECT key, count(*) AS n FROM trimmed', 'from.trimmed = {}', 'window = "1h"')
+    stage.query('hours', 'SELECT key, count(*) AS n FROM trimmed GROUP BY key', 'from.trimmed = {}', 'window = "1h"')
     start = now() // HOUR * HOUR - DAY
     for at in (0, 1, 2, HOUR):
         stage.send('trimmed', {}, start + at)
