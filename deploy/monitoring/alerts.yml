@@ -1,4 +1,4 @@
-# Alerts on the metrics of `edgelog console`.
+# Alerts on the metrics of `edgelog console`. EdgelogTransactionBlocksReaders reads those of the brokers.
 # The totals of losses use delta(), not increase(): a console that restarts counts its topics again, and may find fewer.
 groups:
   - name: edgelog

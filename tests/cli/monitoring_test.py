@@ -31,9 +31,11 @@ class Monitoring(unittest.TestCase):
         cls.site, = world.start_sites('house-1')
         world.commit('billing', 'climate', [0, 0, 0])
         world.produce('edgelog.fleet', [report('full', seen=now_ms() + 3_600_000, state='full')])
-        world.start_console('--workers', world.start_connect('doors'))
+        cls.streams = world.start_streams()
+        world.start_console('--workers', f'{world.start_connect("doors")},{cls.streams}')
         shutil.copy(FILES / 'alerts.yml', world.folder)
         settings = (FILES / 'prometheus.yml').read_text().replace('8090', str(world.console.port)).replace('15s', '3s')
+        settings = settings.replace('127.0.0.1:9292', world.log.admin.removeprefix('http://'))
         world.start('prometheus', 'prometheus', '--config.file', write_text(world.folder / 'prometheus.yml', settings),
                     '--storage.tsdb.path', world.folder / 'tsdb', '--web.listen-address', PROMETHEUS)
         until(lambda: query('edgelog_fleet_agent_backlog_events{agent="house-1"}'), 'the site is scraped')
@@ -41,6 +43,8 @@ class Monitoring(unittest.TestCase):
     def test_promtool_accepts_metrics_and_rules(self):
         subprocess.run(['promtool', 'check', 'config', FILES / 'prometheus.yml'], check=True)
         subprocess.run(['promtool', 'check', 'metrics'], input=world.page('metrics')[1], text=True, check=True)
+        subprocess.run(['promtool', 'check', 'metrics'], input=get(f'http://{self.streams}/metrics', SECONDS)[1], text=True,
+                       check=True)
 
     def test_every_query_of_the_dashboard_returns_data(self):
         for panel in json.loads((FILES / 'dashboard.json').read_text())['panels']:
