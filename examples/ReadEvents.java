@@ -4,6 +4,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -17,7 +18,7 @@ public class ReadEvents {
       while (true) {
         for (var record : consumer.poll(Duration.ofSeconds(1))) {
           if (record.value() == null) continue;  // a fence, not an event
-          String[] siteAndDevice = record.key().split("/", 2);
+          String[] siteAndDevice = Objects.toString(record.key(), "").split("/", 2);
           boolean trusted = header(record, "edgelog.clock").equals("ok");
           long timeMs = trusted ? Long.parseLong(header(record, "edgelog.time")) : record.timestamp();
           System.out.println(timeMs + " " + String.join(" ", siteAndDevice) + " " + record.value());

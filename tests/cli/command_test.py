@@ -180,7 +180,7 @@ class Events(unittest.TestCase):
         self.assertEqual([line for line in follower.tail().splitlines() if 'edgelog:' not in line], ['two', 'three'])
 
     def test_the_documented_loops_pass_fences_and_binary_headers(self):
-        world.topic('documented', [FENCE, DOOR])
+        world.topic('documented', [FENCE, {'value': '{}'}, DOOR])
         loops = {'read_events.py': [sys.executable]}
         if world.log.name == 'apache-kafka':
             loops['ReadEvents.java'] = ['java', '-XX:TieredStopAtLevel=1', '-cp', kafka.jars()]
