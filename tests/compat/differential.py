@@ -279,7 +279,8 @@ def main():
             poll(lambda: side.call('Heartbeat', 3, group='differential', generation=1, member='m')['error'] == 25)
         offers = [{a['key']: (a['first'], a['last']) for a in side.call('ApiVersions', 0)['apis']} for side in sides]
         from raw import SCHEMAS
-        versions = {name: (max(o[key][0] for o in offers), min(o[key][1] for o in offers)) for name, (key, *_) in SCHEMAS.items()}
+        versions = {name: (max(o[key][0] for o in offers), min(o[key][1] for o in offers)) for name, (key, *_) in SCHEMAS.items()
+                    if all(key in o for o in offers)}
         calls = differences = 0
         for seed in range(int(first), int(last or first) + 1):
             run = Run(seed, sides, versions)

@@ -117,6 +117,24 @@ TxnOffsetCommit 28 3
 DescribeAcls 29 2
   type:i8 name:str?0 pattern:i8@1 principal:str?0 host:str?0 operation:i8 permission:i8
   throttle:i32 error:i16 message:str?0 resources:[type:i8 name:str pattern:i8@1 acls:[principal:str host:str operation:i8 permission:i8]]
+CreateAcls 30 2
+  acls:[type:i8 name:str pattern:i8@1 principal:str host:str operation:i8 permission:i8]
+  throttle:i32 results:[error:i16 message:str?0]
+DeleteAcls 31 2
+  filters:[type:i8 name:str?0 pattern:i8@1 principal:str?0 host:str?0 operation:i8 permission:i8]
+  throttle:i32 results:[error:i16 message:str?0 acls:[error:i16 message:str?0 type:i8 name:str pattern:i8@1 principal:str host:str operation:i8 permission:i8]]
+DescribeUserScramCredentials 50 0
+  users:[name:str]?0
+  throttle:i32 error:i16 message:str?0 results:[user:str error:i16 message:str?0 credentials:[mechanism:i8 iterations:i32]]
+AlterUserScramCredentials 51 0
+  deletions:[name:str mechanism:i8] upsertions:[name:str mechanism:i8 iterations:i32 salt:bytes salted:bytes]
+  throttle:i32 results:[user:str error:i16 message:str?0]
+SaslHandshake 17 99
+  mechanism:str
+  error:i16 mechanisms:[str]
+SaslAuthenticate 36 2
+  bytes:bytes
+  error:i16 message:str?0 bytes:bytes lifetime_ms:i64@1
 DescribeClientQuotas 48 1
   components:[type:str match_type:i8 match:str?0] strict:bool
   throttle:i32 error:i16 message:str?0 entries:[entity:[type:str name:str?0] values:[key:str bits:i64]]?0
@@ -145,7 +163,7 @@ def fields_of(text):
 
     def struct_or_value(at):
         out = []
-        if tokens[at + 1] == ']' and ':' not in tokens[at]: return [tokens[at]], at + 2
+        if ':' not in tokens[at] and tokens[at + 1] == ']': return [tokens[at]], at + 2
         while at < len(tokens) and tokens[at] != ']':
             name, _, kind = tokens[at].partition(':')
             at += 1
