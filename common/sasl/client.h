@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
+#include "common/sasl/scram.h"
 
 namespace edgelog::sasl {
 
@@ -14,8 +15,6 @@ inline constexpr std::array<std::string_view, 3> mechanisms{"PLAIN", "SCRAM-SHA-
 struct Credentials {
   std::string mechanism, user, password;
 };
-
-std::string fresh_nonce();  // from the system's random source
 
 class Client {
  public:
