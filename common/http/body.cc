@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <string>
+#include <utility>
 
 #include "common/base/assert.h"
 
@@ -13,14 +14,20 @@ namespace {
 constexpr std::size_t chunk_line_bytes_max = 4096, inflate_step_bytes = 16 << 10;
 constexpr int gzip_or_zlib_window = 32 + MAX_WBITS;
 
+// No compressor begins a raw stream with gzip's first byte, or with zlib's method in the lower half of it.
+bool begins_wrapper(char first) { return first == '\x1f' || (first & 0x0f) == Z_DEFLATED; }
+
 class Inflater {
  public:
-  Inflater() { ASSERT(inflateInit2(&stream_, gzip_or_zlib_window) == Z_OK); }
+  explicit Inflater(bool may_be_raw) : may_be_raw_(may_be_raw) {
+    ASSERT(inflateInit2(&stream_, gzip_or_zlib_window) == Z_OK);
+  }
   ~Inflater() { inflateEnd(&stream_); }
   Inflater(const Inflater&) = delete;
   Inflater& operator=(const Inflater&) = delete;
 
   bool feed(std::string_view piece, const BodySink& sink) {
+    if (std::exchange(may_be_raw_, false) && !begins_wrapper(piece.front())) inflateReset2(&stream_, -MAX_WBITS);
     stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(piece.data()));
     stream_.avail_in = static_cast<uInt>(piece.size());
     do {
@@ -39,7 +46,7 @@ class Inflater {
  private:
   z_stream stream_{};
   std::string plain_ = std::string(inflate_step_bytes, '\0');
-  bool complete_ = false;
+  bool may_be_raw_, complete_ = false;
 };
 
 bool read_exactly(Connection& connection, std::size_t bytes, const BodySink& sink) {
@@ -84,7 +91,7 @@ bool read_body(Connection& connection, BodyFormat format, const BodySink& sink) 
     return format.chunked ? read_chunks(connection, next) : read_exactly(connection, format.length, next);
   };
   if (!format.compressed) return read_into(sink);
-  Inflater inflater;
+  Inflater inflater(format.may_be_raw);
   return read_into([&](std::string_view piece) { return inflater.feed(piece, sink); }) && inflater.complete();
 }
 

@@ -13,6 +13,7 @@ struct BodyFormat {
   std::size_t length = 0;  // unless it is chunked
   bool chunked = false;
   bool compressed = false;  // gzip or zlib
+  bool may_be_raw = false;  // or deflate without zlib's wrapper, as .NET and PHP write it (RFC 9110, 8.4.1.2)
 };
 
 // Receives the next piece; false stops the reading.

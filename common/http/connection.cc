@@ -48,6 +48,7 @@ ssize_t Connection::retry(short event, Transfer transfer) {
     if (moved > 0) return moved;
     if (tls_) {
       const int reason = SSL_get_error(tls_.get(), static_cast<int>(moved));
+      if (reason == SSL_ERROR_SSL) note_handshake_fault();
       if (reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE) return -1;
       event = reason == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
     } else if (moved == 0 || (errno != EAGAIN && errno != EINTR)) {
@@ -57,19 +58,34 @@ ssize_t Connection::retry(short event, Transfer transfer) {
   return -1;
 }
 
+// A health check connects and sends nothing.
+void Connection::note_handshake_fault() {
+  const bool began = BIO_number_read(SSL_get_rbio(tls_.get())) > 0;
+  if (!began || SSL_get_state(tls_.get()) == TLS_ST_OK) return;
+  const char* reason = ERR_reason_error_string(ERR_peek_error());
+  handshake_fault_ = reason != nullptr ? reason : "unknown reason";
+}
+
+std::string_view Connection::peek() {
+  if (!unread_.empty()) return unread_;
+  failed_ = failed_ || !flush();
+  if (failed_) return {};
+  const ssize_t received = retry(POLLIN, [this] {
+    return tls_ ? SSL_read(tls_.get(), buffer_.data(), static_cast<int>(buffer_.size()))
+                : ::recv(socket_, buffer_.data(), buffer_.size(), 0);
+  });
+  failed_ = received < 0;
+  if (!failed_) unread_ = {buffer_.data(), static_cast<std::size_t>(received)};
+  return unread_;
+}
+
+void Connection::skip_empty_lines() {
+  unread_.remove_prefix(std::min(unread_.find_first_not_of("\r\n"), unread_.size()));
+}
+
 std::string_view Connection::read(std::size_t size) {
-  if (unread_.empty()) {
-    failed_ = failed_ || bytes_left_ == 0 || !flush();
-    if (failed_) return {};
-    const ssize_t received = retry(POLLIN, [this] {
-      return tls_ ? SSL_read(tls_.get(), buffer_.data(), static_cast<int>(buffer_.size()))
-                  : ::recv(socket_, buffer_.data(), buffer_.size(), 0);
-    });
-    failed_ = received < 0;
-    if (failed_) return {};
-    unread_ = {buffer_.data(), static_cast<std::size_t>(received)};
-  }
-  const std::string_view taken = unread_.substr(0, std::min(size, bytes_left_));
+  if (bytes_left_ == 0) return {};
+  const std::string_view taken = peek().substr(0, std::min(size, bytes_left_));
   unread_.remove_prefix(taken.size());
   bytes_left_ -= taken.size();
   return taken;

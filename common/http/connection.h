@@ -25,6 +25,10 @@ class Connection {
   void allow_time(Duration time);
   // Whether input, or its end, arrives within `time`.
   bool has_input(Duration time);
+  // The bytes that read() returns next; waits for some. Empty at the end of the input and after an error.
+  std::string_view peek();
+  // Skips the empty lines that have arrived: many devices end a body with one that they do not count (RFC 9112, 2.2).
+  void skip_empty_lines();
   // Up to `size` bytes, valid until the next call. Empty after an error and beyond what is allowed.
   std::string_view read(std::size_t size);
   // -1 after an error.
@@ -34,11 +38,14 @@ class Connection {
   // Closing a socket with unread input resets it, and the client may lose the answer (RFC 9112, section 9.6).
   void discard_input();
   const std::string& peer() const { return peer_; }
+  // OpenSSL's reason if the client began a handshake that failed; otherwise empty.
+  std::string_view handshake_fault() const { return handshake_fault_; }
 
  private:
   template <class Transfer>
   ssize_t retry(short event, Transfer transfer);
   ssize_t send_some(std::string_view bytes);
+  void note_handshake_fault();
   bool wait(short event) const;
   std::string find_peer() const;
 
@@ -49,7 +56,7 @@ class Connection {
   std::size_t bytes_left_ = 0;
   std::array<char, 4 << 10> buffer_;
   std::string unsent_;
-  std::string_view unread_;
+  std::string_view unread_, handshake_fault_;
   bool failed_ = false;
 };
 

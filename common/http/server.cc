@@ -11,6 +11,7 @@
 #include "common/http/body.h"
 #include "common/http/body_budget.h"
 #include "common/http/connection.h"
+#include "common/http/head.h"
 #include "common/http/pool.h"
 
 namespace edgelog::http {
@@ -20,7 +21,8 @@ constexpr std::size_t head_bytes_max = 32 << 10;
 constexpr std::size_t small_body_bytes_max = 64 << 10;  // larger ones need a share of the budget
 constexpr std::chrono::seconds budget_patience{10};
 constexpr Duration idle_step = milliseconds(50);
-constexpr int idle_seconds_max = 5, idle_steps_per_second = 20;
+constexpr int idle_steps_per_second = 20;
+constexpr char tls_handshake_record = 0x16;
 
 struct Route {
   std::string method, path;
@@ -46,12 +48,13 @@ struct PoolQueue final : httplib::TaskQueue {
 
 // One request on its way through cpp-httplib.
 struct Exchange final : httplib::Stream {
-  explicit Exchange(Connection& client) : connection(client) {}
+  explicit Exchange(Connection& client) : connection(client) { request.peer = client.peer(); }
   bool is_readable() const override { return true; }
   bool is_writable() const override { return true; }
   ssize_t read(char* to, std::size_t size) override {
-    const std::string_view piece = connection.read(size);
-    return piece.empty() ? -1 : static_cast<ssize_t>(piece.copy(to, size));
+    const std::size_t copied = head.copy(to, size, head_read);
+    head_read += copied;
+    return copied == 0 ? -1 : static_cast<ssize_t>(copied);
   }
   ssize_t write(const char* from, std::size_t size) override { return connection.write(from, size); }
   void get_remote_ip_and_port(std::string&, int&) const override {}
@@ -60,19 +63,16 @@ struct Exchange final : httplib::Stream {
 
   Connection& connection;
   Request request;
+  std::string head;  // what cpp-httplib gets to read
+  std::size_t head_read = 0;
+  std::string fault;  // of the head
   const Route* route = nullptr;
   bool read_whole = false;  // otherwise nobody knows where the next request begins
+  bool handled = false;     // by its route
   bool last = false;
 };
 
 thread_local Exchange* current_exchange = nullptr;  // cpp-httplib's callbacks have no argument for it
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
 
 bool same_secret(std::string_view given, std::string_view secret) {
   std::size_t difference = given.size() ^ secret.size();
@@ -81,25 +81,50 @@ bool same_secret(std::string_view given, std::string_view secret) {
   return difference == 0;
 }
 
-// Takes the head away from cpp-httplib, which would otherwise apply ranges and compress the answer, preferring Brotli
-// at the slowest level. It still answers Expect.
+// A target may be a whole URL (RFC 9112, 3.2.2).
+std::string path_of_target(const std::string& target) {
+  const std::size_t scheme_end = target.find("://");
+  if (target.starts_with('/') || scheme_end == std::string::npos) return target;
+  const std::size_t path = target.find('/', scheme_end + 3);
+  return path == std::string::npos ? "/" : target.substr(path);
+}
+
+// cpp-httplib gets the request line and Connection. With the other headers it would apply ranges and compress the
+// answer, preferring Brotli at the slowest level.
+void begin_exchange(Exchange& exchange) {
+  const auto line = read_head(exchange.connection, exchange.request.headers);
+  if (!line) exchange.fault = line.error().what;
+  const std::string wish = lower_case(exchange.request.header("connection"));
+  exchange.last = wish.find("close") != std::string::npos;
+  exchange.head = line ? *line : "GET / HTTP/1.1";
+  exchange.head += wish == "keep-alive" ? "\r\nConnection: Keep-Alive\r\n\r\n" : "\r\n\r\n";
+}
+
+// Takes the parsed request line from cpp-httplib, which still answers Expect.
 void take_head(httplib::Request& parsed) {
+  if (!current_exchange->fault.empty()) return;
   Request& request = current_exchange->request;
   request.method = parsed.method;
-  request.path = parsed.path;
-  request.peer = current_exchange->connection.peer();
+  request.path = path_of_target(parsed.path);
   request.query.insert(parsed.params.begin(), parsed.params.end());
   if (const std::size_t mark = parsed.target.find('?'); mark != std::string::npos)
     request.raw_query = parsed.target.substr(mark + 1);
-  for (auto& [name, value] : parsed.headers)
-    if (!name.starts_with("REMOTE_") && !name.starts_with("LOCAL_"))  // cpp-httplib's own additions
-      request.headers.emplace(lower_case(name), std::move(value));
   const std::string_view length = request.header("content-length");
   current_exchange->read_whole = (length.empty() || length == "0") && request.header("transfer-encoding").empty();
-  if (lower_case(request.header("connection")).find("close") != std::string::npos) current_exchange->last = true;
-  parsed.ranges.clear();
-  parsed.headers.clear();
   if (lower_case(request.header("expect")) == "100-continue") parsed.set_header("Expect", "100-continue");
+}
+
+// Without a length the body counts as empty, so a handler would acknowledge what it never saw.
+bool has_body_without_length(Exchange& exchange) {
+  const Request& request = exchange.request;
+  return request.header("content-length").empty() && !request.header("content-type").empty() &&
+         exchange.connection.has_input(idle_step) &&
+         exchange.connection.peek().find_first_not_of("\r\n") != std::string_view::npos;
+}
+
+Answer run_handler(Exchange& exchange, const Route& route) {
+  exchange.handled = true;
+  return route.handler(exchange.request);
 }
 
 // Returns the refusal, if the body cannot be read.
@@ -111,6 +136,7 @@ std::optional<Answer> find_body_format(const Request& request, BodyFormat& forma
   format.length = std::strtoul(length.c_str(), nullptr, 10);
   format.chunked = transfer == "chunked";
   format.compressed = coding == "gzip" || coding == "x-gzip" || coding == "deflate";
+  format.may_be_raw = coding == "deflate";
   if (!format.chunked && !transfer.empty() && transfer != "identity")
     return error(400, "expected Transfer-Encoding: chunked, or none");
   // Some clients name their charset here.
@@ -134,10 +160,7 @@ bool Login::admits(const Request& request) const {
   const std::string_view header = request.header("authorization");
   const std::string scheme = lower_case(header.substr(0, header.find(' ')));
   const std::string_view given = header.substr(std::min(header.find_first_not_of(' ', scheme.size()), header.size()));
-  if (scheme == "bearer") {
-    const std::string decoded = httplib::detail::decode_url(token, false);  // as cpp-httplib does with header values
-    return !decoded.empty() && (same_secret(given, token) || same_secret(given, decoded));
-  }
+  if (scheme == "bearer") return !token.empty() && same_secret(given, token);
   return basic && scheme == "basic" &&
          same_secret(fmt::format("Basic {}", given), httplib::make_basic_authentication_header(user, password).second);
 }
@@ -162,6 +185,7 @@ class Server::Engine final : private httplib::Server {
   bool process_and_close_socket(socket_t socket) override;
   Result<io::TlsSession> begin_tls(socket_t socket);
   bool await_request(Connection& connection, bool first) const;
+  void reject(const Request& request, std::string_view why) const;
   std::optional<Answer> answer_head(Exchange& exchange) const;
   Answer answer_body(Exchange& exchange) const;
   void respond(Answer answer, httplib::Response& response) const;
@@ -201,6 +225,10 @@ Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
   });
   set_post_routing_handler([this](const httplib::Request&, httplib::Response& response) {
     Exchange& exchange = *current_exchange;
+    if (!exchange.handled)
+      reject(exchange.request,
+             fmt::format("{} {}", response.status,
+                         response.body.empty() ? "its first line is malformed or too long" : response.body));
     exchange.connection.allow_time(options_.client_timeout);
     exchange.last = exchange.last || !exchange.read_whole || pool_.crowded();
     if (const auto header = response.headers.find("Connection"); header != response.headers.end() && !exchange.last)
@@ -223,26 +251,47 @@ bool Server::Engine::process_and_close_socket(socket_t socket) {
     connection.allow_time(options_.client_timeout);
     connection.allow_bytes(head_bytes_max);
     Exchange exchange(connection);
+    if (!tls_ && connection.peek().starts_with(tls_handshake_record)) {
+      reject(exchange.request, "it speaks TLS, and this port takes HTTP without encryption");
+      break;
+    }
+    begin_exchange(exchange);
     current_exchange = &exchange;
     const bool answered = process(*this, exchange) && connection.flush();
     current_exchange = nullptr;
     if (answered && !exchange.read_whole) connection.discard_input();
     if (!answered || exchange.last) break;
   }
+  if (!connection.handshake_fault().empty())
+    reject(Exchange(connection).request,
+           fmt::format("the TLS handshake failed ({}); this port takes HTTPS only", connection.handshake_fault()));
   return true;
 }
 
 // An idle connection gives its thread to one that waits; a new one has a second to begin.
 bool Server::Engine::await_request(Connection& connection, bool first) const {
-  for (int step = 0; step < idle_seconds_max * idle_steps_per_second && svr_sock_ != INVALID_SOCKET; ++step) {
-    if (connection.has_input(idle_step)) return true;
+  const std::int64_t steps = options_.idle_timeout.value() / idle_step.value();
+  for (std::int64_t step = 0; step < steps && svr_sock_ != INVALID_SOCKET; ++step) {
+    if (connection.has_input(idle_step)) {
+      connection.allow_time(options_.client_timeout);
+      const std::string_view input = connection.peek();
+      const bool begins = input.find_first_not_of("\r\n") != std::string_view::npos;
+      connection.skip_empty_lines();
+      if (begins || input.empty()) return begins;
+    }
     if (pool_.crowded() && (!first || step >= idle_steps_per_second)) break;
   }
   return false;
 }
 
+void Server::Engine::reject(const Request& request, std::string_view why) const {
+  if (why.ends_with('\n')) why.remove_suffix(1);
+  if (options_.rejected) options_.rejected(request, why);
+}
+
 // Returns nothing if the body must be read first.
 std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
+  if (!exchange.fault.empty()) return error(400, exchange.fault);
   Request& request = exchange.request;
   std::string allowed;
   for (const Route& route : routes) {
@@ -253,9 +302,12 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
     }
     if (!route.login.admits(request)) return route.login.challenge();
     if (route.path.ends_with('*')) request.rest = request.path.substr(route.path.size() - 1);
-    if (exchange.read_whole || (route.method != "POST" && route.method != "PUT")) return route.handler(request);
+    if (route.method != "POST" && route.method != "PUT") return run_handler(exchange, route);
     exchange.route = &route;
-    return std::nullopt;
+    if (!exchange.read_whole) return std::nullopt;
+    if (!has_body_without_length(exchange)) return run_handler(exchange, route);
+    exchange.read_whole = false;
+    return error(411, "a body needs Content-Length, or Transfer-Encoding: chunked");
   }
   if (allowed.empty()) return error(404, "no such path");
   Answer answer = error(405, fmt::format("this path takes {}, not {}", allowed, request.method));
@@ -289,7 +341,7 @@ Answer Server::Engine::answer_body(Exchange& exchange) const {
     return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
                                   exact ? exchange.request.header("content-length") : "more"));
   if (!exchange.read_whole) return error(400, "the body is incomplete, late, or not encoded as the headers say");
-  return exchange.route->handler(exchange.request);
+  return run_handler(exchange, *exchange.route);
 }
 
 void Server::Engine::respond(Answer answer, httplib::Response& response) const {

@@ -40,9 +40,12 @@ struct ServerOptions {
   std::size_t threads = 3;                // connections served at once; further ones wait
   std::size_t body_bytes_max = 64 << 10;  // after decompression; beyond it: 413
   Duration client_timeout = seconds(10);  // for sending one whole request, and for taking one whole answer
+  Duration idle_timeout = seconds(5);     // before a request; shorter while other connections wait
   // PEM files; with them the server speaks HTTPS only. A renewed certificate is used from the next connection on.
   std::string certificate_file = {}, key_file = {};
   Headers headers = {};  // added to every answer
+  // Told of each request that reached no handler, on the server's threads. Of some, only the peer is known.
+  std::function<void(const Request&, std::string_view why)> rejected = {};
 };
 
 class Server {

@@ -183,6 +183,62 @@ TEST(HttpServer, ServesPipelinedRequestsButNeverAnUnreadBody) {
   EXPECT_THAT(ask(server.port(), "POST /absent HTTP/1.1\r\nContent-Length: 37\r\n\r\n" + next), EndsWith("path\"}\n"));
 }
 
+TEST(HttpServer, AnUncountedLineEndDoesNotCostTheNextRequest) {
+  Server server;
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(ask(server.port(),
+                  "POST /in/a HTTP/1.1\r\nContent-Length: 1\r\n\r\n1\r\n\r\n"
+                  "POST http://agent:80/in/b HTTP/1.1\r\nConnection: close\r\nContent-Length: 1\r\n\r\n2"),
+              AllOf(HasSubstr("a||127.0.0.1|1"), EndsWith("b||127.0.0.1|2")));
+}
+
+TEST(HttpServer, AHeadThatLeavesTheLengthOpenIsRefused) {
+  Server server;
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  for (const char* headers : {"Content-Length : 2\r\n", "Content-Length 2\r\n", "Content-Length:\r\n 2\r\n",
+                              "Content-Length: 1\r\nContent-Length: 2\r\n"})
+    EXPECT_THAT(post(server, headers, "12"), StartsWith("HTTP/1.1 400")) << headers;
+  EXPECT_THAT(post(server, "Content-Length: 2\ncontent-length:2 \r\n", "12"), EndsWith("|12"));
+}
+
+TEST(HttpServer, TargetAndHeadersArriveAsADeviceWroteThem) {
+  Server server;
+  server.post("/in/*", [](const Request& request) {
+    return Answer{.body = request.rest + "|" + std::string(request.parameter("q")).append(request.header("key"))};
+  });
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(ask(server.port(), "POST /in/front door?q=who? #2 HTTP/1.0\nKey: %41\n\n"),
+              EndsWith("front door|who? #2%41"));
+}
+
+TEST(HttpServer, ABodyWithoutALengthIsNotTakenForAnEmptyOne) {
+  Server server;
+  server.post("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(post(server, "Content-Type: image/png\r\n", "PNG"), StartsWith("HTTP/1.1 411"));
+  EXPECT_THAT(post(server, "Content-Type: image/png\r\n", ""), StartsWith("HTTP/1.1 200"));
+}
+
+TEST(HttpServer, TellsItsOwnerOfRequestsThatReachNoHandler) {
+  std::vector<std::string> told;
+  const auto note = [&](const Request& request, std::string_view why) {
+    told.push_back(request.peer + request.path + " " + std::string(why));
+  };
+  Server server({.threads = 1, .body_bytes_max = 1, .rejected = note});
+  server.post("/in/*", echo, {.token = "t"});
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  post(server, "Authorization: Bearer t\r\n", "");
+  post(server, "", "");
+  post(server, "Authorization: Bearer t\r\nContent-Length: 2\r\n", "12");
+  ask(server.port(), "hello\r\n\r\n");
+  ask(server.port(), "\x16\x03\x01");
+  server.stop();
+  EXPECT_THAT(told, ::testing::ElementsAre(StartsWith("127.0.0.1/in/a b 401"), StartsWith("127.0.0.1/in/a b 413"),
+                                           StartsWith("127.0.0.1 400"), HasSubstr("speaks TLS")));
+}
+
 TEST(HttpServer, AMissingCertificateIsNamed) {
   const Status started = Server({.certificate_file = "absent.pem", .key_file = "absent.key"}).start("127.0.0.1", 0);
   ASSERT_FALSE(started);

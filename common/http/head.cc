@@ -1,0 +1,68 @@
+#include "common/http/head.h"
+
+#include <algorithm>
+
+namespace edgelog::http {
+namespace {
+
+constexpr std::string_view head_space = " \t";
+
+bool read_head_line(Connection& connection, std::string& line) {
+  for (line.clear(); !line.ends_with('\n');) {
+    const std::string_view input = connection.peek();
+    const std::string_view piece = connection.read(std::min(input.find('\n'), input.size()) + 1);
+    if (piece.empty()) return false;
+    line += piece;
+  }
+  line.resize(line.find_last_not_of(" \t\r\n") + 1);
+  return true;
+}
+
+// Devices put a door's name into a URL as it is: with spaces, # and ?.
+std::string with_encoded_target(std::string_view line) {
+  const std::size_t begin = line.find(' '), end = line.rfind(' ');
+  if (begin == end) return std::string(line);
+  const std::size_t query = line.find('?');
+  std::string encoded(line.substr(0, begin + 1));
+  for (std::size_t at = line.find_first_not_of(' ', begin); at < end; ++at) {
+    const char c = line[at];
+    if (c == ' ' || c == '#' || (c == '?' && at != query))
+      encoded += c == ' ' ? "%20" : c == '#' ? "%23" : "%3F";
+    else
+      encoded += c;
+  }
+  return encoded.append(line.substr(end));
+}
+
+// RFC 9112, 5.1 and 6.3. A folded line begins with a space, and is refused too (5.2).
+Status add_header(std::string_view line, Request::Fields& headers) {
+  const std::size_t colon = line.find(':');
+  if (colon == std::string_view::npos || line.find_first_of(head_space) < colon)
+    return Error{Code::invalid, "expected each header as Name: value, without a space before the colon"};
+  const std::string_view value = line.substr(std::min(line.find_first_not_of(head_space, colon + 1), line.size()));
+  if (value.empty()) return Ok{};
+  const auto& [name, first] = *headers.emplace(lower_case(line.substr(0, colon)), value).first;
+  if (first != value && (name == "content-length" || name == "transfer-encoding"))
+    return Error{Code::invalid, "the request has two different values of " + name};
+  return Ok{};
+}
+
+}  // namespace
+
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return out;
+}
+
+Result<std::string> read_head(Connection& connection, Request::Fields& headers) {
+  std::string first, line;
+  for (bool more = read_head_line(connection, first); more && read_head_line(connection, line);) {
+    if (line.empty()) return with_encoded_target(first);
+    TRY(add_header(line, headers));
+  }
+  return Error{Code::invalid, "the headers are incomplete, late or too long"};
+}
+
+}  // namespace edgelog::http

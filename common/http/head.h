@@ -1,0 +1,19 @@
+#pragma once
+// Reads the head of a request. cpp-httplib's reader skips header lines that it cannot parse, so that a body would be
+// overlooked and the request acknowledged. It also percent-decodes values, which makes different keys equal, and
+// refuses or cuts the targets that devices paste together.
+#include <string>
+
+#include "common/base/result.h"
+#include "common/http/connection.h"
+#include "common/http/message.h"
+
+namespace edgelog::http {
+
+// Fills `headers`, and returns the request line with a well-formed target and without its end. Lines may end in LF
+// alone (RFC 9112, 2.2). Code::invalid: the head is incomplete, or leaves open where the body ends.
+Result<std::string> read_head(Connection& connection, Request::Fields& headers);
+
+std::string lower_case(std::string_view text);
+
+}  // namespace edgelog::http
