@@ -1,5 +1,6 @@
 #include "edge-agent/agent/sparkplug.h"
 
+#include "edge-agent/agent/json.h"
 #include "edge-agent/agent/payload_hash.h"
 #include "edge-agent/agent/protobuf.h"
 #include "edge-agent/agent/sparkplug_value.h"
@@ -12,7 +13,13 @@ constexpr std::uint64_t seq_modulus = 256;
 constexpr std::string_view malformed = "not a Sparkplug B payload";
 
 // Fields of Payload.
-enum : std::uint32_t { payload_timestamp = 1, payload_metrics = 2, payload_seq = 3, payload_uuid = 4 };
+enum : std::uint32_t {
+  payload_timestamp = 1,
+  payload_metrics = 2,
+  payload_seq = 3,
+  payload_uuid = 4,
+  payload_body = 5
+};
 
 struct Address {
   std::string_view type;
@@ -43,6 +50,8 @@ PayloadHead write_payload(Bytes payload, const std::function<void(SparkplugMetri
     if (fields.field() == payload_seq) head.seq = fields.number();
     if (fields.field() == payload_uuid && fields.text() == "SPBV1.0_COMPRESSED")
       head.refusal = "compressed Sparkplug payload";
+    if (fields.field() == payload_uuid && !fields.text().empty()) out.string("uuid", fields.text());
+    if (fields.field() == payload_body && !fields.bytes().empty()) out.string("body", base64(fields.bytes()));
     if (fields.field() == payload_metrics && !out.metric(fields.bytes(), visit)) head.refusal = malformed;
   }
   if (fields.malformed()) head.refusal = malformed;

@@ -37,6 +37,7 @@ enum : std::uint32_t {
   type_int16 = 2,
   type_int32 = 3,
   type_int64 = 4,
+  type_uint32 = 7,
   type_float = 9,
   type_double = 10
 };
@@ -73,6 +74,7 @@ void whole(std::string& out, std::uint32_t type, std::uint64_t bits) {
     case type_int16: return put(static_cast<std::int16_t>(bits));
     case type_int32: return put(static_cast<std::int32_t>(bits));
     case type_int64: return put(static_cast<std::int64_t>(bits));
+    case type_uint32: return static_cast<std::int64_t>(bits) < 0 ? put(static_cast<std::uint32_t>(bits)) : put(bits);
     default: return put(bits);
   }
 }
@@ -178,7 +180,7 @@ bool data_set(std::string& out, Bytes message) {
 
 // {"engUnit":"Celsius","Quality":192}: values that are sets themselves are null.
 bool properties(std::string& out, Bytes message) {
-  enum : std::uint32_t { keys = 1, values = 2, value_type = 1, first_value = 3 };
+  enum : std::uint32_t { keys = 1, values = 2, value_type = 1, is_null = 2, first_value = 3 };
   std::vector<std::string_view> names;
   std::size_t at = 0;
   out += '{';
@@ -190,14 +192,37 @@ bool properties(std::string& out, Bytes message) {
     name(out, names[at++]);
     const std::size_t before = out.size();
     std::uint32_t type = 0;
+    bool null = false;
     ProtobufReader value(fields.bytes());
     while (value.next()) {
       if (value.field() == value_type) type = static_cast<std::uint32_t>(value.number());
-      if (value.field() < first_value) continue;
+      if (value.field() == is_null) null = value.number() != 0;
+      if (value.field() < first_value || null) continue;
       out.resize(before);
       scalar(out, type, value.field() - first_value, value);
     }
     if (out.size() == before) out += "null";
+  }
+  out += '}';
+  return !fields.malformed();
+}
+
+// {"fileName":"door.jpg","size":48211}: what a File or Bytes metric holds, and which part of it.
+bool metadata(std::string& out, Bytes message) {
+  enum : std::uint32_t { multi_part = 1, size = 3, seq = 4 };
+  static constexpr std::array<std::string_view, 8> names{"isMultiPart", "contentType", "size", "seq",
+                                                         "fileName",    "fileType",    "md5",  "description"};
+  out += '{';
+  ProtobufReader fields(message);
+  while (fields.next()) {
+    if (fields.field() > names.size()) continue;
+    name(out, names[fields.field() - 1]);
+    if (fields.field() == multi_part)
+      out += fields.number() != 0 ? "true" : "false";
+    else if (fields.field() == size || fields.field() == seq)
+      whole(out, 0, fields.number());
+    else
+      text(out, fields.text());
   }
   out += '}';
   return !fields.malformed();
@@ -274,12 +299,14 @@ bool metric_value(std::string& out, std::uint32_t type, const ProtobufReader& fi
 
 bool write_metric(std::string& out, Bytes message, const Complete& complete, int templates) {
   enum : std::uint32_t { field_name = 1, alias = 2, timestamp = 3, datatype = 4, historical = 5, transient = 6 };
-  enum : std::uint32_t { property_set = 9, first_value = 10, last_value = 18 };
+  enum : std::uint32_t { is_null = 7, meta_data = 8, property_set = 9, first_value = 10, last_value = 18 };
   SparkplugMetric metric;
+  bool null = false;  // some encoders write a value of 0 beside it
   ProtobufReader all(message);
   while (all.next()) {
     if (all.field() == field_name) metric.name = all.text();
     if (all.field() == datatype) metric.type = static_cast<std::uint32_t>(all.number());
+    if (all.field() == is_null) null = all.number() != 0;
     if (all.field() != alias) continue;
     metric.alias = all.number();
     metric.has_alias = true;
@@ -304,7 +331,7 @@ bool write_metric(std::string& out, Bytes message, const Complete& complete, int
     name(out, "dataType");
     append_json_string(out, type_names[metric.type]);
   }
-  std::string value = "null";  // also where is_null says so
+  std::string value = "null";
   ProtobufReader fields(message);
   while (fields.next()) {
     if (fields.field() == timestamp) number("timestamp", fields.number());
@@ -312,11 +339,12 @@ bool write_metric(std::string& out, Bytes message, const Complete& complete, int
       name(out, fields.field() == historical ? "isHistorical" : "isTransient");
       out += "true";
     }
-    if (fields.field() == property_set) {
-      name(out, "properties");
-      if (!properties(out, fields.bytes())) return false;
+    if (fields.field() == property_set || fields.field() == meta_data) {
+      const bool set = fields.field() == property_set;
+      name(out, set ? "properties" : "metaData");
+      if (!(set ? properties : metadata)(out, fields.bytes())) return false;
     }
-    if (fields.field() < first_value || fields.field() > last_value) continue;
+    if (fields.field() < first_value || fields.field() > last_value || null) continue;
     if (metric.type == 0 && may_be_negative(fields)) {
       number("rawValue", fields.number());
       continue;
@@ -340,6 +368,11 @@ SparkplugWriter::SparkplugWriter(std::string& json, std::string_view type) : jso
 void SparkplugWriter::number(std::string_view key, std::uint64_t value) {
   name(json_, key);
   fmt::format_to(std::back_inserter(json_), "{}", value);
+}
+
+void SparkplugWriter::string(std::string_view key, std::string_view value) {
+  name(json_, key);
+  text(json_, value);
 }
 
 void SparkplugWriter::flag(std::string_view key) {

@@ -23,6 +23,7 @@ class SparkplugWriter {
   SparkplugWriter(std::string& json, std::string_view type);
 
   void number(std::string_view name, std::uint64_t value);
+  void string(std::string_view name, std::string_view value);
   void flag(std::string_view name);
   // Adds one Metric. `complete` fills in what its birth said. False: malformed.
   bool metric(Bytes message, const std::function<void(SparkplugMetric&)>& complete);

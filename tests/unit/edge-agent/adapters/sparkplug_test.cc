@@ -93,6 +93,25 @@ TEST(Sparkplug, DataByAliasGetNameAndTypeOfTheBirth) {
             R"({"name":"Inputs/A","alias":9,"dataType":"Boolean","timestamp":1486144502122,"value":true}]})");
 }
 
+TEST(Sparkplug, IsNullOverridesAValueBesideIt) {
+  const Message unit = Message{}.text(1, "limit").with(2, Message{}.number(1, int32).number(2, 1).number(3, 0));
+  EXPECT_EQ(Host{}.decode("spBv1.0/g/NDATA/n",
+                          Message{}.with(2, metric("t", 0, float32).number(7, 1).with(9, unit).real(12, 0.0F))),
+            R"({"type":"NDATA","metrics":[{"name":"t","dataType":"Float","properties":{"limit":null},"value":null}]})");
+}
+
+TEST(Sparkplug, BodyAndMetadataAreKept) {
+  const Message file = metric("f", 0, 18).with(8, Message{}.number(1, 1).number(4, 2).text(5, "a.jpg")).text(16, "x");
+  EXPECT_EQ(Host{}.decode("spBv1.0/g/NDATA/n", Message{}.with(2, file).text(4, "acme").text(5, "x")),
+            R"({"type":"NDATA","uuid":"acme","body":"eA==","metrics":[{"name":"f","dataType":"File",)"
+            R"("metaData":{"isMultiPart":true,"seq":2,"fileName":"a.jpg"},"value":"eA=="}]})");
+}
+
+TEST(Sparkplug, AUInt32ThatWasWrittenAsASignedNumberKeepsItsBits) {
+  EXPECT_THAT(Host{}.decode("spBv1.0/g/NDATA/n", Message{}.with(2, metric("n", 0, 7).number(10, ~std::uint64_t{4}))),
+              ::testing::HasSubstr("\"value\":4294967291}"));
+}
+
 TEST(Sparkplug, WithoutABirthAnAliasStaysAndNothingIsCounted) {
   Host host;
   EXPECT_EQ(host.decode("spBv1.0/g/NDATA/n", Message{}.with(2, metric("", 8, 0).real(13, 0.5)).number(3, 255)),
