@@ -90,12 +90,14 @@ bool Drain::report() const {
   std::string counts = fmt::format("stdin: {} stored, {} repeated, {} refused, {} dropped", stored, tally.repeated,
                                    tally.refused, dropped);
   if (tally.ignored > 0) counts += fmt::format(", {} ignored", tally.ignored);
-  if (read && tally.refused == 0 && dropped == 0 && (events == 0 || !waited)) {
+  const bool went_back = driver_.core().counts().went_back > 0;  // how many events that took is unknown
+  if (went_back) counts += "; the cloud's log lost events that it had acknowledged";
+  if (read && tally.refused == 0 && dropped == 0 && !went_back && (events == 0 || !waited)) {
     LOG(info, "{}{}", counts, waited ? "; the log has all events" : "");
     return true;
   }
   if (tally.refused > 0 && input_.intake().options().dead_letters) counts += "; see the topic edgelog.dead-letters";
-  if (dropped > 0) counts += "; see the topic edgelog.gaps";
+  if (dropped > 0 || went_back) counts += "; see the topic edgelog.gaps";
   if (!read && !driver_.core().all_durable()) counts += "; the last of them did not reach the disk";
   LOG(error, "{}; the import is incomplete", counts);
   return false;

@@ -6,6 +6,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -36,7 +37,7 @@ class Import(unittest.TestCase):
         base = next(base for base in range(12_000, 32_000, 1_000)
                     if all(port_is_free(base + more) for more in (0, 100, 200, 300)))
         cls.stack = Stack(cls.bin, Path(cls.folder.name) / 'cloud', base, [AGENT],
-                          [f'{topic}:1' for topic in (TOPIC, 'small', 'arrays')])
+                          [f'{topic}:1' for topic in (TOPIC, 'small', 'arrays', 'deaf')])
         cls.addClassCleanup(cls.stack.stop)
         cls.stack.start()
 
@@ -144,13 +145,56 @@ class Import(unittest.TestCase):
         self.assertIn('takes the field "n" for a sequence number', ended.stderr)
         self.assertIn('2 stored, 2 repeated', ended.stderr.splitlines()[-1])
 
-    def test_a_socket_tells_its_sender_of_a_refusal(self) -> None:
-        path = f'{self.folder.name}/socket'
-        command = [str(self.bin / 'edgelog-agent'), '--id', AGENT, '--data', f'{path}.data', '--uplink-port', '1',
+    def a_log_that_went_back_fails_the_import(self) -> None:
+        """Runs only when it is named: the agent believes such a loss after a minute."""
+        agent = subprocess.Popen([self.bin / 'edgelog-agent', '--id', AGENT, '--data', f'{self.folder.name}/back', '--stdin',
+                                  'json', '--drain', '5m', '--uplink-port', str(self.stack.ports.mqtt), '--uplink-password-file',
+                                  self.stack.passwords[AGENT]], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.addCleanup(agent.kill)
+        print(events(3), file=agent.stdin, flush=True)
+        wait_until(lambda: self.imported() == [0, 1, 2], 'the first events arrive', SECONDS)
+        print(events(1), file=agent.stdin, flush=True)  # it leaves once those are acknowledged
+        wait_until(lambda: len(self.imported()) == 4, 'the next event arrives', SECONDS)
+        self.stack.stop()
+        shutil.rmtree(self.stack.data / 'broker')
+        self.stack.start()
+        last_line = agent.communicate(events(1), 400)[1].splitlines()[-1]
+        self.assertIn("the cloud's log lost events that it had acknowledged", last_line)
+        self.assertEqual(agent.returncode, 1)
+
+    def listen(self, name: str, port: int = 1) -> str:
+        """Starts an agent that reads a socket, and returns the socket's path."""
+        path = f'{self.folder.name}/{name}'
+        command = [str(self.bin / 'edgelog-agent'), '--id', AGENT, '--data', f'{path}.data', '--uplink-port', str(port),
+                   '--uplink-password-file', str(self.stack.passwords[AGENT]),
                    *self.config(f'[[input]]\nkind = "socket"\npath = "{path}"')]
         agent = subprocess.Popen(command, stderr=subprocess.DEVNULL)
         self.addCleanup(agent.wait)
         self.addCleanup(agent.kill)
+        return path
+
+    def test_a_sender_that_reads_no_answers_loses_nothing(self) -> None:
+        path = self.listen('deaf', self.stack.ports.mqtt)
+        with socket.socket(socket.AF_UNIX) as client:
+            wait_until(lambda: client.connect_ex(path) == 0, 'the socket listens', SECONDS)
+            client.shutdown(socket.SHUT_RD)  # answers fail, as after a close
+            client.sendall(events(30_000, 'deaf').encode())
+        wait_until(lambda: self.imported('deaf') == list(range(30_000)), 'all events arrive', SECONDS)
+
+    def test_senders_beyond_the_limit_wait(self) -> None:
+        path = self.listen('crowded')
+        clients = [self.enterContext(socket.socket(socket.AF_UNIX)) for _ in range(257)]
+        for client in clients:
+            wait_until(lambda client=client: client.connect_ex(path) == 0, 'the socket listens', SECONDS)
+        clients[-1].settimeout(SECONDS)
+        clients[-1].sendall(events(1).encode())
+        clients[0].sendall(events(1).encode())
+        clients[0].recv(100)
+        clients[0].close()
+        self.assertEqual(clients[-1].recv(100), b'{"durable":1}\n')
+
+    def test_a_socket_tells_its_sender_of_a_refusal(self) -> None:
+        path = self.listen('socket')
         with socket.socket(socket.AF_UNIX) as client, client.makefile() as answers:
             wait_until(lambda: client.connect_ex(path) == 0, 'the socket listens', SECONDS)
             client.sendall(b'{"a":"' + b'x' * 2_000_000 + b'"}\n')

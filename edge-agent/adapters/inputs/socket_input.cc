@@ -9,6 +9,7 @@
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/write.hpp>
 #include <map>
+#include <utility>
 
 #include "common/base/log.h"
 
@@ -34,6 +35,7 @@ struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
     LineFeed feed;
     std::array<char, chunk_bytes> chunk;
     bool reading = false, ended = false, writing = false;
+    bool takes_answers = true;
     std::uint64_t asked = 0, durable = 0;  // lines
     std::string waiting, leaving;          // the newest answer, and what is being written
   };
@@ -47,7 +49,9 @@ struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
   Driver& driver;
   SocketInput* owner = nullptr;
   local::acceptor acceptor;
-  io::Alarm again;  // where none can be accepted: no descriptor is left
+  io::Alarm again;        // where none can be accepted: no descriptor is left
+  bool at_limit = false;  // further senders wait in the backlog: one that never reads would not notice a refusal
+  bool warned_of_limit = false;
   std::uint64_t next_number = 1;
   std::map<std::uint64_t, Ref> connections;
 
@@ -61,9 +65,13 @@ struct SocketInput::State : std::enable_shared_from_this<SocketInput::State> {
 };
 
 void SocketInput::State::accept() {
+  at_limit = connections.size() >= connections_max;
+  if (at_limit && !std::exchange(warned_of_limit, true))
+    LOG(warning, "{}: {} senders are connected; further ones wait until one leaves", path, connections_max);
+  if (at_limit) return;
   acceptor.async_accept([self = shared_from_this()](boost::system::error_code error, local::socket socket) {
     if (error == asio::error::operation_aborted || !self->acceptor.is_open()) return;
-    if (!error && self->connections.size() < connections_max) {
+    if (!error) {
       auto c = std::make_shared<Connection>(self->next_number++, std::move(socket), self->intake);
       self->connections.emplace(c->number, c);
       self->read(c);
@@ -108,6 +116,7 @@ void SocketInput::State::close_if_done(const Ref& c) {
 
 // The newest says all that those before it say: a reader that is slow misses those.
 void SocketInput::State::answer(const Ref& c, std::string_view line) {
+  if (!c->takes_answers) return close_if_done(c);
   c->waiting = line;
   write(c);
 }
@@ -120,7 +129,9 @@ void SocketInput::State::write(const Ref& c) {
   asio::async_write(c->socket, asio::buffer(c->leaving),
                     [self = shared_from_this(), c](boost::system::error_code error, std::size_t) {
                       c->writing = false;
-                      if (error) return self->close(c);
+                      // A sender may close at once. What it wrote before is still to be read.
+                      c->takes_answers = !error;
+                      if (error) c->waiting.clear();
                       self->write(c);
                       self->close_if_done(c);
                     });
@@ -130,6 +141,7 @@ void SocketInput::State::close(const Ref& c) {
   boost::system::error_code ignored;
   c->socket.close(ignored);
   connections.erase(c->number);
+  if (at_limit && acceptor.is_open()) accept();
 }
 
 SocketInput::SocketInput(io::Loop& loop, std::string path, Intake& intake, Driver& driver)
@@ -178,7 +190,8 @@ void SocketInput::durable(std::uint64_t ticket) {
   if (found == state_->connections.end()) return;
   const auto lines = ticket & ((std::uint64_t{1} << ticket_bits) - 1);
   found->second->durable = lines;
-  state_->answer(found->second, found->second->feed.answer(lines));
+  const State::Ref connection = found->second;  // a copy: answering may close it
+  state_->answer(connection, connection->feed.answer(lines));
 }
 
 void SocketInput::resume() {
