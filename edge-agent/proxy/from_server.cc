@@ -15,6 +15,13 @@ constexpr std::size_t header_bytes_max = 5;
 constexpr std::size_t server_part_max = 1 << 20;  // of a packet, apart from a payload
 constexpr std::uint16_t window_max = 1000;
 
+// `code`: as in MQTT 3. The server's own log shows the agent's address for every device.
+std::string refusal_by_server(std::uint8_t code) {
+  constexpr std::uint8_t bad_client_id = 2, bad_login = 4, not_authorized = 5;
+  if (code == bad_login || code == not_authorized) return "was refused by the server; check its user name and password";
+  return code == bad_client_id ? "was refused by the server; check its client id" : "was refused by the server";
+}
+
 }  // namespace
 
 // A PUBLISH passes in whatever parts it comes.
@@ -93,7 +100,7 @@ bool ProxySession::server_connack(const mqtt::Frame& frame) {
   } else {
     to_device_.add(frame.whole);
   }
-  if (packet.reason != 0) return enter(Phase::closed), true;
+  if (packet.reason != 0) return fail(refusal_by_server(connack_in_version_3(packet.reason))), true;
   const mqtt::Properties& told = packet.properties;
   alias_max_ = told.topic_alias_maximum.value_or(0);
   server_takes_identifiers_ = told.subscription_ids_available != 0;

@@ -69,6 +69,7 @@ def wills_are_events(stack: Stack, name: str) -> None:
         replaced = connect(site.port, 'door', 4, 'f', will=event('rebooted'))
         stranger = Client(site.port)
         assert stranger.ask(stranger.hello('f', 'door', password='wrong')) == (CONNACK, b'\0\5')
+        wait_until(lambda: 'check its user name and password' in site.log.read_text(), 'the log names the device', 60)
         replaced.settle()
         connect(site.port, 'door', 4, 'f').ask(DISCONNECT)
         assert silent.answer()[0] == replaced.answer()[0] == 0
@@ -209,6 +210,9 @@ def the_agent_subscribes_with_tls(stack: Stack, name: str) -> None:
         large = event('large', pad='x' * (2 << 20))
         connect(site.server.port, 'door', tls=trust).complete(event(1), large, event('end'))
         assert site.values_before('end') == [1]
+        # A device may be named like the agent's own test messages.
+        connect(site.server.port, 'hub', tls=trust).complete(event(2, 1, 'edgelog-test'), event('last', 1, 'edgelog-test-2'))
+        assert site.values_before('last') == [1, 'end', 2]
         wait_until(lambda: [one['bytes'] for one in site.records('edgelog.dead-letters')] == [len(large.payload)],
                    'the dead letter has the true size', 60)
 

@@ -22,7 +22,13 @@ std::string test_topic(std::string_view filter) {
   return topic;
 }
 
-bool is_test(std::string_view topic) { return topic.find(test_level) != std::string_view::npos; }
+// Of this agent or another one: the payload is a client id, AGENT-INPUT. A device may have the same name.
+bool is_test(std::string_view topic, std::string_view payload) {
+  if (topic.find(test_level) == std::string_view::npos) return false;
+  const bool whole_level = fmt::format("/{}/", topic).find(fmt::format("/{}/", test_level)) != std::string::npos;
+  const std::size_t dash = payload.rfind('-', payload.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-"));
+  return whole_level && dash != std::string_view::npos && dash > 0;
+}
 
 }  // namespace
 
@@ -86,7 +92,7 @@ void MqttInput::received() {
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (stopping_) return false;
   if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
-  if (is_test(packet.topic)) return test_message_came(packet.topic, packet.payload), true;
+  if (is_test(packet.topic, as_text(packet.payload))) return test_message_came(packet.topic, packet.payload), true;
   if (intake_.deliver(packet.topic, packet.payload, packet.retain, payload_bytes) == Outcome::blocked) return false;
   window_.received(io::boottime_now(), session_.unacknowledged());
   return true;
