@@ -33,6 +33,20 @@ std::vector<std::string_view> elements_of(std::string_view list, std::size_t cou
   return elements;
 }
 
+std::vector<std::string_view> member_names(std::string_view object) {
+  std::vector<std::string_view> names;
+  JsonNesting nesting;
+  for (std::size_t begin = 0, end = 0, at = 0; at < object.size(); ++at) {
+    const bool was_in_string = nesting.in_string;
+    nesting.step(object[at]);
+    if (nesting.in_string && !was_in_string) begin = at + 1;
+    if (was_in_string && !nesting.in_string) end = at;
+    if (object[at] == ':' && nesting.depth == 1 && !nesting.in_string)
+      names.push_back(object.substr(begin, end - begin));
+  }
+  return names;
+}
+
 void join_lines(std::string& json) {
   if (json.find('\n') == std::string::npos && json.find('\r') == std::string::npos) return;
   JsonNesting nesting;

@@ -34,6 +34,8 @@ std::string_view trim_payload(std::string_view text);
 bool is_one_value(std::string_view text);
 // The first `count_max` elements of a list for which is_one_value() holds.
 std::vector<std::string_view> elements_of(std::string_view list, std::size_t count_max);
+// The names of an object's own members, as they are written between their quotes.
+std::vector<std::string_view> member_names(std::string_view object);
 // Takes the space between tokens out of JSON that has several lines.
 void join_lines(std::string& json);
 // "a[0].b" as "a.0.b".

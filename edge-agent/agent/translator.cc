@@ -87,6 +87,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (message.snapshot || cleared) return;
 
   mapping_.name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
+  if (!payload.fault.empty()) return message.refuse(payload.fault);
   const std::size_t bytes = message.payload.whole_bytes;
   decoded_.clear();
   const std::string_view reason = decode_within_limit(rule, message.payload);

@@ -28,6 +28,7 @@ struct Payload {
   Bytes bytes;
   std::size_t whole_bytes = 0;  // the true size, where `bytes` is only the beginning
   bool json = false;            // it claims to be JSON, so plain text is a fault and not a bare value
+  std::string_view fault = {};  // why its input could not read it; it becomes a dead letter
 };
 
 // One message: a payload, or one element of its list.

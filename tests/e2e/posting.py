@@ -15,6 +15,7 @@ import sys
 import tempfile
 import time
 import unittest
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -36,7 +37,7 @@ from procs import (  # noqa: E402
 )
 
 AGENT = 'posting-1'
-TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals', 'gzip', 'queries', 'telegraf')
+TOPICS = ('forms', 'keys', 'logins', 'full', 'kills', 'pictures', 'refusals', 'gzip', 'queries', 'telegraf', 'bells')
 SECONDS = 300  # for any one step on a busy machine
 MIB = 1 << 20
 
@@ -121,12 +122,37 @@ class Posting(unittest.TestCase):
         self.assertEqual(self.post(path, gzip.compress(bytes(2 * MIB)), coding)[0], 413)
         self.assertEqual(self.post(path, 'abc', {'Content-Encoding': 'snappy'})[0], 415)
         self.assertEqual(self.post(path, b''.join(members), coding)[0], 200)
-        self.assertEqual(self.events('gzip'), events)
+        for window in zlib.MAX_WBITS, -zlib.MAX_WBITS:
+            body = zlib.compress(b'{"i":2}', wbits=window)
+            statuses = [self.post(path, one, {'Content-Encoding': 'deflate'})[0] for one in (body[:-2], body)]
+            self.assertEqual(statuses, [400, 200])
+        self.assertEqual(self.events('gzip'), [*events, {'i': 2}, {'i': 2}])
 
     def test_a_query_keeps_every_value(self) -> None:
         self.start()
         self.assertEqual(self.post('/events/queries/gate?door=1&door=2&card=QQ==&sum=a=b', '')[0], 200)
         self.assertEqual(self.events('queries'), [{'door': ['1', '2'], 'card': 'QQ==', 'sum': 'a=b'}])
+
+    def test_get_and_a_query_beside_a_body_are_read_on_request(self) -> None:
+        self.start('accept_get = true\nquery = "keep"')
+        with closing(self.connect()) as connection:
+            for method, query, body, status in (('HEAD', '?i=0', None, 200), ('GET', '', None, 200), ('GET', '?i=1', None, 200),
+                                                ('POST', '?i=2', '{"a":1}', 200), ('GET', '?i=3', '{"a":1}', 400)):
+                connection.request(method, f'/events/bells/front{query}', body)
+                answer = connection.getresponse()
+                self.assertEqual(answer.status, status, answer.read())
+        self.assertEqual(self.events('bells'), [{}, {'i': '1'}, {'a': 1, 'i': '2'}])
+
+    def test_a_malformed_body_is_a_dead_letter(self) -> None:
+        from verify import read_topic
+        self.start()
+        bodies = {'who=J%FCrgen': 'application/x-www-form-urlencoded', '--b\r\n\r\n{"door":2}': 'multipart/mixed; boundary=b',
+                  '[{"door":2},': 'application/json'}
+        for body, kind in bodies.items():
+            self.assertEqual(self.post('/events/forms/broken', body, {'Content-Type': kind})[0], 400)
+        wait_until(lambda: list(bodies) == [json.loads(value)['payload'] for _, _, key, value, _
+                                            in read_topic(self.stack.brokers, 'edgelog.dead-letters')
+                                            if key == f'{AGENT}/broken'.encode()], 'dead letters arrive', SECONDS, [self.agent])
 
     def test_the_size_limit_applies_to_each_element_of_a_batch(self) -> None:
         self.start('mapping = "telegraf"')
@@ -172,6 +198,11 @@ class Posting(unittest.TestCase):
                   *(f'Basic {base64.b64encode(x).decode()}' for x in (b'door:', b'door:open'))]
         statuses = [self.post('/events/logins/gate', str(i), {'Authorization': login})[0] for i, login in enumerate(logins)]
         self.assertEqual(statuses, [401, 401, 200, 401, 200])
+        with closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=SECONDS)) as plain:
+            plain.request('POST', '/events/logins/gate')
+            self.assertRaises((OSError, http.client.HTTPException), plain.getresponse)
+        for complaint in 'rejected POST /events/logins/gate from 127.0.0.1: 401', 'this port takes HTTPS only':
+            wait_until(lambda text=complaint: text in (self.folder / 'agent.log').read_text(), 'the log names it', SECONDS)
         self.assertEqual(self.events('logins', {'Authorization': 'Bearer sesame'}), [{'value': 2}, {'value': 4}])
 
     def test_an_empty_secret_is_refused_at_the_start(self) -> None:

@@ -46,9 +46,12 @@ std::size_t find_delimiter(std::string_view body, std::string_view delimiter) {
   return std::string_view::npos;
 }
 
+// Where a header should begin, there is JSON or XML.
+bool lacks_empty_line(std::string_view rest) { return rest.substr(0, 1).find_first_of("{[<") == 0; }
+
 BodyPart read_part(std::string_view rest) {
   BodyPart part;
-  for (std::string_view line; !(line = trim_payload(take_until(rest, '\n'))).empty();) {
+  for (std::string_view line; !lacks_empty_line(rest) && !(line = trim_payload(take_until(rest, '\n'))).empty();) {
     const std::string header = normal_token(take_until(line, ':'));
     if (header == "content-type") part.content_type = trim_payload(line);
     if (header != "content-disposition") continue;
@@ -101,7 +104,7 @@ std::optional<std::vector<BodyPart>> read_multipart(std::string_view body, std::
     at = find_delimiter(body, delimiter);
     std::string_view part = body.substr(0, at);
     if (part.ends_with('\n')) part.remove_suffix(crlf && part.ends_with("\r\n") ? 2 : 1);
-    parts.push_back(read_part(part));
+    if (!trim_payload(part).empty()) parts.push_back(read_part(part));  // Hikvision repeats boundaries
   }
   return std::nullopt;
 }

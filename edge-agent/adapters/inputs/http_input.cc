@@ -13,7 +13,11 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t http_threads_max = 128;
+constexpr int status_key_reused = 422;
 constexpr Duration upload_timeout = seconds(60), http_trouble_lasts = seconds(15);
+// A post that crosses our closing is lost to a device that never retries. So this is longer than clients keep idle
+// connections (Go: 90 s), and no interval at which devices like to post.
+constexpr Duration http_idle_timeout = seconds(137);
 
 std::string_view topic_of_path(std::string_view path) {
   while (path.starts_with('/')) path.remove_prefix(1);
@@ -79,10 +83,13 @@ HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, D
                .threads = http_threads_max,
                .body_bytes_max = options_.body_bytes_max,
                .client_timeout = upload_timeout,
+               .idle_timeout = http_idle_timeout,
                .certificate_file = options_.certificate_file,
-               .key_file = options_.key_file}) {
-  for (const char* method : {"POST", "PUT"})
-    server_.route(method, "/*", [this](const http::Request& request) { return handle(request); }, options_.login);
+               .key_file = options_.key_file,
+               .rejected = [this](const auto& request, auto why) { note_rejection(request, why); }}) {
+  const auto handler = [this](const http::Request& request) { return handle(request); };
+  for (const char* method : {"POST", "PUT"}) server_.route(method, "/*", handler, options_.login);
+  if (options_.accept_get) server_.get("/*", handler, options_.login);
   driver_.add_input(intake_.options().input, *this);
 }
 
@@ -118,15 +125,34 @@ void HttpInput::stop() {
 http::Answer HttpInput::handle(const http::Request& request) {
   const std::string_view topic = topic_of_path(request.path);
   Captures captures;
-  PostedBody body(
-      {intake_.options().message_bytes_max, options_.keep_files, intake_.mapping().match(topic, captures, true)});
-  if (const Status read = body.read(request); !read) return http::error(400, read.error().what);
+  if (request.method == "HEAD") return {};  // a device tests its settings
+  PostedBody body({intake_.options().message_bytes_max, options_.keep_files,
+                   intake_.mapping().match(topic, captures, true), options_.keep_query});
+  if (const Status read = body.read(request); !read) body.refuse(request, read.error().what);
   if (body.payloads().empty()) return answer_for({}, {}, 0);  // an empty array
   Post post{topic, body};
   if (const std::string_view key = request.header("idempotency-key"); !key.empty())
     post.receipt = receipt_for(intake_.options().input, topic, key, body.payloads());
   auto answer = post.promise.get_future();
-  return enqueue(post) ? answer.get() : http::unavailable("the agent is stopping");
+  if (!enqueue(post)) return http::unavailable("the agent is stopping");
+  http::Answer result = answer.get();
+  if (result.status == status_key_reused) note_rejection(request, "422 its Idempotency-Key was used for another body");
+  if (request.method == "GET") result.headers.emplace_back("Cache-Control", "no-store");
+  return result;
+}
+
+// Few devices show the answer to anybody.
+void HttpInput::note_rejection(const http::Request& request, std::string_view why) {
+  const std::lock_guard lock(mutex_);
+  rejected_.add();
+  std::uint64_t suppressed = 0;
+  if (!complaints_.pass(io::boottime_now(), suppressed)) return;
+  const std::string what =
+      request.method.empty() ? "a request" : fmt::format("{} {:.128}", request.method, request.path);
+  const bool get = request.method == "GET" && !options_.accept_get;
+  LOG(warning, "input {}: rejected {} from {}: {}{}{}", intake_.options().input, what, request.peer, why,
+      get ? "; set accept_get = true for devices that only send GET" : "",
+      suppressed == 0 ? "" : fmt::format(" ({} more were not logged)", suppressed));
 }
 
 bool HttpInput::enqueue(Post& post) {
@@ -156,8 +182,8 @@ void HttpInput::take(Post& post) {
   if (driver_.disk_full()) return turn_away(post, "the agent's disk is full");
   const auto stored_content = post.receipt ? driver_.core().find_receipt(post.receipt->key) : std::nullopt;
   if (stored_content && *stored_content != post.receipt->content)
-    return post.answer(
-        http::error(422, "this Idempotency-Key was used for another body; give each request its own key"));
+    return post.answer(http::error(status_key_reused,
+                                   "this Idempotency-Key was used for another body; give each request its own key"));
   if (!intake_.deliver_request(post.topic, post.body.payloads(), post.receipt))
     return turn_away(post, "the agent's log is full until the cloud takes its events");
   post.once_durable = answer_for(intake_.tally(), intake_.refusal(), post.body.files_skipped());

@@ -22,6 +22,7 @@ class HttpInput : public Inlet {
   void stop();  // answers further requests with 503
 
   const Counter& turned_away() const { return turned_away_; }  // requests that found the log full
+  const Counter& rejected() const { return rejected_; }        // requests that never reached the mapping
   const std::string& trouble() const { return trouble_; }      // empty: none of late
 
   void durable(std::uint64_t ticket) override;
@@ -30,8 +31,9 @@ class HttpInput : public Inlet {
 
  private:
   struct Post;
-  http::Answer handle(const http::Request& request);  // on a server thread
-  bool enqueue(Post& post);                           // likewise
+  http::Answer handle(const http::Request& request);                        // on a server thread
+  bool enqueue(Post& post);                                                 // likewise
+  void note_rejection(const http::Request& request, std::string_view why);  // likewise
   void take_arrived();
   void take(Post& post);
   void turn_away(Post& post, std::string_view why);
@@ -40,15 +42,16 @@ class HttpInput : public Inlet {
   const HttpInputOptions options_;
   Intake& intake_;
   Driver& driver_;
-  Counter turned_away_;
+  Counter turned_away_, rejected_;
   std::string trouble_;
   Instant trouble_until_{};
   std::uint64_t last_ticket_ = 0;
   std::deque<Post*> queued_, committing_;  // each lives on its server thread until it is answered
 
-  std::mutex mutex_;  // guards the next two
+  std::mutex mutex_;  // guards the next three
   std::vector<Post*> arrived_;
   bool stopped_ = false;
+  log::RateLimit complaints_{5, seconds(60)};
 
   http::Server server_;
 };

@@ -49,6 +49,8 @@ HttpInputOptions read_http_options(const config::Table& table, http::Login login
   if (bytes < 64 || bytes > 64 << 20) table.refuse("body_bytes_max", "a size from 64 bytes to 64MiB");
   options.body_bytes_max = static_cast<std::size_t>(bytes);
   options.keep_files = table.choice("files", "skip", {"skip", "keep"}) == "keep";
+  options.keep_query = table.choice("query", "skip", {"skip", "keep"}) == "keep";
+  options.accept_get = table.boolean("accept_get", false);
   return options;
 }
 

@@ -14,6 +14,8 @@ struct HttpInputOptions {
   std::string certificate_file, key_file;
   std::size_t body_bytes_max = 16 << 20;
   bool keep_files = false;  // of a multipart body
+  bool keep_query = false;  // beside a body
+  bool accept_get = false;
 };
 
 // `login`: user and password, which every kind of input reads alike. Mistakes go to the table.

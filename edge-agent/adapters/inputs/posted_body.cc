@@ -3,24 +3,41 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/text/encoding.h"
 #include "edge-agent/adapters/inputs/json_documents.h"
+#include "edge-agent/agent/payload_forms.h"
 
 namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t split_step_bytes = 64 << 10;
 constexpr std::size_t repeated_members_bytes_max = 4 << 20;
+constexpr std::string_view form_media_type = "application/x-www-form-urlencoded";
 
 bool looks_like_json(std::string_view text) { return trim_payload(text).substr(0, 1).find_first_of("{[\x1e") == 0; }
 
 bool is_utf16(std::string_view text) { return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"); }
 
-bool is_file_type(std::string_view type) {
-  return type.starts_with("image/") || type.starts_with("video/") || type.starts_with("audio/") ||
-         type == "application/octet-stream" || type == "application/pdf";
+bool is_file(std::string_view type, std::string_view content) {
+  if (type.starts_with("image/") || type.starts_with("video/") || type.starts_with("audio/") ||
+      type == "application/octet-stream" || type == "application/pdf")
+    return true;
+  const bool text = type.starts_with("text/") || type.find("json") != std::string_view::npos || type.ends_with("xml");
+  if (text || is_utf8(content) || is_utf16(content) || looks_like_json(content)) return false;
+  if (!type.empty() && type != form_media_type) return true;
+  // These two types say nothing. Text in another charset has no NUL, and gzip is JSON that lacks its Content-Encoding.
+  return trim_payload(content).find('\0') != std::string_view::npos && !content.starts_with("\x1f\x8b");
 }
+
+bool announces_body(const http::Request& request) {
+  return request.header("content-length").find_first_not_of('0') != std::string_view::npos ||
+         !request.header("transfer-encoding").empty();
+}
+
+// `list` begins with [. As on other inputs, a list of numbers or strings is one value.
+bool holds_objects(std::string_view list) { return trim_payload(list.substr(1)).substr(0, 1).find_first_of("{]") == 0; }
 
 // Many devices give their JSON part no type, or that of any file.
 bool is_json_part(const BodyPart& part) {
@@ -67,26 +84,48 @@ Result<std::string> members_of_form(const FormFields& fields) {
 
 Status PostedBody::read(const http::Request& request) {
   const std::string_view body = request.body, content_type = request.header("content-type");
-  const std::string type = media_type(content_type);
   const TopicRule* rule = options_.rule;
+  const bool get = request.method == "GET";
+  if (get && announces_body(request)) return Error{Code::invalid, "a GET request has a body; send it with POST"};
   if (rule == nullptr || rule->binary || rule->sparkplug || !rule->columns.empty()) {
     add(body);
     return Ok{};
   }
-  if (body.empty() && !request.raw_query.empty()) return read_fields(request.raw_query, content_type);
+  if (body.empty() && (get || !request.raw_query.empty())) return read_fields(request.raw_query, content_type);
+  TRY(read_body(body, content_type));
+  const bool with_query = options_.keep_query && !request.raw_query.empty() && !payloads_.empty();
+  return with_query ? read_fields(request.raw_query, content_type) : Ok{};
+}
+
+void PostedBody::refuse(const http::Request& request, std::string why) {
+  const std::string_view text = request.body.empty() ? request.raw_query : request.body;
+  payloads_.assign(1, {.bytes = as_bytes(text), .fault = keep(std::move(why))});
+  files_skipped_ = 0;
+}
+
+Status PostedBody::read_body(std::string_view body, std::string_view content_type) {
+  const std::string type = media_type(content_type);
   if (type.starts_with("multipart/")) return read_parts(body, content_type);
-  // `curl -d` and many devices label JSON as a form.
-  if (type == "application/x-www-form-urlencoded" && !looks_like_json(body) && body.find('=') != std::string_view::npos)
-    return read_fields(trim_payload(body), content_type);
-  if (is_file_type(type) && !(looks_like_json(body) && is_utf8(body))) {
-    append_file(texts_.emplace_back(), {{}, {}, content_type, body});
+  if (is_file(type, body) && !(looks_like_json(body) && is_utf8(body))) {
+    append_file(texts_.emplace_back(), {{}, {}, type == form_media_type ? "" : content_type, body});
     add(texts_.back());
     return Ok{};
   }
+  if (type == form_media_type && is_form(body)) return read_fields(trim_payload(body), content_type);
   TRY(read_json(in_utf8(body, content_type)));
   if (type.find("json") != std::string::npos)
     for (Payload& payload : payloads_) payload.json = true;
   return Ok{};
+}
+
+// `curl -d` and many devices label everything as a form: JSON, XML, and an identifier in base64.
+bool PostedBody::is_form(std::string_view body) const {
+  const std::string_view text = trim_payload(body);
+  const std::size_t equals = text.find('=');
+  if (equals == std::string_view::npos || looks_like_json(text) || text.find_first_of("<\"") == 0) return false;
+  if (is_utf16(text) || text.find('\0') != std::string_view::npos) return false;
+  const bool only_padding = text.find_first_not_of('=', equals) == std::string_view::npos;
+  return !only_padding || (options_.rule->bare.empty() && !calls_it_a_string(*options_.rule, "value"));
 }
 
 // Text that is neither UTF-8 nor in the charset that it names stays as it is, and is refused later.
@@ -105,8 +144,7 @@ Status PostedBody::read_fields(std::string_view text, std::string_view content_t
     name = std::string(in_utf8(name, content_type));
     value = std::string(in_utf8(value, content_type));
   }
-  const auto members = members_of_form(*fields);
-  return members ? add_members(*members) : members.error();
+  return add_fields(std::move(*fields));
 }
 
 Status PostedBody::read_parts(std::string_view body, std::string_view content_type) {
@@ -120,32 +158,46 @@ Status PostedBody::read_parts(std::string_view body, std::string_view content_ty
     const std::string type = media_type(part.content_type);
     if (is_json_part(part))
       TRY(read_json(in_utf8(part.content, part.content_type)));
-    else if (type.ends_with("xml") || (part.filename.empty() && !is_file_type(type)))
+    else if (type.ends_with("xml") || (part.filename.empty() && !is_file(type, part.content)))
       fields.emplace_back(part.name.empty() ? "value" : part.name, in_utf8(part.content, part.content_type));
     else
       files.push_back(part);
   }
-  auto members = members_of_form(fields);
-  if (!members) return std::move(members).error();
-  const bool only_files = payloads_.empty() && fields.empty();
-  if (!files.empty() && (options_.keep_files || only_files)) {
-    *members += members->empty() ? "\"files\":[" : ",\"files\":[";
-    for (const BodyPart& file : files) append_file(*members += members->ends_with('[') ? "" : ",", file);
-    *members += ']';
-  } else {
-    files_skipped_ = files.size();
-  }
-  return members->empty() ? Ok{} : add_members(*members);
+  if (payloads_.empty() && fields.empty()) return files.empty() ? Ok{} : add_fields({}, files);
+  if (!options_.keep_files) files_skipped_ = std::exchange(files, {}).size();
+  return fields.empty() && files.empty() ? Ok{} : add_fields(std::move(fields), files);
 }
 
-// Adds them to every object so far; without any, they make one.
+// A name that the JSON has already gets a prefix: of two equal names, readers would see only one.
+Status PostedBody::add_fields(FormFields fields, std::span<const BodyPart> files) {
+  std::set<std::string_view> taken;
+  for (const Payload& payload : payloads_) {
+    const std::string_view text = trim_payload(as_text(payload.bytes));
+    if (!text.starts_with('{')) taken.insert("value");
+    for (const std::string_view name : member_names(text)) taken.insert(name);
+  }
+  const auto free_name = [&](const std::string& name) { return taken.contains(name) ? "form_" + name : name; };
+  const std::string files_name = free_name("files");
+  if (!files.empty()) taken.insert(files_name);
+  for (auto& field : fields) field.first = free_name(field.first);
+  auto members = members_of_form(fields);
+  if (!members) return std::move(members).error();
+  if (files.empty()) return add_members(*members);
+  *members += fmt::format("{}\"{}\":[", members->empty() ? "" : ",", files_name);
+  for (const BodyPart& file : files) append_file(*members += members->ends_with('[') ? "" : ",", file);
+  return add_members(*members += ']');
+}
+
+// Adds them to every message so far; without any, they make one.
 Status PostedBody::add_members(const std::string& members) {
   if (payloads_.empty()) add("{}");
+  if (members.empty()) return Ok{};
   if ((payloads_.size() - 1) * members.size() > repeated_members_bytes_max)
     return Error{Code::invalid, "the fields and files are too large to be added to each of the JSON objects"};
   for (Payload& payload : payloads_) {
     std::string_view open = trim_payload(as_text(payload.bytes));
-    if (!open.starts_with('{') || !open.ends_with('}')) continue;
+    if (!open.starts_with('{')) open = keep(as_object(payload));
+    if (!open.ends_with('}')) continue;  // it will be refused
     open = trim_payload(open.substr(0, open.size() - 1));
     std::string& joined = texts_.emplace_back();
     joined.reserve(open.size() + members.size() + 2);
@@ -154,11 +206,28 @@ Status PostedBody::add_members(const std::string& members) {
   return Ok{};
 }
 
+// A list or a bare value as the member in which the mapping looks for it. Empty: it is neither.
+std::string PostedBody::as_object(const Payload& payload) const {
+  const std::string_view text = trim_payload(as_text(payload.bytes));
+  const TopicRule& rule = *options_.rule;
+  const bool json = is_one_value(text) || is_json_number(text) || text == "true" || text == "false" || text == "null";
+  if (text.empty() || !is_utf8(text) || (payload.json && !json)) return {};
+  const std::string& list = rule.each.empty() ? rule.inside : rule.each;
+  std::string object = "{";
+  append_json_string(object, text.starts_with('[') && rule.takes_lists() && !list.empty() ? list : "value");
+  object += ':';
+  if (json)
+    object += text;
+  else
+    append_json_string(object, text);
+  return object + '}';
+}
+
 Status PostedBody::read_json(std::string_view text) {
   if (is_utf16(text)) return split(text);
   const std::string_view value = trim_payload(text);
   if (looks_like_json(value) && !is_one_value(value)) return split(text);
-  if (!value.starts_with('[') || !value.ends_with(']') || options_.rule->takes_lists()) {
+  if (!value.starts_with('[') || !value.ends_with(']') || !holds_objects(value) || options_.rule->takes_lists()) {
     add(text);
     return Ok{};
   }

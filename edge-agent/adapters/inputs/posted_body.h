@@ -1,6 +1,7 @@
 #pragma once
 // The messages in the body of an HTTP request: docs/inputs.md, "HTTP". Any thread.
 #include <list>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ class PostedBody {
     std::size_t message_bytes_max = 0;
     bool keep_files = false;
     const TopicRule* rule = nullptr;  // of the request's path, if it has one
+    bool keep_query = false;
   };
   explicit PostedBody(Options options) : options_(options) {}
   PostedBody(const PostedBody&) = delete;
@@ -23,16 +25,22 @@ class PostedBody {
 
   // Code::invalid: the body is malformed.
   Status read(const http::Request& request);
+  // Makes the whole body one message that is refused for this reason.
+  void refuse(const http::Request& request, std::string why);
   // They point into the request and into this object.
   const std::vector<Payload>& payloads() const { return payloads_; }
   std::size_t files_skipped() const { return files_skipped_; }
 
  private:
+  Status read_body(std::string_view body, std::string_view content_type);
+  bool is_form(std::string_view body) const;
   Status read_fields(std::string_view text, std::string_view content_type);
   Status read_parts(std::string_view body, std::string_view content_type);
   Status read_json(std::string_view text);
   Status split(std::string_view text);
+  Status add_fields(FormFields fields, std::span<const BodyPart> files = {});
   Status add_members(const std::string& members);
+  std::string as_object(const Payload& payload) const;
   std::string_view keep(std::string text) { return texts_.emplace_back(std::move(text)); }
   void add(std::string_view text) { payloads_.push_back({as_bytes(text)}); }
   std::string_view in_utf8(std::string_view text, std::string_view content_type);

@@ -13,12 +13,14 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 // The messages of a request, or its error.
-std::vector<std::string> posted(const std::string& type, const std::string& text, bool keep_files = false) {
+std::vector<std::string> posted(const std::string& type, const std::string& text, bool keep_files = false,
+                                const std::string& query = "") {
   http::Request request;
   request.headers["content-type"] = type;
   request.body = text;
+  request.raw_query = query;
   const TopicRule rule;
-  PostedBody body({1000, keep_files, &rule});
+  PostedBody body({1000, keep_files, &rule, true});
   if (const Status read = body.read(request); !read) return {read.error().what};
   std::vector<std::string> messages;
   for (const Payload& payload : body.payloads()) messages.emplace_back(as_text(payload.bytes));
@@ -57,6 +59,51 @@ TEST(PostedBody, TheJsonPartIsTheEvent) {
   EXPECT_THAT(posted("multipart/mixed;boundary=b", "--b\nContent-Type: application/json\n\n{}\n--b--"),
               ElementsAre("{}"));
   EXPECT_THAT(posted(type, body.substr(0, body.size() - 9)), ElementsAre(HasSubstr("closed by the boundary")));
+}
+
+TEST(PostedBody, WhatIsOnlyLabelledAsAFormIsNotTakenApart) {
+  for (const char* text : {"<alert sum=\"1+1&amp;\"/>", "\"a=b\"", "[21.5, 40]"})
+    EXPECT_THAT(posted(form_type, text), ElementsAre(text));
+  EXPECT_THAT(posted(form_type, std::string("\xff\xfe{\0\"\0=\0\"\0:\0"
+                                            "1\0}\0",
+                                            16)),
+              ElementsAre("{\"=\":1}"));
+  EXPECT_THAT(posted(form_type, std::string("\xff\xd8\0=x", 5)), ElementsAre(R"({"bytes":5,"base64":"/9gAPXg="})"));
+}
+
+TEST(PostedBody, AnyFileIsAFile) {
+  EXPECT_THAT(posted("application/cbor", "\xa1\x01\x02"),
+              ElementsAre(R"({"content_type":"application/cbor","bytes":3,"base64":"oQEC"})"));
+  const std::string picture = std::string("--b\r\nContent-Disposition: form-data; name=p\r\n\r\n\xff") + '\0' + "x\r\n";
+  EXPECT_THAT(posted("multipart/mixed; boundary=b", picture + "--b\r\n\r\n{\"door\":2}\r\n--b--"),
+              ElementsAre("{\"door\":2}"));
+}
+
+TEST(PostedBody, ARepeatedBoundaryAddsNoField) {
+  EXPECT_THAT(posted("multipart/mixed; boundary=b", "--b\r\n--b\r\nContent-Type: text/xml\r\n\r\n<a/>\r\n--b\r\n--b--"),
+              ElementsAre(R"({"value":"<a/>"})"));
+}
+
+TEST(PostedBody, APartWithoutItsEmptyLineIsRead) {
+  for (const std::string head : {"", "Content-Type: application/json\r\n"})
+    EXPECT_THAT(posted("multipart/mixed; boundary=b", "--b\r\n" + head + "{\"a\":1}\r\n--b--"),
+                ElementsAre("{\"a\":1}"));
+}
+
+TEST(PostedBody, AFieldHidesNoMemberOfTheJson) {
+  const std::string body =
+      "--b\r\n\r\n{\"door\":2,\"files\":0,\"in\":{\"card\":1}}\r\n--b\r\nContent-Disposition: form-data; "
+      "name=door\r\n\r\nx\r\n"
+      "--b\r\nContent-Type: image/png\r\n\r\nx\r\n--b--";
+  EXPECT_THAT(posted("multipart/mixed; boundary=b", body, true, "card=7"),
+              ElementsAre(R"({"door":2,"files":0,"in":{"card":1},"form_door":"x",)"
+                          R"("form_files":[{"content_type":"image/png","bytes":1,"base64":"eA=="}],"card":"7"})"));
+}
+
+TEST(PostedBody, AKeptQueryJoinsEveryMessage) {
+  EXPECT_THAT(posted("", "{}\n{\"a\":1}", false, "door=2"), ElementsAre(R"({"door":"2"})", R"({"a":1,"door":"2"})"));
+  EXPECT_THAT(posted("", "21.5", false, "value=C"), ElementsAre(R"({"value":21.5,"form_value":"C"})"));
+  EXPECT_THAT(posted("text/xml", "<a/>", false, "door=2"), ElementsAre(R"({"value":"<a/>","door":"2"})"));
 }
 
 TEST(PostedBody, HoweverABodyIsGarbledEveryEventIsJsonOnOneLine) {
