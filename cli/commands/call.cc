@@ -56,7 +56,7 @@ Status Call::connect(const std::string& topic) {
   const auto timeout = config::parse_duration(text("timeout", "10s"));
   if (!timeout || *timeout < milliseconds(100) || *timeout > seconds(3600))
     return Error{Code::invalid, fmt::format("--timeout: expected 100ms to 1h, got \"{}\"", text("timeout"))};
-  const auto options = cluster_options({text("brokers"), *timeout, text("kafka-config")});
+  const auto options = cluster_options({text("brokers"), *timeout, text("kafka-config"), true});
   if (!options) return options.error();
   for (const std::string& warning : options->security.warnings) tell("edgelog: " + warning);
   cluster_ = std::make_unique<Cluster>(*options);
@@ -65,6 +65,12 @@ Status Call::connect(const std::string& topic) {
                                " (the address is from --brokers or EDGELOG_BROKERS, the login from --kafka-config)"};
   if (!topic.empty()) TRY(cluster_->topic(topic));
   return Ok{};
+}
+
+Status Call::await_cluster() {
+  Status status = connect();
+  if (status || !cluster_ || !has("timeout")) return status;
+  return cluster_->retrying([this] { return cluster_->refresh(); });
 }
 
 Result<Snapshot> Call::survey(SurveyParts parts, const std::string& topic) {

@@ -24,6 +24,8 @@ class Call {
 
   // With a topic, the cluster knows only that one, and it exists.
   Status connect(const std::string& topic = "");
+  // As connect(), but with --timeout it waits that long for brokers that are starting.
+  Status await_cluster();
   Cluster& cluster() { return *cluster_; }
   // Tells what could not be read, and sets the exit code for it.
   Result<Snapshot> survey(SurveyParts parts, const std::string& topic = "");

@@ -1,6 +1,7 @@
 // From arguments to a command, its help, and its exit code.
 #include <fmt/core.h>
 
+#include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "common/config/flags.h"
@@ -13,7 +14,8 @@ namespace {
 Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& call) {
   std::map<std::string, bool> is_switch;
   for (const Command& command : commands())
-    for (const Flag& flag : command.all_flags()) is_switch.emplace(flag.name, flag.value.empty());
+    for (const Flag& flag : command.all_flags())
+      if (command.run) is_switch.emplace(flag.name, flag.value.empty());
   std::vector<config::FlagSpec> specs;
   specs.reserve(is_switch.size());
   for (const auto& [name, alone] : is_switch) specs.push_back({name, "--" + name, alone, !alone});
@@ -31,7 +33,7 @@ Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& c
 
 Status print_overview() {
   print_line(
-      "edgelog: shows and manages sites, topics and consumer groups. Also works with Apache Kafka.\n\n"
+      "edgelog: shows and manages sites, topics, groups and users. Also works with Apache Kafka.\n\n"
       "Usage: edgelog COMMAND [--brokers HOST:PORT,...] [--json] [FLAGS]\n\nCommands:");
   for (const Command& command : commands()) print_line(fmt::format("  {:<16}{}", command.name, command.help));
   print_line(
@@ -77,7 +79,16 @@ Status check_arguments(const Command& command, const Call& call) {
   return Ok{};
 }
 
+Error run_program(const Command& command, std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), command.program.begin() + 1, command.program.end());
+  Error error = hand_over(command.program[0], std::move(arguments));
+  if (error.code != Code::not_found) return error;
+  return {Code::not_found, fmt::format("{} needs the package edgelog-server ({})", command.name, error.what)};
+}
+
 Status dispatch(int argc, const char* const* argv, Call& call) {
+  std::vector<std::string> typed(argv + 1, argv + argc);
+  if (const Command* first = take_command(typed); first && !first->run) return run_program(*first, std::move(typed));
   const auto parsed = parse_arguments(argc, argv, call);
   if (!parsed) return parsed.error();
   if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
@@ -87,6 +98,8 @@ Status dispatch(int argc, const char* const* argv, Call& call) {
   const Command* command = take_command(call.words);
   if (help) return command ? print_help(*command) : print_overview();
   if (!command) return unknown_command(call.words);
+  if (!command->run)
+    return Error{Code::invalid, fmt::format("flags go after the words: edgelog {} --help", command->name)};
   TRY(check_arguments(*command, call));
   TRY(command->run(call));
   return flush_output();

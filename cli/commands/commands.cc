@@ -2,11 +2,16 @@
 
 #include <algorithm>
 
+#include "cli/kafka/roles.h"
+
 namespace edgelog::cli {
 namespace {
 
 constexpr Flag yes_flag{"yes", "", "do not ask"};
 constexpr Flag retention_flag{"retention", "AGE", "how long events are kept: 12h, 90d, unlimited"};
+constexpr Flag password_flag{"password-file", "FILE",
+                             "has the password; if it is missing, it is created with a new one"};
+constexpr Flag register_flag{"dir", "DIR", "the folder with the register of sites"};
 
 std::vector<Flag> list_flags(std::string_view filters, std::string_view figures) {
   return {{"show", filters, "which ones; default: the first"},
@@ -17,31 +22,38 @@ std::vector<Flag> list_flags(std::string_view filters, std::string_view figures)
 
 Status misplaced_console(Call&) { return Error{Code::invalid, "flags go after the word: edgelog console --help"}; }
 
-}  // namespace
-
-std::vector<Flag> Command::all_flags() const {
-  std::vector<Flag> all = flags;
-  all.push_back({"brokers", "HOST:PORT,...", "default: $EDGELOG_BROKERS, else 127.0.0.1:9092"});
-  all.push_back({"kafka-config", "FILE", "its [kafka] table has TLS and login; default: $EDGELOG_KAFKA_CONFIG"});
-  all.push_back({"timeout", "DURATION", "how long to wait for a broker; default: 10s"});
-  all.push_back({"json", "", "print JSON, one object a line"});
-  return all;
-}
-
-const std::vector<Command>& commands() {
-  // clang-format off
-  static const std::vector<Command> table{
+// clang-format off
+std::vector<Command> fleet_commands() {
+  return {
     {"status", "", "Show what needs attention; exit code 1 if anything does", status,
      {{"workers", "HOST:PORT,...", "admin addresses of edgelog-connect and edgelog-streams, to check them too"}},
      {"", "--json | jq .alerts"}},
     {"console", "", "Serve the web console and Prometheus metrics", misplaced_console, {}, {"--help"}},
+    {"setup", "HOST", "Make this machine a secured server", nullptr,
+     {{"names", "NAME,...", "more names for its certificates"}, {"add", "HOST", "prepare another server"},
+      {"join", "FILE", "join the servers that prepared this file"}},
+     {"log.example.org"}, {"edgelog-setup"}},
     {"agent list", "", "List the sites with their backlog, problems first", agent_list,
      list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost"),
      {"--show backlog --sort=-backlog", "--show offline --names"}},
     {"agent describe", "AGENT", "Show a site's streams and losses", agent_describe, {}, {"ams-0042"}},
     {"agent forget", "AGENT", "Remove a closed site from the fleet", agent_forget, {yes_flag}, {"ams-0042"}},
+    {"agent invite", "NAME", "Print the code with which a new site enrols", nullptr,
+     {{"site", "NAME", "the site's name in the keys of its events"}, {"valid", "DURATION", "how long the code works"},
+      {"replace", "", "invite an enrolled site again, for a new key"}, {"code-only", "", "print only the code"},
+      register_flag},
+     {"ams-0042 --valid 24h"}, {"edgelog-enrol", "invite"}},
+    {"agent revoke", "NAME", "Disconnect a site and void its certificates", nullptr,
+     {{"force", "", "do not ask"}, register_flag}, {"ams-0042"}, {"edgelog-enrol", "revoke"}},
+    {"agent enrolled", "", "List invited, enrolled and revoked sites", nullptr, {register_flag}, {""},
+     {"edgelog-enrol", "list"}},
     {"losses", "", "List lost events and dead letters by their reason", loss_list,
      list_flags("all|lost|dead_letters", "name|latest|events"), {"--show lost --text ams-"}},
+  };
+}
+
+std::vector<Command> log_commands() {
+  return {
     {"topic list", "", "List topics with rate, size and retention", topic_list,
      list_flags("events|all|attention", "name|rate|bytes|events|retention|partitions"), {"--show all --sort=-bytes"}},
     {"topic describe", "TOPIC", "Show a topic's partitions and settings", topic_describe, {}, {"doors"}},
@@ -77,10 +89,56 @@ const std::vector<Command>& commands() {
       {"header", "NAME=VALUE", "a header of every event; may be repeated"},
       {"partition", "N", "default: by the key, as Kafka's Java client chooses; without a key, 0"}},
      {"doors --key ams/front < events.jsonl"}},
-    {"completion", "bash|zsh|fish", "Print the script for shell completion", completion, {},
-     {"bash > /etc/bash_completion.d/edgelog", "fish > ~/.config/fish/completions/edgelog.fish"}},
   };
-  // clang-format on
+}
+
+std::vector<Command> user_commands() {
+  return {
+    {"user list", "", "List users with what they may read and write", user_list,
+     {{"names", "", "print only the names"}}, {"", "--json | jq .rights"}},
+    {"user describe", "USER", "Show a user's ACLs", user_describe, {}, {"billing"}},
+    {"user add", "USER", "Create a user with the rights of a role, or give it more", user_add,
+     {{"role", role_names, "required; several are separated by commas"},
+      {"topics", "TOPIC,...", "names, PREFIX* or *; for streams the inputs; for a gateway, default *"},
+      {"outputs", "TOPIC,...", "where streams writes its results"},
+      {"groups", "GROUP,...", "default: those that the role's program uses; for a reader, USER*"},
+      {"transactional-ids", "ID,...", "for a writer that uses transactions"}, password_flag,
+      {"no-password", "", "it logs in with a certificate, whose subject is USER"},
+      {"replace", "", "take away all other rights; Deny ACLs stay"}},
+     {"gateway --role gateway --password-file gateway.kafka-password", "billing --role reader --topics 'meters,site-*'",
+      "CN=lifts --role writer --topics lifts --no-password"}},
+    {"user password", "USER", "Change a user's password", user_password, {password_flag},
+     {"billing", "gateway --password-file new.kafka-password"}},
+    {"user remove", "USER", "Remove a user's password and ACLs", user_remove, {yes_flag}, {"billing"}},
+  };
+}
+// clang-format on
+
+}  // namespace
+
+std::vector<Flag> Command::all_flags() const {
+  std::vector<Flag> all = flags;
+  if (!program.empty()) return all;
+  all.push_back({"brokers", "HOST:PORT,...", "default: $EDGELOG_BROKERS, those of --kafka-config, 127.0.0.1:9092"});
+  all.push_back({"kafka-config", "FILE", "its [kafka] table has TLS and login; default: $EDGELOG_KAFKA_CONFIG"});
+  all.push_back({"timeout", "DURATION", "how long to wait for a broker; default: 10s"});
+  all.push_back({"json", "", "print JSON, one object a line"});
+  return all;
+}
+
+const std::vector<Command>& commands() {
+  static const std::vector<Command> table = [] {
+    std::vector<Command> all;
+    for (const auto& family : {fleet_commands(), log_commands(), user_commands()})
+      all.insert(all.end(), family.begin(), family.end());
+    all.push_back({"completion",
+                   "bash|zsh|fish",
+                   "Print the script for shell completion",
+                   completion,
+                   {},
+                   {"bash > /etc/bash_completion.d/edgelog", "fish > ~/.config/fish/completions/edgelog.fish"}});
+    return all;
+  }();
   return table;
 }
 

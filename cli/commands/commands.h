@@ -23,6 +23,8 @@ struct Command {
   Status (*run)(Call&);
   std::vector<Flag> flags;
   std::vector<std::string_view> examples;  // without "edgelog NAME"
+  // Instead of `run`: another program and its first arguments. It gets all that follows the command's name.
+  std::vector<std::string> program = {};
 
   // With those that every command takes.
   std::vector<Flag> all_flags() const;
@@ -51,6 +53,11 @@ Status group_list(Call& call);
 Status group_describe(Call& call);
 Status group_seek(Call& call);
 Status group_delete(Call& call);
+Status user_list(Call& call);
+Status user_describe(Call& call);
+Status user_add(Call& call);
+Status user_password(Call& call);
+Status user_remove(Call& call);
 Status consume(Call& call);
 Status produce(Call& call);
 Status completion(Call& call);

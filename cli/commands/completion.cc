@@ -30,7 +30,7 @@ constexpr std::string_view fish_script =
 bool takes_value(std::string_view name) {
   for (const Command& command : commands())
     for (const Flag& flag : command.all_flags())
-      if (flag.name == name) return !flag.value.empty();
+      if (command.run && flag.name == name) return !flag.value.empty();
   return false;
 }
 
@@ -49,6 +49,7 @@ void complete_value(std::string kind, Call& call) {
   if (!call.has("timeout")) call.flags.emplace("timeout", "1s");
   if (kind.starts_with("TOPIC")) std::ignore = topic_list(call);
   if (kind == "GROUP") std::ignore = group_list(call);
+  if (kind == "USER") std::ignore = user_list(call);
   if (kind == "AGENT") std::ignore = agent_list(call);
   if (kind.find('|') == std::string::npos) return;
   std::replace(kind.begin(), kind.end(), '|', '\n');

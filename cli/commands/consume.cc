@@ -126,7 +126,10 @@ void Consumption::print(const Event& event) {
   const std::string value = event.value.value_or("(tombstone)");
   if (call_.has("json")) {
     const bool embed = value.starts_with('{') && Object::parse(reader_, value).valid();
-    return print_line(printable_json(document([&](Document& out) { describe(out, event, embed); })));
+    return print_line(printable_json(document([&](Document& out) {
+      out.put("topic", search_.topic);
+      describe(out, event, embed);
+    })));
   }
   if (call_.has("values")) return print_line(printable(value));
   std::string line =

@@ -18,6 +18,11 @@ Topic topic_from(wire::MetadataResponse::Topic& told) {
   return topic;
 }
 
+bool is_denial(wire::ErrorCode code) {
+  return code == wire::ErrorCode::topic_authorization_failed || code == wire::ErrorCode::group_authorization_failed ||
+         code == wire::ErrorCode::cluster_authorization_failed;
+}
+
 }  // namespace
 
 std::string address_text(const Address& address) {
@@ -28,6 +33,9 @@ std::string address_text(const Address& address) {
 Status check(wire::ErrorCode code, std::string_view subject, const std::optional<std::string>& message) {
   if (code == wire::ErrorCode::none) return Ok{};
   const Code kind = wire::may_pass(code) ? Code::timeout : Code::io;
+  if (is_denial(code))
+    return Error{kind, fmt::format("{}: this login lacks the right ({}); `edgelog user add` grants it", subject,
+                                   wire::error_name(code))};
   if (!message || message->empty()) return Error{kind, fmt::format("{}: {}", subject, wire::error_name(code))};
   return Error{kind, fmt::format("{}: {} ({})", subject, *message, wire::error_name(code))};
 }
@@ -86,6 +94,7 @@ Status Cluster::ask_metadata(const Address& address) {
   for (const auto& broker : response->brokers)
     brokers_[broker.node_id] = {broker.host, static_cast<std::uint16_t>(broker.port)};
   controller_ = brokers_.contains(response->controller_id) ? response->controller_id : any_node;
+  only_denied_ = !only_.empty() && !response->topics.empty() && is_denial(response->topics[0].error_code);
   std::map<std::string, Topic> by_name;
   for (auto& topic : response->topics)
     if (topic.name && !topic.partitions.empty()) by_name[*topic.name] = topic_from(topic);
@@ -111,6 +120,7 @@ Status Cluster::refresh(std::string only) {
 
 Result<Topic> Cluster::topic(std::string_view name) const {
   if (const Topic* found = find_named(topics_, name)) return *found;
+  if (only_denied_) TRY(check(wire::ErrorCode::topic_authorization_failed, fmt::format("topic {}", name)));
   return Error{Code::not_found, fmt::format("there is no topic \"{}\"; `edgelog topic list` shows all", name)};
 }
 

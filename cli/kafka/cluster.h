@@ -74,6 +74,7 @@ class Cluster final : private client::LinkOwner {
 
   Address answering_;
   std::string only_, id_;
+  bool only_denied_ = false;
   NodeId controller_ = any_node;
   std::map<NodeId, Address> brokers_;
   std::vector<Topic> topics_;

@@ -1,8 +1,10 @@
 #include "cli/kafka/options.h"
 
-#include <fmt/core.h>
+#include <fmt/ranges.h>
 
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 
 #include "common/config/kafka.h"
 #include "common/config/quantity.h"
@@ -11,9 +13,26 @@
 namespace edgelog::cli {
 namespace {
 
+constexpr const char* local_login_file = "/etc/edgelog/client.toml";
+
 std::string or_environment(const std::string& given, const char* variable) {
   const char* value = std::getenv(variable);
   return given.empty() && value ? value : given;
+}
+
+// Empty if there is none.
+Result<std::string> find_local_login() {
+  std::error_code ignored;
+  if (!std::filesystem::exists(local_login_file, ignored)) return std::string();
+  if (std::ifstream(local_login_file)) return std::string(local_login_file);
+  return Error{Code::invalid,
+               fmt::format("cannot read {}: run with sudo, join the group edgelog-admin, or give --kafka-config",
+                           local_login_file)};
+}
+
+std::string brokers_in(const std::string& file) {
+  const auto document = config::Document::from_file(file);
+  return document ? fmt::format("{}", fmt::join(document->root().texts("brokers", {}), ",")) : "";
 }
 
 }  // namespace
@@ -31,13 +50,18 @@ Result<std::vector<Address>> parse_addresses(std::string_view setting, std::stri
 }
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings) {
-  const std::string brokers = or_environment(settings.brokers, "EDGELOG_BROKERS");
+  std::string brokers = or_environment(settings.brokers, "EDGELOG_BROKERS");
+  Result<std::string> file = or_environment(settings.kafka_config, "EDGELOG_KAFKA_CONFIG");
+  if (settings.local_login && brokers.empty() && file->empty()) file = find_local_login();
+  if (!file) return file.error();
+  config::KafkaProperties properties;
+  if (!file->empty()) {
+    if (const Status read = config::read_kafka_file(*file, properties); !read)
+      return Error{Code::invalid, read.error().what};
+    if (brokers.empty()) brokers = brokers_in(*file);
+  }
   const auto addresses = parse_addresses("brokers", brokers.empty() ? "127.0.0.1:9092" : brokers);
   if (!addresses) return addresses.error();
-  config::KafkaProperties properties;
-  if (const std::string file = or_environment(settings.kafka_config, "EDGELOG_KAFKA_CONFIG"); !file.empty())
-    if (const Status read = config::read_kafka_file(file, properties); !read)
-      return Error{Code::invalid, read.error().what};
   const auto security = io::read_kafka_security(properties);
   if (!security) return security.error();
   return ClusterOptions{*addresses, settings.timeout, *security};

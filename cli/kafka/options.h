@@ -5,9 +5,11 @@
 namespace edgelog::cli {
 
 struct ClusterSettings {
-  std::string brokers;  // empty: $EDGELOG_BROKERS, else 127.0.0.1:9092
+  std::string brokers;  // empty: $EDGELOG_BROKERS, else `brokers` of the file below, else 127.0.0.1:9092
   Duration timeout;
   std::string kafka_config;  // a file with a [kafka] table; empty: $EDGELOG_KAFKA_CONFIG, else plain text
+  // With neither brokers nor a file, use the administrator's login that `edgelog setup` left on this machine.
+  bool local_login = false;
 };
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings);

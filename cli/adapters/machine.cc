@@ -1,0 +1,58 @@
+#include "cli/adapters/machine.h"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+
+namespace edgelog::cli {
+namespace {
+
+Error system_error(std::string_view action, const std::string& path) {
+  const Code code = errno == EEXIST ? Code::exists : errno == ENOENT ? Code::not_found : Code::io;
+  return {code, fmt::format("{} {}: {}", action, path, std::strerror(errno))};
+}
+
+Error execute(std::vector<std::string> words) {
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  ::execvp(argv[0], argv.data());
+  return system_error("run", words[0]);
+}
+
+}  // namespace
+
+Status create_secret_file(const std::string& path, std::string_view secret) {
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  if (file < 0) return system_error("create", path);
+  const std::string line = fmt::format("{}\n", secret);
+  Status status = Ok{};
+  if (::write(file, line.data(), line.size()) != std::ssize(line) || ::fsync(file) != 0) {
+    status = system_error("write", path);
+    ::unlink(path.c_str());
+  }
+  ::close(file);
+  return status;
+}
+
+Error hand_over(std::string_view program, std::vector<std::string> arguments) {
+  std::error_code ignored;
+  const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", ignored);
+  ::setenv("EDGELOG_PROGRAM", self.c_str(), 1);
+  const std::filesystem::path folder = self.parent_path();
+  std::vector<std::filesystem::path> places{folder / program, folder / "../libexec/edgelog" / program};
+  if (program == "edgelog-setup") places.push_back(folder / "../../../deploy/setup/main.py");  // in a source tree
+  const auto found = std::ranges::find_if(places, [&](const auto& path) { return exists(path, ignored); });
+  arguments.insert(arguments.begin(),
+                   found == places.end() ? std::string(program) : found->lexically_normal().string());
+  return execute(std::move(arguments));
+}
+
+}  // namespace edgelog::cli

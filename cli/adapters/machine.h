@@ -1,0 +1,18 @@
+#pragma once
+// Files and programs of the machine on which the command runs.
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+
+namespace edgelog::cli {
+
+// One line, durable, readable only by the owner. Code::exists leaves the file as it is.
+Status create_secret_file(const std::string& path, std::string_view secret);
+
+// Replaces this process by another program of the installation, or else of PATH.
+// Returns only if that fails: Code::not_found if it is not installed.
+Error hand_over(std::string_view program, std::vector<std::string> arguments);
+
+}  // namespace edgelog::cli

@@ -1,0 +1,180 @@
+// edgelog user.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/adapters/machine.h"
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/users.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+// The values of a flag that may be repeated, split at commas.
+std::vector<std::string> listed_values(const Call& call, const std::string& flag) {
+  std::vector<std::string> values;
+  for (auto [entry, end] = call.flags.equal_range(flag); entry != end; ++entry) {
+    values.emplace_back();
+    for (const char c : entry->second) c == ',' ? void(values.emplace_back()) : values.back().push_back(c);
+  }
+  return values;
+}
+
+Rights without(Rights rights, const Rights& others) {
+  std::erase_if(rights, [&](const Right& right) { return others.contains(right); });
+  return rights;
+}
+
+Result<User> existing_user(Call& call) {
+  TRY(call.connect());
+  auto user = read_user(call.cluster(), call.words[0]);
+  if (!user || *user != User{}) return user;
+  if (call.words[0] == "admin")
+    return Error{Code::not_found, "admin is defined by the brokers' superuser_password_file: change it there"};
+  return Error{Code::not_found, fmt::format("there is no user \"{}\"; `edgelog user list` shows all", call.words[0])};
+}
+
+// A new file is written before the brokers hear of the password, so that no failure leaves one that nobody knows.
+Result<std::string> choose_password(const Call& call) {
+  const std::string file = call.text("password-file");
+  if (file.empty()) return random_password();
+  if (const Status made = create_secret_file(file, random_password()); !made && made.error().code != Code::exists)
+    return made.error();
+  return config::read_secret(file);
+}
+
+Status print_outcome(const Call& call, const std::string& sentence, const std::string& password) {
+  if (password.empty() || call.has("password-file")) return call.done(sentence);
+  if (!call.has("json")) return call.done(fmt::format("{}. The password is shown only now: {}", sentence, password));
+  return print_json([&](Document& out) {
+    out.put("name", call.words[0]);
+    out.put("message", sentence);
+    out.put("password", password);
+  });
+}
+
+// What the user may do this with. A pattern that is denied has a minus sign.
+std::vector<std::string> patterns_with(const User& user, Resource resource, Operation operation) {
+  std::vector<std::string> patterns;
+  for (const Right& right : user.rights)
+    if (right.resource == resource && (right.operation == operation || right.operation == Operation::all))
+      patterns.push_back((right.allowed ? "" : "-") + right.pattern());
+  patterns.erase(std::unique(patterns.begin(), patterns.end()), patterns.end());
+  return patterns;
+}
+
+Status print_user_json(const std::string& name, const User& user) {
+  return print_json([&](Document& out) {
+    out.put("name", name);
+    out.put("has_password", !user.mechanisms.empty());
+    out.put_rows("rights", user.rights, [&](const Right& right) {
+      out.put("resource", resource_text(right.resource));
+      out.put("name", right.name);
+      out.put("prefixed", right.prefixed);
+      out.put("operation", operation_text(right.operation));
+      out.put("allowed", right.allowed);
+      out.put("host", right.host);
+    });
+  });
+}
+
+Result<Rights> wanted_rights(const Call& call) {
+  const std::string& name = call.words[0];
+  if (name == "admin")
+    return Error{Code::invalid, "admin is the brokers' own superuser: choose another name, with --role admin"};
+  if (name.starts_with("User:")) return Error{Code::invalid, "expected the user's name without \"User:\""};
+  if (call.has("no-password") && call.has("password-file"))
+    return Error{Code::invalid, "expected --password-file or --no-password, not both"};
+  return rights_of({name, listed_values(call, "role"), listed_values(call, "topics"), listed_values(call, "outputs"),
+                    listed_values(call, "groups"), listed_values(call, "transactional-ids")});
+}
+
+}  // namespace
+
+Status user_list(Call& call) {
+  TRY(call.connect());
+  const auto users = read_users(call.cluster());
+  if (!users) return users.error();
+  std::vector<Cells> table;
+  if (!call.has("json") && !call.has("names")) table.push_back({"USER", "PASSWORD", "READS", "WRITES", "GROUPS"});
+  for (const auto& [name, user] : *users) {
+    if (call.has("json"))
+      TRY(print_user_json(name, user));
+    else if (call.has("names"))
+      table.push_back({name});
+    else
+      table.push_back({name, user.mechanisms.empty() ? "no" : "yes",
+                       joined(patterns_with(user, Resource::topic, Operation::read)),
+                       joined(patterns_with(user, Resource::topic, Operation::write)),
+                       joined(patterns_with(user, Resource::group, Operation::read))});
+  }
+  print_table(std::move(table));
+  return Ok{};
+}
+
+Status user_describe(Call& call) {
+  const auto user = existing_user(call);
+  if (!user) return user.error();
+  if (call.has("json")) return print_user_json(call.words[0], *user);
+  print_line(printable(fmt::format("{}: {} password, {}", call.words[0], user->mechanisms.empty() ? "no" : "has a",
+                                   plural(std::ssize(user->rights), "ACL"))));
+  std::map<Cells, std::vector<std::string>> operations;
+  for (const Right& right : user->rights)
+    operations[{resource_text(right.resource), right.pattern(), right.host, right.allowed ? "allow" : "deny"}]
+        .push_back(operation_text(right.operation));
+  std::vector<Cells> table{{"RESOURCE", "NAME", "HOST", "PERMISSION", "OPERATIONS"}};
+  for (const auto& [cells, names] : operations) table.emplace_back(cells).push_back(joined(names));
+  print_table(std::move(table));
+  return Ok{};
+}
+
+Status user_add(Call& call) {
+  const std::string& name = call.words[0];
+  const auto wanted = wanted_rights(call);
+  if (!wanted) return wanted.error();
+  TRY(call.await_cluster());
+  const auto before = read_user(call.cluster(), name);
+  if (!before) return before.error();
+  const Rights added = without(*wanted, before->rights);
+  Rights removed = call.has("replace") ? without(before->rights, *wanted) : Rights{};
+  std::erase_if(removed, [](const Right& right) { return !right.allowed; });
+
+  const bool sets_password = call.has("password-file") || (before->mechanisms.empty() && !call.has("no-password"));
+  const Result<std::string> password = sets_password ? choose_password(call) : std::string();
+  if (!password) return password.error();
+  TRY(add_rights(call.cluster(), name, added));
+  TRY(remove_rights(call.cluster(), name, removed));
+  if (sets_password) TRY(set_password(call.cluster(), name, *password));
+  TRY(print_outcome(call,
+                    fmt::format("{} user {}: {} added, {} removed", *before == User{} ? "Created" : "Updated", name,
+                                plural(std::ssize(added), "right"), removed.size()),
+                    *password));
+  return await_user(call.cluster(), name, [&](const User& now) {
+    return without(*wanted, now.rights).empty() && without(removed, now.rights) == removed &&
+           (!sets_password || now.mechanisms.size() >= 2);
+  });
+}
+
+Status user_password(Call& call) {
+  TRY(existing_user(call));
+  const auto password = choose_password(call);
+  if (!password) return password.error();
+  TRY(set_password(call.cluster(), call.words[0], *password));
+  return print_outcome(call, "Changed the password of " + call.words[0], *password);
+}
+
+Status user_remove(Call& call) {
+  const std::string& name = call.words[0];
+  const auto user = existing_user(call);
+  if (!user) return user.error();
+  TRY(call.confirmed(fmt::format("This removes user {} with {}. Programs that log in as it stop working.", name,
+                                 plural(std::ssize(user->rights), "ACL"))));
+  if (!user->mechanisms.empty()) TRY(remove_password(call.cluster(), name));
+  TRY(remove_rights(call.cluster(), name, user->rights));
+  TRY(await_user(call.cluster(), name, [](const User& now) { return now == User{}; }));
+  return call.done("Removed user " + name);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,169 @@
+#include "cli/kafka/users.h"
+
+#include <fmt/core.h>
+
+#include "common/sasl/scram.h"
+#include "common/wire/alter_user_scram_credentials.h"
+#include "common/wire/create_acls.h"
+#include "common/wire/delete_acls.h"
+#include "common/wire/describe_acls.h"
+#include "common/wire/describe_user_scram_credentials.h"
+
+namespace edgelog::cli {
+namespace {
+
+using Users = std::map<std::string, User>;
+
+constexpr std::int8_t acl_any = 1, acl_literal = 3, acl_prefixed = 4, acl_deny = 2, acl_allow = 3;
+constexpr std::string_view principal_prefix = "User:";
+// Anybody can ask for a user's salt and iterations. Ours look like those of Kafka's tools, and like those that the
+// broker invents for a user who does not exist.
+constexpr std::int32_t scram_iterations = sasl::iterations_min;
+constexpr std::size_t salt_letters = 26, password_letters = 32;
+
+std::string random_letters(std::size_t count) {
+  constexpr std::string_view alphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
+  std::string letters = sasl::random_bytes(count);
+  for (char& letter : letters) letter = alphabet[static_cast<unsigned char>(letter) % alphabet.size()];
+  return letters;
+}
+
+std::string principal_of(const std::string& name) { return fmt::format("{}{}", principal_prefix, name); }
+
+Status check_users(wire::ErrorCode code, const std::optional<std::string>& message) {
+  if (code == wire::ErrorCode::security_disabled)
+    return Error{Code::io,
+                 "this port has no access control: use one of the broker's `listeners` (docs/security.md), or set "
+                 "authorizer.class.name on Apache Kafka"};
+  if (code == wire::ErrorCode::cluster_authorization_failed)
+    return Error{Code::io, "this login may not manage users: log in as admin, or as a user with the role admin"};
+  return check(code, "users", message);
+}
+
+// An empty `name`: of all users.
+Status ask_rights(Cluster& cluster, NodeId node, const std::string& name, Users& users) {
+  wire::DescribeAclsRequest request{acl_any, {}, acl_any, {}, {}, acl_any, acl_any};
+  if (!name.empty()) request.principal = principal_of(name);
+  const auto response = cluster.ask<wire::DescribeAclsResponse>(node, request);
+  if (!response) return response.error();
+  TRY(check_users(response->error_code, response->error_message));
+  for (const auto& resource : response->resources)
+    for (const auto& acl : resource.acls)
+      if (acl.principal.starts_with(principal_prefix))
+        users[acl.principal.substr(principal_prefix.size())].rights.insert(
+            {static_cast<Resource>(resource.resource_type), resource.resource_name,
+             resource.pattern_type == acl_prefixed, static_cast<Operation>(acl.operation),
+             acl.permission_type == acl_allow, acl.host});
+  return Ok{};
+}
+
+Status ask_mechanisms(Cluster& cluster, NodeId node, const std::string& name, Users& users) {
+  wire::DescribeUserScramCredentialsRequest request;
+  if (!name.empty()) request.users.emplace().push_back({name});
+  const auto response = cluster.ask<wire::DescribeUserScramCredentialsResponse>(node, request);
+  if (!response) return response.error();
+  TRY(check_users(response->error_code, response->error_message));
+  for (const auto& result : response->results) {
+    if (result.error_code != wire::ErrorCode::resource_not_found)
+      TRY(check_users(result.error_code, result.error_message));
+    for (const auto& credential : result.credential_infos) users[result.user].mechanisms.insert(credential.mechanism);
+  }
+  return Ok{};
+}
+
+Result<Users> ask_users(Cluster& cluster, NodeId node, const std::string& name) {
+  Users users;
+  TRY(ask_rights(cluster, node, name, users));
+  TRY(ask_mechanisms(cluster, node, name, users));
+  return users;
+}
+
+// Apache Kafka refuses a request that names one user twice, so each mechanism has its own.
+Status alter_credential(Cluster& cluster, const wire::AlterUserScramCredentialsRequest& request) {
+  return cluster.retrying([&]() -> Status {
+    const auto response = cluster.ask<wire::AlterUserScramCredentialsResponse>(cluster.controller(), request);
+    if (!response) return response.error();
+    for (const auto& result : response->results)
+      if (result.error_code != wire::ErrorCode::resource_not_found)
+        TRY(check_users(result.error_code, result.error_message));
+    return Ok{};
+  });
+}
+
+// Binding: wire::AclBinding or wire::AclFilter.
+template <class Binding>
+std::vector<Binding> bindings_of(const std::string& name, const Rights& rights) {
+  std::vector<Binding> bindings;
+  bindings.reserve(rights.size());
+  for (const Right& right : rights)
+    bindings.push_back({static_cast<std::int8_t>(right.resource), right.name,
+                        right.prefixed ? acl_prefixed : acl_literal, principal_of(name), right.host,
+                        static_cast<std::int8_t>(right.operation), right.allowed ? acl_allow : acl_deny});
+  return bindings;
+}
+
+template <class Response, class Results>
+Status change_acls(Cluster& cluster, const auto& request, Results Response::* results) {
+  return cluster.retrying([&]() -> Status {
+    const auto response = cluster.ask<Response>(cluster.controller(), request);
+    if (!response) return response.error();
+    for (const auto& result : *response.*results) TRY(check_users(result.error_code, result.error_message));
+    return Ok{};
+  });
+}
+
+}  // namespace
+
+Result<Users> read_users(Cluster& cluster) { return ask_users(cluster, Cluster::any_node, ""); }
+
+Result<User> read_user(Cluster& cluster, const std::string& name) {
+  Result<Users> users = Users{};
+  TRY(cluster.retrying([&]() -> Status {
+    users = ask_users(cluster, Cluster::any_node, name);
+    return users ? Status{Ok{}} : users.error();
+  }));
+  return (*users)[name];
+}
+
+std::string random_password() { return random_letters(password_letters); }
+
+Status set_password(Cluster& cluster, const std::string& name, const std::string& password) {
+  for (const sasl::Scram mechanism : sasl::scram_mechanisms) {
+    const std::string salt = random_letters(salt_letters);
+    const std::string salted = sasl::salted_password(mechanism, password, salt, scram_iterations);
+    TRY(alter_credential(
+        cluster,
+        {{}, {{name, static_cast<std::int8_t>(mechanism), scram_iterations, as_bytes(salt), as_bytes(salted)}}}));
+  }
+  return Ok{};
+}
+
+Status remove_password(Cluster& cluster, const std::string& name) {
+  for (const sasl::Scram mechanism : sasl::scram_mechanisms)
+    TRY(alter_credential(cluster, {{{name, static_cast<std::int8_t>(mechanism)}}, {}}));
+  return Ok{};
+}
+
+Status add_rights(Cluster& cluster, const std::string& name, const Rights& rights) {
+  if (rights.empty()) return Ok{};
+  return change_acls(cluster, wire::CreateAclsRequest{bindings_of<wire::AclBinding>(name, rights)},
+                     &wire::CreateAclsResponse::results);
+}
+
+Status remove_rights(Cluster& cluster, const std::string& name, const Rights& rights) {
+  if (rights.empty()) return Ok{};
+  return change_acls(cluster, wire::DeleteAclsRequest{bindings_of<wire::AclFilter>(name, rights)},
+                     &wire::DeleteAclsResponse::filter_results);
+}
+
+Status await_user(Cluster& cluster, const std::string& name, const std::function<bool(const User&)>& changed) {
+  return cluster.retrying([&]() -> Status {
+    for (const auto& [node, address] : cluster.brokers())
+      if (auto users = ask_users(cluster, node, name); users && !changed((*users)[name]))
+        return Error{Code::timeout,
+                     fmt::format("the change is stored, but broker {} has not applied it yet", address_text(address))};
+    return Ok{};
+  });
+}
+
+}  // namespace edgelog::cli
