@@ -33,6 +33,31 @@ spdlog::logger& logger() {
   return *instance;
 }
 
+// The length of a control character or line separator at the start of `text`, in UTF-8; otherwise 0.
+std::size_t control_bytes(std::string_view text) {
+  const auto byte = [text](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0; };
+  if (byte(0) < 0x20 || byte(0) == 0x7f) return 1;
+  if (byte(0) == 0xc2 && byte(1) >= 0x80 && byte(1) < 0xa0) return 2;
+  return text.starts_with("\u2028") || text.starts_with("\u2029") ? 3 : 0;
+}
+
+// Entries quote text from devices, clients and databases, which must not end the line or steer a terminal.
+std::string one_line(std::string_view text) {
+  constexpr std::size_t line_bytes_max = 16 << 10;  // the journal makes two entries of a line above 48 KiB
+  std::string line;
+  while (!text.empty()) {
+    const bool continues_character = (static_cast<unsigned char>(text[0]) & 0xc0) == 0x80;
+    if (line.size() >= line_bytes_max + (continues_character ? 3 : 0))
+      return fmt::format("{}... ({} more bytes)", line, text.size());
+    const std::size_t control = control_bytes(text);
+    if (control == 0) line += text[0];
+    for (const char c : text.substr(0, control))
+      line += c == '\n' ? "\\n" : fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    text.remove_prefix(control == 0 ? 1 : control);
+  }
+  return line;
+}
+
 }  // namespace
 
 void start(std::string_view process, Level least) {
@@ -54,7 +79,7 @@ bool enabled(Level level) noexcept { return level >= least_level.load(std::memor
 
 void write(Level level, fmt::string_view format, fmt::format_args args) noexcept {
   try {
-    logger().log(to_spdlog(level), "{}", fmt::vformat(format, args));
+    logger().log(to_spdlog(level), "{}", one_line(fmt::vformat(format, args)));
   } catch (const std::exception&) {
     // A log that cannot be written must not stop the process that it describes.
   }
