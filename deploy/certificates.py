@@ -100,9 +100,12 @@ def _issue(folder: Path, file: str, common_name: str, *, usage: str, names: list
         _new_key(key)
     extensions = folder / f'{file}.ext'
     extensions.write_text(f'extendedKeyUsage={usage}\n' + (f'subjectAltName={",".join(names)}\n' if names else ''))
+    serial = ['-CAcreateserial']
+    if certificate.exists():  # with the same serial number, revoking the new certificate also revokes the old one
+        serial = ['-set_serial', '0x' + _openssl('x509', '-in', certificate, '-noout', '-serial').strip().removeprefix('serial=')]
     try:
         _openssl('req', '-new', '-key', key, '-subj', f'/CN={common_name}', '-out', request)
-        _openssl('x509', '-req', '-in', request, '-CA', folder / 'ca.pem', '-CAkey', folder / 'ca.key', '-CAcreateserial',
+        _openssl('x509', '-req', '-in', request, '-CA', folder / 'ca.pem', '-CAkey', folder / 'ca.key', *serial,
                  '-days', str(days), '-extfile', extensions, '-out', certificate)
     finally:
         request.unlink(missing_ok=True)

@@ -8,7 +8,11 @@
 Cloud: between agents and gateways. Everybody has a password; an agent's user name is its id, and the access list lets
 it write and read its own topics only. --tls-port adds a listener with TLS for agents that come over the internet: a
 small CA signs the server's certificate and one for each agent. A site needs ca.pem, ID.pem and ID.key from DIR, and
-no password. Keep ca.key secret.
+no password. Keep ca.key secret. On that listener the certificate's name is also the client id, so that no site can
+disconnect another; several gateways that share gateway.pem need --client-ids any.
+
+For a server on the internet, prefer `edgelog setup` (docs/sites.md), which also takes over such a folder: there Mosquitto
+does not run as root beside ca.key, certificates renew by themselves, and revocation needs no restart.
 
 Several servers share one CA: run this on one of them with the --names of all and --export FILE.tar, and unpack that
 file into the same DIR on the others. It has neither ca.key nor the sites' keys.
@@ -73,6 +77,7 @@ log_type error
 log_type warning
 connection_messages false
 """
+OWN_IDS = 'use_username_as_clientid true\n'
 PACKET_SIZE = re.compile(r'^max_packet_size (\d+)$', re.M)
 
 # The cloud's keeps nothing: the agents' logs are the only queues, and what was not answered is sent again. For each
@@ -158,17 +163,19 @@ def _listener(port: int, host: str) -> str:
     return f'listener {port} {host.strip("[]")}'.rstrip()
 
 
-def _tls_listener(directory: Path, port: int, host: str) -> str:
+def _tls_listener(directory: Path, port: int, host: str, own_ids: bool = False) -> str:
     """The certificate says who a client is: no password is asked for here."""
     return (f'\n{_listener(port, host)}\ncafile {directory}/ca.pem\ncertfile {directory}/server.pem\n'
             f'keyfile {directory}/server.key\ncrlfile {directory}/crl.pem\nrequire_certificate true\n'
-            'use_identity_as_username true\n')
+            f'use_identity_as_username true\n{OWN_IDS if own_ids else ""}')
 
 
 def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: str = '127.0.0.1', extra: str = '',
-                tls_port: int | None = None, tls_host: str = '', names: Sequence[str] = ()) -> dict[str, Any]:
+                tls_port: int | None = None, tls_host: str = '', names: Sequence[str] = (),
+                own_ids: bool | None = None) -> dict[str, Any]:
     """Gives {"conf": path, "passwords": {user: file}} for agents, "gateway" and "monitor"; all that were there stay.
-    With `tls_port` there are certificates too; `names`: the hosts under which agents reach the server."""
+    With `tls_port` there are certificates too; `names`: the hosts under which agents reach the server. `own_ids`:
+    whether a certificate's name is also the client id; by default as before, and at first true."""
     directory = Path(directory).absolute()
     for agent in agents:
         if not AGENT.fullmatch(agent) or agent in RESERVED:
@@ -185,13 +192,15 @@ def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: s
     before = re.search(r'^\nlistener (\d+) ?(\S*)\ncafile .*', _read(conf), re.M)
     if not tls_port and before:
         tls_port, tls_host = int(before[1]), before[2]
+    if own_ids is None:
+        own_ids = not before or OWN_IDS in _read(conf)
     if tls_port:
         certificates.make_ca(directory)
         certificates.revoke(directory, [])
         certificates.make_server(directory, [*names, 'localhost', '127.0.0.1', '::1'])
         for user in passwords:
             certificates.make_client(directory, user)
-        listeners += _tls_listener(directory, tls_port, tls_host)
+        listeners += _tls_listener(directory, tls_port, tls_host, own_ids)
     access = f'allow_anonymous false\npassword_file {directory}/passwd\nacl_file {directory}/acl\n'
     _write(conf, _conf(CLOUD + access, listeners))
     return {'conf': str(conf), 'passwords': passwords, **({'ca': str(directory / 'ca.pem')} if tls_port else {})}
@@ -259,12 +268,23 @@ def _arguments() -> argparse.Namespace:
             sub.add_argument('--agents', type=_names, default=[], help='ids to add, separated by commas')
             sub.add_argument('--tls-port', type=int, help='a listener with TLS on this port, such as 8883')
             sub.add_argument('--tls-host', default='', help='address that it listens on (default: all, IPv4 and IPv6)')
+            sub.add_argument('--client-ids', choices=('own', 'any'),
+                             help="with TLS; own: the certificate's name (default: as before, at first own)")
             sub.add_argument('--export', metavar='FILE.tar', help='also write what the other servers of a cluster need')
             sub.add_argument('--names', type=_names, default=[],
                              help='host names and addresses under which agents reach the server, for its certificate')
         else:
             sub.add_argument('--users', type=_names, default=[], help='user names to add, separated by commas')
     return parser.parse_args()
+
+
+def _warnings(conf: str, removed: Sequence[str]) -> Iterable[str]:
+    if removed:
+        yield f'restart Mosquitto to cut off {", ".join(removed)}: a reload leaves TLS connections open'
+    if '\ncafile ' in conf and OWN_IDS not in conf:
+        yield 'a site can disconnect another by taking its client id: add --client-ids own'
+    if '\ncafile ' in conf and conf.startswith('user root'):
+        yield 'Mosquitto will run as root, and can read ca.key: `edgelog setup HOST` takes this folder over and ends that'
 
 
 def main() -> int:
@@ -274,7 +294,8 @@ def main() -> int:
         if args.remove:
             remove(args.dir, args.remove)
         if args.kind == 'cloud':
-            made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names)
+            made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names,
+                               args.client_ids == 'own' if args.client_ids else None)
         else:
             made = write_site(args.dir, args.port, args.host, args.users)
         if size := args.max_packet_size or (int(before[1]) if before else 0):
@@ -284,6 +305,8 @@ def main() -> int:
     except (ValueError, OSError, subprocess.CalledProcessError) as error:
         print(f'mosquitto.py: {error}', file=sys.stderr)
         return 2
+    for warning in _warnings(Path(made['conf']).read_text(), args.remove):
+        print(f'mosquitto.py: {warning}', file=sys.stderr)
     print(json.dumps(made))
     return 0
 

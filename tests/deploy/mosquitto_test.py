@@ -137,6 +137,32 @@ class CloudWithTls(Case):
             for agent in ('a2', 'a3'):
                 self.assertIn('RC:16', self.says(agent, f'edgelog/1/hb/{agent}').stdout)
 
+    def test_removing_a_site_also_revokes_its_certificate_before_a_renewal(self):
+        Path(self.dir, 'a1.pem').unlink()
+        mosquitto.certificates.make_client(Path(self.dir), 'a1', days=1)
+        kept = {end: Path(self.dir, f'a1.{end}').read_text() for end in ('pem', 'key')}
+        self.assertNotEqual(mosquitto.certificates.make_client(Path(self.dir), 'a1').read_text(), kept['pem'])
+        mosquitto.remove(self.dir, ['a1'])
+        for end, text in kept.items():
+            Path(self.dir, f'a1.{end}').write_text(text)
+        with Server(self.conf, self.tls):
+            self.assertNotEqual(self.says('a1', 'edgelog/1/hb/a1').returncode, 0)
+
+    def test_a_site_cannot_take_the_client_id_of_another(self):
+        with Server(self.conf, self.tls) as server:
+            self.passwords = {'gateway': f'{self.dir}/gateway.password'}
+            server.port = self.port
+            listen = self.command('mosquitto_sub', server, 'gateway', '-d', '-i', 'taken', '-t', 'edgelog/1/#', '-C', '1', '-W', '20')
+            with subprocess.Popen(['stdbuf', '-oL', *listen], stdout=subprocess.PIPE, text=True) as listener:
+                next(line for line in listener.stdout if line.startswith('Subscribed'))
+                self.assertIn('RC:0', self.says('a1', 'edgelog/1/hb/a1', '-i', 'taken').stdout)
+                self.assertNotIn('sending CONNECT', listener.stdout.read())
+
+    def test_a_folder_that_allows_any_client_id_keeps_that(self):
+        for own_ids, expected in ((None, True), (False, False), (None, False), (True, True)):
+            mosquitto.write_cloud(self.dir, self.port, [], own_ids=own_ids)
+            self.assertEqual(mosquitto.OWN_IDS in Path(self.conf).read_text(), expected)
+
     def test_another_server_accepts_the_same_sites_and_makes_no_second_ca(self):
         with tempfile.TemporaryDirectory() as other:
             mosquitto.export(self.dir, f'{other}/servers.tar')
