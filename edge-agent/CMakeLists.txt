@@ -24,5 +24,7 @@ edgelog_library(edge-agent/proxy DEPENDS common_mqtt)
 edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_sqlite PkgConfig::SQLITE)
 edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-agent_proxy common_http common_mqtt_io
   nlohmann_json::nlohmann_json)
-edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings simdjson::simdjson)
+edgelog_library(edge-agent/adapters/enrolment DEPENDS edge-agent_agent common_enrol common_mqtt_io)
+edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings edge-agent_adapters_enrolment
+  simdjson::simdjson)
 edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_adapters)

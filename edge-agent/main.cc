@@ -12,6 +12,8 @@
 #include "common/base/log.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
+#include "edge-agent/adapters/enrolment/enrol_command.h"
+#include "edge-agent/adapters/enrolment/renewal.h"
 #include "edge-agent/adapters/inputs/http_input.h"
 #include "edge-agent/adapters/inputs/mqtt_input.h"
 #include "edge-agent/adapters/inputs/mqtt_proxy.h"
@@ -114,6 +116,9 @@ class AgentProcess {
     uplink.keep_alive = config_.uplink_keep_alive;
     uplink.tls = config_.uplink_tls;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
+    if (!config_.uplink_enrol.empty())
+      renewal_ = std::make_unique<Renewal>(
+          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers}, system_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const std::vector<BirthRow> births = std::move(opened->persisted.births);
     driver_ =
@@ -185,6 +190,7 @@ class AgentProcess {
   void tick() {
     driver_->tend();
     for (auto& probe : topic_probes_) probe->tend(io::boottime_now());
+    if (renewal_) tend_renewal();
     board_->refresh();
     const Instant now = io::boottime_now();
     // Gateways create the topics that heartbeats show to be missing: that shall not wait for the next one.
@@ -196,6 +202,14 @@ class AgentProcess {
     }
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));
+  }
+
+  void tend_renewal() {
+    renewal_->tend(io::boottime_now(), uplink_->connected());
+    board_->show_renewal(renewal_->trouble());
+    if (renewal_->servers() == config_.uplink_servers) return;
+    const auto servers = parse_servers(renewal_->servers(), "", static_cast<std::uint16_t>(config_.uplink_port));
+    if (servers && uplink_->use_servers(*servers)) config_.uplink_servers = renewal_->servers();
   }
 
   bool is_quiet() const {
@@ -224,6 +238,7 @@ class AgentProcess {
   JsonParser parser_;
   std::unique_ptr<SqliteLog> log_;
   std::unique_ptr<MqttUplink> uplink_;
+  std::unique_ptr<Renewal> renewal_;
   std::unique_ptr<io::Alarm> wake_;
   std::unique_ptr<Driver> driver_;
   std::deque<Intake> intakes_;
@@ -248,15 +263,19 @@ class AgentProcess {
 int main(int argc, char** argv) {
   using namespace edgelog;
   if (argc > 1 && std::string_view(argv[1]) == "try") return agent::run_try_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "enrol") return agent::run_enrol_command(argc - 1, argv + 1);
   agent::keep_memory_small();
   agent::AgentConfig config;
   config::Settings settings(
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
-       {"edgelog-agent --config agent.toml", "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
+       {"sudo edgelog-agent enrol EL1-...", "edgelog-agent --config agent.toml",
+        "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
-  return agent::AgentProcess(std::move(config)).run();
+  const int code = agent::AgentProcess(std::move(config)).run();
+  if (agent::Renewal::has_thread()) std::_Exit(code);  // exit() would take OpenSSL away from it
+  return code;
 }

@@ -217,12 +217,26 @@ Status Settings::set_flag(const std::string& key, const std::string& text) {
   return Error{Code::invalid, fmt::format("{}: expected {}, got \"{}\"", flag_of(key), parsed.error().what, text)};
 }
 
-Status Settings::read(const Document& document, const std::vector<std::pair<std::string, std::string>>& flags) {
-  const Table root = document.root();
+void Settings::read_rows(const Table& root) {
   for (const Setting& row : rows_) {
     const auto [path, name] = split_key(row.key);
     read_row(row, table_for(root, path), name);
   }
+}
+
+Status Settings::read_second_file(const std::vector<std::pair<std::string, std::string>>& flags) {
+  const std::string path = find_second_file_ ? find_second_file_() : "";
+  if (path.empty()) return Ok{};
+  const auto document = Document::from_file(path);
+  TRY(document);
+  read_rows(document->root());
+  for (const auto& [key, text] : flags) TRY(set_flag(key, text));
+  return document->finish();
+}
+
+Status Settings::read(const Document& document, const std::vector<std::pair<std::string, std::string>>& flags) {
+  const Table root = document.root();
+  read_rows(root);
   std::vector<std::string> errors;
   const auto note = [&](Status status) {
     if (!status) errors.push_back(status.error().what);
@@ -230,10 +244,11 @@ Status Settings::read(const Document& document, const std::vector<std::pair<std:
   for (const auto& part : nested_) note(part.second(root));
   note(document.finish());
   for (const auto& [key, text] : flags) note(set_flag(key, text));
+  if (errors.empty()) note(read_second_file(flags));
   for (const Setting& row : rows_)
     if (row.required && is_empty(row))
-      errors.push_back(
-          fmt::format("{} is required: {} (set it in the file or with {})", row.key, row.meaning, flag_of(row.key)));
+      errors.push_back(fmt::format("{} is required: {} (set it in the file or with {}){}", row.key, row.meaning,
+                                   flag_of(row.key), row.remedy.empty() ? "" : "; " + row.remedy));
   if (errors.empty())
     for (const auto& check : checks_) note(check());
   if (errors.empty()) return Ok{};

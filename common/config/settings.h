@@ -40,6 +40,7 @@ struct Setting {
   Range range = {};                       // of an integer, of a duration in nanoseconds, of a size in bytes
   std::vector<std::string> choices = {};  // of a string: nothing else is taken
   bool required = false;                  // of a string or list: may not stay empty
+  std::string remedy = {};                // for a required one that is empty, besides setting it
   std::string fallback = {};              // filled by add(): the default as TOML
 };
 
@@ -66,6 +67,10 @@ class Settings {
   // Checks that concern several settings; called last, after all were read without complaint.
   void check(std::function<Status()> check) { checks_.push_back(std::move(check)); }
 
+  // A second file, written by a program. `find` is called once the first file and the flags are read, and returns its
+  // path, or nothing. It has plain settings only; it beats the first file, and flags beat both.
+  void second_file(std::function<std::string()> find) { find_second_file_ = std::move(find); }
+
   // What main does first. Reads flags and file into the targets. Gives the code to exit with when the program
   // shall not run: 0 after --help, --version, --print-config, --print-docs and a good --check-config; 2 after
   // errors. Also starts the log at `log_level`.
@@ -84,6 +89,8 @@ class Settings {
 
  private:
   Status set_flag(const std::string& key, const std::string& text);
+  void read_rows(const Table& root);
+  Status read_second_file(const std::vector<std::pair<std::string, std::string>>& flags);
   int print(const std::string& what) const;
 
   Program program_;
@@ -92,6 +99,7 @@ class Settings {
   std::vector<Setting> rows_;
   std::vector<std::pair<std::string, std::function<Status(const Table&)>>> nested_;
   std::vector<std::function<Status()>> checks_;
+  std::function<std::string()> find_second_file_;
 };
 
 // "--uplink-host" for "uplink.host".

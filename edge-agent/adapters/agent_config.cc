@@ -10,6 +10,7 @@
 #include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
+#include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/agent/mapping_file.h"
 #include "edge-agent/agent/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
@@ -42,6 +43,8 @@ port = 1883
 # token_file = "http.token"  # http: devices send it as a bearer token; user and password_file ask for a basic login.
                              # listen is where they post; certificate_file and key_file turn on TLS
 # files = "skip"             # http: "keep" adds the pictures of a multipart body to its event
+# query = "skip"             # http: "keep" adds the query's fields to the events of a body
+# accept_get = false         # http: a GET is an event too, for devices that can only call a URL
 # body_bytes_max = "16MiB"   # http: the largest request; each event in it is limited by message_bytes_max
 
 [stream.doors]
@@ -213,6 +216,16 @@ void choose_when_full(AgentConfig& config) {
   for (const std::string& name : config.streams_without_when_full) config.core.streams.at(name).when_full = usual;
 }
 
+Status check_renewal(const AgentConfig& config) {
+  for (const std::string& address : config.uplink_enrol) {
+    if (const auto endpoint = config::parse_endpoint(address); !endpoint)
+      return Error{Code::invalid, fmt::format("uplink.enrol: expected {}, got \"{}\"", endpoint.error().what, address)};
+    if (config.uplink_tls.ca_file.empty() || config.uplink_tls.certificate_file.empty())
+      return Error{Code::invalid, "uplink.enrol: expected uplink.ca_file and uplink.certificate_file too"};
+  }
+  return Ok{};
+}
+
 Status check(AgentConfig& config) {
   if (!uplink::valid_agent_id(config.id))
     return Error{Code::invalid, fmt::format("id: expected 1 to 64 of a-z 0-9 . _ -, got '{}'", config.id)};
@@ -236,6 +249,7 @@ Status check(AgentConfig& config) {
   io::TlsOptions& tls = config.uplink_tls;
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
+  TRY(check_renewal(config));
   if (!config.stdin_mapping.empty()) {
     auto mapping = find_mapping(config.stdin_mapping);
     if (!mapping) return Error{Code::invalid, fmt::format("stdin: expected a mapping: {}", mapping.error().what)};
@@ -270,32 +284,16 @@ Status check(AgentConfig& config) {
   return Ok{};
 }
 
-}  // namespace
-
-Result<Mapping> find_mapping(const std::string& name_or_path) {
-  std::vector<std::string> names;
-  for (const ShippedMapping& shipped : shipped_mappings()) {
-    names.emplace_back(shipped.name);
-    if (shipped.name != name_or_path) continue;
-    auto document = config::Document::from_text(shipped.text, name_or_path + ".toml");
-    if (!document) return std::move(document).error();
-    return read_mapping(*document);
-  }
-  std::error_code error;
-  if (!std::filesystem::exists(name_or_path, error))
-    return Error{Code::not_found, fmt::format("{}, or the path of a file", fmt::join(names, ", "))};
-  return load_mapping(name_or_path);
+std::string use_enrolment(AgentConfig& config) {
+  const EnrolmentFiles files = enrolment_files(config.data);
+  if (!files.may_exist()) return {};
+  config.uplink_tls.ca_file = files.ca;
+  config.uplink_tls.certificate_file = files.certificate;
+  config.uplink_tls.key_file = files.key;
+  return files.settings;
 }
 
-void describe_settings(config::Settings& settings, AgentConfig& config) {
-  settings
-      .add("id", config.id, "the agent's name: its MQTT user name, and where its producer ids come from",
-           "no default: two agents of one name would break each other's streams")
-      .required = true;
-  settings.add("site", config.site, "first part of every key, site/device", "empty: the agent's id");
-  settings.add("data", config.data, "folder of the durable log", "beside where it was started");
-  settings.add("admin", config.admin, "host:port of /healthz, /readyz, /metrics and the page of status",
-               "loopback; port 0: any free one, which the log names");
+void describe_uplink(config::Settings& settings, AgentConfig& config) {
   settings.add("uplink.host", config.uplink_host, "the cloud's MQTT server; each address of a name counts as one",
                "loopback: safe by default");
   settings.add("uplink.port", config.uplink_port, "its port", "MQTT's own").range = {1, 65535};
@@ -319,6 +317,40 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
   settings.add("uplink.certificate_file", config.uplink_tls.certificate_file, "this agent's certificate, in PEM format",
                "with it the server needs no password: ID.pem");
   settings.add("uplink.key_file", config.uplink_tls.key_file, "the certificate's private key, in PEM format", "ID.key");
+  settings.add("uplink.enrol", config.uplink_enrol,
+               "enrolment services, as HOST:PORT, that renew certificate_file and ca_file; the agent rewrites both",
+               "empty: no renewal; `edgelog-agent enrol` sets this, the servers and the three files");
+  settings.second_file([&config] { return use_enrolment(config); });
+}
+
+}  // namespace
+
+Result<Mapping> find_mapping(const std::string& name_or_path) {
+  std::vector<std::string> names;
+  for (const ShippedMapping& shipped : shipped_mappings()) {
+    names.emplace_back(shipped.name);
+    if (shipped.name != name_or_path) continue;
+    auto document = config::Document::from_text(shipped.text, name_or_path + ".toml");
+    if (!document) return std::move(document).error();
+    return read_mapping(*document);
+  }
+  std::error_code error;
+  if (!std::filesystem::exists(name_or_path, error))
+    return Error{Code::not_found, fmt::format("{}, or the path of a file", fmt::join(names, ", "))};
+  return load_mapping(name_or_path);
+}
+
+void describe_settings(config::Settings& settings, AgentConfig& config) {
+  config::Setting& id =
+      settings.add("id", config.id, "the agent's name: its MQTT user name, and where its producer ids come from",
+                   "no default: two agents of one name would break each other's streams; enrolment sets it");
+  id.required = true;
+  id.remedy = "on a new site, run `edgelog-agent enrol CODE`";
+  settings.add("site", config.site, "first part of every key, site/device", "empty: the agent's id");
+  settings.add("data", config.data, "folder of the durable log", "beside where it was started");
+  settings.add("admin", config.admin, "host:port of /healthz, /readyz, /metrics and the page of status",
+               "loopback; port 0: any free one, which the log names");
+  describe_uplink(settings, config);
   settings
       .add("message_bytes_max", config.message_bytes_max, "largest message that an input takes",
            "under every limit on the way: Mosquitto's packet size, the topic's max.message.bytes; docs/inputs.md says "

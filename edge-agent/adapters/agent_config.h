@@ -37,7 +37,7 @@ struct AgentConfig {
   std::int64_t uplink_port = 1883;
   Duration uplink_keep_alive{0};
   io::TlsOptions uplink_tls;
-  std::vector<std::string> uplink_servers;
+  std::vector<std::string> uplink_servers, uplink_enrol;
   std::vector<ServerName> servers;  // of uplink_servers or uplink_host
   config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{Config{}.log_bytes_max};
   bool dead_letters = true;

@@ -37,6 +37,11 @@ io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent) {
   return options;
 }
 
+// Without the bits that pick the shard, so that each server gets agents of all shards.
+ServerRing ring_for(const std::string& agent, std::vector<ServerName> servers) {
+  return {std::move(servers), uplink::murmur2(agent) / uplink::shard_count};
+}
+
 // Only a warning, since a server may take the user name from the login instead.
 std::string certificate_mismatch(const std::string& file, const std::string& agent) {
   const std::string name = file.empty() ? "" : io::certificate_name(file);
@@ -53,9 +58,7 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<Serv
       return_(static_cast<std::uint64_t>(io::boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40),
       alarm_(loop, [this] { check_server(); }),
       turn_(loop, [this] { return_begins(); }),
-      // Without the bits that pick the shard, so that each server gets agents of all shards.
-      link_(loop, as_agent(std::move(options), agent),
-            ServerRing(std::move(servers), uplink::murmur2(agent) / uplink::shard_count),
+      link_(loop, as_agent(std::move(options), agent), ring_for(agent, std::move(servers)),
             {std::string(uplink::topics_topic), uplink::ack_topic(agent)}, handlers()) {}
 
 io::MqttHandlers MqttUplink::handlers() {
@@ -74,6 +77,10 @@ void MqttUplink::start(Driver& driver) {
   driver_ = &driver;
   if (!wrong_certificate_.empty()) LOG(warning, "uplink: {}", wrong_certificate_);
   link_.start();
+}
+
+bool MqttUplink::use_servers(std::vector<ServerName> servers) {
+  return link_.use(ring_for(agent_, std::move(servers)));
 }
 
 void MqttUplink::session_began() {

@@ -19,6 +19,8 @@ class MqttUplink : public Uplink {
   MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<ServerName> servers, const std::string& agent);
   // The driver outlives this object or its last call.
   void start(Driver& driver);
+  // From the next connection on. False: call it again later.
+  bool use_servers(std::vector<ServerName> servers);
 
   bool connected() const override;
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,

@@ -37,6 +37,14 @@ void ServerLink::resolve() {
     });
 }
 
+bool ServerLink::use(ServerRing ring) {
+  if (lookups_ > 0) return false;
+  ring_ = std::move(ring);
+  client_retries_ = false;  // its server may be off the list
+  resolve();
+  return true;
+}
+
 void ServerLink::connect_next() {
   const ServerAddress server = ring_.next();
   io::MqttOptions options = options_;

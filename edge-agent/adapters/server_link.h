@@ -20,6 +20,8 @@ class ServerLink {
   void start() { resolve(); }
   // Leaves the present server; `disconnected` is called with the reason.
   void move_on(const std::string& reason);
+  // Other servers for the next connection. False during a DNS lookup: call it again later.
+  bool use(ServerRing ring);
 
   bool connected() const { return connected_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,

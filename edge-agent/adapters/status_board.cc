@@ -114,6 +114,9 @@ void StatusBoard::add(const Intake& intake, const HttpInput& input) {
   inputs_.back().trouble = &input.trouble();
   metrics_.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: the log or the disk is full.",
                input.turned_away(), {{"input", intake.options().input}});
+  metrics_.add("edgelog_agent_http_rejected_total",
+               "Requests that never reached the mapping, such as those with a wrong login.", input.rejected(),
+               {{"input", intake.options().input}});
 }
 
 void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
@@ -144,6 +147,15 @@ void StatusBoard::refresh() {
   const auto streams = driver_.core().status();
   refresh_readiness(streams);
   page_.store(page(streams));
+}
+
+void StatusBoard::show_renewal(const std::string& trouble) {
+  const bool blocks = !trouble.empty() && !uplink_.connected();
+  if (blocks)
+    ready_.set("certificate", trouble);
+  else
+    ready_.clear("certificate");
+  ready_.note("certificate", trouble.empty() || blocks ? std::vector<std::string>{} : std::vector{trouble});
 }
 
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {

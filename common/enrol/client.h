@@ -1,0 +1,28 @@
+#pragma once
+// Calls an enrolment service over HTTPS, and blocks meanwhile. Any thread.
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "common/enrol/descriptor.h"
+#include "common/enrol/form.h"
+#include "common/enrol/invitation.h"
+
+namespace edgelog::enrol {
+
+// The common name of every enrolment service's certificate. Neither a site nor a Mosquitto can get it: their names
+// have no spaces.
+inline constexpr std::string_view service_name = "edgelog enrolment";
+// A service answers so if the request is for another server.
+inline constexpr int status_misdirected = 421;
+
+// Tries each address of the service's host. Nothing is sent before the server has shown a certificate for service_name
+// that the CA signed; dates are not checked, so the clock may be wrong. Code::invalid: the service refuses, and `what`
+// is its reason. After any other error, a later call may succeed.
+Result<Form> call(const Service& service, std::string_view path, const Form& request, const std::string& token = {});
+
+// Connects to each address of HOST:PORT until `use` returns true. Reads and writes on the socket time out.
+Status connect_to_each(const std::string& address, const std::function<bool(Descriptor)>& use);
+
+}  // namespace edgelog::enrol

@@ -1,0 +1,167 @@
+#include "common/enrol/pki.h"
+
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+#include <array>
+#include <cctype>
+
+#include "common/base/assert.h"
+
+namespace edgelog::enrol {
+namespace {
+
+using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
+
+template <class Read>
+auto read_pem(std::string_view pem, Read read) {
+  const Bio input(BIO_new_mem_buf(pem.empty() ? "" : pem.data(), static_cast<int>(pem.size())), BIO_free);
+  return read(input.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr);  // never ask the terminal
+}
+
+template <class Write>
+std::string written_by(Write write) {
+  const Bio output(BIO_new(BIO_s_mem()), BIO_free);
+  ASSERT(output && write(output.get()) == 1);
+  std::string text(BIO_ctrl_pending(output.get()), '\0');
+  BIO_read(output.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
+std::string_view bytes_of(const ASN1_STRING* value) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+          static_cast<std::size_t>(ASN1_STRING_length(value))};
+}
+
+std::string address_text(int family, const void* address) {
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  ::inet_ntop(family, address, text.data(), text.size());
+  return text.data();
+}
+
+}  // namespace
+
+std::string random_bytes(std::size_t count) {
+  std::string bytes(count, '\0');
+  ASSERT(RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) == 1);
+  return bytes;
+}
+
+std::string sha256(std::string_view bytes) {
+  std::string digest(32, '\0');
+  auto* const out = reinterpret_cast<unsigned char*>(digest.data());
+  ASSERT(EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_sha256(), nullptr) == 1);
+  return digest;
+}
+
+std::string hex(std::string_view bytes) {
+  std::string out;
+  for (const char byte : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return out;
+}
+
+Key::Key(evp_pkey_st* key) : key_(key, EVP_PKEY_free) { ASSERT(key != nullptr); }
+
+Key Key::generate() { return Key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256")); }
+
+std::optional<Key> Key::from_private_pem(std::string_view pem) {
+  EVP_PKEY* const key = read_pem(pem, PEM_read_bio_PrivateKey);
+  return key != nullptr ? std::optional(Key(key)) : std::nullopt;
+}
+
+std::optional<Key> Key::from_public_pem(std::string_view pem) {
+  EVP_PKEY* const key = read_pem(pem, PEM_read_bio_PUBKEY);
+  return key != nullptr ? std::optional(Key(key)) : std::nullopt;
+}
+
+std::string Key::private_pem() const {
+  return written_by(
+      [this](BIO* to) { return PEM_write_bio_PrivateKey(to, get(), nullptr, nullptr, 0, nullptr, nullptr); });
+}
+
+std::string Key::public_pem() const {
+  return written_by([this](BIO* to) { return PEM_write_bio_PUBKEY(to, get()); });
+}
+
+std::string Key::fingerprint() const {
+  return sha256(written_by([this](BIO* to) { return i2d_PUBKEY_bio(to, get()); })).substr(0, fingerprint_bytes);
+}
+
+bool Key::is_p256() const {
+  std::array<char, 32> curve{};
+  if (EVP_PKEY_get_group_name(get(), curve.data(), curve.size(), nullptr) != 1) return false;
+  // The point at infinity can be read, but not written again.
+  const std::unique_ptr<EVP_PKEY_CTX, decltype(&EVP_PKEY_CTX_free)> check(EVP_PKEY_CTX_new(get(), nullptr),
+                                                                          EVP_PKEY_CTX_free);
+  return std::string_view(curve.data()) == SN_X9_62_prime256v1 && EVP_PKEY_public_check_quick(check.get()) == 1;
+}
+
+Certificate::Certificate(x509_st* certificate) : certificate_(certificate, X509_free) {}
+
+std::optional<Certificate> Certificate::from_pem(std::string_view pem) {
+  const Certificate read(read_pem(pem, PEM_read_bio_X509));
+  if (read.get() == nullptr || X509_get0_pubkey(read.get()) == nullptr) return std::nullopt;
+  return read;
+}
+
+std::string Certificate::pem() const {
+  return written_by([this](BIO* to) { return PEM_write_bio_X509(to, get()); });
+}
+
+std::string Certificate::name() const {
+  const X509_NAME* const subject = X509_get_subject_name(get());
+  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  return index < 0 ? "" : std::string(bytes_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))));
+}
+
+std::string Certificate::serial() const { return hex(bytes_of(X509_get0_serialNumber(get()))); }
+
+std::vector<std::string> Certificate::hosts() const {
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(get(), NID_subject_alt_name, nullptr, nullptr)), GENERAL_NAMES_free);
+  std::vector<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == GEN_DNS) hosts.emplace_back(bytes_of(name->d.dNSName));
+    if (name->type != GEN_IPADD) continue;
+    const std::string_view address = bytes_of(name->d.iPAddress);
+    if (address.size() == sizeof(in_addr)) hosts.push_back(address_text(AF_INET, address.data()));
+    if (address.size() == sizeof(in6_addr)) hosts.push_back(address_text(AF_INET6, address.data()));
+  }
+  return hosts;
+}
+
+WallMillis Certificate::expires() const {
+  // Without time_t, which ends in 2038 on some small machines.
+  const std::unique_ptr<ASN1_TIME, decltype(&ASN1_TIME_free)> epoch(ASN1_TIME_set(nullptr, 0), ASN1_TIME_free);
+  int days = 0, rest_seconds = 0;
+  ASN1_TIME_diff(&days, &rest_seconds, epoch.get(), X509_get0_notAfter(get()));
+  return WallMillis{(std::int64_t{days} * 86'400 + rest_seconds) * 1000};
+}
+
+Key Certificate::key() const { return Key(X509_get_pubkey(get())); }
+
+bool Certificate::is_for_clients() const {
+  return (X509_get_extension_flags(get()) & EXFLAG_XKUSAGE) != 0 &&
+         X509_get_extended_key_usage(get()) == XKU_SSL_CLIENT;
+}
+
+bool Certificate::is_signed_by(const Key& key) const { return X509_verify(get(), key.get()) == 1; }
+
+std::optional<std::string> canonical_host(std::string host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  in6_addr address{};
+  for (const int family : {AF_INET, AF_INET6})
+    if (::inet_pton(family, host.c_str(), &address) == 1) return address_text(family, &address);
+  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string_view labels = std::string_view(host).substr(host.starts_with("*.") ? 2 : 0);
+  if (labels.empty() || host.size() > 253 || labels.front() == '.' || labels.front() == '-' ||
+      labels.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string_view::npos)
+    return std::nullopt;
+  return host;
+}
+
+}  // namespace edgelog::enrol

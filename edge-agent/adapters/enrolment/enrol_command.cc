@@ -1,0 +1,211 @@
+#include "edge-agent/adapters/enrolment/enrol_command.h"
+
+#include <fmt/format.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+
+#include "common/config/flags.h"
+#include "common/config/table.h"
+#include "common/enrol/client.h"
+#include "common/enrol/files.h"
+#include "common/enrol/pki.h"
+#include "common/mqtt/io/loop_mqtt_client.h"
+#include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/agent/server_ring.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr const char* installed_config = "/etc/edgelog/agent.toml";
+constexpr Duration connect_patience = seconds(15);
+constexpr const char* enrol_help =
+    R"(edgelog-agent enrol: connects this site to the servers, with the code from `edgelog agent invite NAME`.
+It makes a key that never leaves this machine, and stores key, certificate and settings in DATA/enrolment.
+The agent reads them from there, and renews the certificate by itself. After a failure, run the same command again.
+
+Usage: edgelog-agent enrol CODE|@FILE [FLAGS]
+
+Examples:
+  sudo edgelog-agent enrol EL1-...
+  edgelog-agent enrol @code.txt --data ./site-1
+
+Flags:
+  --config FILE  the agent's file, which names DATA; default: /etc/edgelog/agent.toml
+  --data DIR     DATA itself
+  --no-start     do not enable and restart the service edgelog-agent
+
+Exit codes: 0 enrolled and connected, 1 failed, 2 the code or a flag is refused.
+)";
+
+struct EnrolPlan {
+  enrol::Invitation invitation;
+  std::string data = "edgelog-agent-data";
+  std::string configured_id = {};
+  bool starts_service = false;
+};
+
+Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<std::string>& words) {
+  if (words.size() != 1) return Error{Code::invalid, "expected one code, from `edgelog agent invite NAME` on a server"};
+  const auto code = words[0].starts_with('@') ? enrol::read_file(words[0].substr(1)) : words[0];
+  TRY(code);
+  auto invitation = enrol::Invitation::from_code(*code, enrol::Guest::site);
+  TRY(invitation);
+  EnrolPlan plan{std::move(*invitation)};
+  enrol::Form given;
+  for (const auto& [name, value] : flags.values) given.add(name, value);
+  std::string path = flags.config_file;
+  if (path.empty() && given.text("data").empty()) path = installed_config;
+  if (!path.empty()) {
+    const auto document = config::Document::from_file(path);
+    if (!document) return Error{Code::invalid, document.error().what + "; use sudo, --config FILE or --data DIR"};
+    plan.data = document->root().text("data", plan.data);
+    plan.configured_id = document->root().text("id", "");
+  }
+  if (!given.text("data").empty()) plan.data = given.text("data");
+  plan.starts_service = path == installed_config && given.text("data").empty() && given.text("no_start").empty() &&
+                        ::geteuid() == 0 && enrol::file_exists("/run/systemd/system");
+  return plan;
+}
+
+// A log belongs to one name.
+std::string name_to_keep(const EnrolPlan& plan, const EnrolmentFiles& files) {
+  if (!enrol::file_exists(plan.data + "/agent.db")) return {};
+  const auto earlier = Enrolment::read(files.settings);
+  return earlier ? earlier->id : plan.configured_id;
+}
+
+// Only the key that used a code first may use it again, so the key is on disk before the request. A key in use stays
+// until the new one has its certificate.
+Result<enrol::Key> key_for(const std::string& serial, const EnrolmentFiles& files, const std::string& pending) {
+  const auto pem = enrol::read_file(files.certificate);
+  const auto certificate = pem ? enrol::Certificate::from_pem(*pem) : std::nullopt;
+  const bool repeated = certificate && certificate->serial() == serial && !enrol::file_exists(pending);
+  if (!repeated && !enrol::file_exists(pending))
+    TRY(enrol::replace_file(pending, enrol::Key::generate().private_pem()));
+  const std::string& path = repeated ? files.key : pending;
+  const auto text = enrol::read_file(path);
+  TRY(text);
+  auto key = enrol::Key::from_private_pem(*text);
+  if (!key) return Error{Code::corrupt, path + ": expected a private key; delete it, and get a new code"};
+  return std::move(*key);
+}
+
+Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles& files) {
+  TRY(enrol::make_folder(plan.data));
+  TRY(enrol::make_folder(files.folder));
+  const std::string serial = enrol::serial_of(plan.invitation.secret);
+  const std::string pending = fmt::format("{}/{}.key", files.folder, serial);
+  const auto key = key_for(serial, files, pending);
+  TRY(key);
+  fmt::print(stderr, "Asking {} for a certificate\n", plan.invitation.service.address);
+  const auto answer = enrol::call(
+      plan.invitation.service, "/v1/enrol",
+      {{"secret", plan.invitation.secret}, {"key", key->public_pem()}, {"name", name_to_keep(plan, files)}});
+  if (!answer && answer.error().code != Code::invalid)
+    return Error{Code::io, answer.error().what +
+                               ". Check that edgelog-enrol runs there and its port is open, then run this again"};
+  TRY(answer);
+  const auto certificate = enrol::Certificate::from_pem(answer->text("certificate"));
+  const Enrolment enrolment{certificate ? certificate->name() : "", answer->text("site"), answer->texts("mqtt"),
+                            answer->texts("service")};
+  if (!certificate || enrolment.servers.empty())
+    return Error{Code::corrupt, "the answer lacks a certificate or a server"};
+  TRY(enrol::replace_file(files.ca, answer->text("ca"), 0644));
+  TRY(enrol::replace_file(files.key, key->private_pem()));
+  TRY(enrol::replace_file(files.certificate, certificate->pem(), 0644));
+  TRY(enrolment.write(files.settings));
+  ::unlink(pending.c_str());
+  return enrolment;
+}
+
+// Tries all servers at once, and returns the first that lets the site in.
+Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFiles& files) {
+  io::Loop loop;
+  std::string reached;
+  std::map<std::string, std::string> failures;
+  std::vector<std::unique_ptr<io::LoopMqttClient>> clients;
+  for (const std::string& server : enrolment.servers) {
+    const auto name = parse_server(server, 0);
+    TRY(name);
+    const io::MqttOptions options{.host = name->host,
+                                  .port = name->port,
+                                  .client_id = enrolment.id,
+                                  .user = enrolment.id,
+                                  .tls = {true, files.ca, files.certificate, files.key}};
+    failures[server] = server + ": no answer";
+    io::MqttHandlers handlers;
+    handlers.connected = [&, server] {
+      reached = server;
+      loop.stop();
+    };
+    handlers.disconnected = [&, server](const std::string& reason) { failures[server] = reason; };
+    clients.emplace_back(std::make_unique<io::LoopMqttClient>(loop, options, handlers))->start();
+  }
+  io::Alarm timeout(loop, [&loop] { loop.stop(); });
+  timeout.wake_at(io::boottime_now() + connect_patience);
+  loop.run();
+  if (!reached.empty()) return reached;
+  std::string reasons;
+  for (const auto& [server, reason] : failures) reasons += "\n  " + reason;
+  return Error{Code::timeout, fmt::format("{} is enrolled, but cannot connect. Check that the port is open and that "
+                                          "edgelog-mqtt runs there, then run this again:{}",
+                                          enrolment.id, reasons)};
+}
+
+Status enrol_site(const EnrolPlan& plan) {
+  TRY(enrol::become_owner_of(plan.data));
+  const EnrolmentFiles files = enrolment_files(plan.data);
+  const auto enrolment = obtain_certificate(plan, files);
+  TRY(enrolment);
+  fmt::print(stderr, "Stored key and certificate in {}; connecting\n", files.folder);
+  const auto server = connect_once(*enrolment, files);
+  TRY(server);
+  fmt::print("Enrolled {}. Connected to {}.\n", enrolment->id, *server);
+  return Ok{};
+}
+
+int exit_code_of(const Status& status) {
+  std::fflush(stdout);
+  if (status) return 0;
+  fmt::print(stderr, "edgelog-agent enrol: {}\n", status.error().what);
+  return status.error().code == Code::invalid ? 2 : 1;
+}
+
+template <class Work>
+int in_child_process(Work work) {
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(work());
+  int status = 0;
+  return child > 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+bool systemctl(const char* verb) {
+  return in_child_process(
+             [verb] { return ::execlp("systemctl", "systemctl", "--quiet", verb, "edgelog-agent", nullptr); }) == 0;
+}
+
+}  // namespace
+
+int run_enrol_command(int argc, const char* const* argv) {
+  std::vector<std::string> words;
+  const auto flags = config::parse_flags({{"data", "--data"}, {"no_start", "--no-start", true}}, argc, argv, &words);
+  if (!flags) return exit_code_of(flags.error());
+  if (flags->help) return std::fputs(enrol_help, stdout) < 0 ? 1 : 0;
+  const auto plan = read_enrol_plan(*flags, words);
+  if (!plan) return exit_code_of(plan.error());
+  if (!plan->starts_service) {
+    const int code = exit_code_of(enrol_site(*plan));
+    if (code == 0) fmt::print("Start or restart the agent to use it.\n");
+    return code;
+  }
+  // The child gives up root; this process needs it for systemctl.
+  if (const int code = in_child_process([&] { return exit_code_of(enrol_site(*plan)); }); code != 0) return code;
+  if (!systemctl("enable") || !systemctl("restart"))
+    return exit_code_of(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
+  fmt::print("Started the service edgelog-agent.\n");
+  return 0;
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,56 @@
+#include "edge-agent/adapters/enrolment/enrolment.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "common/config/table.h"
+#include "common/enrol/files.h"
+
+namespace edgelog::agent {
+namespace {
+
+std::string toml_text(std::string_view text) {
+  std::string out = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    out += byte < ' ' || byte == 0x7f || c == '"' || c == '\\' ? fmt::format("\\u{:04x}", byte) : std::string(1, c);
+  }
+  return out + '"';
+}
+
+std::string toml_list(const std::vector<std::string>& texts) {
+  std::string out;
+  for (const std::string& text : texts) out += (out.empty() ? "" : ", ") + toml_text(text);
+  return "[" + out + "]";
+}
+
+}  // namespace
+
+bool EnrolmentFiles::may_exist() const {
+  return ::access(settings.c_str(), F_OK) == 0 || (errno == EACCES && enrol::file_exists(folder));
+}
+
+EnrolmentFiles enrolment_files(const std::string& data) {
+  const std::string folder = data + "/enrolment";
+  return {folder, folder + "/site.key", folder + "/site.pem", folder + "/ca.pem", folder + "/enrolled.toml"};
+}
+
+Result<Enrolment> Enrolment::read(const std::string& path) {
+  const auto document = config::Document::from_file(path);
+  TRY(document);
+  const config::Table root = document->root(), uplink = root.table("uplink");
+  return Enrolment{root.text("id", ""), root.text("site", ""), uplink.texts("servers", {}), uplink.texts("enrol", {})};
+}
+
+Status Enrolment::write(const std::string& path) const {
+  return enrol::replace_file(
+      path,
+      fmt::format("# Written by `edgelog-agent enrol` and by renewal. It beats the agent's own file; flags beat both.\n"
+                  "id = {}\n{}\n[uplink]\nservers = {}\nenrol = {}\n",
+                  toml_text(id), site.empty() ? "" : "site = " + toml_text(site) + "\n", toml_list(servers),
+                  toml_list(services)));
+}
+
+}  // namespace edgelog::agent

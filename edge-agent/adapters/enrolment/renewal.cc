@@ -1,0 +1,118 @@
+#include "edge-agent/adapters/enrolment/renewal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <thread>
+
+#include "common/base/log.h"
+#include "common/enrol/client.h"
+#include "common/enrol/files.h"
+#include "common/enrol/pki.h"
+#include "edge-agent/adapters/enrolment/enrolment.h"
+
+namespace edgelog::agent {
+namespace {
+
+std::atomic<bool> request_under_way{false};
+
+Result<enrol::Certificate> read_certificate(const std::string& path) {
+  const auto text = enrol::read_file(path);
+  TRY(text);
+  auto certificate = enrol::Certificate::from_pem(*text);
+  if (!certificate) return Error{Code::corrupt, path + ": expected a certificate in PEM format"};
+  return std::move(*certificate);
+}
+
+// A refusal is final. Other errors lead to the next service.
+Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Certificate& own,
+                            const enrol::Certificate& ca) {
+  const auto first = static_cast<unsigned char>(enrol::random_bytes(1)[0]) % services.size();
+  std::rotate(services.begin(), services.begin() + static_cast<std::ptrdiff_t>(first), services.end());
+  std::vector<std::string> errors;
+  for (const std::string& address : services) {
+    auto answer = enrol::call({address, ca.key().fingerprint()}, "/v1/renew", {{"certificate", own.pem()}});
+    if (answer || answer.error().code == Code::invalid) return answer;
+    errors.push_back(answer.error().what);
+  }
+  std::ranges::sort(errors);  // the same text each time is logged once
+  return Error{Code::io, fmt::format("{}", fmt::join(errors, "; "))};
+}
+
+// Only what is already there is replaced: `edgelog-agent enrol` may have brought another key meanwhile, and a file
+// with several CAs keeps the others.
+Result<bool> replace_certificate(const std::string& path, const enrol::Certificate& old, const std::string& pem) {
+  const auto renewed = enrol::Certificate::from_pem(pem);
+  if (!renewed || renewed->key().fingerprint() != old.key().fingerprint())
+    return Error{Code::corrupt, fmt::format("the service sent no certificate for the key of {}", path)};
+  auto text = enrol::read_file(path);
+  TRY(text);
+  const std::string old_pem = old.pem();
+  const std::size_t at = text->find(old_pem);
+  if (old_pem == pem) return false;
+  if (at == std::string::npos) return Error{Code::io, path + " has changed meanwhile, or has unusual line ends"};
+  TRY(enrol::replace_file(path, text->replace(at, old_pem.size(), pem), 0644));
+  return true;
+}
+
+// Lists that came from the agent's own file or from flags stay as they are.
+Status adopt_servers(RenewalOptions& options, const enrol::Form& answer) {
+  const EnrolmentFiles files = enrolment_files(options.data);
+  if (options.tls.certificate_file != files.certificate) return Ok{};
+  const auto stored = Enrolment::read(files.settings);
+  TRY(stored);
+  const Enrolment told{stored->id, stored->site, answer.texts("mqtt"), answer.texts("service")};
+  if (told == *stored || told.servers.empty() || told.services.empty()) return Ok{};
+  TRY(told.write(files.settings));
+  if (options.servers == stored->servers) options.servers = told.servers;
+  if (options.services == stored->services) options.services = told.services;
+  return Ok{};
+}
+
+Result<Renewed> renew(RenewalOptions options) {
+  const auto own = read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file);
+  TRY(own);
+  TRY(ca);
+  const auto answer = ask_any(options.services, *own, *ca);
+  TRY(answer);
+  const auto replaced = replace_certificate(options.tls.certificate_file, *own, answer->text("certificate"));
+  TRY(replaced);
+  TRY(replace_certificate(options.tls.ca_file, *ca, answer->text("ca")));
+  TRY(adopt_servers(options, *answer));
+  const std::int64_t again_ms = std::clamp<std::int64_t>(answer->number("again_ms"), 0, 86'400'000);
+  return Renewed{std::move(options), milliseconds(again_ms), *replaced};
+}
+
+}  // namespace
+
+bool Renewal::has_thread() { return request_under_way; }
+
+void Renewal::tend(Instant now, bool connected) {
+  if (request_.valid() && request_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
+    finish(now, request_.get());
+  if (!schedule_.is_due(now, connected) || request_.valid()) return;
+  std::packaged_task<Result<Renewed>()> task([options = options_] { return renew(options); });
+  request_ = task.get_future();
+  request_under_way = true;
+  std::thread(std::move(task)).detach();
+}
+
+void Renewal::finish(Instant now, Result<Renewed> result) {
+  request_under_way = false;
+  if (result) {
+    if (result->replaced) LOG(info, "renewed the certificate {}", options_.tls.certificate_file);
+    if (result->options.servers != options_.servers)
+      LOG(info, "the servers are now {}", fmt::join(result->options.servers, ", "));
+    options_ = std::move(result->options);
+    trouble_.clear();
+    return schedule_.answered(now, result->again);
+  }
+  const bool refused = result.error().code == Code::invalid;
+  const std::string trouble = refused ? result.error().what : "cannot renew the certificate: " + result.error().what;
+  if (std::exchange(trouble_, trouble) != trouble) LOG(warning, "{}{}", trouble, refused ? "" : "; retrying");
+  if (refused) return schedule_.answered(now, seconds(86'400));
+  schedule_.failed(now);
+}
+
+}  // namespace edgelog::agent

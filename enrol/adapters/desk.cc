@@ -1,0 +1,148 @@
+#include "enrol/adapters/desk.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "common/base/log.h"
+#include "common/enrol/files.h"
+#include "common/io/loop.h"
+
+namespace edgelog::enrol {
+namespace {
+
+constexpr std::size_t facts_per_answer = 4000;
+
+std::string bundle_path(const Home& home, std::string_view secret) { return home.path("joins/" + serial_of(secret)); }
+
+}  // namespace
+
+Form Desk::welcome(const Certificate& certificate, const std::vector<Server>& servers) const {
+  const Duration again = std::min(seconds(86'400), Duration{lifetime_.value() / 3});
+  Form answer{{"certificate", certificate.pem()},
+              {"ca", home_.authority().certificate().pem()},
+              {"again_ms", std::to_string(to_millis(again))}};
+  for (const Server& server : servers) {
+    answer.add("mqtt", server.mqtt);
+    answer.add("service", server.address);
+  }
+  return answer;
+}
+
+Result<Form> Desk::enrol(const Form& request) {
+  const auto key = Key::from_public_pem(request.text("key"));
+  if (!key || !key->is_p256())
+    return Error{Code::invalid, "key: expected a public key on the curve P-256, in PEM format"};
+  const auto now = trusted_now();
+  TRY(now);
+  const Claim claim{serial_of(request.text("secret")), hex(key->fingerprint()), home_.address(), request.text("name")};
+  std::string name, site;
+  std::vector<Server> servers;
+  const Status done = home_.locked([&](const Register& known) -> Status {
+    const auto fact = known.enrol(claim, *now);
+    TRY(fact);
+    TRY(home_.append({*fact}));
+    name = known.name_of(claim.serial);
+    servers = known.servers();
+    const Site& enrolled = known.sites().at(name);
+    site = enrolled.credentials.at(claim.serial).site;
+    if (enrolled.credentials.size() == 1 && !enrolled.revoked) return Ok{};  // Mosquitto's files stay the same
+    return home_.publish(known);
+  });
+  TRY(done);
+  LOG(info, "enrolled {}", name);
+  Form answer = welcome(home_.authority().issue({name, *key, *now + lifetime_, claim.serial}), servers);
+  answer.add("site", site);
+  return answer;
+}
+
+// Needs no proof of the private key: the new certificate is for the same key, and useless without it.
+Result<Form> Desk::renew(const Form& request) {
+  const Authority& authority = home_.authority();
+  const auto old = Certificate::from_pem(request.text("certificate"));
+  if (!old || !old->is_signed_by(authority.key()) || !old->is_for_clients())
+    return Error{Code::invalid, "expected a site's certificate that this installation's CA signed; enrol again"};
+  const auto now = trusted_now();
+  TRY(now);
+  std::vector<Server> servers;
+  TRY(home_.locked([&](const Register& known) {
+    servers = known.servers();
+    return known.may_renew(old->name(), old->serial());
+  }));
+  const std::int64_t left_ms = old->expires().value() - now->value(), third_ms = to_millis(lifetime_) / 3;
+  if (left_ms > 2 * third_ms && left_ms < 4 * third_ms) return welcome(*old, servers);
+  return welcome(authority.issue({old->name(), old->key(), *now + lifetime_, old->serial()}), servers);
+}
+
+// The first claim is stored, so that only the same machine can ask again after a lost answer.
+Result<Form> Desk::join(const Form& request) {
+  const std::string path = bundle_path(home_, request.text("secret")), claim = hex(sha256(request.text("claim")));
+  Form answer;
+  const Status done = home_.locked([&](const Register&) -> Status {
+    if (!file_exists(path)) return Error{Code::not_found, "unknown code: this server has no such invitation"};
+    const auto text = read_file(path);
+    TRY(text);
+    Form stored = Form::parse(*text);
+    if (const WallMillis expires{stored.number("expires")}; io::wall_now() >= expires)
+      return Error{Code::invalid, fmt::format("expired code: it ended on {}; get a new one", minute_text(expires))};
+    if (stored.text("claim").empty()) stored.add("claim", claim);
+    if (stored.text("claim") != claim)
+      return Error{Code::invalid, "used code: another server has joined with it; get a new one"};
+    TRY(replace_file(path, stored.encode()));
+    answer.add("bundle", stored.text("bundle"));
+    for (const char* file : shared_files) {
+      auto content = read_file(home_.path(file));
+      TRY(content);
+      answer.add(file, std::move(*content));
+    }
+    return Ok{};
+  });
+  TRY(done);
+  LOG(info, "a server has received the CA");
+  return answer;
+}
+
+Result<Form> Desk::sync(const Form& request) {
+  const std::vector<Fact> told = request.texts("fact");
+  Form answer{{"run", run_}};
+  const Status done = home_.locked([&](const Register& known) -> Status {
+    const std::size_t before = known.facts().size();
+    TRY(home_.append(told));
+    const auto& facts = known.facts();
+    if (facts.size() > before || request.text("from").empty()) TRY(home_.publish(known));
+    if (request.text("from").empty()) return Ok{};  // it only tells
+    const auto asked = request.text("run") == run_ ? static_cast<std::size_t>(request.number("from")) : 0;
+    const std::size_t from = std::min(asked, facts.size()), to = std::min(from + facts_per_answer, facts.size());
+    for (std::size_t i = from; i < to; ++i) answer.add("fact", std::string(facts[i]));
+    answer.add("next", std::to_string(to));
+    answer.add("left", std::to_string(facts.size() - to));
+    return Ok{};
+  });
+  TRY(done);
+  return answer;
+}
+
+Result<Invitation> invite_server(const Home& home, const std::string& bundle, Duration valid) {
+  const auto now = trusted_now();
+  TRY(now);
+  auto invitation = Invitation::make(Guest::server, home.service_at(home.address()));
+  const Form stored{{"expires", std::to_string((*now + valid).value())}, {"bundle", bundle}};
+  TRY(make_folder(home.path("joins")));
+  TRY(replace_file(bundle_path(home, invitation.secret), stored.encode()));
+  return invitation;
+}
+
+Status drop_expired_bundles(const Home& home) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(home.path("joins"), error), end; file != end; file.increment(error)) {
+    const auto text = read_file(file->path());
+    if (!text || file->path().has_extension()) continue;  // it is being written
+    const Form stored = Form::parse(*text);
+    if (!stored.text("bundle").empty() && io::wall_now() >= WallMillis{stored.number("expires")})
+      TRY(replace_file(file->path(), Form{{"expires", stored.text("expires")}}.encode()));
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::enrol

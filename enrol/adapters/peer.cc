@@ -1,0 +1,44 @@
+#include "enrol/adapters/peer.h"
+
+#include "common/enrol/client.h"
+#include "common/io/loop.h"
+
+namespace edgelog::enrol {
+
+Result<std::vector<std::string>> Peer::addresses(Home& home) {
+  std::vector<std::string> found;
+  TRY(home.locked([&](const Register& known) {
+    for (const Server& server : known.servers())
+      if (server.address != home.address()) found.push_back(server.address);
+    return Ok{};
+  }));
+  return found;
+}
+
+Status Peer::pull() {
+  std::vector<Fact> own;
+  TRY(home_.locked([&](const Register& known) {
+    for (const Server& server : known.servers())
+      if (server.address == home_.address()) own.push_back(known.announce(server, io::wall_now()));
+    return Ok{};
+  }));
+  for (;;) {
+    Form request{{"run", run_}, {"from", std::to_string(next_)}};
+    request.add("fact", own);
+    const auto answer = call(home_.service_at(address_), "/v1/sync", request, home_.server_token());
+    TRY(answer);
+    if (const std::vector<Fact> facts = answer->texts("fact"); !facts.empty()) TRY(home_.learn(facts));
+    run_ = answer->text("run");
+    next_ = answer->number("next");
+    if (answer->number("left") == 0) return Ok{};
+  }
+}
+
+Status Peer::tell(const std::vector<Fact>& facts) const {
+  Form request;
+  request.add("fact", facts);
+  TRY(call(home_.service_at(address_), "/v1/sync", request, home_.server_token()));
+  return Ok{};
+}
+
+}  // namespace edgelog::enrol

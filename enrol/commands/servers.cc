@@ -1,0 +1,254 @@
+#include <fcntl.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "common/config/quantity.h"
+#include "common/enrol/client.h"
+#include "common/enrol/files.h"
+#include "common/io/loop.h"
+#include "enrol/adapters/desk.h"
+#include "enrol/adapters/import.h"
+#include "enrol/adapters/peer.h"
+#include "enrol/commands/commands.h"
+#include "enrol/core/mosquitto_text.h"
+
+namespace edgelog::enrol {
+namespace {
+
+constexpr std::size_t bundle_bytes_max = 256 << 10, hosts_max = 32;
+
+// What the flags of `init` and `join` say about this server.
+struct Plan {
+  std::string folder, mosquitto_folder;
+  std::string host, address;
+  std::vector<std::string> hosts;
+  Listeners listeners;
+  bool mqtt_port_given = false;
+};
+
+std::string address_of(const std::string& host, std::uint16_t port) {
+  return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
+}
+
+Result<config::Endpoint> endpoint_flag(const Arguments& arguments, const std::string& flag) {
+  const bool only_port = flag.ends_with("port");
+  auto endpoint = config::parse_endpoint((only_port ? "host:" : "") + arguments.text(flag));
+  if (endpoint && endpoint->port != 0) return endpoint;
+  return Error{Code::invalid, fmt::format("--{}: expected {}, got \"{}\"", flag, only_port ? "1 to 65535" : "HOST:PORT",
+                                          arguments.text(flag))};
+}
+
+// What no flag names stays as an earlier run left it.
+Result<Plan> read_plan(const Arguments& arguments, const std::string& host) {
+  Plan plan{.folder = arguments.text("dir"), .mqtt_port_given = arguments.has("mqtt-port")};
+  std::vector<std::string> names = split(arguments.text("names"), ',');
+  names.insert(names.begin(), host);
+  for (const std::string& name : names) {
+    const auto canonical = canonical_host(name);
+    if (!canonical || host.starts_with('*') || names.size() > hosts_max)
+      return Error{Code::invalid,
+                   fmt::format("expected up to {} host names or IP addresses, got \"{}\"", hosts_max, name)};
+    plan.hosts.push_back(*canonical);
+  }
+  auto service = endpoint_flag(arguments, "port"), sites = endpoint_flag(arguments, "mqtt-port");
+  auto gateways = endpoint_flag(arguments, "gateway-listen");
+  for (const auto* each : {&service, &sites, &gateways}) TRY(*each);
+  std::error_code ignored;
+  plan.mosquitto_folder = std::filesystem::absolute(arguments.text("mosquitto-dir"), ignored);
+  if (const auto earlier = Home::open(plan.folder)) {
+    if (!arguments.has("port")) service = config::parse_endpoint((*earlier)->address());
+    if (!arguments.has("mosquitto-dir")) plan.mosquitto_folder = (*earlier)->mosquitto_folder();
+    TRY(service);
+  }
+  plan.host = plan.hosts[0];
+  plan.address = address_of(plan.host, service->port);
+  plan.listeners = {{gateways->host, gateways->port}, {"", sites->port}};
+  return plan;
+}
+
+// ca.key comes last: a folder that has it is complete.
+Status write_origin(const std::string& folder, const Origin& origin) {
+  TRY(RegisterFile::create(folder + "/register"));
+  RegisterFile file(folder + "/register");
+  TRY(file.locked([&](const Register&) { return file.append(origin.facts); }));
+  for (const std::string name : shared_files)
+    if (name != "ca.key") TRY(replace_file(folder + "/" + name, origin.files.text(name)));
+  return replace_file(folder + "/ca.key", origin.files.text("ca.key"));
+}
+
+// Returns the port for sites.
+Result<std::uint16_t> write_conf(const Plan& plan, const std::string& imported) {
+  const std::string& folder = plan.mosquitto_folder;
+  const std::string path = folder + "/mosquitto.conf";
+  TRY(make_folder(folder, 0750));
+  if (!file_exists(path))
+    TRY(replace_file(
+        path,
+        imported.empty() ? new_conf(folder, plan.listeners) : imported_conf(imported, folder, plan.listeners.sites),
+        0640));
+  const auto conf = read_file(path);
+  TRY(conf);
+  const auto listener = find_listener(*conf, true);
+  return plan.mqtt_port_given || !listener ? plan.listeners.sites.port : listener->port;
+}
+
+// Sites may still use the names that this server had, so those stay in its certificate.
+Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& origin) {
+  const auto mqtt_port = write_conf(plan, origin.conf);
+  TRY(mqtt_port);
+  const auto earlier = Home::open(plan.folder);
+  const std::string old_address = earlier ? (*earlier)->address() : plan.address;
+  TRY(Home::settle(plan.folder, plan.address, plan.mosquitto_folder));
+  auto home = Home::open(plan.folder);
+  if (!home) return home.error();
+  const Status done = (*home)->locked([&](const Register& known) -> Status {
+    std::set<std::string> hosts(plan.hosts.begin(), plan.hosts.end());
+    hosts.insert(origin.hosts.begin(), origin.hosts.end());
+    for (const Server& server : known.servers())
+      if (server.address == old_address) hosts.insert(server.hosts.begin(), server.hosts.end());
+    const Server own{plan.address, address_of(plan.host, *mqtt_port), {hosts.begin(), hosts.end()}};
+    std::vector<Fact> facts{known.announce(own, io::wall_now())};
+    if (old_address != plan.address) facts.push_back(known.forget(old_address, io::wall_now()));
+    TRY((*home)->append(facts));
+    return (*home)->publish(known);
+  });
+  TRY(done);
+  fmt::print(stderr, "Sites reach this server at {}: open ports {} (events) and {} (enrolment) to them.\n", plan.host,
+             *mqtt_port, plan.address.substr(plan.address.rfind(':') + 1));
+  return home;
+}
+
+// Nothing if the folder has no CA yet.
+std::optional<std::string> ca_fingerprint_in(const std::string& folder) {
+  const auto text = read_file(folder + "/ca.key");
+  const auto key = text ? Key::from_private_pem(*text) : std::nullopt;
+  return file_exists(folder + "/ca.key") ? std::optional(key ? key->fingerprint() : "") : std::nullopt;
+}
+
+Error other_authority(const std::string& folder) {
+  return {Code::exists, fmt::format("{} has another CA already. To give it up, and with it all sites enrolled here, "
+                                    "empty that folder and Mosquitto's",
+                                    folder)};
+}
+
+// The claim is on disk before it is sent, so that this machine can ask again.
+Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
+  const std::string path = folder + "/claim";
+  if (!file_exists(path)) TRY(replace_file(path, hex(random_bytes(16))));
+  const auto claim = read_file(path);
+  TRY(claim);
+  return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});
+}
+
+Result<Descriptor> open_bundle_output(const std::string& path) {
+  constexpr int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
+  Descriptor file(path == "-" ? ::dup(STDOUT_FILENO) : ::open(path.empty() ? "/dev/null" : path.c_str(), flags, 0600));
+  if (!file) return system_error("create", path);
+  return file;
+}
+
+}  // namespace
+
+Status init_command(const Arguments& arguments) {
+  TRY(trusted_now());
+  const bool imports = arguments.has("import");
+  const auto origin = imports ? import_origin(arguments.text("import")) : new_origin();  // while still root
+  TRY(origin);
+  const bool brings_ca = imports && file_exists(arguments.text("import") + "/ca.key");
+  TRY(become_owner_of(arguments.text("dir")));
+  const auto plan = read_plan(arguments, arguments.words[0]);
+  TRY(plan);
+  TRY(make_folder(plan->folder));
+  const auto present = ca_fingerprint_in(plan->folder);
+  if (!present) TRY(write_origin(plan->folder, *origin));
+  if (present && brings_ca && *present != Key::from_private_pem(origin->files.text("ca.key")).value().fingerprint())
+    return other_authority(plan->folder);
+  if (present && imports) fmt::print(stderr, "{} is set up already: no sites were imported.\n", plan->folder);
+  const auto home = settle_server(*plan, *origin);
+  if (!home) return home.error();
+  return Ok{};
+}
+
+Status join_command(const Arguments& arguments) {
+  const auto invitation = Invitation::from_code(arguments.words[0], Guest::server);
+  TRY(invitation);
+  if (!arguments.has("host"))
+    return Error{Code::invalid, "--host: expected the name under which sites reach this server"};
+  TRY(trusted_now());
+  const auto output = open_bundle_output(arguments.text("bundle"));  // while still root
+  if (!output) return output.error();
+  TRY(become_owner_of(arguments.text("dir")));
+  const auto plan = read_plan(arguments, arguments.text("host"));
+  TRY(plan);
+  if (plan->address == invitation->service.address)
+    return Error{Code::invalid,
+                 fmt::format("--host: {} is the server that invited; expected this one's own name", plan->host)};
+  TRY(make_folder(plan->folder));
+  const auto present = ca_fingerprint_in(plan->folder);
+  if (present && *present != invitation->service.ca_fingerprint) return other_authority(plan->folder);
+  const auto answer = ask_to_join(*invitation, plan->folder);
+  TRY(answer);
+  const Origin origin{*answer};
+  if (!present) TRY(write_origin(plan->folder, origin));
+  if (arguments.text("bundle") != "-") std::ignore = ::ftruncate(output->get(), 0);  // it may be a device
+  TRY(write_all(output->get(), answer->text("bundle"), arguments.text("bundle")));
+  const auto home = settle_server(*plan, origin);
+  if (!home) return home.error();
+  return Peer(**home, invitation->service.address).pull();
+}
+
+Status invite_server_command(const Arguments& arguments) {
+  const auto valid = arguments.duration("valid");
+  TRY(valid);
+  const std::string path = arguments.text("bundle");
+  const auto bundle = path.empty() ? std::string() : read_file(path == "-" ? "/dev/stdin" : path);  // while still root
+  TRY(bundle);
+  if (bundle->size() > bundle_bytes_max)
+    return Error{Code::invalid,
+                 fmt::format("--bundle: expected at most {} bytes, got {}", bundle_bytes_max, bundle->size())};
+  const auto home = arguments.open_home();
+  if (!home) return home.error();
+  const auto invitation = invite_server(**home, *bundle, *valid);
+  TRY(invitation);
+  fmt::print("{}\n", invitation->code());
+  return Ok{};
+}
+
+Status forget_server_command(const Arguments& arguments) {
+  const auto opened = arguments.open_home();
+  if (!opened) return opened.error();
+  Home& home = **opened;
+  const auto others = Peer::addresses(home);
+  TRY(others);
+  const std::string& host = arguments.words[0];
+  const auto named = [&](const std::string& address) {
+    return address == host || address.substr(0, address.rfind(':')) == host;
+  };
+  if (std::ranges::count_if(*others, named) != 1)
+    return Error{Code::invalid,
+                 fmt::format("expected one of the other servers ({}), got {}", fmt::join(*others, ", "), host)};
+  const std::string address = *std::ranges::find_if(*others, named);
+  Fact fact;
+  TRY(home.locked([&](const Register& known) {
+    fact = known.forget(address, io::wall_now());
+    return home.append({fact});
+  }));
+  fmt::print("Forgot {}. It still has the CA's key: erase its disk.\n", address);
+  return tell_servers(home, {fact});
+}
+
+Status tell_servers(Home& home, const std::vector<Fact>& facts) {
+  const auto addresses = Peer::addresses(home);
+  TRY(addresses);
+  for (const std::string& address : *addresses) {
+    if (const Status told = Peer(home, address).tell(facts))
+      fmt::print("Also on {}\n", address);
+    else
+      fmt::print("Not yet on {}; it catches up when it reaches another server\n", told.error().what);
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::enrol

@@ -1,0 +1,104 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/io/loop.h"
+#include "common/text/utf8.h"
+#include "enrol/commands/commands.h"
+
+namespace edgelog::enrol {
+namespace {
+
+Status check_site_setting(const std::string& site) {
+  const bool printable = std::ranges::none_of(site, [](unsigned char c) { return c < ' ' || c == 0x7f; });
+  if (site.size() <= 64 && printable && text::is_utf8(site)) return Ok{};
+  return Error{Code::invalid, "--site: expected at most 64 bytes of UTF-8, without control characters"};
+}
+
+void print_codes(const Arguments& arguments, const std::vector<std::string>& codes, WallMillis expires) {
+  if (arguments.has("code-only")) return fmt::print("{}\n", fmt::join(codes, "\n"));
+  fmt::print(stderr, "Run this on the site. It works once, until {}:\n", minute_text(expires));
+  for (std::size_t i = 0; i < codes.size(); ++i)
+    fmt::print("sudo edgelog-agent enrol {}{}\n", codes[i], codes.size() > 1 ? "  # " + arguments.words[i] : "");
+}
+
+std::string state_of(const Site& site, WallMillis now) {
+  const Credential *current = site.current(), *pending = site.pending();
+  if (current != nullptr)
+    return current->imported ? "imported" : fmt::format("{:<9} {}", "enrolled", minute_text(current->used));
+  if (pending != nullptr)
+    return fmt::format("{:<9} {}", now < pending->expires ? "invited" : "expired",
+                       minute_text(now < pending->expires ? pending->since : pending->expires));
+  return fmt::format("{:<9} {}", "revoked", minute_text(site.revoked.value_or(now)));
+}
+
+}  // namespace
+
+Status invite_command(const Arguments& arguments) {
+  const auto valid = arguments.duration("valid");
+  TRY(valid);
+  TRY(check_site_setting(arguments.text("site")));
+  if (std::set(arguments.words.begin(), arguments.words.end()).size() != arguments.words.size())
+    return Error{Code::invalid, "expected each name once"};
+  const auto now = trusted_now();
+  TRY(now);
+  const auto opened = arguments.open_home();
+  if (!opened) return opened.error();
+  Home& home = **opened;
+  std::vector<std::string> codes;
+  const Status done = home.locked([&](const Register& known) -> Status {
+    std::vector<Fact> facts;
+    for (const std::string& name : arguments.words) {
+      const auto invitation = Invitation::make(Guest::site, home.service_at(home.address()));
+      auto fact = known.invite({name, serial_of(invitation.secret), arguments.text("site"), home.address(), *valid,
+                                arguments.has("replace")},
+                               *now);
+      TRY(fact);
+      facts.push_back(std::move(*fact));
+      codes.push_back(invitation.code());
+    }
+    return home.append(facts);
+  });
+  TRY(done);
+  print_codes(arguments, codes, *now + *valid);
+  return Ok{};
+}
+
+Status revoke_command(const Arguments& arguments) {
+  const std::string& name = arguments.words[0];
+  TRY(check_site_name(name));
+  const auto opened = arguments.open_home();
+  if (!opened) return opened.error();
+  Home& home = **opened;
+  Fact fact;
+  const Status done = home.locked([&](const Register& known) -> Status {
+    if (!known.sites().contains(name) && !arguments.has("force"))
+      return Error{Code::invalid, fmt::format("this server knows no site {}; `edgelog-enrol list` shows all. If a "
+                                              "server that is down invited it, add --force",
+                                              name)};
+    fact = known.revoke(name, io::wall_now());
+    TRY(home.append({fact}));
+    return home.publish(known);
+  });
+  TRY(done);
+  fmt::print("Revoked {} on {}\n", name, home.address());
+  return tell_servers(home, {fact});
+}
+
+Status list_command(const Arguments& arguments) {
+  const auto home = arguments.open_home();
+  if (!home) return home.error();
+  std::string table;  // printed without the lock: a pager may wait
+  TRY((*home)->locked([&](const Register& known) {
+    std::size_t width = 4;
+    for (const auto& [name, site] : known.sites()) width = std::max(width, name.size());
+    table = fmt::format("{:<{}}  {:<9} SINCE\n", "SITE", width, "STATE");
+    for (const auto& [name, site] : known.sites())
+      table += fmt::format("{:<{}}  {}\n", name, width, state_of(site, io::wall_now()));
+    return Ok{};
+  }));
+  fmt::print("{}", table);
+  return Ok{};
+}
+
+}  // namespace edgelog::enrol
