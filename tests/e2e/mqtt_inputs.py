@@ -2,6 +2,7 @@
 """What devices see of the agent's two MQTT inputs, and what reaches the log, with a real Mosquitto."""
 import argparse
 import json
+import signal
 import ssl
 import subprocess
 import sys
@@ -176,6 +177,19 @@ def without_the_check_qos_is_unchanged(stack: Stack, name: str) -> None:
         assert door.messages == [event(1, 0)] and stored(site) == [1]
 
 
+def a_burst_outlasts_the_servers_default_queue(stack: Stack, name: str) -> None:
+    (stack.data / 'password').write_text('secret')
+    source = f'kind = "mqtt"\nport = {stack.ports.site(0)}\nuser = "hub"\npassword_file = "{stack.data}/password"'
+    with GuardedSite(stack, name, 'max_queued_messages 1000', source).running() as site:
+        door = connect(site.server.port, 'door')
+        site.agent.signal(signal.SIGSTOP)  # like a disk that stalls
+        for first in range(0, 5000, 500):
+            door.complete(*map(event, range(first, first + 500)))
+        door.complete(event('end'))
+        site.agent.signal(signal.SIGCONT)
+        assert site.values_before('end') == list(range(5000))
+
+
 def certify(path: Path) -> ssl.SSLContext:
     subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes',
                     '-subj', '/CN=site', '-addext', 'subjectAltName=DNS:localhost,IP:127.0.0.1',
@@ -220,7 +234,8 @@ def the_agent_subscribes_with_tls(stack: Stack, name: str) -> None:
 SCENARIOS = [a_lamp_cannot_write_a_doors_events, a_device_that_sleeps_at_once_is_stored, wills_are_events,
              clients_are_treated_as_by_the_server, a_sender_learns_of_a_refusal, a_full_log_drops_qos_0_by_name,
              a_full_log_loses_no_qos_1, a_bridges_retained_message_is_one_event, a_missing_server_shows_without_any_device,
-             without_the_check_qos_is_unchanged, devices_connect_with_tls, the_agent_subscribes_with_tls]
+             without_the_check_qos_is_unchanged, devices_connect_with_tls, the_agent_subscribes_with_tls,
+             a_burst_outlasts_the_servers_default_queue]
 
 
 def main() -> int:

@@ -12,6 +12,9 @@ namespace {
 
 constexpr std::string_view drops_topic = "$SYS/broker/publish/messages/dropped";  // mosquitto(8), "Broker Status"
 constexpr std::string_view test_level = "edgelog-test";  // a level of the topics of test messages
+// What is on its way takes no place in the server's queue, which in Mosquitto drops all beyond 1,000 by default. So a
+// burst during a slow commit survives up to this size.
+constexpr std::uint16_t unacknowledged_max = 20'000;
 constexpr Duration test_patience = seconds(10), test_pause = seconds(60);
 
 // A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
@@ -65,6 +68,7 @@ io::SessionLinkHandlers MqttInput::handlers() {
 mqtt::SessionOptions MqttInput::session_options() const {
   mqtt::SessionOptions out;
   out.expiry = options_.session_expiry;
+  out.receive_maximum = unacknowledged_max;
   out.payload_bytes_max = intake_.options().message_bytes_max;
   for (const std::string& filter : filters_) out.filters.push_back({filter, mqtt::Qos::at_least_once, true});
   if (!intake_.mapping().snapshots)
