@@ -15,6 +15,25 @@ bool is_padding(char c) { return c == ' ' || c == '\t' || c == '\0' || c == '\x1
 // The bytes of a byte-order mark, which joined files have in the middle, and of a no-break space.
 bool is_invisible(std::string_view text) { return text == "\xef\xbb\xbf" || text == "\xc2\xa0"; }
 
+// Of the object that `text` begins with; 0 unless it ends within the text and on the same line.
+std::size_t one_line_object_bytes(std::string_view text) {
+  std::ptrdiff_t depth = 0;
+  for (std::size_t at = 0; at < text.size() && !is_line_end(text[at]); ++at) {
+    const char c = text[at];
+    if (c == '"') {
+      for (++at; at < text.size() && text[at] != '"'; ++at) {
+        if (text[at] == '\\') ++at;
+        if (at == text.size() || is_line_end(text[at])) return 0;
+      }
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if ((c == '}' || c == ']') && --depth == 0) {
+      return at + 1;
+    }
+  }
+  return 0;
+}
+
 }  // namespace
 
 void JsonDocuments::feed(std::string_view bytes) {
@@ -124,7 +143,18 @@ void JsonDocuments::begin(State state) {
   document_.lines_before = filled_lines_;
   first_indent_ = indent_;
   pretty_ = indented_ = false;
-  keep();
+  state == State::object ? keep_object() : keep();
+}
+
+// An object on one line in one step, as most are. Of any other, the first character.
+void JsonDocuments::keep_object() {
+  const std::size_t bytes = one_line_object_bytes(rest_);
+  if (bytes == 0) return keep();
+  document_.text.assign(rest_.substr(0, std::min(bytes, bytes_max_)));
+  document_.bytes = bytes;
+  rest_.remove_prefix(bytes);
+  line_blank_ = after_cr_ = false;
+  state_ = State::complete;
 }
 
 // The plain characters of a string in one step: they are most of a large document.

@@ -52,6 +52,7 @@ class JsonDocuments {
   bool step_text(char c);
   bool begins_next_object() const;
   void begin(State state);
+  void keep_object();
   void keep_run();
   void keep();
   void skip();
