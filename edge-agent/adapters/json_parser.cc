@@ -86,7 +86,11 @@ std::string_view JsonParser::State::scalar(ondemand::value& value, JsonField& fi
       bool ignored = false;
       return value.get_bool().get(ignored) ? not_json : "";
     }
-    case JsonKind::string: return value.get_string().get(field.text) ? not_json : "";
+    case JsonKind::string:
+      if (field.raw.find('\\') != std::string_view::npos) return value.get_string().get(field.text) ? not_json : "";
+      // Nothing to unescape, so no copy: a picture is one string.
+      field.text = field.raw.substr(1, field.raw.size() - 2);
+      return value.get_raw_json_string().error() || !field.raw.ends_with('"') ? not_json : "";
     default: break;
   }
   // Numbers are never converted; simdjson would refuse those that no double or int64 holds.

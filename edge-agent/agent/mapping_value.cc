@@ -126,6 +126,8 @@ class ValueWriter {
 
   void whole(const JsonField& field) {
     begin_own(field);
+    constexpr std::size_t large_bytes = 1 << 20, rest_bytes = 4 << 10;  // growing again would copy it
+    if (field.raw.size() > large_bytes) value_.reserve(value_.size() + field.raw.size() + rest_bytes);
     value_ += is_numeric(field) ? field.text : field.raw;
   }
 

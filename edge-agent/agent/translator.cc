@@ -48,6 +48,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
         .refuse(reason_too_large, fmt::format("(more than {} messages or {} bytes of events at once)",
                                               messages_per_delivery_max, message_bytes_max_ + list_growth_bytes_max));
   }
+  if (mapping_.republished.topic.empty()) release_parsed();  // nobody asks for last_parsed()
   return {messages_.data(), count_};
 }
 
@@ -58,7 +59,11 @@ bool Translator::overflows() const {
 void Translator::release() {
   const bool large = bytes_in_ > reused_delivery_bytes_max;
   if (large || messages_.size() > reused_messages_max) std::vector<Translated>().swap(messages_);
-  if (!large) return;
+  release_parsed();
+}
+
+void Translator::release_parsed() {
+  if (bytes_in_ <= reused_delivery_bytes_max) return;
   std::string().swap(decoded_);
   parse_({}, object_);  // the parser frees a large buffer when it reads the next document
 }

@@ -53,7 +53,7 @@ class Translator {
   void release();
 
   const Mapping& mapping() const { return mapping_; }
-  const JsonObject& last_parsed() const { return object_; }
+  const JsonObject& last_parsed() const { return object_; }  // only for a mapping with [republished]
   Sparkplug& sparkplug() { return sparkplug_; }
 
  private:
@@ -66,6 +66,7 @@ class Translator {
   std::string_view decode(const TopicRule*& rule, Bytes payload);
   std::string_view decode_json(const TopicRule*& rule, Bytes payload);
   bool overflows() const;
+  void release_parsed();
 
   Mapping mapping_;
   std::string site_;

@@ -64,7 +64,7 @@ http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_
 
 struct HttpInput::Post {
   std::string_view topic;
-  const PostedBody& body;
+  PostedBody& body;
   std::optional<Receipt> receipt = {};
   std::uint64_t ticket = 0;
   http::Answer once_durable = {};
@@ -187,6 +187,7 @@ void HttpInput::take(Post& post) {
   if (!intake_.deliver_request(post.topic, post.body.payloads(), post.receipt))
     return turn_away(post, "the agent's log is full until the cloud takes its events");
   post.once_durable = answer_for(intake_.tally(), intake_.refusal(), post.body.files_skipped());
+  post.body.clear();
   post.ticket = ++last_ticket_;
   committing_.push_back(&post);
 }

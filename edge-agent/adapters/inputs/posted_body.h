@@ -30,6 +30,11 @@ class PostedBody {
   // They point into the request and into this object.
   const std::vector<Payload>& payloads() const { return payloads_; }
   std::size_t files_skipped() const { return files_skipped_; }
+  // Frees the payloads.
+  void clear() {
+    payloads_.clear();
+    texts_.clear();
+  }
 
  private:
   Status read_body(std::string_view body, std::string_view content_type);
