@@ -1,4 +1,4 @@
-edgelog_library(connect/core DEPENDS common_json)
+edgelog_library(connect/core HOT DEPENDS common_json)
 edgelog_library(connect/port DEPENDS connect_core)
 edgelog_library(connect/sink DEPENDS connect_port)
 edgelog_library(connect/source DEPENDS connect_port)

@@ -93,7 +93,7 @@ Result<std::vector<Column>> read_columns(Postgres& database, const std::string& 
 }
 
 Result<std::string> read_version(Postgres& database, const std::string& table) {
-  return database.value(R"(SELECT concat(c.oid, (relowner, row_security_active(c.oid)),
+  const auto rows = database.prepared(R"(SELECT concat(c.oid, (relowner, row_security_active(c.oid)),
       ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
       ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = c.oid ORDER BY conname),
       ARRAY(SELECT xmin FROM pg_policy WHERE polrelid = c.oid ORDER BY polname),
@@ -101,7 +101,9 @@ Result<std::string> read_version(Postgres& database, const std::string& table) {
       ARRAY(SELECT (xmin, (SELECT xmin FROM pg_proc WHERE oid = tgfoid))
             FROM pg_trigger WHERE tgrelid = c.oid ORDER BY tgname))
       FROM pg_class c WHERE c.oid = to_regclass($1))",
-                        {database.quoted_table(table)});
+                                      {database.quoted_table(table)});
+  if (!rows) return rows.error();
+  return rows->empty() ? std::string() : rows->front().front();
 }
 
 Result<TableTraits> read_traits(Postgres& database, const std::string& table) {

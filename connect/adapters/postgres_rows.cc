@@ -5,31 +5,36 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "connect/adapters/postgres_arrays.h"
 
 namespace edgelog::connect {
 namespace {
 
-constexpr std::size_t copy_chunk = 256 << 10;
+constexpr std::size_t copy_chunk = 16 << 10;  // the server starts on the first while we write the next
 
 // COPY's text format: https://www.postgresql.org/docs/current/sql-copy.html
-void append_copied(std::string& to, const Cell& cell) {
-  if (cell.data == nullptr) {
-    to += "\\N";
-    return;
+void append_copied(std::string& to, std::span<const Cell> row) {
+  const std::size_t before = to.size();
+  std::size_t most = 0;
+  for (const Cell& cell : row) most += 2 * cell.size + 3;
+  to.resize(before + most);
+  char* out = to.data() + before;
+  for (const Cell& cell : row) {
+    if (cell.data == nullptr) out = std::copy_n("\\N", 2, out);
+    for (const char c : cell.text()) {
+      if (c != '\\' && c != '\t' && c != '\n' && c != '\r') {
+        *out++ = c;
+        continue;
+      }
+      *out++ = '\\';
+      *out++ = c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : '\\';
+    }
+    *out++ = '\t';
   }
-  const char* begin = cell.data;
-  const char* const end = cell.data + cell.size;
-  for (const char* at = begin; at != end; ++at) {
-    const char c = *at;
-    if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
-    to.append(begin, at);
-    to += '\\';
-    to += c == '\t' ? 't' : c == '\n' ? 'n' : c == '\r' ? 'r' : '\\';
-    begin = at + 1;
-  }
-  to.append(begin, end);
+  to.resize(static_cast<std::size_t>(out - to.data()));
+  to.back() = '\n';
 }
 
 Outcome outcome_of(const Postgres& database, const PostgresResult& result) {
@@ -49,34 +54,35 @@ std::string converted(const Column& column, const std::string& text) {
                      column.declared);
 }
 
-Outcome copy_rows(Postgres& database, const Write& write) {
-  {
-    const PostgresResult result(
-        PQexec(database.get(), fmt::format("COPY {} ({}) FROM STDIN", database.quoted_table(write.table),
-                                           column_list(database, write, write.sheet))
-                                   .c_str()));
-    if (PQresultStatus(result.get()) != PGRES_COPY_IN) return database.judge(result.get());
-  }
+Slice next_slice(const Write& write) { return write.next_slice ? write.next_slice() : Slice::end; }
+
+bool send_copied(Postgres& database, const Sheet& sheet) {
   std::string buffer;
-  const auto send = [&] {
-    const bool sent = PQputCopyData(database.get(), buffer.data(), static_cast<int>(buffer.size())) == 1;
+  for (std::size_t i = 0; i < sheet.rows.size(); ++i) {
+    append_copied(buffer, {sheet.row(i), sheet.columns.size()});
+    if (buffer.size() < copy_chunk && i + 1 < sheet.rows.size()) continue;
+    if (PQputCopyData(database.get(), buffer.data(), static_cast<int>(buffer.size())) != 1) return false;
     buffer.clear();
-    return sent;
-  };
-  bool sent = true;
-  const std::size_t width = write.sheet.columns.size();
-  for (std::size_t i = 0; i < write.sheet.rows.size() && sent; ++i) {
-    const Cell* cells = write.sheet.row(i);
-    for (std::size_t column = 0; column < width; ++column) {
-      if (column > 0) buffer += '\t';
-      append_copied(buffer, cells[column]);
-    }
-    buffer += '\n';
-    if (buffer.size() >= copy_chunk) sent = send();
   }
-  sent = sent && send() && PQputCopyEnd(database.get(), nullptr) == 1;
+  return true;
+}
+
+// Starting a COPY costs as much as 500 rows, so it also takes the following slices that have the same columns. `next`
+// says what comes after them.
+Outcome copy_rows(Postgres& database, const Write& write, Slice& next) {
+  const std::string sql = fmt::format("COPY {} ({}) FROM STDIN", database.quoted_table(write.table),
+                                      column_list(database, write, write.sheet));
+  if (const PostgresResult result(PQexec(database.get(), sql.c_str())); PQresultStatus(result.get()) != PGRES_COPY_IN)
+    return database.judge(result.get());
+  const std::vector<std::size_t> columns = write.sheet.columns;
+  bool sent = true;
+  do {
+    sent = send_copied(database, write.sheet);
+    next = sent ? next_slice(write) : Slice::end;
+  } while (next == Slice::more && !write.sheet.uneven && write.sheet.columns == columns);
   Outcome outcome;
-  if (!sent) outcome = {Verdict::failed, "database: " + database.message(nullptr)};
+  if (!sent || PQputCopyEnd(database.get(), nullptr) != 1)
+    outcome = {Verdict::failed, "database: " + database.message(nullptr)};
   while (PostgresResult result{PQgetResult(database.get())}) {
     if (PQresultStatus(result.get()) == PGRES_COPY_IN) break;  // the connection is gone
     if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) outcome = database.judge(result.get());
@@ -159,9 +165,7 @@ Outcome insert_values(Postgres& database, const Write& write, std::size_t begin,
                                                           nullptr, values.data(), sizes.data(), binary.data(), 0)));
 }
 
-}  // namespace
-
-Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
+Outcome insert_rows(Postgres& database, const Write& write) {
   constexpr std::size_t cells_per_statement = 4'000;
   const Sheet& sheet = write.sheet;
   if (sheet.columns.empty()) {
@@ -169,16 +173,31 @@ Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
                                         database.quoted_table(write.table), sheet.rows.size());
     return outcome_of(database, PostgresResult(PQexec(database.get(), sql.c_str())));
   }
-  if (!sheet.uneven) {
-    const bool structured = std::any_of(sheet.columns.begin(), sheet.columns.end(),
-                                        [&](std::size_t i) { return write.columns[i].type == Type::structured; });
-    return structured || !may_copy ? insert_arrays(database, write, sheet, "") : copy_rows(database, write);
-  }
+  if (!sheet.uneven) return insert_arrays(database, write, sheet, "");
   Outcome outcome;
   const std::size_t step = cells_per_statement / sheet.columns.size();
   for (std::size_t row = 0; row < sheet.rows.size() && outcome.verdict == Verdict::written; row += step)
     outcome = insert_values(database, write, row, std::min(row + step, sheet.rows.size()));
   return outcome;
+}
+
+bool suits_copy(const Write& write) {
+  const auto structured = [&](std::size_t i) { return write.columns[i].type == Type::structured; };
+  const auto& columns = write.sheet.columns;
+  return !write.sheet.uneven && !columns.empty() && std::none_of(columns.begin(), columns.end(), structured);
+}
+
+}  // namespace
+
+Outcome append_rows(Postgres& database, const Write& write, bool may_copy) {
+  Slice next = write.sheet.rows.empty() ? Slice::end : Slice::more;
+  while (next == Slice::more) {
+    const bool copies = may_copy && suits_copy(write);
+    Outcome outcome = copies ? copy_rows(database, write, next) : insert_rows(database, write);
+    if (outcome.verdict != Verdict::written) return outcome;
+    if (!copies) next = next_slice(write);
+  }
+  return {next == Slice::abandon ? Verdict::rejected : Verdict::written};
 }
 
 Outcome upsert_rows(Postgres& database, const Write& write, const std::string& key) {

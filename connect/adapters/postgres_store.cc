@@ -275,21 +275,22 @@ Outcome PostgresStore::unless_changed(const Write& write, Outcome outcome) {
   return outcome;
 }
 
-Outcome PostgresStore::write_rows(const Write& write) {
+Outcome PostgresStore::replace(const Write& write) {
   const std::string& key = settings_.rules.key;
-  const TableTraits traits = traits_[write.table];
   Outcome outcome;
   const auto good = [&] { return outcome.verdict == Verdict::written; };
   if (!write.deleted.empty()) outcome = delete_rows(database_, write, key);
-  if (good() && !write.sheet.rows.empty())
-    outcome = settings_.latest ? upsert_rows(database_, write, key) : append_rows(database_, write, traits.may_copy);
-  return good() && !write.deleted.empty() ? check_deleted(database_, write, key, traits.row_security) : outcome;
+  if (good() && !write.sheet.rows.empty()) outcome = upsert_rows(database_, write, key);
+  if (good() && !write.deleted.empty())
+    outcome = check_deleted(database_, write, key, traits_[write.table].row_security);
+  return outcome;
 }
 
 Outcome PostgresStore::transact(const Write& write) {
   Outcome outcome = begin(write.advances);
   const auto good = [&] { return outcome.verdict == Verdict::written; };
-  if (good()) outcome = write_rows(write);
+  if (good())
+    outcome = settings_.latest ? replace(write) : append_rows(database_, write, traits_[write.table].may_copy);
   // Writing has locked the table. With outdated types, PostgreSQL may have rounded a value without an error.
   if (good()) outcome = unless_changed(write, {});
   if (good() && write.probe) return back(end("SET CONSTRAINTS ALL IMMEDIATE"));
@@ -317,6 +318,7 @@ Outcome PostgresStore::write(const Write& write) {
   constexpr int lock_tries = 60;  // half a minute
   if (database_.get() == nullptr) return {Verdict::failed, "database: not connected"};
   Outcome outcome = transact(write);
+  if (write.next_slice) return outcome;
   for (int tries = 1; outcome.sqlstate == "55P03" && tries < lock_tries; ++tries) outcome = transact(write);
   if (outcome.verdict != Verdict::rejected) return outcome;
   if (outcome.blame == Blame::record && outcome.sqlstate.starts_with("22") && write.sheet.rows.size() == 1 &&

@@ -24,6 +24,7 @@ class PostgresStore : public TableStore {
   Result<Description> describe(const std::string& table) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
+  bool takes_slices() const override { return !settings_.latest; }
   void rehearse() override { rehearses_ = true; }
 
  private:
@@ -33,7 +34,7 @@ class PostgresStore : public TableStore {
   Status prepare_offsets();
   Status alter(const std::string& sql, std::string& state);
   Outcome transact(const Write& write);
-  Outcome write_rows(const Write& write);
+  Outcome replace(const Write& write);
   bool fails_without_fields(const Write& write, const std::string& reason);
   Outcome unless_changed(const Write& write, Outcome outcome);
   Outcome end(const char* sql);

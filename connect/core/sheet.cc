@@ -142,7 +142,17 @@ class Layout {
     const Type type = table_[column].type;
     if (type == Type::int64 || type == Type::numeric || type == Type::float64 || type == Type::number)
       return keep(fmt::format("{}", ms));
-    return keep(write_time(ms, type != Type::timestamp));
+    // Neighbouring records mostly share the second, and the calendar is slow.
+    const std::int64_t rest = (ms % 1000 + 1000) % 1000;
+    if (second_.empty() || ms - rest != second_ms_) {
+      second_ms_ = ms - rest;
+      second_ = write_time(second_ms_, true);
+    }
+    std::string text = second_;
+    std::size_t at = text.size() - 1;
+    for (std::int64_t digits = rest; digits > 0; digits /= 10) text[--at] = static_cast<char>('0' + digits % 10);
+    if (type == Type::timestamp) text.pop_back();
+    return keep(std::move(text));
   }
 
   bool has_nul(std::string_view text) const { return rules_.refuses_nul && text.find('\0') != std::string_view::npos; }
@@ -228,6 +238,8 @@ class Layout {
   std::map<std::string, Seen, std::less<>> wanted_;
   std::vector<bool> used_;
   std::vector<std::size_t> slots_;
+  std::int64_t second_ms_ = 0;  // the last whole second that time() has written, and
+  std::string second_;          // its text, which ends in ".000Z"
   Sheet sheet_;
 };
 

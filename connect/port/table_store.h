@@ -2,6 +2,7 @@
 // A database as a sink uses it. It keeps the offsets of what it holds, and moves them in the transaction that writes
 // the rows: so a record is in the table once, whoever is killed. One thread.
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -57,6 +58,8 @@ struct Outcome {
   std::string sqlstate = {};
 };
 
+enum class Slice : unsigned char { more, end, abandon };
+
 struct Write {
   const std::string& table;
   const std::vector<Column>& columns;  // of the table
@@ -65,6 +68,9 @@ struct Write {
   const std::vector<std::string_view>& deleted;  // keys; deleted before the rows are written
   const std::vector<Advance>& advances;
   bool probe = false;  // roll back even if it succeeds
+  // If set, `sheet` is the first slice of the rows, and each call replaces it by the next one while the database works
+  // on the previous. All slices are one transaction. If it is not written, the outcome does not say why.
+  std::function<Slice()> next_slice = {};
 };
 
 struct StoreSettings {
@@ -93,6 +99,8 @@ class TableStore {
   // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;
+  // Whether write() knows Write::next_slice.
+  virtual bool takes_slices() const { return false; }
   // From connect() on, everything is one transaction, which disconnect() takes back.
   virtual void rehearse() = 0;
 };

@@ -46,12 +46,44 @@ Status TableWriter::write(const std::vector<Record>& records) {
   Status status = Ok{};
   for (auto& [name, table] : tables_) {
     const Records all = table.records;
-    for (std::size_t at = 0; at < all.size() && status; at += settings_.batch_records)
-      status = write_part(table, all.subspan(at, std::min(settings_.batch_records, all.size() - at)));
+    for (std::size_t at = 0; at < all.size() && status; at += settings_.batch_records) {
+      const Records part = all.subspan(at, std::min(settings_.batch_records, all.size() - at));
+      const std::uint64_t dead = report_.dead_letters.value();
+      if (!write_in_slices(table, part)) status = write_part(table, part);
+      table.clean = status && dead == report_.dead_letters.value();
+    }
     table.records.clear();
     if (!status) table.known = false;
   }
   return status;
+}
+
+// The fast path: the database stores one slice while the next is parsed. Anything unusual is left to write_part().
+bool TableWriter::write_in_slices(Table& table, Records records) {
+  constexpr std::size_t slice_records = 1'000;  // their rows fit into a socket's buffer
+  if (!store_.takes_slices() || !table.clean || !dead_.empty() || records.size() <= slice_records || !going_on_())
+    return false;
+  const Description& description = table.description;
+  const TableRules rules = rules_for(table);
+  Records left = records;
+  Sheet sheet;
+  const auto next_slice = [&] {
+    if (left.empty()) return Slice::end;
+    const Records slice = left.first(std::min(slice_records, left.size()));
+    left = left.subspan(slice.size());
+    batch_.read(slice, description.columns, rules);
+    const std::uint64_t misfits = sheet.misfits;
+    sheet = lay_out(batch_.rows(), description.columns, rules, false);
+    sheet.misfits += misfits;
+    return sheet.rows.size() == slice.size() ? Slice::more : Slice::abandon;
+  };
+  if (next_slice() != Slice::more) return false;
+  const auto moves = advances(records, accepting_mark(description));
+  const Outcome outcome =
+      store_.write({table.name, description.columns, description.version, sheet, {}, moves, false, next_slice});
+  if (outcome.verdict != Verdict::written) return false;
+  note_written(table, records, moves, sheet);
+  return true;
 }
 
 Status TableWriter::write_part(Table& table, Records records) {
@@ -195,6 +227,13 @@ Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns
   return Ok{};
 }
 
+TableRules TableWriter::rules_for(const Table& table) const {
+  TableRules rules = store_.rules();
+  if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
+  if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
+  return rules;
+}
+
 Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
   if (const Status status = table.known ? Ok{} : describe(table); !status)
     return {Verdict::failed, status.error().what};
@@ -206,9 +245,7 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
   std::vector<const Record*> alive;
   for (const Record* record : records)
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
-  TableRules rules = store_.rules();
-  if (settings_.device_time && table.description.device_time) rules.add_device_time = true;
-  if (table.fixed_columns) rules.add_columns = rules.add_device_time = false;
+  const TableRules rules = rules_for(table);
   batch_.read(alive, table.description.columns, rules);
   sheet = lay_out(batch_.rows(), table.description.columns, rules, settings_.latest);
   if (sheet.missing.empty() && sheet.refused.empty()) return {};
@@ -233,7 +270,11 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
     if (auto status = refuse(*record, reason); !status) return {Verdict::failed, status.error().what};
   const auto moves = advances(records, !sheet.rows.empty() || table.credit > 0 ? accepting_mark(description) : "");
   auto outcome = store_.write({table.name, description.columns, description.version, sheet, batch_.deleted(), moves});
-  if (outcome.verdict != Verdict::written) return outcome;
+  if (outcome.verdict == Verdict::written) note_written(table, records, moves, sheet);
+  return outcome;
+}
+
+void TableWriter::note_written(Table& table, Records records, const std::vector<Advance>& moves, const Sheet& sheet) {
   const std::size_t dead = dead_.size();
   for (const Advance& move : moves) {
     stored_[move.place] = move.after;
@@ -247,7 +288,6 @@ Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
   }
   report_.records.add(records.size() - std::min(records.size(), dead - dead_.size()));
   report_.misfits.add(sheet.misfits);
-  return outcome;
 }
 
 }  // namespace edgelog::connect

@@ -63,15 +63,20 @@ class TableWriter {
     std::vector<const Record*> records = {};  // of the batch under way
     std::optional<Sample> accepted = {};      // a record that it has taken
     bool fixed_columns = false;               // we cannot add any
+    bool clean = false;                       // the last batch had no dead letter
   };
 
   // Halves the records until the one that the database refuses is alone.
   Status write_part(Table& table, Records records);
+  // False if nothing was written, for any reason.
+  bool write_in_slices(Table& table, Records records);
   Outcome try_write(Table& table, Records records, bool probe);
   Outcome lay_out_rows(Table& table, Records records, Sheet& sheet);
   Status describe(Table& table);
   Status add_columns(Table& table, const std::vector<Column>& columns);
   Status blame(Table& table, Records record, const Outcome& outcome);
+  TableRules rules_for(const Table& table) const;
+  void note_written(Table& table, Records records, const std::vector<Advance>& moves, const Sheet& sheet);
   void note_accepted(Table& table) const;
   Result<bool> refuses_accepted(Table& table);
   Result<bool> accepts_any(Table& table, Records records);

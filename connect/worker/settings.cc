@@ -35,7 +35,7 @@ constexpr const char* sample = R"TOML(
 # envelope = "none"                        # "kafka-connect": unwrap {"schema": ..., "payload": ...}
 # if_all_refused = "wait"                  # "dead-letter": give records up even if the table accepts none
 # on_create = ["CREATE INDEX ON climate (at)"]     # SQL that runs once, when the table was created
-# batch = 10000                            # records per transaction at most
+# batch = 10000                            # records per transaction at most; with rows = "latest" 30000
 # linger = "50ms"                          # how long a batch waits for more records
 
 # [sink.alarms]                            # topic -> webhook, at least once, in order
@@ -112,7 +112,8 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
     if (target.substr(target.find('.') + 1) == "edgelog_offsets")
       table.refuse("table", "another name than edgelog_offsets, which holds the offsets");
   sink.on_create = table.texts("on_create", {});
-  sink.batch = table.integer("batch", sink.batch, {1, 100'000});
+  // With "latest" the database writes one row per key and batch, so a backlog costs it less in larger batches.
+  sink.batch = table.integer("batch", sink.latest ? 3 * sink.batch : sink.batch, {1, 100'000});
   sink.linger = table.duration("linger", sink.linger);
   return sink;
 }

@@ -29,6 +29,13 @@ TEST(Sheet, AFieldWithoutAColumnIsAskedForWithItsMostFrequentType) {
   EXPECT_EQ(sheet.missing[0], (Column{"h", Type::float64}));
 }
 
+TEST(Sheet, EachRowHasItsOwnTime) {
+  std::vector<Row> rows;
+  for (const std::int64_t ms : {1'999, 1'007, 1'000, 2'040, 0, -1, -1'000}) rows.push_back({"k", ms, false, {}});
+  const Sheet sheet = lay_out(rows, table, {}, false);
+  for (std::size_t i = 0; i < rows.size(); ++i) EXPECT_EQ(cell(sheet, i, 1), write_time(rows[i].at_ms, true));
+}
+
 TEST(Sheet, WhatDoesNotFitIsKeptAsJson) {
   const std::vector rows{row({field("t", Json::nested, "[1]"), field("at", Json::number, "7")})};
   const Sheet sheet = lay_out(rows, table, {}, false);
