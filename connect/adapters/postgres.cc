@@ -132,6 +132,8 @@ std::string Postgres::message(const PGresult* result) const {
 Error Postgres::failed(const std::string& what, const PGresult* result) const {
   const std::string_view state = sqlstate(result);
   const Code code = state == "55P03" ? Code::locked : state == "42P01" || state == "42703" ? Code::invalid : Code::io;
+  // The beginning of a script would not tell which statement failed.
+  if (what.find(';') != std::string::npos) return Error{code, "database: " + message(result)};
   return Error{code, fmt::format("database: {}: {}",
                                  one_line(what.substr(0, std::min<std::size_t>(what.find('"'), 60))), message(result))};
 }

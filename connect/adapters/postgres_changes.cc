@@ -16,7 +16,7 @@ namespace edgelog::connect {
 PostgresChanges::PostgresChanges(const Settings& settings, Gauge& retained_wal)
     : database_(settings.database),
       reading_(settings.database),
-      stream_(settings.database),
+      stream_(settings.database, code_page_),
       slot_(database_, settings.connector),
       followed_{settings.table, settings.key, settings.topic, slot_.name()},
       inspect_every_(settings.inspect_every),
@@ -27,7 +27,7 @@ Status PostgresChanges::connect() {
   TRY(database_.connect());
   TRY(database_.run(
       "SET lock_timeout = '500ms'; SET synchronous_commit = local; SET plan_cache_mode = force_generic_plan"));
-  return Ok{};
+  return code_page_.load(database_);
 }
 
 Status PostgresChanges::check() {
@@ -316,7 +316,7 @@ Status PostgresChanges::read(const Row& row) {
   stream_.stop();  // it would time out meanwhile
   relations_.clear();
   // A partition can be attached despite our lock, and would show rows from before it was.
-  return read_rows(reading_, shape_.key,
+  return read_rows(reading_, code_page_, shape_.key,
                    fmt::format("{} t WHERE t.tableoid = ANY ('{}')", shape_.root().name, shape_.oids()), row);
 }
 

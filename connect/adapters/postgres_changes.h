@@ -80,6 +80,7 @@ class PostgresChanges : public ChangeLog {
   Status take_snapshot();
 
   Postgres database_, reading_;
+  CodePage code_page_;
   PostgresStream stream_;
   PostgresSlot slot_;
   FollowedTable followed_;

@@ -164,7 +164,10 @@ Status PostgresStore::create(const std::string& table) {
       settings_.latest ? " PRIMARY KEY" : "", database_.quoted(names.at), database_.quoted(names.misfits),
       names.add_device_time ? fmt::format(", {} timestamptz, {} text", device_time_column, device_clock_column) : "",
       device_time_comment);
-  for (const std::string& more : settings_.on_create) sql += "; " + more;
+  // EXECUTE refuses a COMMIT, which would make a rehearsal permanent.
+  for (const std::string& more : settings_.on_create)
+    sql += rehearses_ ? "; DO " + database_.literal(fmt::format("BEGIN EXECUTE {}; END", database_.literal(more)))
+                      : "; " + more;
   sql += rehearses_ ? "; RELEASE SAVEPOINT edgelog" : "; COMMIT";
   std::string state;
   const auto result = database_.run(sql, &state);

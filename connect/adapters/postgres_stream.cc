@@ -21,6 +21,7 @@ Status PostgresStream::start(const std::string& slot, std::uint64_t confirmed) {
   constexpr int busy_tries = 50, busy_ms = 200;
   TRY(connection_.connect(true));
   TRY(connection_.run("SET statement_timeout = 0"));
+  if (code_page_.has_gaps()) TRY(connection_.run("SET client_encoding = SQL_ASCII"));
   const std::string sql =
       fmt::format("START_REPLICATION SLOT {0} LOGICAL 0/0 (proto_version '1', publication_names '{0}')", slot);
   for (int tries = 0;; ++tries) {
@@ -73,6 +74,7 @@ Result<std::optional<pgoutput::Message>> PostgresStream::decode(std::string_view
   if (bytes[0] != 'w' || bytes.size() < 25) return std::optional<pgoutput::Message>(pgoutput::Other{});
   auto message = pgoutput::decode(bytes.substr(25));
   if (!message) return std::move(message).error();
+  if (code_page_.has_gaps()) convert(*message);
   if (std::holds_alternative<pgoutput::Begin>(*message)) inside_ = true;
   if (const auto* commit = std::get_if<pgoutput::Commit>(&*message)) {
     end_ = std::max(end_, commit->end);
@@ -81,7 +83,18 @@ Result<std::optional<pgoutput::Message>> PostgresStream::decode(std::string_view
   return std::optional(std::move(*message));
 }
 
+void PostgresStream::convert(pgoutput::Message& message) {
+  if (auto* relation = std::get_if<pgoutput::Relation>(&message)) {
+    relation->name = code_page_.to_utf8(relation->name);
+    for (auto& column : relation->columns) column.name = code_page_.to_utf8(column.name);
+  } else if (auto* change = std::get_if<pgoutput::Change>(&message)) {
+    for (pgoutput::Tuple* tuple : {&change->before, &change->after})
+      for (pgoutput::Field& field : *tuple) field.text = converted_.emplace_back(code_page_.to_utf8(field.text));
+  }
+}
+
 void PostgresStream::release() {
+  converted_.clear();
   buffers_.clear();
   held_bytes_ = 0;
 }

@@ -2,6 +2,7 @@
 // PostgreSQL's streaming replication protocol for one logical slot. One thread.
 // Source: https://www.postgresql.org/docs/current/protocol-replication.html
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,13 +11,15 @@
 
 #include "common/base/time.h"
 #include "connect/adapters/postgres.h"
+#include "connect/adapters/postgres_encoding.h"
 #include "connect/core/pgoutput.h"
 
 namespace edgelog::connect {
 
 class PostgresStream {
  public:
-  explicit PostgresStream(PostgresSettings database) : connection_(std::move(database)) {}
+  PostgresStream(PostgresSettings database, const CodePage& code_page)
+      : connection_(std::move(database)), code_page_(code_page) {}
 
   // System and timeline.
   Result<std::string> origin();
@@ -42,13 +45,16 @@ class PostgresStream {
     void operator()(char* bytes) const { PQfreemem(bytes); }
   };
   Result<std::optional<pgoutput::Message>> decode(std::string_view bytes);
+  void convert(pgoutput::Message& message);
   Error ended(const PGresult* result = nullptr) const;
 
   Postgres connection_;
+  const CodePage& code_page_;
   bool started_ = false;
   bool inside_ = false;  // a transaction has begun and not ended
   std::uint64_t end_ = 0, confirmed_ = 0;
   std::vector<std::unique_ptr<char, FreeCopied>> buffers_;
+  std::deque<std::string> converted_;
   std::size_t held_bytes_ = 0;
 };
 

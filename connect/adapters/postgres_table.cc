@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "common/base/log.h"
 #include "common/text/utf8.h"
 #include "connect/adapters/postgres_slot.h"
@@ -37,24 +39,34 @@ std::string_view encoding_problem(std::string_view row) {
   return text::valid_utf8(row) == row.size() ? "" : "the row has text that is not UTF-8";
 }
 
-Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std::string& from,
-                 const TableReader::Row& row) {
+Status read_rows(Postgres& database, const CodePage& code_page, const std::vector<KeyPart>& key,
+                 const std::string& from, const TableReader::Row& row) {
+  const auto sent = [&](const std::string& text) {
+    return code_page.has_gaps() ? fmt::format("pg_catalog.convert_to({}, getdatabaseencoding())", text) : text;
+  };
   // A bare t would mean a column of that name.
-  const std::string sql =
-      fmt::format("SELECT {}, pg_catalog.row_to_json(t.*)::text FROM {}", key_expression(database, key, "t"), from);
+  const std::string sql = fmt::format("SELECT {}, {} FROM {}", sent(key_expression(database, key, "t")),
+                                      sent("pg_catalog.row_to_json(t.*)::text"), from);
   Status status = Ok{};
-  if (PQsendQuery(database.get(), sql.c_str()) == 0 || PQsetSingleRowMode(database.get()) == 0)
+  constexpr int binary = 1;  // text and bytea come as they are
+  if (PQsendQueryParams(database.get(), sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, binary) == 0 ||
+      PQsetSingleRowMode(database.get()) == 0)
     status = Error{Code::io, "database: " + database.message(nullptr)};
+  std::array<std::string, 2> converted;
   while (PostgresResult result{status ? PQgetResult(database.get()) : nullptr}) {
+    const auto text = [&](int column) -> std::string_view {
+      const std::string_view value = PQgetvalue(result.get(), 0, column);
+      if (!code_page.has_gaps()) return value;
+      return converted.at(static_cast<std::size_t>(column)) = code_page.to_utf8(value);
+    };
     if (PQresultStatus(result.get()) == PGRES_TUPLES_OK) continue;  // the end
     if (PQresultStatus(result.get()) != PGRES_SINGLE_TUPLE)
       status = Error{sqlstate(result.get()).starts_with("42") ? Code::invalid : Code::io,
                      "database: " + database.message(result.get())};
-    else if (PQgetisnull(result.get(), 0, 0) != 0)
-      status = row({std::nullopt, PQgetvalue(result.get(), 0, 1)});
+    else if (const std::string_view json = text(1); PQgetisnull(result.get(), 0, 0) != 0)
+      status = row({std::nullopt, json});
     else
-      status = row({PQgetvalue(result.get(), 0, 0), PQgetvalue(result.get(), 0, 1),
-                    encoding_problem(PQgetvalue(result.get(), 0, 1))});
+      status = row({text(0), json, encoding_problem(json)});
   }
   if (!status) database.disconnect();  // discards the rest of the answer
   return status;
@@ -76,10 +88,11 @@ Status PostgresTable::read(const Row& row) {
   // Reading a large table takes as long as the log takes to accept its rows. In a deadlock we give up before
   // PostgreSQL, after a second, picks a victim.
   TRY(database_.run("SET statement_timeout = 0; SET lock_timeout = '500ms'"));
+  TRY(code_page_.load(database_));
   if (may_have_slot_) watch_old_slot();
   const auto parts = key_parts(database_, table_, key_);
   if (!parts) return parts.error();
-  return read_rows(database_, *parts, database_.quoted_table(table_) + " t", row);
+  return read_rows(database_, code_page_, *parts, database_.quoted_table(table_) + " t", row);
 }
 
 }  // namespace edgelog::connect

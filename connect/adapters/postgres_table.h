@@ -4,6 +4,7 @@
 
 #include "common/base/metrics.h"
 #include "connect/adapters/postgres.h"
+#include "connect/adapters/postgres_encoding.h"
 #include "connect/core/key_format.h"
 #include "connect/port/table_reader.h"
 
@@ -16,8 +17,8 @@ std::string key_expression(const Postgres& database, const std::vector<KeyPart>&
 // Empty if the row is UTF-8.
 std::string_view encoding_problem(std::string_view row);
 // Streams the rows of `from`, which is SQL that calls its table t. Disconnects after an error.
-Status read_rows(Postgres& database, const std::vector<KeyPart>& key, const std::string& from,
-                 const TableReader::Row& row);
+Status read_rows(Postgres& database, const CodePage& code_page, const std::vector<KeyPart>& key,
+                 const std::string& from, const TableReader::Row& row);
 
 class PostgresTable : public TableReader {
  public:
@@ -34,6 +35,7 @@ class PostgresTable : public TableReader {
   void watch_old_slot();
 
   Postgres database_;
+  CodePage code_page_;
   std::string connector_, table_, key_;
   Gauge& retained_wal_;
   bool may_have_slot_ = true;

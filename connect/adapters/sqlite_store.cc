@@ -102,6 +102,8 @@ Status SqliteStore::connect() {
   auto opened = sqlite::Database::open(in_memory ? ":memory:" : path_, {.busy_timeout_ms = 10'000});
   if (!opened) return std::move(opened).error();
   database_ = std::move(*opened);
+  // A COMMIT in on_create would make a rehearsal permanent.
+  if (rehearses_) sqlite3_commit_hook(database_.handle(), [](void*) { return 1; }, nullptr);
   auto status = prepare_offsets();
   if (!status) disconnect();
   return status;

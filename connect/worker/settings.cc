@@ -88,6 +88,8 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
   sink.name = name;
   sink.topics = table.texts("topics", {});
   if (sink.topics.empty()) table.refuse("topics", "a list of topics, such as [\"climate\"]");
+  if (std::set(sink.topics.begin(), sink.topics.end()).size() < sink.topics.size())
+    table.refuse("topics", "a list that names each topic once");
   if (table.has("url")) {
     sink.webhook = table.required_text("url");
     if (!sink.webhook.starts_with("http://") && !sink.webhook.starts_with("https://"))

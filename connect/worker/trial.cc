@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/rdkafka/writer.h"
 #include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
 #include "connect/sink/sink.h"
@@ -76,6 +77,16 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
   return 0;
 }
 
+// Whether a topic that exists is compacted. A missing one is not created.
+int try_topic(rdkafka::KafkaReader& log, const rdkafka::KafkaSettings& kafka, const SourceConfig& config) {
+  if (const auto places = log.partitions(config.topic); !places)
+    return places.error().code == Code::not_found ? 0 : say(config.name, places.error());
+  const auto writer = rdkafka::KafkaWriter::open(kafka);
+  if (!writer) return say(config.name, writer.error());
+  const auto status = (*writer)->ensure_topic(config.topic, true);
+  return status ? 0 : say(config.name, status.error());
+}
+
 int try_source(const SourceConfig& config) {
   Gauge retained_wal;
   if (config.changes) {
@@ -107,11 +118,13 @@ int try_source(const SourceConfig& config) {
 
 int try_config(const ConnectConfig& config) {
   log::start("edgelog-connect", log::Level::error);  // what is tried is not what happens
-  const auto log = rdkafka::KafkaReader::open_alone({config.brokers, config.kafka, "edgelog-connect"});
+  const rdkafka::KafkaSettings kafka{config.brokers, config.kafka, "edgelog-connect"};
+  const auto log = rdkafka::KafkaReader::open_alone(kafka);
   if (!log) return say("kafka", log.error());
   int worst = 0;
   for (const SinkConfig& sink : config.sinks) worst = std::max(worst, try_sink(**log, sink, config.sources));
-  for (const SourceConfig& source : config.sources) worst = std::max(worst, try_source(source));
+  for (const SourceConfig& source : config.sources)
+    worst = std::max({worst, try_topic(**log, kafka, source), try_source(source)});
   return worst;
 }
 

@@ -5,7 +5,7 @@ import signal
 from contextlib import closing
 
 from databases import Postgres
-from sink_tables import OURS, fill, written
+from sink_tables import OURS, file_sink, fill, in_file, written
 from sinks import count, sink
 from source_tables import LARGE, copied, follow, same
 from sources import source
@@ -69,6 +69,19 @@ def a_source_shares_its_name_with_a_sink_but_no_publication(world: World, postgr
     assert postgres.sql('SELECT tablename FROM pg_publication_tables') == [['theirs']]
 
 
+def a_check_commits_nothing_and_sees_a_wrong_topic(world: World, postgres: Postgres) -> None:
+    postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY)')
+    in_file(world, 'CREATE TABLE rooms (id)')
+    fill(world, climate=[('a', {'n': 1})])
+    code, said = world.worker(sink(postgres, on_create=["CREATE INDEX ON climate (at) WHERE key <> 'a'"])).check()
+    assert code == 0, said
+    code, said = world.worker(sink(postgres, on_create=['COMMIT']) + file_sink(world, 'climate', 'on_create = ["COMMIT"]')).check()
+    assert code == 2 and postgres.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'") == [['rooms']], said
+    assert in_file(world, 'SELECT name FROM sqlite_schema') == [('rooms',)]
+    code, said = world.worker(source(postgres.url, table='rooms', topic='climate')).check()
+    assert code == 2 and 'cleanup.policy' in said, said
+
+
 def a_log_from_a_backup_is_compared(world: World, postgres: Postgres) -> None:
     postgres.sql("CREATE TABLE rooms (id int PRIMARY KEY, n int, doc text); INSERT INTO rooms VALUES (1, 0, 'old'), (2, 0, '')")
     worker = follow(world, postgres, rooms='').start()
@@ -112,4 +125,4 @@ def a_waiting_source_lets_postgres_shut_down(world: World, postgres: Postgres) -
 
 ALL = [a_sink_respects_views_rules_and_rights, a_sink_uses_up_no_sequence_and_yields_in_a_deadlock,
        a_source_shares_its_name_with_a_sink_but_no_publication, a_log_from_a_backup_is_compared,
-       a_waiting_source_lets_postgres_shut_down]
+       a_waiting_source_lets_postgres_shut_down, a_check_commits_nothing_and_sees_a_wrong_topic]

@@ -224,6 +224,20 @@ def a_byte_that_is_not_utf8_costs_only_its_row(world: World, postgres: Postgres)
     assert {key for key, _ in world.dead_letters('rooms')} == {'1', '3'}
 
 
+def a_byte_without_a_character_costs_only_its_row(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE DATABASE old ENCODING WIN1252 LOCALE 'C' TEMPLATE template0; \\connect old
+        SET client_encoding = UTF8; CREATE TABLE räume (id text PRIMARY KEY, größe text);
+        INSERT INTO räume VALUES ('1', E'\\x81'), ('ä', '€')""")
+    url = postgres.url.replace('/postgres?', '/old?')
+    world.worker(source(url, table='räume', mode='changes') + source(url, 'compared', table='räume')).start()
+    rows = {'ä': {'id': 'ä', 'größe': '€'}}
+    world.expect(lambda: latest(world, 'rooms'), rows)
+    postgres.sql("\\connect old\nSET client_encoding = UTF8; INSERT INTO räume VALUES ('3', E'\\x81'), ('ö', 'ß')")
+    for name in ('rooms', 'compared'):
+        world.expect(partial(latest, world, name), rows | {'ö': {'id': 'ö', 'größe': 'ß'}})
+        assert {key for key, _ in world.dead_letters(name)} == {'1', '3'}
+
+
 def a_sqlite_file_may_be_replaced_or_wrong(world: World, _: Postgres) -> None:
     def replace(rows: str) -> None:
         with closing(sqlite3.connect(world.data / 'new.db')) as database:
@@ -244,4 +258,4 @@ ALL = [the_owners_statements_keep_working, no_change_blocks_a_source, a_source_t
        an_interrupted_comparison_is_repeated, the_first_formats_in_the_database_are_continued,
        a_byte_that_is_not_utf8_costs_only_its_row, a_sqlite_file_may_be_replaced_or_wrong,
        comparisons_fit_between_the_changes_of_a_busy_table, writes_to_a_detached_partition_stay_out,
-       a_rewritten_table_never_looks_empty]
+       a_rewritten_table_never_looks_empty, a_byte_without_a_character_costs_only_its_row]
