@@ -17,8 +17,10 @@ std::optional<std::int64_t> parse_time(const std::string& given, std::int64_t no
   if (given == "end") return at_end;
   if (const auto age = config::parse_duration(given); age && given != "0")
     return std::max<std::int64_t>(0, now_ms - to_millis(*age));
-  const bool today = given.find(':') == 2;
-  const std::string written = today ? local_time_text(now_ms).substr(0, 11) + given : given;
+  const std::size_t colon = given.find(':');
+  const bool today = colon == 1 || colon == 2;
+  const std::string written =
+      today ? local_time_text(now_ms).substr(0, 11) + std::string(2 - colon, '0') + given : given;
   const auto moment = text::parse_iso8601(written);
   if (!moment) return std::nullopt;
   const std::int64_t ms = moment->wall().value();

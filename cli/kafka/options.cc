@@ -43,7 +43,8 @@ Result<std::vector<Address>> parse_addresses(std::string_view setting, std::stri
     const std::string_view first = list.substr(0, list.find(','));
     list.remove_prefix(std::min(list.size(), first.size() + 1));
     const auto endpoint = config::parse_endpoint(text::trim(first));
-    if (!endpoint) return Error{Code::invalid, fmt::format("{}: {}", setting, endpoint.error().what)};
+    if (!endpoint)
+      return Error{Code::invalid, fmt::format("{}: expected {}, got \"{}\"", setting, endpoint.error().what, first)};
     addresses.push_back({endpoint->host, endpoint->port});
   }
   return addresses;

@@ -5,14 +5,32 @@
 #include "cli/kafka/topics.h"
 #include "common/http/client.h"
 #include "common/uplink/names.h"
+#include "common/wire/metadata.h"
 
 namespace edgelog::cli {
+namespace {
+
+// Brokers leave out of their listings what a login may not see. That must not pass for an empty fleet.
+Status check_visible(Cluster& cluster, const std::string& topic) {
+  if (cluster.topic(topic)) return Ok{};
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().push_back({{}, topic});
+  const auto response = cluster.ask<wire::MetadataResponse>(Cluster::any_node, request);
+  if (!response) return response.error();
+  for (const auto& told : response->topics)
+    if (told.error_code == wire::ErrorCode::topic_authorization_failed) return check(told.error_code, "topic " + topic);
+  return Ok{};
+}
+
+}  // namespace
 
 Survey::Survey(Cluster& cluster, SurveyParts parts, Progress progress)
     : cluster_(cluster), parts_(parts), progress_(std::move(progress)) {}
 
 Result<Snapshot> Survey::take() {
   TRY(cluster_.refresh());
+  if (parts_.fleet) TRY(check_visible(cluster_, std::string(uplink::fleet_topic)));
   Snapshot snapshot{.cluster_id = cluster_.id(), .topics = cluster_.topics()};
   if (parts_.groups)
     if (const Status read = read_groups(cluster_, snapshot.groups); !read)

@@ -44,14 +44,15 @@ constexpr std::string_view lacks_right = "the login lacks a right: give it its r
 constexpr std::array<std::pair<std::string_view, std::string_view>, 10> remedies{{
     {"uthorization failed", lacks_right},
     {"AUTHORIZATION_FAILED", lacks_right},
+    {"Local: Unknown partition",
+     "the topic was deleted, or the login lost its rights, which `edgelog user add` grants"},
     {"SASL authentication error", "check sasl.username and sasl.password_file"},
     {"Unsupported SASL mechanism", "change sasl.mechanism"},
     {"mechanism handshake failed", "this port may take no SASL login: check security.protocol"},
-    {"PLAINTEXT broker listener", "this port does not speak TLS: check the port and security.protocol"},
-    {"wrong version number", "this port does not speak TLS: check the port and security.protocol"},
     {"connecting to a SSL listener", expects_tls},
     {"Invalid response size 3525", expects_tls},  // a TLS alert, read as a length
     {"certificate required", "set ssl.certificate.location and ssl.key.location"},
+    {"SSL handshake failed", "if this port does not speak TLS, change the port or security.protocol"},
 }};
 
 }  // namespace

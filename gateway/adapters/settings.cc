@@ -42,7 +42,8 @@ Status read_brokers(const char* key, const std::vector<std::string>& brokers, st
   to.clear();
   for (const std::string& broker : brokers) {
     const auto endpoint = config::parse_endpoint(broker);
-    if (!endpoint) return bad(key, endpoint.error());
+    if (!endpoint)
+      return Error{Code::invalid, fmt::format("{}: expected {}, got \"{}\"", key, endpoint.error().what, broker)};
     to.push_back({endpoint->host, endpoint->port});
   }
   return Ok{};

@@ -91,7 +91,7 @@ void Bridge::start() {
   ports_.client.start();
   if (former_) former_->start();
   topics_.start();
-  events_.state("group", "waiting for the MQTT connection");
+  events_.state("group", "joins once MQTT and the log answer");
   // Until the group has spoken every shard is served, so that one that starts again after a crash need not
   // wait for its former self's session to end. Two who serve one shard do no harm, only work.
   own(Shards().set());

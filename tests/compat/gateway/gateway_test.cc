@@ -277,7 +277,7 @@ TEST_F(GatewayTest, WithoutMqttItLeavesItsShardsToTheOthersUntilItWorksAgain) {
   other_mosquitto->kill();
   EXPECT_TRUE(await_metric(one, "edgelog_gateway_shards", 64, 40));
   EXPECT_THAT(http_get(two.admin, "/readyz"), ::testing::HasSubstr("while MQTT is down"));
-  EXPECT_THAT(http_get(never_connected.admin, "/readyz"), ::testing::HasSubstr("waiting for the MQTT connection"));
+  EXPECT_THAT(http_get(never_connected.admin, "/readyz"), ::testing::HasSubstr("joins once MQTT and the log answer"));
   other_mosquitto = start_mosquitto(other_port, bridge);
   EXPECT_TRUE(await_metric(one, "edgelog_gateway_shards", 32, 40));
 }

@@ -99,7 +99,7 @@ TEST_F(BridgeTest, WithoutAMessageToItselfItIsNotReadyAndTakesNoShards) {
   run(seconds(6));
   EXPECT_EQ(states["mqtt"],
             "the server withholds messages: let this gateway's user read edgelog/1/# in its access list");
-  EXPECT_EQ(states["group"], "waiting for the MQTT connection");
+  EXPECT_EQ(states["group"], "joins once MQTT and the log answer");
   const auto asked = std::count(uplink.published.begin(), uplink.published.end(), "edgelog/1/up/self/gateway");
   EXPECT_EQ(asked, 1);
   run(seconds(30));
