@@ -1,14 +1,20 @@
 """Figures of a gateway that many sites share, and of one site far away; see run.py.
 
-Thousands of sites are synthetic: edgelog-agents stands in the place of Mosquitto and of all agents, since two cores
-cannot carry ten thousand real ones. The gateway and the broker are the real programs. A gateway is judged by the
-processor time that a batch costs it, which other processes on the machine do not change.
+Thousands of sites are synthetic, since two cores cannot carry ten thousand real agents. In `small` and `back`,
+edgelog-agents also takes the place of Mosquitto; in `tls`, edgelog-sites connects to a real one. The gateway and the
+broker are the real programs. A gateway is judged by the processor time that a batch costs it, which other
+processes on the machine do not change.
 """
 import json
 import os
+import signal
 import subprocess
+import sys
 import time
+from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / 'e2e'))
+from enrolled_server import EnrolledServer
 from far import FarLink
 from procs import Process, Trouble, ready, say, wait_until
 
@@ -83,6 +89,91 @@ def back(bench):
                    **fleet.run(agents=agents, events=1200, batches=3, interval_ms=0, seconds=120))
 
 
+def enrol_sites(bench, server: EnrolledServer, count: int, folder: Path) -> None:
+    began, step = time.monotonic(), 1000
+    folder.mkdir()
+    for first in range(0, count, step):
+        names = [f'site-{i:05}' for i in range(first, min(first + step, count))]
+        codes = server.run('invite', '--code-only', *names)
+        subprocess.run([bench.bin / 'edgelog-sites', 'enrol', folder], input=codes, text=True, check=True)
+        say(f'  {first + len(names)} sites are enrolled')
+    bench.note(f'tls {count} enrolment', sites_per_s=round(count / (time.monotonic() - began)),
+               service_mb=peak_mb(server.service.pid))
+
+
+def check_log(brokers: str, partitions: int, made: int) -> dict[str, int]:
+    """Each site numbers its events from 0; the log must have them in that order."""
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+    consumer = Consumer({'bootstrap.servers': brokers, 'group.id': 'bench', 'enable.auto.commit': False,
+                         'enable.partition.eof': True})
+    consumer.assign([TopicPartition('events', index, OFFSET_BEGINNING) for index in range(partitions)])
+    expected: dict[bytes, int] = {}
+    ended, in_order, others = set(), 0, 0
+    while len(ended) < partitions:
+        for message in consumer.consume(10_000, 0.5):
+            if error := message.error():
+                if error.code() != KafkaError._PARTITION_EOF:
+                    raise Trouble(f'reading the log: {error}')
+                ended.add(message.partition())
+            elif (number := json.loads(message.value())['n']) >= expected.get(message.key(), 0):
+                expected[message.key()] = number + 1
+                in_order += 1
+            else:
+                others += 1
+    consumer.close()
+    return {'in_log': in_order + others, 'lost': made - in_order, 'repeated': others}
+
+
+def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], count: int) -> dict[str, int]:
+    """Follows the phases of edgelog-sites, and gives the figures of the last."""
+    def phase() -> dict[str, int]:
+        if not (line := sites.stdout.readline()):
+            raise Trouble('edgelog-sites has ended early')
+        return json.loads(line)
+
+    phase()
+    say('  all are connected, and send')
+    pids = {'mosquitto': server.mosquitto_pid(), 'gateway': server.gateway.pid, 'broker': broker.pid, 'sites': sites.pid}
+    began, before = time.monotonic(), {name: cpu_seconds(pid) for name, pid in pids.items()}
+    steady = phase()
+    cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / (time.monotonic() - began), 2) for name, pid in pids.items()}
+    bench.note(f'tls {count} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']))
+    say('  Mosquitto is killed, and starts again')
+    os.kill(pids['mosquitto'], signal.SIGKILL)
+    server.mosquitto.child.wait()
+    server.mosquitto.start()
+    last = phase()
+    return {**last, 'mosquitto_cpu_s': round(cpu_seconds(server.mosquitto_pid()), 1)}
+
+
+def tls(bench) -> None:
+    """Enrolled sites at a real Mosquitto, with one event a second each; then all reconnect at once. Latency is from
+    when an event is due until the site has the log's answer."""
+    count, partitions = bench.args.sites or (1000 if bench.args.quick else 10_000), 12
+    say(f'tls: {count} sites, each with its own certificate and connection')
+    data, port = bench.dir / 'tls', bench.args.base_port
+    bench.dir.mkdir(parents=True, exist_ok=True)
+    bench.dir.chmod(0o755)
+    brokers, admin = f'127.0.0.1:{port}', f'127.0.0.1:{port + 1}'
+    broker = Process('broker', [bench.bin / 'edgelog-broker', '--data', data / 'broker', '--listen', brokers, '--admin', admin],
+                     data / 'broker.log').start()
+    server = EnrolledServer(bench.bin, data, port + 10, brokers, gateway_flags=['--topics', f'events:{partitions}'])
+    try:
+        wait_until(lambda: ready(f'http://{admin}'), 'the broker is ready', 30, [broker])
+        enrol_sites(bench, server.set_up('init', '127.0.0.1').start(), count, data / 'sites')
+        command = [bench.bin / 'edgelog-sites', 'run', data / 'sites', server.mqtt_port, count, 20 if bench.args.quick else 60]
+        with subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True) as sites:
+            try:
+                figures = drive_sites(bench, server, broker, sites, count)
+            finally:
+                sites.kill()
+        bench.note(f'tls {count} reconnect', 'back within 120 s, nothing lost or repeated', **figures,
+                   **check_log(brokers, partitions, figures['made']))
+    finally:
+        server.stop()
+        broker.stop()
+
+
 def far(bench):
     """One site at three rates and three distances: how old an event is at a Kafka consumer, and its bytes on the uplink.
     The agent's settings are the defaults."""
@@ -119,4 +210,4 @@ def far(bench):
                     link.close()
 
 
-PARTS = {'small': small, 'back': back, 'far': far}
+PARTS = {'small': small, 'back': back, 'tls': tls, 'far': far}

@@ -10,7 +10,7 @@
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench console              the console with 10,000 agents and 1,000 topics
-  ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, far
+  ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
 1,500-byte frames, MQTT and TCP/IP headers included, for the agent's uplink and, in the same run and for the same
@@ -298,10 +298,11 @@ def main():
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true')
+    parser.add_argument('--sites', type=int, help='of the part tls (default: 10,000; with --quick 1,000)')
     parser.add_argument('--only', choices=[part for parts in PARTS.values() for part in parts], action='append')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args()
-    args.bin = programs(args.bin, 'edgelog-load', 'edgelog-agents')
+    args.bin = programs(args.bin, 'edgelog-load', 'edgelog-agents', 'edgelog-sites')
     work = Path(args.dir or tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')))
     bench = Bench(args, work)
     try:

@@ -1,0 +1,292 @@
+// edgelog-sites: thousands of synthetic sites at a real Mosquitto, each with its own TLS connection and certificate.
+// A site has the agent's MQTT client, will, subscriptions, heartbeat and rule for resending, but no log on disk. It
+// makes one event a second, and sends all that wait as one batch. Used by tests/bench/gateway.py.
+//
+//   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
+//   edgelog-sites run FOLDER PORT SITES SECONDS
+//
+// `run` prints a line of JSON after each phase: all are connected; SECONDS have passed; all are back after the caller
+// has restarted Mosquitto, and every event is answered.
+#include <fmt/format.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <cstdlib>
+#include <deque>
+#include <fstream>
+#include <iostream>
+
+#include "common/enrol/client.h"
+#include "common/enrol/files.h"
+#include "common/enrol/pki.h"
+#include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/record/builder.h"
+#include "common/uplink/messages.h"
+#include "common/uplink/names.h"
+#include "common/window/window.h"
+
+namespace edgelog::bench {
+namespace {
+
+constexpr std::string_view event_topic = "events";
+constexpr std::int64_t slots_per_second = 500, seconds_per_heartbeat = 10;
+constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_patience = seconds(600);
+
+struct Tally {
+  std::size_t listed = 0;  // sites that are connected and know the topic
+  std::size_t behind = 0;  // sites with unanswered events from before they came back
+  std::uint64_t made = 0, answered = 0, sent_again = 0, refused = 0, disconnects = 0;
+  Instant first_disconnect = never;
+  std::vector<std::int64_t> latencies_us;  // of each event, since it was due
+};
+
+class Site {
+ public:
+  Site(io::Loop& loop, const io::MqttOptions& options, std::uint32_t seed, Tally& tally)
+      : name_(options.client_id),
+        up_topic_(uplink::up_topic(name_, event_topic)),
+        id_(uplink::make_producer_id(name_, seed)),
+        window_(window::Backoff{}, seed),
+        tally_(tally),
+        client_(loop, options, handlers()) {
+    client_.subscribe(std::string(uplink::topics_topic));
+    client_.subscribe(uplink::ack_topic(name_));
+    client_.start();
+  }
+
+  const std::deque<Instant>& waiting() const { return waiting_; }
+
+  void make_event(Instant due) {
+    waiting_.push_back(due);
+    ++tally_.made;
+  }
+
+  void send_heartbeat() {
+    uplink::Heartbeat beat{.software_version = "bench", .agent_time = io::wall_now(), .clock_trusted = 1};
+    beat.streams.emplace_back().topic = event_topic;
+    if (partition_) std::ignore = client_.publish(uplink::heartbeat_topic(name_), uplink::encode(beat));
+  }
+
+  void send_what_is_due(Instant now) {
+    if (!partition_) return;
+    if (window_.empty() && !waiting_.empty()) {
+      window_.admit();
+      in_batch_ = waiting_.size();
+    }
+    const auto number = window_.due(now);
+    if (!number || !client_.publish(up_topic_, batch(), false, {{"p", std::to_string(*partition_)}})) return;
+    if (window_.sendings(*number) > 0) ++tally_.sent_again;
+    window_.sent(*number, now);
+  }
+
+ private:
+  io::MqttHandlers handlers() {
+    io::MqttHandlers made;
+    made.connected = [this] { std::ignore = client_.publish(uplink::state_topic(name_), as_bytes("online"), true); };
+    made.disconnected = [this](const std::string&) { lost(); };
+    made.message = [this](const io::MqttMessage& message) {
+      if (message.topic == uplink::topics_topic) return listed(message.payload);
+      answered(message.payload);
+    };
+    return made;
+  }
+
+  void lost() {
+    if (!std::exchange(partition_, std::nullopt)) return;
+    --tally_.listed;
+    ++tally_.disconnects;
+    tally_.first_disconnect = std::min(tally_.first_disconnect, io::boottime_now());
+    if (std::exchange(back_at_, never) == Instant{0}) ++tally_.behind;
+    window_.resend_all();
+  }
+
+  void listed(Bytes payload) {
+    uplink::TopicList list;
+    if (partition_ || !uplink::decode(payload, list)) return;
+    const auto topic = std::ranges::find(list.topics, event_topic, &uplink::TopicEntry::name);
+    if (topic == list.topics.end() || topic->partitions.empty()) return;
+    partition_ = uplink::partition_of(name_, static_cast<std::int32_t>(topic->partitions.size())).value();
+    ++tally_.listed;
+    if (back_at_ == never) back_at_ = io::boottime_now();
+    send_what_is_due(io::boottime_now());
+  }
+
+  void answered(Bytes payload) {
+    uplink::Answers answers;
+    if (!uplink::decode(payload, answers)) return;
+    const Instant now = io::boottime_now();
+    for (const uplink::BatchAnswer& answer : answers.batches) {
+      if (answer.error != 0) ++tally_.refused;
+      if (answer.error != 0 || window_.empty() || answer.batch.first.value() != first_) continue;
+      window_.answered(window_.begin(), now);
+      for (; in_batch_ > 0; --in_batch_, ++first_, ++tally_.answered, waiting_.pop_front())
+        tally_.latencies_us.push_back((now - waiting_.front()).value() / 1000);
+    }
+    if (back_at_ != Instant{0} && back_at_ != never && (waiting_.empty() || waiting_.front() > back_at_)) {
+      back_at_ = Instant{0};
+      --tally_.behind;
+    }
+    send_what_is_due(now);
+  }
+
+  // The same bytes each time. The key is the site, and `n` counts its events.
+  Buffer batch() const {
+    static record::Compressor compressor;
+    record::BatchBuilder builder;
+    for (std::int64_t n = first_; n < first_ + static_cast<std::int64_t>(in_batch_); ++n)
+      builder.append(began_ms_ + n * 1000, as_bytes(name_),
+                     as_bytes(fmt::format(R"({{"n":{},"temperature":20.5,"setpoint":21.0,"heating":true}})", n)));
+    return builder.finish({.codec = record::Codec::none,
+                           .producer_id = id_,
+                           .producer_epoch = uplink::event_epoch,
+                           .base_sequence = Sequence{first_}},
+                          compressor);
+  }
+
+  const std::string name_, up_topic_;
+  const ProducerId id_;
+  const std::int64_t began_ms_ = io::wall_now().value();
+  window::Window window_;  // of one batch
+  Tally& tally_;
+  std::optional<std::int32_t> partition_;  // once this connection has brought the list of topics
+  std::deque<Instant> waiting_;            // when each unanswered event was due
+  std::size_t in_batch_ = 0;
+  std::int32_t first_ = 0;
+  Instant back_at_{0};  // 0: it has caught up; never: it is away
+  io::LoopMqttClient client_;
+};
+
+class Sites {
+ public:
+  Sites(const std::string& folder, std::uint16_t port, std::size_t count) {
+    tick();
+    for (std::size_t i = 0; i < count; ++i) {
+      const std::string name = fmt::format("site-{:05}", i), file = fmt::format("{}/{}.pem", folder, name);
+      const io::MqttOptions options{.port = port,
+                                    .client_id = name,
+                                    .user = name,
+                                    .tls = {true, folder + "/ca.pem", file, file},
+                                    .will = io::MqttWill{uplink::state_topic(name), "offline", true}};
+      sites_.emplace_back(loop_, options, static_cast<std::uint32_t>(i + 1), tally_);
+      // Not all at once: that comes later. Meanwhile the connected ones must answer.
+      if (!run_until([&] { return tally_.listed + 50 > i; })) return;
+    }
+  }
+
+  bool run(Duration steady) {
+    if (!run_until([this] { return tally_.listed == sites_.size(); })) return false;
+    report(fmt::format(R"("connected": {})", tally_.listed));
+    making_ = true;
+    next_slot_at_ = io::boottime_now();
+    const Instant end = next_slot_at_ + steady;
+    run_until([end] { return io::boottime_now() >= end; });
+    report(fmt::format(R"("events_per_s": {}, "p50_ms": {:.1f}, "p99_ms": {:.1f}, "max_ms": {:.1f}, "disconnects": {})",
+                       tally_.answered * 1000 / to_millis(steady), percentile_ms(50), percentile_ms(99),
+                       percentile_ms(100), tally_.disconnects));
+    return come_back();
+  }
+
+ private:
+  bool come_back() {
+    const std::uint64_t before = tally_.disconnects;
+    tally_.first_disconnect = never;
+    const auto since_outage = [this] { return to_millis(io::boottime_now() - tally_.first_disconnect); };
+    if (!run_until([&] { return tally_.disconnects >= before + sites_.size() && tally_.listed == sites_.size(); }))
+      return false;
+    const std::int64_t back_ms = since_outage();
+    if (!run_until([this] { return tally_.behind == 0; })) return false;
+    const std::int64_t caught_up_ms = since_outage();
+    making_ = false;
+    if (!run_until([this] { return tally_.answered == tally_.made; })) return false;
+    report(fmt::format(R"("back_ms": {}, "caught_up_ms": {}, "disconnects": {}, "made": {})", back_ms, caught_up_ms,
+                       tally_.disconnects - before, tally_.made));
+    return true;
+  }
+
+  template <class Done>
+  bool run_until(Done done) {
+    const Instant limit = io::boottime_now() + phase_patience;
+    while (!done() && !failed_) {
+      loop_.run_one();
+      failed_ = next_slot_at_ > limit;
+    }
+    if (failed_)
+      fmt::print(stderr, "edgelog-sites: gave up with {} sites connected, {} behind\n", tally_.listed, tally_.behind);
+    return !failed_;
+  }
+
+  // An event is due at its slot's time, also if this program is late: its own delay counts as latency.
+  void tick() {
+    const Instant now = io::boottime_now();
+    for (; next_slot_at_ <= now; next_slot_at_ = next_slot_at_ + slot_time, ++slots_) {
+      const std::int64_t second = slots_ / slots_per_second;
+      for (std::int64_t i = slots_ % slots_per_second; i < std::ssize(sites_); i += slots_per_second) {
+        Site& site = sites_[static_cast<std::size_t>(i)];
+        if (making_) site.make_event(next_slot_at_);
+        site.send_what_is_due(now);
+        if ((second + i + i / slots_per_second) % seconds_per_heartbeat == 0) site.send_heartbeat();
+      }
+    }
+    ticker_.wake_at(next_slot_at_);
+  }
+
+  // Events that still wait count with their age so far.
+  double percentile_ms(std::size_t percent) const {
+    std::vector<std::int64_t> values = tally_.latencies_us;
+    for (const Site& site : sites_)
+      for (const Instant due : site.waiting()) values.push_back((io::boottime_now() - due).value() / 1000);
+    const auto at = values.begin() + static_cast<std::ptrdiff_t>((values.size() - 1) * percent / 100);
+    std::nth_element(values.begin(), at, values.end());
+    return static_cast<double>(*at) / 1000;
+  }
+
+  void report(const std::string& figures) {
+    fmt::print("{{{}, \"sent_again\": {}, \"refused\": {}}}\n", figures, std::exchange(tally_.sent_again, 0),
+               std::exchange(tally_.refused, 0));
+    std::fflush(stdout);
+  }
+
+  io::Loop loop_;
+  Tally tally_;
+  std::deque<Site> sites_;
+  io::Alarm ticker_{loop_, [this] { tick(); }};
+  Instant next_slot_at_ = io::boottime_now();
+  std::int64_t slots_ = 0;
+  bool making_ = false, failed_ = false;
+};
+
+Status enrol_all(const std::string& folder) {
+  for (std::string code; std::getline(std::cin, code);) {
+    const auto invitation = enrol::Invitation::from_code(code, enrol::Guest::site);
+    TRY(invitation);
+    const enrol::Key key = enrol::Key::generate();
+    const auto answer =
+        enrol::call(invitation->service, "/v1/enrol", {{"secret", invitation->secret}, {"key", key.public_pem()}});
+    TRY(answer);
+    const std::string name = enrol::Certificate::from_pem(answer->text("certificate")).value().name();
+    std::ofstream(fmt::format("{}/{}.pem", folder, name)) << answer->text("certificate") << key.private_pem();
+    if (!enrol::file_exists(folder + "/ca.pem")) TRY(enrol::replace_file(folder + "/ca.pem", answer->text("ca")));
+  }
+  return Ok{};
+}
+
+}  // namespace
+}  // namespace edgelog::bench
+
+int main(int argc, char** argv) {
+  using namespace edgelog;
+  if (argc == 3 && std::string_view(argv[1]) == "enrol") {
+    const Status status = bench::enrol_all(argv[2]);
+    if (!status) fmt::print(stderr, "edgelog-sites: {}\n", status.error().what);
+    return status ? 0 : 1;
+  }
+  if (argc != 6) return std::fputs("edgelog-sites enrol FOLDER < CODES | run FOLDER PORT SITES SECONDS\n", stderr), 2;
+  rlimit files{};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
+  ::setrlimit(RLIMIT_NOFILE, &files);
+  const auto number = [argv](int i) { return std::strtol(argv[i], nullptr, 10); };
+  bench::Sites sites(argv[2], static_cast<std::uint16_t>(number(3)), static_cast<std::size_t>(number(4)));
+  std::_Exit(sites.run(seconds(number(5))) ? 0 : 1);  // without ten thousand goodbyes
+}
