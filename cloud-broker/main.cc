@@ -11,6 +11,7 @@
 #include "cloud-broker/adapters/cluster_metrics.h"
 #include "cloud-broker/adapters/cluster_recover.h"
 #include "cloud-broker/adapters/descriptors.h"
+#include "cloud-broker/adapters/listener_watch.h"
 #include "cloud-broker/adapters/metrics.h"
 #include "cloud-broker/adapters/shard_loop.h"
 #include "cloud-broker/adapters/stall_watch.h"
@@ -30,7 +31,8 @@ constexpr int exit_sync_failed = 70;  // a failed fsync: what is on disk is not 
 constexpr Duration stop_patience = seconds(5);
 
 struct Config {
-  std::string data = "edgelog-data", listen = "127.0.0.1:9092", advertised, admin = "127.0.0.1:9292";
+  std::string data = "edgelog-data", admin = "127.0.0.1:9292";
+  broker::ListenerConfig clients;
   std::int64_t node = 1, default_partitions = 1, offsets_partitions = 8, connections_max = 4000;
   bool auto_create_topics = true;
   config::ByteSize request_bytes_max{100 << 20}, memory_max{256 << 20}, disk_reserve{32 << 20};
@@ -45,6 +47,35 @@ struct Config {
 };
 
 using Cluster = std::optional<broker::ClusterConfig>;
+
+void describe_listeners(config::Settings& settings, broker::ListenerConfig& config) {
+  settings.add("listen", config.listen,
+               "host:port for Kafka clients that may do everything, without a login; empty: 127.0.0.1:9092, or none if "
+               "`listeners` is set",
+               "loopback: only this machine is trusted");
+  settings.add(
+      "advertised", config.advertised,
+      "host:port that the clients of `listen` connect to; empty: the address at which they reached this broker",
+      "right unless there is a proxy or address translation between them");
+  settings.add("listeners", config.listeners,
+               "ports for Kafka clients that ACLs apply to, with the same names on all brokers: "
+               "\"public=sasl_ssl://0.0.0.0:9093\". sasl_ssl and sasl_plaintext ask for a password, ssl for a "
+               "certificate; on plaintext everybody is User:ANONYMOUS",
+               "empty: there is only `listen`");
+  settings.add("advertised_listeners", config.advertised_listeners,
+               "host:port that the clients of a listener connect to: \"public=log1.example.org:9093\"",
+               "empty: as for `advertised`");
+  settings.add(
+      "superuser_password_file", config.superuser_password_file,
+      "file whose first line is the password of the user admin, who may do everything; the same on all brokers",
+      "empty: there is no such user");
+  settings.add("tls.certificate_file", config.certificate_file,
+               "this broker's certificate and its chain (PEM); the TLS files are read again when they change",
+               "needed for sasl_ssl and ssl");
+  settings.add("tls.key_file", config.key_file, "its private key (PEM, without a passphrase)", "likewise");
+  settings.add("tls.client_ca_file", config.client_ca_file,
+               "the CAs that sign the certificates of clients (PEM); a client is User:SUBJECT", "needed for ssl");
+}
 
 void describe_transactions(config::Settings& settings, Config& config) {
   settings.add("transaction.timeout_max", config.transactions.timeout_max,
@@ -78,6 +109,9 @@ Result<Cluster> cluster_config(const Config& config) {
   if (config.cluster.empty()) return Cluster();
   auto read = broker::read_cluster_config(config.node, config.cluster, config.cluster_secret);
   if (!read) return std::move(read).error();
+  // The controller believes what another broker says of a client.
+  if (!config.clients.listeners.empty() && read->secret.empty())
+    return Error{Code::invalid, "cluster_secret: a cluster with `listeners` needs one, even on one machine"};
   read->scrub_bytes_per_second = config.scrub_rate.value();
   return Cluster(std::move(*read));
 }
@@ -87,11 +121,7 @@ void describe(config::Settings& settings, Config& config) {
       .add("data", config.data, "data directory; created if missing",
            "in the working directory, so that a try needs no root")
       .required = true;
-  settings.add("listen", config.listen, "host:port for Kafka clients", "loopback: clients are not authenticated yet")
-      .required = true;
-  settings.add("advertised", config.advertised,
-               "host:port that clients connect to; empty: the address at which they reached this broker",
-               "right unless there is a proxy or address translation between them");
+  describe_listeners(settings, config.clients);
   settings
       .add("admin", config.admin, "host:port of /healthz, /readyz and /metrics",
            "loopback: requests are not authenticated")
@@ -139,28 +169,27 @@ void describe(config::Settings& settings, Config& config) {
       .range = {1, 50};
 }
 
-bool is_any(const std::string& host) { return host.empty() || host == "0.0.0.0" || host == "::"; }
-
 struct Endpoints {
-  config::Endpoint listen, advertised, admin;
+  broker::Listeners clients;
+  config::Endpoint admin;
 };
 
 Result<Endpoints> endpoints(const Config& config) {
-  auto listen = config::parse_endpoint(config.listen);
-  if (!listen) return Error{Code::invalid, "listen: " + listen.error().what};
-  auto advertised = config::parse_endpoint(config.advertised.empty() ? config.listen : config.advertised);
-  if (!advertised) return Error{Code::invalid, "advertised: " + advertised.error().what};
-  if (config.advertised.empty() && is_any(listen->host)) advertised->host.clear();
+  auto clients = broker::read_listeners(config.clients);
+  if (!clients) return std::move(clients).error();
   auto admin = config::parse_endpoint(config.admin);
   if (!admin) return Error{Code::invalid, "admin: " + admin.error().what};
-  return Endpoints{*listen, *advertised, *admin};
+  return Endpoints{std::move(*clients), *admin};
 }
 
 broker::BrokerSettings broker_settings(const Config& config, const Endpoints& where, const Cluster& cluster) {
   broker::BrokerSettings made;
   made.node = NodeId{static_cast<std::int32_t>(config.node)};
-  made.advertised_host = where.advertised.host;
-  made.advertised_port = where.advertised.port;
+  const auto* const open = where.clients.open();
+  made.advertised_host = open != nullptr ? open->settings.address.host : "";
+  made.advertised_port = open != nullptr ? open->settings.address.port : 0;
+  made.listeners = where.clients.guarded();
+  made.superuser_password = where.clients.superuser_password;
   if (cluster) made.controller.nodes = cluster->nodes();
   made.data_directory = std::filesystem::absolute(config.data).string();
   made.auto_create_topics = config.auto_create_topics;
@@ -175,10 +204,9 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   return made;
 }
 
-io::TcpServerOptions server_options(const Config& config, const config::Endpoint& listen, std::size_t connections) {
+io::TcpServerOptions server_options(const Config& config, const broker::Listeners& listeners, std::size_t connections) {
   io::TcpServerOptions options;
-  options.host = listen.host;
-  options.port = listen.port;
+  options.entrances = listeners.entrances();
   options.connections_max = connections;
   options.frame_bytes_max = static_cast<std::size_t>(config.request_bytes_max.value());
   options.memory_bytes_max = static_cast<std::size_t>(config.memory_max.value());
@@ -199,6 +227,19 @@ void reuse_large_buffers() {
   mallopt(M_TRIM_THRESHOLD, 16 << 20);
 }
 
+void warn_of_unnamed(const broker::Listeners& listeners) {
+  for (const auto& port : listeners.ports) {
+    const broker::Advertised& address = port.settings.address;
+    if (!address.host.empty()) continue;
+    const bool open = address.listener.empty();
+    LOG(warning,
+        "listening on all addresses without {0}: each client is told the address at which it reached "
+        "this broker. Set {0} {1}HOST:PORT if clients come through a proxy or address translation{2}.",
+        open ? "--advertised" : "--advertised-listeners", open ? "" : address.listener + "=",
+        port.settings.tls ? ", or if the certificate lacks that address" : "");
+  }
+}
+
 int fail(const char* what, const Error& error) {
   LOG(error, "{}: {}", what, error.what);
   return error.code == Code::locked ? exit_locked : exit_failed;
@@ -209,9 +250,9 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   auto disk = io::PosixDisk::open(config.data, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return fail("data directory", disk.error());
   std::optional<broker::ClusterLoop> peers;
-  if (cluster) peers.emplace(loop, **disk, *cluster, where.advertised, config.request_bytes_max);
+  if (cluster) peers.emplace(loop, **disk, *cluster, where.clients, config.request_bytes_max);
   const auto descriptors = broker::raise_descriptors(static_cast<std::size_t>(config.connections_max));
-  broker::ShardLoop node(loop, server_options(config, where.listen, descriptors.connections));
+  broker::ShardLoop node(loop, where.clients, server_options(config, where.clients, descriptors.connections));
   broker::StoreConfig store;
   store.open_files_max = static_cast<std::uint32_t>(descriptors.segments);
   if (peers) store.cluster_id = peers->cluster().id();
@@ -235,24 +276,25 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   MetricList metrics;
   broker::list_metrics(metrics, node, (*disk)->syncs());
   if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
+  broker::ListenerWatch listeners(loop, where.clients, node, readiness);
+  listeners.list_metrics(metrics);
   http::Admin admin(metrics, readiness);
   node.on_turn([&] {
     broker::watch_readiness(node.shard(), readiness);
+    listeners.after_turn();
     if (peers) peers->report(readiness);
   });
   if (peers) peers->report(readiness);
   broker::StallWatch stalls(loop, node.shard().store(), readiness);
   if (Status listening = node.listen(); !listening) return fail("start", listening.error());
   if (Status listening = peers ? peers->listen() : Ok{}; !listening) return fail("start", listening.error());
+  listeners.start();
   if (Status started = admin.start(where.admin.host, where.admin.port); !started) return fail("admin", started.error());
   LOG(info, "node {} of cluster {}: Kafka on {}:{}, admin on {}:{}, data in {}", config.node,
-      node.shard().store().identity().cluster_id, where.listen.host, node.port(), where.admin.host, admin.port(),
-      config.data);
+      node.shard().store().identity().cluster_id, where.clients.ports[0].entrance.host, node.port(), where.admin.host,
+      admin.port(), config.data);
 
-  if (where.advertised.host.empty() && !cluster)
-    LOG(warning,
-        "listening on all addresses without --advertised: each client is told the address at which it reached "
-        "this broker. Set --advertised HOST:PORT if clients come through a proxy or address translation.");
+  if (!cluster) warn_of_unnamed(where.clients);
 
   int code = 0;
   loop.on_stop_signal([&] {
@@ -275,6 +317,8 @@ int main(int argc, char** argv) {
       {"edgelog-broker",
        "Stores topics as durable logs and serves them to Kafka clients.",
        {"edgelog-broker --data /var/lib/edgelog --listen 0.0.0.0:9092 --advertised log.example:9092",
+        "edgelog-broker --listeners public=sasl_ssl://log.example:9093 --superuser-password-file admin.password "
+        "--tls-certificate-file broker.pem --tls-key-file broker.key",
         "edgelog-broker recover --config broker.toml            # after lost disks: what is left, and the choices",
         "edgelog-broker recover together --config broker.toml   # continue from the best replicas of all brokers",
         "edgelog-broker recover alone --config broker.toml      # continue from this broker's data only"}});
@@ -295,5 +339,6 @@ int main(int argc, char** argv) {
     return done ? 0 : fail(config.data.c_str(), done.error());
   }
   reuse_large_buffers();
-  return serve(config, *endpoints(config), *cluster_config(config));
+  const auto where = endpoints(config);  // its files may have changed since the check
+  return where ? serve(config, *where, *cluster_config(config)) : fail("start", where.error());
 }

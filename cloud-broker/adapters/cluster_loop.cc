@@ -24,8 +24,6 @@ Uuid fresh_nonce() {
   return nonce;
 }
 
-bool is_loopback(const std::string& host) { return host == "localhost" || host == "::1" || host.starts_with("127."); }
-
 Result<std::pair<NodeId, Address>> read_broker(const std::string& text) {
   const Error expected{Code::invalid, "cluster: \"" + text + "\": expected NODE=HOST:PORT, such as 1=log1:9192"};
   const auto equals = text.find('=');
@@ -43,16 +41,24 @@ const Address& own_address(const ClusterConfig& config) {
       ->second;
 }
 
-cluster::Self self_of(const ClusterConfig& config, const config::Endpoint& clients) {
+cluster::Self self_of(const ClusterConfig& config, const Listeners& clients) {
   cluster::Self self;
   // Only an empty directory uses it. Two clusters that were formed with the same settings must not mix their logs.
   self.cluster_id =
       cluster::derive_cluster_id(config.secret, std::to_string(load_big<std::uint64_t>(fresh_nonce().data())));
   self.node = config.node;
-  // Who listens everywhere is reached by clients where the other brokers reach it.
-  const bool everywhere = clients.host.empty() || clients.host == "0.0.0.0" || clients.host == "::";
-  self.client_host = everywhere ? own_address(config).host : clients.host;
-  self.client_port = clients.port;
+  for (const Listeners::Port& port : clients.ports) {
+    Advertised address = port.settings.address;
+    // Who listens everywhere is reached by clients where the other brokers reach it.
+    if (address.host.empty() || address.host == "0.0.0.0" || address.host == "::")
+      address.host = own_address(config).host;
+    if (&port == clients.open()) {
+      self.client_host = address.host;
+      self.client_port = address.port;
+    } else {
+      self.listeners.push_back(std::move(address));
+    }
+  }
   self.secret = config.secret;
   self.scrub_bytes_per_second = config.scrub_bytes_per_second;
   self.fresh_nonce = fresh_nonce;
@@ -69,12 +75,13 @@ std::size_t frame_bytes(config::ByteSize request_bytes_max) {
 
 io::TcpServerOptions server_options(const ClusterConfig& config, std::size_t frame_bytes_max) {
   io::TcpServerOptions options;
-  options.host = own_address(config).host;
-  options.port = own_address(config).port;
-  options.connections_max = 64;
+  options.entrances = {{own_address(config).host, own_address(config).port, config.key, io::Admission::by_service}};
+  options.connections_max = 128;
+  // Four other brokers open three connections each, perhaps from one address.
+  options.strangers.connections_max = 96;
+  options.strangers.connections_per_host_max = 24;
   options.frame_bytes_max = frame_bytes_max;
   options.in_flight_max = 1024;
-  options.tls = config.key;
   options.unsent_bytes_max = 16 << 20;
   return options;
 }
@@ -129,7 +136,7 @@ void ClusterLoop::report(http::Readiness& readiness) {
   readiness.note("cluster", cluster_.notes());
 }
 
-ClusterLoop::ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const config::Endpoint& clients,
+ClusterLoop::ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const Listeners& clients,
                          config::ByteSize request_bytes_max)
     : links_(loop, {.frame_bytes_max = frame_bytes(request_bytes_max), .tls = config.key}),
       timer_(loop, [this] { cluster_.on_alarm(); }),

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cloud-broker/adapters/listeners.h"
 #include "cloud-broker/cluster/cluster.h"
 #include "common/config/quantity.h"
 #include "common/http/admin.h"
@@ -33,7 +34,7 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
 class ClusterLoop {
  public:
   // `clients`: where clients reach this broker. A request of theirs may be passed on.
-  ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const config::Endpoint& clients,
+  ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const Listeners& clients,
               config::ByteSize request_bytes_max);
   ~ClusterLoop() { server_.close_all(); }  // while there is a cluster that can be told
   ClusterLoop(const ClusterLoop&) = delete;

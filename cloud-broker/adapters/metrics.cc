@@ -12,6 +12,8 @@ void list_connections(MetricList& list, const io::TcpServerMetrics& m) {
   list.add("edgelog_broker_connections_refused_total", "connections closed at once: too many", m.refused);
   list.add("edgelog_broker_connections_timed_out_total", "connections closed after a timeout", m.timed_out);
   list.add("edgelog_broker_connections_shed_total", "connections closed to free memory", m.shed);
+  list.add("edgelog_broker_connections_turned_away_total",
+           "connections closed before a login: TLS failed, or a limit was exceeded", m.turned_away);
   list.add("edgelog_broker_bad_frames_total", "requests with an invalid length", m.bad_frames);
   list.add("edgelog_broker_received_bytes_total", "bytes received from clients", m.bytes_in);
   list.add("edgelog_broker_sent_bytes_total", "bytes sent to clients", m.bytes_out);
@@ -27,6 +29,9 @@ void list_requests(MetricList& list, const BrokerMetrics& m) {
   list.add("edgelog_broker_malformed_requests_total", "requests that could not be read", m.malformed);
   list.add("edgelog_broker_unsupported_requests_total", "requests of an API or version that is not served",
            m.unsupported);
+  list.add("edgelog_broker_logins_total", "logins on `listeners`", m.logins, {{"result", "success"}});
+  list.add("edgelog_broker_logins_total", "logins on `listeners`", m.failed_logins, {{"result", "failure"}});
+  list.add("edgelog_broker_denials_total", "requests that lacked a right", m.denials);
   list.add("edgelog_broker_produced_batches_total", "record batches received from clients", m.produced_batches);
   list.add("edgelog_broker_produced_records_total", "records received from clients", m.produced_records);
   list.add("edgelog_broker_produced_bytes_total", "bytes of record batches received from clients", m.produced_bytes);

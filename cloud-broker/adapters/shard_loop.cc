@@ -8,10 +8,12 @@ namespace edgelog::broker {
 
 namespace {
 constexpr Duration quiet_check = milliseconds(5);
+constexpr std::size_t offloaded_max = 256;  // a second or two of work
 }  // namespace
 
-ShardLoop::ShardLoop(io::Loop& loop, io::TcpServerOptions options)
+ShardLoop::ShardLoop(io::Loop& loop, const Listeners& listeners, io::TcpServerOptions options)
     : loop_(loop),
+      listeners_(listeners),
       server_(loop, *this, std::move(options)),
       clients_(server_),
       alarm_(loop,
@@ -28,6 +30,7 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
                           std::span<const Route> routes, std::uint64_t seed, std::function<void(const Error&)> fatal,
                           Replication* cluster) {
   ShardPorts ports{disk, clients_, [this] { turn_soon(); }, std::move(fatal), cluster};
+  ports.offload = std::bind_front(&ShardLoop::offload, this);
   auto started = Shard::start(std::move(ports), std::move(settings), store, routes, seed, now());
   if (!started) return std::move(started).error();
   shard_ = std::move(*started);
@@ -36,11 +39,14 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
 
 Status ShardLoop::listen() {
   TRY(server_.start());
-  shard_->bound_to(server_.port());
+  for (std::size_t index = 0; index < listeners_.ports.size(); ++index)
+    shard_->bound_to(port(index), listener_at(index));
   return Ok{};
 }
 
-void ShardLoop::opened(ConnectionId connection, const std::string& peer_host) { shard_->opened(connection, peer_host); }
+void ShardLoop::opened(ConnectionId connection, const std::string& peer_host) {
+  shard_->opened(connection, peer_host, listener_at(server_.entrance_of(connection)));
+}
 
 void ShardLoop::request(ConnectionId connection, Ticket ticket, MutableBytes request) {
   const At at = now();
@@ -51,6 +57,21 @@ void ShardLoop::request(ConnectionId connection, Ticket ticket, MutableBytes req
 void ShardLoop::closed(ConnectionId connection) {
   clients_.closed(connection);
   shard_->closed(connection);
+}
+
+bool ShardLoop::offload(std::function<void()> work, std::function<void()> done) {
+  if (offloaded_ >= offloaded_max) return false;
+  ++offloaded_;
+  if (!worker_) worker_.emplace(2);  // the fewest it takes; background work uses one of them
+  worker_->run(port::Urgency::background, [this, work = std::move(work), done = std::move(done)] {
+    work();
+    loop_.post([this, done] {
+      --offloaded_;
+      done();
+      turn_soon();
+    });
+  });
+  return true;
 }
 
 void ShardLoop::turn_soon() {

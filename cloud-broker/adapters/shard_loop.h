@@ -6,16 +6,19 @@
 #include <optional>
 #include <span>
 
+#include "cloud-broker/adapters/listeners.h"
 #include "cloud-broker/adapters/timed_clients.h"
 #include "cloud-broker/server/shard.h"
 #include "common/io/loop.h"
+#include "common/io/sync_pool.h"
 #include "common/net/tcp_server.h"
 
 namespace edgelog::broker {
 
 class ShardLoop final : public Service {
  public:
-  ShardLoop(io::Loop& loop, io::TcpServerOptions options);
+  // The entrances of `options` are those of `listeners`.
+  ShardLoop(io::Loop& loop, const Listeners& listeners, io::TcpServerOptions options);
   ~ShardLoop() override;
 
   // Recovers. Nobody is served before listen().
@@ -23,7 +26,7 @@ class ShardLoop final : public Service {
                  std::uint64_t seed, std::function<void(const Error&)> fatal, Replication* cluster = nullptr);
   // Where the advertised port is 0, clients are told the one that was bound.
   Status listen();
-  std::uint16_t port() const { return server_.port(); }
+  std::uint16_t port(std::size_t index = 0) const { return server_.port(index); }
   // After every turn, on the loop's thread.
   void on_turn(std::function<void()> watch) { watch_ = std::move(watch); }
 
@@ -33,6 +36,7 @@ class ShardLoop final : public Service {
 
   Shard& shard() { return *shard_; }
   const io::TcpServerMetrics& connections() const { return server_.metrics(); }
+  const Gauge& connections_at(std::size_t port) const { return server_.connections_at(port); }
   const TimedClients& times() const { return clients_; }
 
   void opened(ConnectionId connection, const std::string& peer_host) override;
@@ -41,6 +45,8 @@ class ShardLoop final : public Service {
 
  private:
   static At now() { return {io::boottime_now(), io::wall_now()}; }
+  bool offload(std::function<void()> work, std::function<void()> done);
+  const std::string& listener_at(std::size_t index) const { return listeners_.ports[index].settings.address.listener; }
   void turn_soon();
   void turn();
   void wake_when_due();
@@ -48,6 +54,7 @@ class ShardLoop final : public Service {
   void stop_when_quiet();
 
   io::Loop& loop_;
+  const Listeners& listeners_;
   io::TcpServer server_;
   TimedClients clients_;
   std::unique_ptr<Shard> shard_;
@@ -56,6 +63,8 @@ class ShardLoop final : public Service {
   bool turn_scheduled_ = false;
   std::function<void()> watch_;
   std::function<void(Status)> stopped_;
+  std::size_t offloaded_ = 0;
+  std::optional<io::SyncPool> worker_;  // checks PLAIN passwords; started for the first
 };
 
 }  // namespace edgelog::broker

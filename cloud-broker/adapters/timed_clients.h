@@ -21,6 +21,11 @@ class TimedClients final : public Clients {
   void close(ConnectionId connection) override { clients_.close(connection); }
   std::size_t room() const override { return clients_.room(); }
   std::string local_host(ConnectionId connection) const override { return clients_.local_host(connection); }
+  void admit(ConnectionId connection) override { clients_.admit(connection); }
+  void close_when_answered(ConnectionId connection) override { clients_.close_when_answered(connection); }
+  std::string certificate_subject(ConnectionId connection) const override {
+    return clients_.certificate_subject(connection);
+  }
 
   const Durations& produces() const { return produces_; }
   const Durations& fetches() const { return fetches_; }

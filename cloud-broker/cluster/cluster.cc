@@ -75,7 +75,7 @@ Listener::Events Cluster::listener_events() {
         state_->followers.request(ports_.timer.now(), asked, request);
       },
       [this](const Asked& asked, const ForwardRequest& request) {
-        state_->events.forwarded(request.client_host, request.frame, [this, asked](std::optional<Buffer> response) {
+        state_->events.forwarded(request.caller(), request.frame, [this, asked](std::optional<Buffer> response) {
           state_->listener.answer(asked, ForwardResponse{response.has_value(), response ? *response : Buffer{}});
         });
       },
@@ -357,13 +357,14 @@ void Cluster::schedule() {
   ports_.timer.wake_at(due);
 }
 
-void Cluster::forward(const std::string& client_host, Bytes frame, Answer answer) {
+void Cluster::forward(const Caller& caller, Bytes frame, Answer answer) {
   const NodeId controller = leader(state_->metadata_id).node;
   const auto& peers = state_->peers.all();
   const auto found = peers.find(controller);
   if (found == peers.end() || !found->second.requests->ready()) return answer(std::nullopt);
   found->second.requests->call<ForwardRequest, ForwardResponse>(
-      {client_host, frame}, ports_.timer.now() + forward_timeout, [answer](const ForwardResponse* response) {
+      ForwardRequest::of(caller, frame), ports_.timer.now() + forward_timeout,
+      [answer](const ForwardResponse* response) {
         if (response == nullptr || !response->answered) return answer(std::nullopt);
         answer(Buffer(response->frame.begin(), response->frame.end()));
       });

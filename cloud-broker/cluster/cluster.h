@@ -39,13 +39,14 @@ class Cluster final : public Replication, public Service {
   void start_flushed(std::span<Partition* const> partitions) override;
   bool start_committed(const PartitionId& partition, Offset start) const override;
   void end_of_turn() override;
-  void forward(const std::string& client_host, Bytes frame, Answer answer) override;
+  void forward(const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
   bool supports(NodeId peer, std::string_view feature) const override;
   void leave(std::function<void()> done) override;
   void prefer(const std::vector<PartitionId>& partitions) override;
   void stop() override;
   bool certain() const override;
+  bool has_all_metadata() const override;
   bool alone() const override;
   bool cut_off() const override;
   void on_alarm();
@@ -87,7 +88,6 @@ class Cluster final : public Replication, public Service {
   std::vector<NodeId> brokers() const;  // all of them; each keeps the metadata
   std::vector<NodeId> voters() const;   // of the metadata: fewer while one broker grows to three
   bool lone_voter() const;              // of the metadata
-  bool has_all_metadata() const;        // that was committed when it last heard of the controller
   void schedule();
   void assign();
   void stage_changed();

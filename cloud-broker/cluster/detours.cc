@@ -29,7 +29,10 @@ void Detours::ask(NodeId via, NodeId lost) {
         detours_.erase(lost);
         if (response == nullptr || !response->reachable || peers_.heard(lost)) return;
         Detour& detour = detours_[lost];
-        detour = {via, {lost, response->client_host, response->client_port}, {}, timer_.now() + detour_lifetime};
+        detour = {via,
+                  {lost, response->client_host, response->client_port, response->listeners},
+                  {},
+                  timer_.now() + detour_lifetime};
         for (const auto& [partition, epoch] : response->leads) detour.leads.emplace(partition, epoch);
       });
 }
@@ -45,7 +48,7 @@ ReachResponse Detours::asked(NodeId by, NodeId lost) {
   if (!peers_.heard(lost) || peers_.at(lost).asked + lease < timer_.now()) return {};
   cut_off_until_[by] = timer_.now() + detour_lifetime;
   const Introduction& known = peers_.at(lost).known;
-  return {true, known.client_host, known.client_port, {}};
+  return {true, known.client_host, known.client_port, {}, known.listeners};
 }
 
 bool Detours::partly_cut_off(NodeId peer) const {

@@ -45,8 +45,9 @@ void Listener::closed(ConnectionId connection) {
 
 void Listener::refuse(const Asked& asked, const char* why) {
   const auto found = connections_.find(asked.connection);
-  LOG(warning, "replication: closing the connection from {}: {}",
-      found != connections_.end() ? found->second.host : "nowhere", why);
+  if (std::uint64_t omitted = 0; complaints_.pass(timer_.now(), omitted))
+    LOG(warning, "replication: closing the connection from {}: {}",
+        found != connections_.end() ? found->second.host : "nowhere", why);
   clients_.close(asked.connection);
 }
 
@@ -64,7 +65,7 @@ void Listener::request(ConnectionId id, Ticket ticket, MutableBytes request) {
       connection.features = About::ours().features;
       std::erase_if(connection.features,
                     [&](const auto& name) { return std::ranges::count(said.features, name) == 0; });
-      answer(asked, About::ours());
+      answer(asked, About::ours(self_.listeners));
     });
   }
   if (header.key == hello_api.key) {
@@ -113,6 +114,7 @@ void Listener::check_proof(const Asked& asked, Connection& connection, const Pro
   if (!self_.peers.contains(theirs.node)) return refuse(asked, "`cluster` does not name such a broker");
   const ProveResponse admission = events_.admit(theirs);
   connection.proved = admission.objection.empty();
+  if (connection.proved) clients_.admit(asked.connection);
   if (connection.proved) events_.stage(theirs.node, theirs.stage);
   answer(asked, admission);
 }

@@ -7,6 +7,7 @@
 
 #include "cloud-broker/cluster/frames.h"
 #include "cloud-broker/cluster/self.h"
+#include "common/base/log.h"
 #include "common/port/clients.h"
 #include "common/port/timer.h"
 
@@ -72,6 +73,7 @@ class Listener final : public Service {
   const Timer& timer_;
   Events events_;
   std::map<ConnectionId, Connection> connections_;
+  log::RateLimit complaints_{10, seconds(10)};
 };
 
 }  // namespace edgelog::broker::cluster

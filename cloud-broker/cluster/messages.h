@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cloud-broker/log/manifest.h"
+#include "cloud-broker/server/caller.h"
 #include "cloud-broker/server/transaction_mail.h"
 #include "common/raft/core.h"
 #include "common/wire/features.h"
@@ -19,12 +20,12 @@ inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .la
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
 inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
-inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 0};
+inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 1};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
 inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
-inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 0};
+inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 1};
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
-inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 0};
+inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 1};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -42,6 +43,7 @@ struct Introduction {
   Stage stage{};
   Uuid nonce{};
   std::vector<std::string> features = {};  // from About; not part of Hello
+  std::vector<Advertised> listeners = {};  // likewise
   static void describe(auto& v, auto& m) {
     v.field(m.cluster_id);
     v.field(m.node);
@@ -272,11 +274,13 @@ struct ReachResponse {
   std::string client_host;
   std::int32_t client_port = 0;
   std::vector<Item> leads;
+  std::vector<Advertised> listeners = {};
   static void describe(auto& v, auto& m) {
     v.field(m.reachable);
     v.field(m.client_host);
     v.field(m.client_port);
     v.field(m.leads);
+    v.field(m.listeners, wire::since(1));
   }
 };
 
@@ -285,9 +289,21 @@ struct ForwardRequest {
   static constexpr const wire::Api& api = forward_api;
   std::string client_host;
   Bytes frame;
+  // Version 0 is from `listen`, whose clients may do everything.
+  std::string listener = {}, principal = "User:ANONYMOUS";
+  bool superuser = true;
+
+  static ForwardRequest of(const Caller& caller, Bytes frame) {
+    return {caller.host, frame, caller.listener, caller.principal, caller.superuser};
+  }
+  Caller caller() const { return {client_host, listener, principal, superuser}; }
+  wire::Version version_min() const { return listener.empty() ? 0 : 1; }
   static void describe(auto& v, auto& m) {
     v.field(m.client_host);
     v.field(m.frame);
+    v.field(m.listener, wire::since(1));
+    v.field(m.principal, wire::since(1));
+    v.field(m.superuser, wire::since(1));
   }
 };
 struct ForwardResponse {
@@ -300,12 +316,19 @@ struct ForwardResponse {
   }
 };
 
-// Request and response: the features that the sender supports. It precedes Hello; older brokers do not know it.
+// Request and response: the features that the sender supports, and the addresses of its `listeners`. It precedes
+// Hello; older brokers do not know it.
 struct About {
   static constexpr const wire::Api& api = about_api;
   std::vector<std::string> features;
-  static About ours() { return {{wire::supported_features.begin(), wire::supported_features.end()}}; }
-  static void describe(auto& v, auto& m) { v.field(m.features); }
+  std::vector<Advertised> listeners = {};
+  static About ours(std::vector<Advertised> listeners = {}) {
+    return {{wire::supported_features.begin(), wire::supported_features.end()}, std::move(listeners)};
+  }
+  static void describe(auto& v, auto& m) {
+    v.field(m.features);
+    v.field(m.listeners, wire::since(1));
+  }
 };
 
 struct TransactionsRequest {

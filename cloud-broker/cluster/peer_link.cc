@@ -32,9 +32,9 @@ PeerLink::PeerLink(const Self& self, NodeId peer, Links& links, Timer& timer, st
 }
 
 void PeerLink::link_ready(client::BrokerLink&) {
-  features_.clear();
-  ask<About, About>(About::ours(), timer_.now() + hello_timeout, [this](const About* answer) {
-    if (answer != nullptr) features_ = answer->features;
+  about_ = {};
+  ask<About, About>(About::ours(self_.listeners), timer_.now() + hello_timeout, [this](const About* answer) {
+    if (answer != nullptr) about_ = *answer;
   });
   const Introduction mine = self_.introduction();
   mine_ = mine;
@@ -45,7 +45,8 @@ void PeerLink::link_ready(client::BrokerLink&) {
 
 void PeerLink::judge(const Introduction& mine, const HelloResponse& answer) {
   Introduction peer = answer.from;
-  peer.features = features_;
+  peer.features = about_.features;
+  peer.listeners = about_.listeners;
   if (!proves(answer.proof, prove(self_.secret, Side::server, mine, peer)))
     return refuse("it has another cluster_secret");
   // A broker that is empty takes over the id of the cluster that it finds.

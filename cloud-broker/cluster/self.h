@@ -21,6 +21,7 @@ struct Self {
   bool observes = false;  // everywhere, since its data is old
   std::string client_host;
   std::int32_t client_port = 0;
+  std::vector<Advertised> listeners;
   std::string secret;
   std::map<NodeId, Address> peers;    // without this broker
   std::function<Uuid()> fresh_nonce;  // never the same twice, and not to be guessed

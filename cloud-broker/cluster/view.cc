@@ -124,13 +124,13 @@ std::vector<Member> Cluster::members() const {
 }
 
 std::optional<Member> Cluster::member(NodeId node) const {
-  if (node == self_.node) return Member{node, self_.client_host, self_.client_port};
+  if (node == self_.node) return Member{node, self_.client_host, self_.client_port, self_.listeners};
   if (!state_->peers.heard(node)) {
     const auto detour = state_->detours.all().find(node);
     return detour != state_->detours.all().end() ? std::optional(detour->second.member) : std::nullopt;
   }
   const Introduction& known = state_->peers.all().at(node).known;
-  return Member{node, known.client_host, known.client_port};
+  return Member{node, known.client_host, known.client_port, known.listeners};
 }
 
 Leading Cluster::leading(const PartitionId& partition) const {

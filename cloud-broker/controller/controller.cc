@@ -275,6 +275,7 @@ MetadataRecord Controller::claim_producer_ids() const {
 }
 
 void Controller::replay(const MetadataRecord& record) {
+  if (std::holds_alternative<AccessRecord>(record)) return;
   if (const auto* feature = std::get_if<FeatureRecord>(&record)) return void(features_.insert(feature->name));
   if (const auto* ids = std::get_if<ProducerIdsRecord>(&record)) {
     next_id_ = std::max(next_id_, claimed_);

@@ -9,7 +9,7 @@ namespace edgelog::broker {
 
 namespace {
 
-enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3 };
+enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3, credential = 4, acl = 5 };
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
 constexpr std::uint8_t assigned_version = 3;    // and got them later
@@ -139,6 +139,8 @@ EncodedMetadata encode(const MetadataRecord& record) {
 }
 
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
+  if (key.size() >= 2 && (static_cast<Kind>(key[1]) == Kind::credential || static_cast<Kind>(key[1]) == Kind::acl))
+    return AccessRecord{};
   KeyMessage parsed;
   if (!parse(key, parsed)) return std::nullopt;
   switch (parsed.kind) {
@@ -152,6 +154,7 @@ std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> va
       if (!value || !parse(*value, message)) return std::nullopt;
       return ProducerIdsRecord{message.next};
     }
+    default: break;
   }
   return std::nullopt;
 }

@@ -55,7 +55,12 @@ struct FeatureRecord {
   bool operator==(const FeatureRecord&) const = default;
 };
 
-using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord>;
+// A user or an ACL: cloud-broker/access reads and writes those.
+struct AccessRecord {
+  bool operator==(const AccessRecord&) const = default;
+};
+
+using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord>;
 
 struct EncodedMetadata {
   Buffer key;

@@ -3,7 +3,9 @@
 namespace edgelog::broker {
 
 std::vector<Member> LoneBroker::members() const {
-  return {{settings_.node, settings_.advertised_host, settings_.advertised_port}};
+  Member self{settings_.node, settings_.advertised_host, settings_.advertised_port};
+  for (const ListenerSettings& each : settings_.listeners) self.listeners.push_back(each.address);
+  return {std::move(self)};
 }
 
 std::optional<Member> LoneBroker::member(NodeId node) const {

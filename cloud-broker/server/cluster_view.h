@@ -13,8 +13,9 @@ namespace edgelog::broker {
 
 struct Member {
   NodeId node;
-  std::string host;  // as clients reach it
-  std::int32_t port = 0;
+  std::string host;       // as the clients of `listen` reach it
+  std::int32_t port = 0;  // 0: it has no `listen`
+  std::vector<Advertised> listeners = {};
 };
 
 // Of this broker for a partition. `starting`: it was elected, and may not show data yet, since it does not know what is

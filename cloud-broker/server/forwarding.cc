@@ -19,7 +19,7 @@ void Forwarding::start(Replication& cluster, PartitionId metadata, Serve serve) 
 
 void Forwarding::pass_on(const Context& context) {
   if (is_forwarded(context.connection) || waiting_.size() >= waiting_max) return close(context.connection);
-  waiting_.push_back({context.connection, context.ticket, context.client_host,
+  waiting_.push_back({context.connection, context.ticket, context.caller,
                       Buffer(context.frame.begin(), context.frame.end()), context.at.now + patience});
   again_ = context.at.now;
 }
@@ -32,9 +32,9 @@ void Forwarding::end_of_turn(Instant now) {
   const bool elsewhere = !here && controller.node.value() >= 0 && cluster_->leading(metadata_) == Leading::no;
   for (Waiting& each : std::exchange(waiting_, {})) {
     if (here) {
-      serve_(each.connection, each.ticket, each.client_host, each.frame);
+      serve_(each.connection, each.ticket, each.caller, each.frame);
     } else if (elsewhere && cluster_->member(controller.node)) {
-      cluster_->forward(each.client_host, each.frame,
+      cluster_->forward(*each.caller, each.frame,
                         [this, connection = each.connection, ticket = each.ticket](std::optional<Buffer> response) {
                           if (!response) return clients_.close(connection);
                           Reply reply;
@@ -52,11 +52,11 @@ void Forwarding::end_of_turn(Instant now) {
 
 Instant Forwarding::deadline() const { return waiting_.empty() ? never : again_; }
 
-void Forwarding::take(const std::string& client_host, Bytes frame, Replication::Answer answer) {
+void Forwarding::take(const Caller& caller, Bytes frame, Replication::Answer answer) {
   const ConnectionId connection{next_++};
   taken_.emplace(connection, std::move(answer));
   Buffer copy(frame.begin(), frame.end());
-  serve_(connection, Ticket{0}, client_host, copy);
+  serve_(connection, Ticket{0}, std::make_shared<Caller>(caller), copy);
 }
 
 void Forwarding::finish(ConnectionId connection, std::optional<Buffer> response) {

@@ -16,7 +16,7 @@ namespace edgelog::broker {
 class Forwarding final : public Clients {
  public:
   // Serves a request as the shard does.
-  using Serve = std::function<void(ConnectionId, Ticket, const std::string& client_host, MutableBytes frame)>;
+  using Serve = std::function<void(ConnectionId, Ticket, std::shared_ptr<const Caller>, MutableBytes frame)>;
   explicit Forwarding(Clients& clients) : clients_(clients) {}
   void start(Replication& cluster, PartitionId metadata, Serve serve);
 
@@ -24,7 +24,7 @@ class Forwarding final : public Clients {
   static bool is_forwarded(ConnectionId connection) { return connection.value() >= first_forwarded; }
   // Answers later, also where there is no controller at the moment.
   void pass_on(const Context& context);
-  void take(const std::string& client_host, Bytes frame, Replication::Answer answer);
+  void take(const Caller& caller, Bytes frame, Replication::Answer answer);
   void end_of_turn(Instant now);
   Instant deadline() const;
 
@@ -39,7 +39,7 @@ class Forwarding final : public Clients {
   struct Waiting {
     ConnectionId connection;
     Ticket ticket;
-    std::string client_host;
+    std::shared_ptr<const Caller> caller;
     Buffer frame;
     Instant until;
   };

@@ -12,6 +12,7 @@ struct BrokerMetrics {
   std::array<Counter, api_keys> requests;
   Counter malformed, unsupported, error_responses;
   Counter produced_batches, produced_records, produced_bytes, produce_errors, fetched_bytes, fetch_errors;
+  Counter logins, failed_logins, denials;
   Counter group_steps, offset_commits, rebalances;
   Gauge topics, groups, members, parked_fetches, waiting_produces;
   Counter transactions_committed, transactions_aborted, transactions_timed_out;

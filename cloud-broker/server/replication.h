@@ -21,7 +21,7 @@ class Replication : public ClusterView {
     // Another broker leads it now, or this one, or its leading() changed.
     std::function<void(const PartitionId&)> leading_changed;
     // A client's request that another broker passed on, without its length.
-    std::function<void(const std::string& client_host, Bytes frame, Answer)> forwarded;
+    std::function<void(const Caller& caller, Bytes frame, Answer)> forwarded;
     // Leaders report to the controller, again and again until it has written that down.
     std::function<void(const std::vector<Settled>&)> settled;
     // This broker's copy is of no use: others have compacted what it missed. It is to be deleted and made again.
@@ -51,11 +51,13 @@ class Replication : public ClusterView {
   virtual bool start_committed(const PartitionId& partition, Offset start) const = 0;
   virtual void end_of_turn() = 0;  // before the store's
   // Has the controller answer a client's request.
-  virtual void forward(const std::string& client_host, Bytes frame, Answer answer) = 0;
+  virtual void forward(const Caller& caller, Bytes frame, Answer answer) = 0;
   // Lost if that broker is unreachable.
   virtual void send(NodeId to, const TransactionMail& mail) = 0;
   // Whether another broker had the feature (common/wire/features.h) when it was last reached.
   virtual bool supports(NodeId peer, std::string_view feature) const = 0;
+  // Whether it has all metadata that was committed when it last heard of the controller.
+  virtual bool has_all_metadata() const = 0;
   // Hands leadership to others before this broker stops, then calls `done`: within two seconds.
   virtual void leave(std::function<void()> done) = 0;
   // Asks the leaders of these partitions to hand over to the first of their replicas.

@@ -16,6 +16,7 @@ class Replies {
 
   template <class Response>
   void send(const Context& to, Response& response) {
+    amend(to, response);
     if constexpr (requires { response.throttle_time_ms; }) response.throttle_time_ms = throttle(to);
     Buffer out = header(to);
     wire::encode(response, to.version, out);
@@ -26,13 +27,15 @@ class Replies {
   // As send(), but large byte fields, each of which is one of `owners`, are moved and not copied.
   template <class Response>
   void send(const Context& to, Response& response, std::vector<Buffer> owners) {
+    amend(to, response);
     response.throttle_time_ms = throttle(to);
     Buffer out = header(to);
     std::vector<wire::Splice> splices;
     wire::encode_spliced(response, to.version, out, splices);
     clients_.respond(to.connection, to.ticket, spliced(std::move(out), splices, std::move(owners)));
   }
-  void nothing(const Context& to) { clients_.no_response(to.connection, to.ticket); }
+  // Without a response, a client learns of a denial only by losing its connection.
+  void nothing(const Context& to) { to.amendment ? close(to) : clients_.no_response(to.connection, to.ticket); }
   void close(const Context& to) { clients_.close(to.connection); }
 
   // `out` with the spliced fields in their places; each is one of `owners`, which come in the message's order.
@@ -45,6 +48,12 @@ class Replies {
   std::string local_host(const Context& of) const { return clients_.local_host(of.connection); }
 
  private:
+  template <class Response>
+  static void amend(const Context& to, Response& response) {
+    if (!to.amendment) return;
+    ASSERT(Response::api.key == to.api->key);
+    (*to.amendment)(&response);
+  }
   // KIP-219: no quotas yet, so nobody is throttled.
   static wire::Millis throttle(const Context&) { return wire::Millis{0}; }
   static Buffer header(const Context& to);

@@ -2,18 +2,32 @@
 // What a shard is told by its configuration. main.cc has the table with units and reasons.
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "cloud-broker/controller/controller.h"
 #include "cloud-broker/group/types.h"
+#include "cloud-broker/server/caller.h"
 #include "cloud-broker/transaction/settings.h"
 #include "common/base/ids.h"
 
 namespace edgelog::broker {
 
+// One of the setting `listeners`. Without SASL, a client is known by its certificate, or is User:ANONYMOUS.
+struct ListenerSettings {
+  Advertised address;
+  bool tls = false, sasl = false;
+  std::string_view protocol() const {
+    return sasl ? (tls ? "SASL_SSL" : "SASL_PLAINTEXT") : (tls ? "SSL" : "PLAINTEXT");
+  }
+};
+
 struct BrokerSettings {
   NodeId node{1};
   std::string advertised_host = "127.0.0.1";  // empty: where the client reached the broker
-  std::int32_t advertised_port = 9092;
+  std::int32_t advertised_port = 9092;        // of `listen`, like the host; 0 without it
+  std::vector<ListenerSettings> listeners;
+  std::string superuser_password;       // empty: there is no user `admin`
   std::string data_directory = "data";  // as clients are told
   bool auto_create_topics = true;
   std::int32_t fetch_bytes_max = 57'671'680;   // of one Fetch response: Kafka's fetch.max.bytes on the broker

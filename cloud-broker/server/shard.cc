@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/sessions.h"
 #include "cloud-broker/server/stable_offset_watch.h"
 #include "cloud-broker/server/transaction_service.h"
 #include "common/base/assert.h"
@@ -68,9 +69,12 @@ struct Shard::State {
         [this](const std::string& name) { return groups->remains_of(name); });
     if (ports.cluster != nullptr) metadata->join(replica_hooks());
     groups.emplace(*store, waits, log, controller, *metadata, metrics, prng, settings.groups, leads());
-    world.emplace(World{settings, authorizer, routes, *store, controller, *metadata, *groups, waits, produces, fetches,
-                        replies, metrics, scratch, compressor, view(), forwarding, elections, deletions});
+    world.emplace(World{settings, routes, *store, controller, *metadata, *groups, waits, produces, fetches, replies,
+                        metrics, scratch, compressor, view(), forwarding, elections, deletions, audit});
     stable_offsets.emplace(*world);
+    const AccessLog::Events changes{[this] { sessions->close_outdated(); }, [this] { fetches.answer_all(); }};  // A7
+    world->access = &access.emplace(*world, log, ports.cluster, changes);
+    sessions.emplace(*world, ports.clients, ports.offload);
   }
 
   const ClusterView& view() {
@@ -108,8 +112,8 @@ struct Shard::State {
   const std::span<const Route> routes;
   Prng prng;
   At at{};  // of the present call
-  AllowAll authorizer;
   BrokerMetrics metrics;
+  Audit audit{metrics};
   CommitWaits waits;
   Forwarding forwarding{ports.clients};
   Replies replies{forwarding, metrics};
@@ -121,12 +125,13 @@ struct Shard::State {
   record::Scratch scratch;
   record::Compressor compressor;
   Controller controller;
-  std::map<ConnectionId, std::string> hosts;  // of open connections, as Kafka writes them
   std::unique_ptr<Store> store;
   std::optional<MetadataLog> metadata;
   std::optional<GroupService> groups;
   std::optional<LoneBroker> lone;
   std::optional<World> world;
+  std::optional<AccessLog> access;
+  std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
   std::optional<StableOffsetWatch> stable_offsets;
   // Requests that came while this broker could not know whether it still leads: a process that was stopped, or cut off,
@@ -134,6 +139,7 @@ struct Shard::State {
   struct Held {
     ConnectionId connection;
     Ticket ticket;
+    std::shared_ptr<const Caller> caller;
     Buffer frame;
   };
   std::deque<Held> held;
@@ -170,11 +176,14 @@ Result<std::unique_ptr<Shard>> Shard::start(ShardPorts ports, BrokerSettings set
   state.store = std::move(*store);
   state.assemble();
   const auto resume = [raw = shard.get()](ConnectionId connection, Ticket ticket, MutableBytes frame) {
-    raw->serve(raw->state_->at, connection, ticket, frame);
+    if (auto caller = raw->state_->sessions->caller(connection))
+      raw->serve(raw->state_->at, connection, ticket, std::move(caller), frame);
   };
   state.world->transactions = &state.transactions.emplace(*state.world, state.log, cluster, seed, resume);
   TRY(state.metadata->start(at.wall));
   if (cluster != nullptr) TRY(shard->join_cluster());
+  state.access->advance();
+  if (state.access->failure()) return *state.access->failure();
   state.groups->start(at);
   state.transactions->start(at);
   state.metrics.topics.set(static_cast<std::int64_t>(state.controller.topics().size()));
@@ -187,8 +196,8 @@ Status Shard::join_cluster() {
   Replication::Events events;
   events.committed = [this](std::span<Partition* const> partitions) { committed(partitions); };
   events.leading_changed = [this](const PartitionId& partition) { leading_changed(partition); };
-  events.forwarded = [&state](const std::string& client_host, Bytes frame, Replication::Answer answer) {
-    state.forwarding.take(client_host, frame, std::move(answer));
+  events.forwarded = [&state](const Caller& caller, Bytes frame, Replication::Answer answer) {
+    state.forwarding.take(caller, frame, std::move(answer));
   };
   events.settled = [&state](const std::vector<Settled>& reports) { state.metadata->settled(reports, state.at.wall); };
   events.old_copy = [&state](const PartitionId& partition) { state.metadata->renew_copy(partition); };
@@ -204,12 +213,11 @@ Status Shard::join_cluster() {
   };
   events.turn_soon = [&state] { state.ports.turn_soon(); };
   const PartitionId metadata = state.metadata->partition().id();
-  state.forwarding.start(*state.ports.cluster, metadata,
-                         [this](ConnectionId connection, Ticket ticket, const std::string& host, MutableBytes frame) {
-                           state_->hosts[connection] = host;
-                           serve(state_->at, connection, ticket, frame);
-                           if (Forwarding::is_forwarded(connection)) state_->hosts.erase(connection);
-                         });
+  state.forwarding.start(
+      *state.ports.cluster, metadata,
+      [this](ConnectionId connection, Ticket ticket, std::shared_ptr<const Caller> caller, MutableBytes frame) {
+        serve(state_->at, connection, ticket, std::move(caller), frame);
+      });
   TRY(state.ports.cluster->start(*state.store, state.metadata->partition(), std::move(events)));
   state.joined = true;
   for (const auto& [partition, placement] : std::exchange(state.to_open, {}))
@@ -230,12 +238,12 @@ void Shard::leading_changed(const PartitionId& partition) {
   if (offsets != nullptr && offsets->id == partition.topic) state.groups->leading_changed(state.at);
 }
 
-void Shard::opened(ConnectionId connection, const std::string& peer_host) {
-  state_->hosts[connection] = "/" + peer_host;
+void Shard::opened(ConnectionId connection, const std::string& peer_host, const std::string& listener) {
+  state_->sessions->opened(connection, peer_host, listener);
 }
 
 void Shard::closed(ConnectionId connection) {
-  state_->hosts.erase(connection);
+  state_->sessions->closed(connection);
   std::erase_if(state_->held, [&](const auto& each) { return each.connection == connection; });
   state_->fetches.closed(connection);
   state_->transactions->verifier().closed(connection);
@@ -248,10 +256,13 @@ void Shard::refuse(const Context& context, const char* why) {
 
 void Shard::request(At at, ConnectionId connection, Ticket ticket, MutableBytes frame) {
   State& state = *state_;
+  std::shared_ptr<const Caller> caller = state.sessions->admit(at, connection, ticket, frame);
+  if (!caller) return state.ports.turn_soon();
   const Replication* const cluster = state.ports.cluster;
-  if (cluster == nullptr || (state.held.empty() && cluster->certain())) return serve(at, connection, ticket, frame);
+  if (cluster == nullptr || (state.held.empty() && cluster->certain()))
+    return serve(at, connection, ticket, std::move(caller), frame);
   if (state.held.size() >= held_max) return state.forwarding.close(connection);
-  state.held.push_back({connection, ticket, Buffer(frame.begin(), frame.end())});
+  state.held.push_back({connection, ticket, std::move(caller), Buffer(frame.begin(), frame.end())});
   state.held_until = std::min(state.held_until, at.now + held_pause);
   state.ports.turn_soon();
 }
@@ -263,11 +274,12 @@ void Shard::serve_held(At at) {
   while (!state.held.empty() && state.ports.cluster->certain()) {
     State::Held next = std::move(state.held.front());
     state.held.pop_front();
-    serve(at, next.connection, next.ticket, next.frame);
+    serve(at, next.connection, next.ticket, std::move(next.caller), next.frame);
   }
 }
 
-void Shard::serve(At at, ConnectionId connection, Ticket ticket, MutableBytes frame) {
+void Shard::serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr<const Caller> caller,
+                  MutableBytes frame) {
   State& state = *state_;
   state.at = at;
   if (state.transactions->verifier().holds_back(connection, ticket, frame)) return;
@@ -276,7 +288,7 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, MutableBytes fr
   context.ticket = ticket;
   context.at = at;
   context.frame = frame;
-  if (const auto host = state.hosts.find(connection); host != state.hosts.end()) context.client_host = host->second;
+  context.caller = std::move(caller);
 
   // Where the disk stands still: what answers hold is bounded, whoever asks.
   if (state.waits.waiting() >= waits_max) return refuse(context, "too many answers wait for the disk");
@@ -315,10 +327,10 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, MutableBytes fr
 void Shard::committed(std::span<Partition* const> partitions) {
   State& state = *state_;
   if (!state.world) return;  // still recovering
-  const bool metadata = state.ports.cluster != nullptr &&
-                        std::any_of(partitions.begin(), partitions.end(),
+  const bool metadata = std::any_of(partitions.begin(), partitions.end(),
                                     [&](const Partition* each) { return each == &state.metadata->partition(); });
-  if (metadata) {
+  if (metadata) state.access->advance();
+  if (metadata && state.ports.cluster != nullptr) {
     state.metadata->advanced();
     state.groups->leading_changed(state.at);  // the topic of offsets may have been created
   }
@@ -337,6 +349,8 @@ void Shard::end_of_turn(At at) {
   state.metadata->end_of_turn(at.wall);
   if (state.groups->load_some(at)) state.ports.turn_soon();
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
+  state.access->end_of_turn(at);
+  if (const auto& failure = state.access->failure()) return state.ports.fatal(*failure);
   state.stable_offsets->end_of_turn(at.now);
   state.elections.end_of_turn(at.now);
   state.deletions.end_of_turn(at.now);
@@ -358,6 +372,7 @@ void Shard::wake(At at) {
   if (state.groups->deadline() <= at.now) state.groups->tick(at);
   state.produces.tick(at.now, state.ports.cluster != nullptr && state.ports.cluster->alone());
   state.fetches.tick(at.now);
+  state.sessions->tick(at.now);
   state.ports.turn_soon();
 }
 
@@ -366,11 +381,13 @@ Instant Shard::deadline() const {
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
                    state.deletions.deadline(), state.transactions->deadline(), state.stable_offsets->deadline(),
-                   state.held.empty() ? never : state.held_until});
+                   state.sessions->deadline(), state.held.empty() ? never : state.held_until});
 }
 
-void Shard::bound_to(std::uint16_t port) {
-  if (state_->settings.advertised_port == 0) state_->settings.advertised_port = port;
+void Shard::bound_to(std::uint16_t port, const std::string& listener) {
+  if (listener.empty() && state_->settings.advertised_port == 0) state_->settings.advertised_port = port;
+  for (ListenerSettings& each : state_->settings.listeners)
+    if (each.address.listener == listener && each.address.port == 0) each.address.port = port;
 }
 
 void Shard::leave(std::function<void()> done) {
@@ -385,6 +402,7 @@ void Shard::drain() {
 bool Shard::idle() const { return state_->waits.waiting() == 0; }
 void Shard::close(std::function<void(Status)> done) {
   state_->transactions->stop();
+  state_->access->stop();
   if (state_->ports.cluster != nullptr) state_->ports.cluster->stop();
   state_->store->close(std::move(done));
 }
@@ -393,6 +411,8 @@ std::vector<std::string> Shard::notes() const {
   if (const std::string& obstacle = state_->transactions->obstacle(); !obstacle.empty()) all.push_back(obstacle);
   return all;
 }
+
+std::string Shard::listener_obstacle() const { return state_->access->open() ? "" : state_->access->obstacle(); }
 
 Store& Shard::store() { return *state_->store; }
 const BrokerMetrics& Shard::metrics() const { return state_->metrics; }

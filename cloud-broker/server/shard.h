@@ -20,6 +20,8 @@ struct ShardPorts {
   std::function<void()> turn_soon;          // asks for end_of_turn(); may be called many times a turn
   std::function<void(const Error&)> fatal;  // a sync failed: the process must end, answering nobody
   Replication* cluster = nullptr;           // none: this broker is alone
+  // Runs `work` on another thread, then `done` on this one; false: too much is waiting. None: work is done here.
+  std::function<bool(std::function<void()> work, std::function<void()> done)> offload = {};
 };
 
 class Shard {
@@ -31,7 +33,8 @@ class Shard {
   Shard(const Shard&) = delete;
   Shard& operator=(const Shard&) = delete;
 
-  void opened(ConnectionId connection, const std::string& peer_host);
+  // `listener`: one of BrokerSettings::listeners; empty for `listen`.
+  void opened(ConnectionId connection, const std::string& peer_host, const std::string& listener = {});
   void request(At at, ConnectionId connection, Ticket ticket, MutableBytes frame);
   void closed(ConnectionId connection);
   // Sends what was decided to the disk: one round for all that this turn appended.
@@ -40,7 +43,7 @@ class Shard {
   Instant deadline() const;
 
   // Where port 0 is advertised, clients are told this one.
-  void bound_to(std::uint16_t port);
+  void bound_to(std::uint16_t port, const std::string& listener = {});
 
   // Answers parked fetches; afterwards only commits are waited for.
   void drain();
@@ -52,6 +55,8 @@ class Shard {
 
   // What operators should know although clients are served.
   std::vector<std::string> notes() const;
+  // Not empty: why the connections of `listeners` are closed for now.
+  std::string listener_obstacle() const;
   Store& store();
   const BrokerMetrics& metrics() const;
 
@@ -61,7 +66,7 @@ class Shard {
   Status join_cluster();
   void leading_changed(const PartitionId& partition);
   void refuse(const Context& context, const char* why);
-  void serve(At at, ConnectionId connection, Ticket ticket, MutableBytes frame);
+  void serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr<const Caller> caller, MutableBytes frame);
   void serve_held(At at);
 
   struct State;

@@ -97,8 +97,6 @@ TransactionService::Found TransactionService::find(PartitionIndex index) {
 void TransactionService::request(const Context& context, const std::string& id, transaction::Request request,
                                  TransactionDriver::Done done) {
   if (id.empty()) return done(ErrorCode::invalid_request, {});
-  if (!world_.authorizer.allows(context, Operation::write, Resource::transactional_id, id))
-    return done(ErrorCode::transactional_id_authorization_failed, {});
   const Found found = find(id);
   if (found.driver == nullptr) return done(found.error, {});
   found.driver->request(context, id, std::move(request), std::move(done));

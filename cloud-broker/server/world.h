@@ -2,6 +2,7 @@
 // What the handlers of a shard share. Everything here lives on the shard's thread.
 #include <span>
 
+#include "cloud-broker/server/audit.h"
 #include "cloud-broker/server/cluster_view.h"
 #include "cloud-broker/server/commit_waits.h"
 #include "cloud-broker/server/context.h"
@@ -17,18 +18,18 @@
 
 namespace edgelog::broker {
 
+class AccessLog;
 class TransactionService;
 struct World;
 
 // An API that is served: its versions, and what takes a decoded request apart. `body` is behind the header.
 struct Route {
   const wire::Api* api;
-  void (*handle)(World& world, const Context& context, Bytes body);
+  void (*handle)(World& world, Context& context, Bytes body);
 };
 
 struct World {
   const BrokerSettings& settings;
-  const Authorizer& authorizer;
   std::span<const Route> routes;
   Store& store;
   Controller& controller;
@@ -45,8 +46,11 @@ struct World {
   Forwarding& forwarding;
   Elections& elections;
   Deletions& deletions;
+  Audit& audit;
 
-  TransactionService* transactions = nullptr;  // set before the first request; it refers to this World
+  // Set before the first request; they refer to this World.
+  TransactionService* transactions = nullptr;
+  AccessLog* access = nullptr;
 
   // Whether the cluster has this partition, on any broker.
   bool exists(const std::string& topic, PartitionIndex index) const {

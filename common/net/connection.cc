@@ -23,10 +23,11 @@ Buffer length_prefix(std::size_t size) {
 }
 }  // namespace
 
-Connection::Connection(ConnectionHost& host, ConnectionId id, std::unique_ptr<Stream> stream)
+Connection::Connection(ConnectionHost& host, ConnectionId id, std::unique_ptr<Stream> stream, Admission admission)
     : host_(host),
       id_(id),
       stream_(std::move(stream)),
+      admission_(admission),
       moved_at_(host.now()),
       frame_since_(moved_at_),
       owes_since_(moved_at_) {}
@@ -35,7 +36,20 @@ Connection::~Connection() { ASSERT(stream_ == nullptr); }
 
 void Connection::start() { wait_to_read(); }
 
+bool Connection::stranger() const { return admission_ != Admission::at_once; }
+
+void Connection::admit() {
+  if (!open() || !stranger()) return;
+  admission_ = Admission::at_once;
+  host_.admitted(id_);
+}
+
+std::size_t Connection::frame_bytes_max() const {
+  return stranger() ? host_.options().strangers.frame_bytes_max : host_.options().frame_bytes_max;
+}
+
 bool Connection::may_take() const {
+  if (closing_ || (stranger() && !slots_.empty())) return false;
   const auto& limits = host_.options();
   return !host_.stopping() && slots_.size() < limits.in_flight_max && in_flight_bytes_ < limits.in_flight_bytes_max &&
          unsent_ + unreleased_ < limits.unsent_bytes_max;
@@ -45,11 +59,14 @@ void Connection::wait_to_read() {
   if (!open() || reading_ || wants_memory_ || !may_take()) return;
   reading_ = true;
   stream_->wait_readable([weak = weak_from_this()] {
-    if (const auto self = weak.lock(); self && self->open()) self->on_readable();
+    const auto self = weak.lock();
+    if (!self || !self->open()) return;
+    if (self->stranger()) return self->host_.read_soon(self->id_);
+    self->read();
   });
 }
 
-void Connection::on_readable() {
+void Connection::read() {
   reading_ = false;
   // A few rounds, then the others have their turn.
   for (int round = 0; round < 4 && open() && may_take() && read_once(); ++round) {
@@ -69,9 +86,11 @@ bool Connection::read_once() {
   const Moved moved = stream_->read(into);
   if (whole_frame_known) pending_.resize(before + moved.bytes);
   if (moved.went == Went::ended) {
+    if (stranger() && !stream_->trouble().empty()) host_.turned_away(id_, stream_->trouble());
     close();
     return false;
   }
+  if (admission_ == Admission::after_tls_handshake && stream_->encrypted()) admit();
   if (moved.bytes == 0) return false;
   moved_at_ = host_.now();
   host_.metrics().bytes_in.add(moved.bytes);
@@ -118,10 +137,12 @@ std::size_t Connection::serve(MutableBytes data) {
   serving_ = true;
   while (open() && data.size() - used >= length_bytes && may_take()) {
     const std::int32_t length = frame_length(data.subspan(used));
-    if (length < 0 || static_cast<std::size_t>(length) > host_.options().frame_bytes_max) {
-      host_.metrics().bad_frames.add();
-      LOG(debug, "connection {}: frame of {} bytes refused", id_.value(), length);
-      close();
+    if (length < 0 || static_cast<std::size_t>(length) > frame_bytes_max()) {
+      refuse_frame(length);
+      break;
+    }
+    if (stranger() && first_ticket_ >= host_.options().strangers.requests_max) {
+      turn_away("it sent too many requests without logging in");
       break;
     }
     const auto size = static_cast<std::size_t>(length);
@@ -138,14 +159,23 @@ std::size_t Connection::serve(MutableBytes data) {
   return used;
 }
 
+void Connection::refuse_frame(std::int32_t length) {
+  constexpr std::int32_t tls_handshake = 0x1603;  // the first bytes of a ClientHello
+  host_.metrics().bad_frames.add();
+  if (first_ticket_ == 0 && length >> 16 == tls_handshake)
+    return turn_away("it speaks TLS, but this port does not: use a port with TLS, or turn TLS off in the client");
+  if (stranger()) return turn_away(fmt::format("it announced a request of {} bytes without logging in", length));
+  LOG(debug, "connection {}: frame of {} bytes refused", id_.value(), length);
+  close();
+}
+
 // A frame that begins in pending_ and is larger than one read gets its memory reserved before more of
 // it is read. False while that has to wait.
 bool Connection::make_room_for_frame() {
   wants_memory_ = false;
   if (reserved_ > 0 || pending_.size() < length_bytes) return true;
   const std::int32_t length = frame_length(pending_);
-  if (length < 0 || static_cast<std::size_t>(length) > host_.options().frame_bytes_max)
-    return true;  // serve() refuses it
+  if (length < 0 || static_cast<std::size_t>(length) > frame_bytes_max()) return true;  // serve() refuses it
   const std::size_t size = static_cast<std::size_t>(length) + length_bytes;
   if (size <= host_.scratch().size() || size <= pending_.size()) return true;
   if (!host_.reserve(id_, size)) {
@@ -224,6 +254,7 @@ void Connection::flush() {
       break;
     }
   }
+  if (closing_ && quiet()) return close();
   resume();
 }
 
@@ -247,6 +278,16 @@ void Connection::close() {
   slots_.clear();
   host_.service().closed(id_);
   host_.forget(id_);
+}
+
+void Connection::close_when_answered() {
+  closing_ = true;
+  host_.flush_soon(id_);
+}
+
+void Connection::turn_away(const std::string& why) {
+  if (open()) host_.turned_away(id_, why);
+  close();
 }
 
 std::optional<Instant> Connection::burden_since() const {

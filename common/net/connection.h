@@ -20,6 +20,7 @@ namespace edgelog::io {
 
 struct TcpServerOptions;
 struct TcpServerMetrics;
+enum class Admission : unsigned char;
 
 // What the connections of a server share: its limits, the memory they may hold together, one scratch
 // buffer for reading, and the list of those whose replies are to be flushed in this turn.
@@ -41,18 +42,27 @@ class ConnectionHost {
   virtual void release(std::size_t bytes) = 0;
   // Beginnings of frames that fit into one read: counted beside that, so that whoever holds most for longest goes.
   virtual void count_beginnings(std::size_t before, std::size_t after) = 0;
+  // A stranger's bytes may start a TLS handshake, so only a few are read in each turn: read() is called later.
+  virtual void read_soon(ConnectionId connection) = 0;
+  virtual void admitted(ConnectionId connection) = 0;
+  virtual void turned_away(ConnectionId connection, const std::string& why) = 0;  // just before it is closed
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(ConnectionHost& host, ConnectionId id, std::unique_ptr<Stream> stream);
+  Connection(ConnectionHost& host, ConnectionId id, std::unique_ptr<Stream> stream, Admission admission);
   ~Connection();
 
   void start();
+  void read();
+  void admit();
   void respond(Ticket request, std::optional<Reply> reply);  // no reply: the slot is simply passed over
   void flush();
   void resume();  // memory was given back, or a limit is no longer reached
   void close();
+  void close_when_answered();
+  void turn_away(const std::string& why);
+  std::string peer_subject() const { return open() ? stream_->peer_subject() : std::string(); }
   bool open() const { return stream_ != nullptr; }
   bool quiet() const { return slots_.empty() && unsent_ == 0; }
   // Closes the connection when nothing has moved on it for too long.
@@ -71,7 +81,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   bool may_take() const;
   void wait_to_read();
-  void on_readable();
+  bool stranger() const;
+  std::size_t frame_bytes_max() const;
+  void refuse_frame(std::int32_t length);
   bool read_once();
   // Serves the whole frames at the beginning of `data` as far as may_take(); gives how many bytes it used.
   std::size_t serve(MutableBytes data);
@@ -84,6 +96,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ConnectionHost& host_;
   const ConnectionId id_;
   std::unique_ptr<Stream> stream_;
+  Admission admission_;       // at_once from the moment that it is admitted
   Buffer pending_;            // received, and not served yet: an incomplete frame, or what may_take() holds back
   std::size_t reserved_ = 0;  // of the shared memory, for the frame that pending_ begins
   std::size_t counted_ = 0;   // of pending_, where nothing is reserved
@@ -93,7 +106,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::deque<Buffer> out_;
   std::size_t out_sent_ = 0;                 // of out_.front()
   std::size_t unsent_ = 0, unreleased_ = 0;  // bytes in out_; bytes of replies that wait for their turn
-  bool reading_ = false, writing_ = false, serving_ = false, wants_memory_ = false;
+  bool reading_ = false, writing_ = false, serving_ = false, wants_memory_ = false, closing_ = false;
   Instant moved_at_, frame_since_, owes_since_;
 };
 

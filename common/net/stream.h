@@ -35,6 +35,8 @@ class Stream {
   // Why it ended, where more is known than that.
   virtual std::string trouble() const { return {}; }
   virtual bool encrypted() const { return false; }  // the TLS handshake is complete
+  // Of the peer's verified certificate, as RFC 2253 writes it; empty: there is none.
+  virtual std::string peer_subject() const { return {}; }
 };
 
 }  // namespace edgelog::io

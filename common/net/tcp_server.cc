@@ -18,6 +18,7 @@ constexpr std::size_t scratch_bytes = 64 << 10;
 constexpr std::size_t pooled_bytes_max = 8 << 20;
 constexpr Duration sweep_period = seconds(5);
 constexpr Duration refusals_interval = seconds(10);  // between log lines about them
+constexpr int strangers_per_turn = 4;                // a TLS handshake takes a millisecond or two
 
 }  // namespace
 
@@ -26,12 +27,28 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
       : loop(on),
         service_(served),
         options_(std::move(with)),
-        listener(
-            on,
-            [this](std::unique_ptr<Stream> stream, const Listener::Hosts& hosts) { take(std::move(stream), hosts); },
-            options_.tls),
         scratch_(scratch_bytes),
-        sweep(on, [this] { check_idle(); }) {}
+        strangers(options_.strangers),
+        sweep(on, [this] { check_idle(); }),
+        login_alarm(on, [this] { close_overdue(); }) {
+    for (const Entrance& entrance : options_.entrances) {
+      const auto accepted = [this, index = ports.size()](std::unique_ptr<Stream> stream, const Listener::Hosts& hosts) {
+        take(std::move(stream), {hosts, index});
+      };
+      ports.push_back(std::make_unique<Port>(on, accepted, entrance.tls));
+    }
+  }
+
+  struct Port {
+    Port(Loop& on, Listener::Accepted accepted, std::shared_ptr<TlsContext> tls)
+        : listener(on, std::move(accepted), std::move(tls)) {}
+    Listener listener;
+    Gauge connections;
+  };
+  struct Origin {
+    Listener::Hosts hosts;
+    std::size_t entrance = 0;
+  };
 
   const TcpServerOptions& options() const override { return options_; }
   TcpServerMetrics& metrics() override { return metrics_; }
@@ -61,8 +78,42 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
     if (at == connections.end()) return;
     loop.post([dropped = at->second] {});  // it may still be on the stack
     connections.erase(at);
-    local_hosts.erase(id);
+    Gauge& at_port = ports[origins.at(id).entrance]->connections;
+    at_port.set(at_port.value() - 1);
+    origins.erase(id);
+    strangers.remove(id);
     metrics_.connections.set(static_cast<std::int64_t>(connections.size()));
+  }
+
+  void read_soon(ConnectionId id) override {
+    unread.push_back(id);
+    if (unread.size() == 1) read_strangers_later();
+  }
+  void read_strangers_later() {
+    loop.post([weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->read_strangers();
+    });
+  }
+  void read_strangers() {
+    for (int count = 0; count < strangers_per_turn && !unread.empty(); ++count) {
+      if (const auto connection = find(unread.front())) connection->read();
+      unread.pop_front();
+    }
+    if (!unread.empty()) read_strangers_later();
+  }
+
+  void admitted(ConnectionId id) override { strangers.remove(id); }
+  void turned_away(ConnectionId id, const std::string& why) override {
+    metrics_.turned_away.add();
+    std::uint64_t suppressed = 0;
+    if (!complaints.pass(now(), suppressed)) return;
+    const Origin& origin = origins.at(id);
+    LOG(warning, "port {}: closing the connection from {}: {}{}", ports[origin.entrance]->listener.port(),
+        origin.hosts.peer, why, suppressed > 0 ? fmt::format(" ({} more were not logged)", suppressed) : "");
+  }
+  void close_overdue() {
+    while (const auto id = strangers.overdue(now())) find(*id)->turn_away("it did not log in in time");
+    login_alarm.wake_at(strangers.deadline());
   }
 
   bool reserve(ConnectionId id, std::size_t bytes) override {
@@ -132,8 +183,13 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
     return at == connections.end() ? nullptr : at->second;
   }
 
-  void take(std::unique_ptr<Stream> stream, const Listener::Hosts& hosts) {
+  void take(std::unique_ptr<Stream> stream, const Origin& origin) {
     metrics_.accepted.add();
+    const Admission admission = options_.entrances[origin.entrance].admission;
+    const bool full = connections.size() >= options_.connections_max;
+    if (full || admission != Admission::at_once)
+      if (const auto id = strangers.to_evict(origin.hosts.peer, full))
+        find(*id)->turn_away("too many connections wait to log in");
     if (connections.size() >= options_.connections_max) {
       metrics_.refused.add();
       if (now() >= tell_refused_at) {
@@ -144,11 +200,17 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
       return;  // closes it
     }
     const ConnectionId id{next_id++};
-    local_hosts[id] = hosts.local;
-    const auto connection = std::make_shared<Connection>(*this, id, std::move(stream));
+    origins[id] = origin;
+    Gauge& at_port = ports[origin.entrance]->connections;
+    at_port.set(at_port.value() + 1);
+    if (admission != Admission::at_once) {
+      strangers.add(id, origin.hosts.peer, now());
+      login_alarm.wake_at(strangers.deadline());
+    }
+    const auto connection = std::make_shared<Connection>(*this, id, std::move(stream), admission);
     connections.emplace(id, connection);
     metrics_.connections.set(static_cast<std::int64_t>(connections.size()));
-    service_.opened(id, hosts.peer);
+    service_.opened(id, origin.hosts.peer);
     connection->start();
     if (!sweeping) {
       sweeping = true;
@@ -179,18 +241,21 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
   Loop& loop;
   Service& service_;
   const TcpServerOptions options_;
-  Listener listener;
+  std::vector<std::unique_ptr<Port>> ports;  // one for each entrance
   Buffer scratch_;
   BufferPool buffers_{pooled_bytes_max};
   TcpServerMetrics metrics_;
   std::map<ConnectionId, std::shared_ptr<Connection>> connections;
-  std::map<ConnectionId, std::string> local_hosts;
+  std::map<ConnectionId, Origin> origins;
+  Strangers strangers;
+  std::deque<ConnectionId> unread;  // strangers that have sent something
   std::vector<ConnectionId> dirty;
   std::deque<ConnectionId> waiting;
   std::size_t memory = 0, beginnings = 0;
   std::uint64_t next_id = 1;
   bool stopping_ = false, resuming = false, sweeping = false, shedding = false;
-  Alarm sweep;
+  Alarm sweep, login_alarm;
+  log::RateLimit complaints{5, refusals_interval};
   Instant tell_refused_at{};
 };
 
@@ -202,13 +267,21 @@ TcpServer::~TcpServer() {
   close_all();
 }
 
-Status TcpServer::start() { return state_->listener.start(state_->options_.host, state_->options_.port); }
+Status TcpServer::start() {
+  for (std::size_t index = 0; index < state_->ports.size(); ++index) {
+    const Entrance& entrance = state_->options_.entrances[index];
+    TRY(state_->ports[index]->listener.start(entrance.host, entrance.port));
+  }
+  return Ok{};
+}
 
-std::uint16_t TcpServer::port() const { return state_->listener.port(); }
+std::uint16_t TcpServer::port(std::size_t entrance) const { return state_->ports[entrance]->listener.port(); }
+
+std::size_t TcpServer::entrance_of(ConnectionId connection) const { return state_->origins.at(connection).entrance; }
 
 void TcpServer::stop_accepting() {
   state_->stopping_ = true;
-  state_->listener.stop();
+  for (const auto& each : state_->ports) each->listener.stop();
 }
 
 bool TcpServer::quiet() const {
@@ -238,9 +311,24 @@ std::size_t TcpServer::room() const {
 }
 
 std::string TcpServer::local_host(ConnectionId connection) const {
-  const auto found = state_->local_hosts.find(connection);
-  return found != state_->local_hosts.end() ? found->second : std::string();
+  const auto found = state_->origins.find(connection);
+  return found != state_->origins.end() ? found->second.hosts.local : std::string();
 }
+
+void TcpServer::admit(ConnectionId connection) {
+  if (const auto found = state_->find(connection)) found->admit();
+}
+
+void TcpServer::close_when_answered(ConnectionId connection) {
+  if (const auto found = state_->find(connection)) found->close_when_answered();
+}
+
+std::string TcpServer::certificate_subject(ConnectionId connection) const {
+  const auto found = state_->find(connection);
+  return found ? found->peer_subject() : std::string();
+}
+
+const Gauge& TcpServer::connections_at(std::size_t entrance) const { return state_->ports[entrance]->connections; }
 
 const TcpServerMetrics& TcpServer::metrics() const { return state_->metrics_; }
 

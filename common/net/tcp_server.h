@@ -7,20 +7,33 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/base/metrics.h"
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "common/io/loop.h"
+#include "common/net/strangers.h"
 #include "common/port/clients.h"
 
 namespace edgelog::io {
 
 class TlsContext;
 
-struct TcpServerOptions {
+// When the limits for strangers end for a connection.
+enum class Admission : unsigned char { at_once, after_tls_handshake, by_service };
+
+// A port of the server.
+struct Entrance {
   std::string host = "127.0.0.1";
-  std::uint16_t port = 0;                   // 0: any, see port()
+  std::uint16_t port = 0;                // 0: any, see port()
+  std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
+  Admission admission = Admission::at_once;
+};
+
+struct TcpServerOptions {
+  std::vector<Entrance> entrances{Entrance{}};  // they share all limits
+  StrangerLimits strangers;
   std::size_t connections_max = 4000;       // more are closed at once
   std::size_t frame_bytes_max = 100 << 20;  // Kafka's socket.request.max.bytes
   // Half-received frames and unsent replies, all connections. At it, large frames wait for room; a quarter
@@ -34,11 +47,11 @@ struct TcpServerOptions {
   // While others wait for memory, a large frame that comes slower than this is closed after the grace.
   std::size_t frame_bytes_per_second_min = 1 << 20;
   Duration frame_grace = seconds(5);
-  std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
 };
 
 struct TcpServerMetrics {
   Counter accepted, refused, bad_frames, timed_out, shed, bytes_in, bytes_out, requests;
+  Counter turned_away;  // before they were admitted: TLS failed, or they exceeded a limit
   Gauge connections, memory_bytes;
 };
 
@@ -49,7 +62,8 @@ class TcpServer final : public Clients {
   ~TcpServer() override;
 
   Status start();
-  std::uint16_t port() const;
+  std::uint16_t port(std::size_t entrance = 0) const;
+  std::size_t entrance_of(ConnectionId connection) const;  // of an open one
   // Accepts nothing any more and reads no further request; what is in flight is still answered.
   void stop_accepting();
   // True when no connection owes a reply or has one unsent.
@@ -61,8 +75,12 @@ class TcpServer final : public Clients {
   void close(ConnectionId connection) override;
   std::size_t room() const override;
   std::string local_host(ConnectionId connection) const override;
+  void admit(ConnectionId connection) override;
+  void close_when_answered(ConnectionId connection) override;
+  std::string certificate_subject(ConnectionId connection) const override;
 
   const TcpServerMetrics& metrics() const;
+  const Gauge& connections_at(std::size_t entrance) const;
 
   struct State;
 

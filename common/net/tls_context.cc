@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <ctime>
 #include <span>
 
 #include "common/base/assert.h"
@@ -59,6 +60,16 @@ std::unique_ptr<SSL_CTX, FreeTls> new_context(int version_min) {
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return 0; });  // never ask the terminal
   return context;
+}
+
+void read_ahead(SSL_CTX* context) {
+  SSL_CTX_set_read_ahead(context, 1);
+  SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
+}
+
+WallMillis wall_time_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  return WallMillis{ASN1_TIME_to_tm(time, &parts) == 1 ? std::int64_t{::timegm(&parts)} * 1000 : 0};
 }
 
 std::vector<std::int64_t> file_versions(const TlsOptions& options) {
@@ -117,8 +128,7 @@ TlsContext::TlsContext(const SharedKey& key)
   ASSERT(SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1);
   SSL_CTX_set_psk_use_session_callback(context, offer_key);
   SSL_CTX_set_psk_find_session_callback(context, find_key);
-  SSL_CTX_set_read_ahead(context, 1);
-  SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
+  read_ahead(context);
 }
 
 const std::string& TlsContext::reload() {
@@ -128,8 +138,17 @@ const std::string& TlsContext::reload() {
   versions_ = std::move(versions);
   auto fresh = new_context(TLS1_2_VERSION);
   if (options_.on) trouble_ = load_files(fresh.get(), options_, side_);
-  if (trouble_.empty()) context_ = std::move(fresh);
+  if (!trouble_.empty()) return trouble_;
+  if (options_.read_ahead) read_ahead(fresh.get());
+  context_ = std::move(fresh);
+  ++loads_;
   return trouble_;
+}
+
+TlsContext::Validity TlsContext::validity() const {
+  const X509* const certificate = context_ ? SSL_CTX_get0_certificate(context_.get()) : nullptr;
+  if (certificate == nullptr) return {};
+  return {wall_time_of(X509_get0_notBefore(certificate)), wall_time_of(X509_get0_notAfter(certificate))};
 }
 
 Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string& host) {
@@ -153,6 +172,8 @@ Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string
 std::string TlsContext::explain(const ssl_st* session, const std::string& host) const {
   if (!key_ && side_ == TlsSide::client)
     if (auto trouble = handshake_trouble(session, name_for(host), options_); !trouble.empty()) return trouble;
+  if (!key_ && side_ == TlsSide::server)
+    if (auto trouble = client_trouble(session, options_); !trouble.empty()) return trouble;
   const unsigned long error = ERR_peek_last_error();
   const bool closed =
       error == 0 || ERR_SYSTEM_ERROR(error) || ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING;

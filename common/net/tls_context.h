@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/base/time.h"
 
 struct ssl_st;
 struct ssl_ctx_st;
@@ -22,6 +23,7 @@ struct TlsOptions {
   std::string ca_file;
   std::string certificate_file, key_file;  // our own; a client may have none
   std::string server_name = {};            // if set, a client expects this name instead of the host's
+  bool read_ahead = false;  // fewer system calls; only for a Stream, which knows that OpenSSL may hold bytes back
 };
 
 using SharedKey = std::array<std::byte, 32>;
@@ -42,6 +44,14 @@ class TlsContext {
 
   // Loads the files if they have changed. Returns what is wrong with them, or nothing.
   const std::string& reload();
+  struct Validity {
+    WallMillis from, until;
+    bool operator==(const Validity&) const = default;
+  };
+  // Of our own certificate, as it is in use; zero without one.
+  Validity validity() const;
+  // How often valid files were loaded.
+  std::uint64_t loads() const { return loads_; }
   // `socket` stays the caller's. `host`: the name that a client expects. Fails if the files have never been valid.
   Result<TlsSession> begin(int socket, TlsSide side, const std::string& host);
   // Why the last call on `session` failed; empty if the peer only closed the connection.
@@ -58,6 +68,7 @@ class TlsContext {
   std::unique_ptr<ssl_ctx_st, FreeTls> context_;
   std::vector<std::int64_t> versions_;  // of the files, when they were last read
   std::string trouble_;
+  std::uint64_t loads_ = 0;
 };
 
 // Null unless `options.on`.

@@ -43,6 +43,7 @@ class TlsStream final : public Stream {
   void acknowledge() override { tcp_->acknowledge(); }
   std::string trouble() const override { return trouble_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
+  std::string peer_subject() const override;
 
  private:
   enum class Wants : unsigned char { readable, writable };
@@ -61,6 +62,17 @@ class TlsStream final : public Stream {
   bool more_ = false;  // perhaps more was received than was read
   bool ended_ = false;
 };
+
+std::string TlsStream::peer_subject() const {
+  const X509* const certificate = SSL_get0_peer_certificate(session_.get());
+  if (certificate == nullptr || !encrypted() || SSL_get_verify_result(session_.get()) != X509_V_OK) return {};
+  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
+  // Like Java, which writes the principals of Apache Kafka, it leaves UTF-8 as it is.
+  const unsigned long format = XN_FLAG_RFC2253 & ~static_cast<unsigned long>(ASN1_STRFLGS_ESC_MSB);
+  const int size = text ? X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0, format) : 0;
+  std::string subject(static_cast<std::size_t>(std::max(size, 0)), '\0');
+  return size > 0 && BIO_read(text.get(), subject.data(), size) == size ? subject : std::string();
+}
 
 Went TlsStream::outcome(int result, Wants& wants) {
   const int error = SSL_get_error(session_.get(), result);

@@ -95,8 +95,31 @@ std::string handshake_trouble(const ssl_st* session, const std::string& host, co
   if (alert < 0 || alert > UINT8_MAX) return certificate != nullptr ? "" : std::string(server_without_tls);
   if (options.certificate_file.empty())
     return fmt::format("the server ended the TLS handshake ({}): it may want a client certificate", tls_error());
-  return fmt::format("the server does not accept {} ({}): use a certificate that its CA signed",
-                     options.certificate_file, tls_error());
+  const char* const remedy = alert == SSL_AD_CERTIFICATE_REVOKED   ? "it is revoked: get a new one"
+                             : alert == SSL_AD_CERTIFICATE_EXPIRED ? "it has expired: renew it"
+                                                                   : "use a certificate that its CA signed";
+  return fmt::format("the server does not accept {} ({}): {}", options.certificate_file, tls_error(), remedy);
+}
+
+std::string client_trouble(const ssl_st* session, const TlsOptions& options) {
+  if (const long result = SSL_get_verify_result(session); result != X509_V_OK)
+    return fmt::format("its certificate is not accepted ({}): give it a valid one from the CA in {}",
+                       X509_verify_cert_error_string(result), options.ca_file);
+  switch (ERR_GET_REASON(ERR_peek_last_error())) {
+    case SSL_R_WRONG_VERSION_NUMBER:
+    case SSL_R_PACKET_LENGTH_TOO_LONG:
+    case SSL_R_HTTP_REQUEST: return "it does not speak TLS, which this port requires: turn TLS on in the client";
+    case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+      return fmt::format("it has no certificate: give it one from the CA in {}", options.ca_file);
+    case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+      return fmt::format(
+          "it does not accept {} ({}): check the client's CA file, and the certificate's names and dates",
+          options.certificate_file, tls_error());
+    default: return {};
+  }
 }
 
 }  // namespace edgelog::io

@@ -14,5 +14,7 @@ inline constexpr std::string_view server_without_tls =
 std::string tls_error();
 // For a client whose last call failed. Empty if neither the certificates nor the port are the cause.
 std::string handshake_trouble(const ssl_st* session, const std::string& host, const TlsOptions& options);
+// For a server whose last call failed: what the client did wrong. Empty if that is not known.
+std::string client_trouble(const ssl_st* session, const TlsOptions& options);
 
 }  // namespace edgelog::io

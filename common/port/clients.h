@@ -41,6 +41,12 @@ class Clients {
   virtual std::size_t room() const = 0;
   // Our address as this client reached it; empty: not known.
   virtual std::string local_host(ConnectionId) const { return {}; }
+  // The client has logged in: the limits for strangers end.
+  virtual void admit(ConnectionId) {}
+  // Takes no further request, and closes once the replies are sent.
+  virtual void close_when_answered(ConnectionId connection) { close(connection); }
+  // The subject of the client's verified TLS certificate (RFC 2253); empty: it has none.
+  virtual std::string certificate_subject(ConnectionId) const { return {}; }
 };
 
 // Who serves: a shard. `request` is a frame without its length, valid during the call only; the shard may

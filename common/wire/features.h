@@ -8,7 +8,8 @@
 namespace edgelog::wire {
 
 inline constexpr std::string_view transactions_feature = "transactions";
-inline constexpr std::array supported_features{transactions_feature};
+inline constexpr std::string_view security_feature = "security";
+inline constexpr std::array supported_features{transactions_feature, security_feature};
 
 constexpr bool supports_feature(std::string_view name) {
   return std::find(supported_features.begin(), supported_features.end(), name) != supported_features.end();

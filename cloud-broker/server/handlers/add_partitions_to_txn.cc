@@ -18,9 +18,8 @@ void handle_add_partitions_to_txn(World& world, const Context& context,
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
     for (const PartitionIndex index : topic.partitions) {
-      const ErrorCode error = world.controller.is_internal(topic.name)
-                                  ? ErrorCode::topic_authorization_failed
-                                  : check_access(world, context, Operation::write, topic.name, index);
+      const ErrorCode error = world.controller.is_internal(topic.name) ? ErrorCode::topic_authorization_failed
+                                                                       : check_exists(world, topic.name, index);
       out.partitions.push_back({index, error});
       refused = refused || error != ErrorCode::none;
       if (!refused) add.partitions.push_back({world.controller.find(topic.name)->id, index});

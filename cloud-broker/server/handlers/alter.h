@@ -18,20 +18,16 @@ inline bool only_removes(const wire::IncrementalAlterConfigsRequest::Resource& w
                      [](const auto& each) { return static_cast<ConfigOp>(each.config_operation) == ConfigOp::remove; });
 }
 
-// Each resource is judged by itself, by `decide(resource)` if it is a topic that the client may alter, and answered
+// Each resource is judged by itself, by `decide(resource)` if it is a topic, and answered
 // once that is durable. One that is named twice is refused: Kafka does not say which of the two would count.
 template <class Request, class Decide>
-MetadataDecision decide_altered(const World& world, const Context& context, const typename Request::Resource& wanted,
-                                bool twice, const Decide& decide) {
+MetadataDecision decide_altered(const typename Request::Resource& wanted, bool twice, const Decide& decide) {
   using wire::ErrorCode;
   constexpr std::int8_t topic_resource = 2, broker_resource = 4;
   if (twice) return {ErrorCode::invalid_request, "Each resource must appear once.", {}};
   if (wanted.resource_type != topic_resource) {
     if (wanted.resource_type == broker_resource && only_removes(wanted)) return {};
     return {ErrorCode::invalid_request, "Only topics can be altered; a broker's settings are in its file.", {}};
-  }
-  if (!world.authorizer.allows(context, Operation::alter_configs, Resource::topic, wanted.resource_name)) {
-    return {ErrorCode::topic_authorization_failed, not_authorized, {}};
   }
   return decide(wanted);
 }
@@ -47,7 +43,7 @@ void alter_each(World& world, const Context& context, const Request& request, co
     collected->response.topics[i].resource_type = wanted.resource_type;
     collected->response.topics[i].resource_name = wanted.resource_name;
     const bool twice = named[{wanted.resource_type, wanted.resource_name}] > 1;
-    MetadataDecision decision = decide_altered<Request>(world, context, wanted, twice, decide);
+    MetadataDecision decision = decide_altered<Request>(wanted, twice, decide);
     if (request.validate_only) decision.record.reset();
     collected->expect();
     world.metadata.perform(std::move(decision), context.at.wall,

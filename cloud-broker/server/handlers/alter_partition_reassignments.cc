@@ -42,10 +42,6 @@ void handle_alter_partition_reassignments(World& world, const Context& context, 
   const auto collected = collect<Response>(world, context);
   Response& response = collected->response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;
-  if (!world.authorizer.allows(context, Operation::alter, Resource::cluster, "kafka-cluster")) {
-    response.error_code = ErrorCode::cluster_authorization_failed;
-    return collected->arrive();
-  }
   if (count_partitions(request) > response_partitions_max) {
     response.error_code = ErrorCode::invalid_request;
     response.error_message = "More partitions than one request may move.";

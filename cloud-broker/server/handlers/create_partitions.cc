@@ -18,11 +18,8 @@ using wire::ErrorCode;
 using Request = wire::CreatePartitionsRequest;
 using Response = wire::CreatePartitionsResponse;
 
-MetadataDecision decide(const World& world, const Context& context, const Request::Topic& topic, bool twice) {
+MetadataDecision decide(const World& world, const Request::Topic& topic, bool twice) {
   if (twice) return {ErrorCode::invalid_request, "Duplicate topic in request.", {}};
-  if (!world.authorizer.allows(context, Operation::alter, Resource::topic, topic.name)) {
-    return {ErrorCode::topic_authorization_failed, not_authorized, {}};
-  }
   MetadataDecision decision = world.controller.add_partitions(topic.name, topic.count);
   if (decision.error != ErrorCode::none || !topic.assignments) return decision;
   if (topic.assignments->size() !=
@@ -49,7 +46,7 @@ void handle_create_partitions(World& world, const Context& context, const wire::
     if (times == 0) continue;  // it was answered where it was named first
     const std::size_t i = collected->response.results.size();
     collected->response.results.emplace_back().name = topic.name;
-    MetadataDecision decision = decide(world, context, topic, times > 1);
+    MetadataDecision decision = decide(world, topic, times > 1);
     if (request.validate_only) decision.record.reset();
     collected->expect();
     world.metadata.perform(std::move(decision), context.at.wall, [collected, i](ErrorCode error, std::string why) {

@@ -49,11 +49,8 @@ MetadataDecision check_assignments(const World& world, const Request::Topic& top
   return {};
 }
 
-MetadataDecision decide(World& world, const Context& context, const Request::Topic& topic, bool twice) {
+MetadataDecision decide(World& world, const Request::Topic& topic, bool twice) {
   if (twice) return refuse(ErrorCode::invalid_request, "Duplicate topic name.");
-  if (!world.authorizer.allows(context, Operation::create, Resource::topic, topic.name)) {
-    return refuse(ErrorCode::topic_authorization_failed, not_authorized);
-  }
   NewTopic wanted{topic.name, topic.num_partitions, topic.replication_factor, {}, {}};
   MetadataDecision bad;
   if (!topic.assignments.empty()) {
@@ -97,7 +94,7 @@ void handle_create_topics(World& world, const Context& context, const wire::Crea
     out.name = topic.name;
     out.configs.emplace();  // where there is an error, Kafka sends an empty list and not null
     MetadataDecision decision = i < response_resources_max
-                                    ? decide(world, context, topic, times > 1)
+                                    ? decide(world, topic, times > 1)
                                     : refuse(ErrorCode::policy_violation, "More topics than one request may make.");
     std::optional<TopicRecord::Value> made;
     if (decision.error == ErrorCode::none) made = std::get<TopicRecord>(*decision.record).value;

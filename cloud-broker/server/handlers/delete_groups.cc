@@ -17,10 +17,6 @@ void handle_delete_groups(World& world, const Context& context, const wire::Dele
   for (std::size_t i = 0; i < request.groups.size(); ++i) {
     auto& out = collected->response.results[i];
     out.group_id = request.groups[i];
-    if (!world.authorizer.allows(context, Operation::remove, Resource::group, out.group_id)) {
-      out.error_code = ErrorCode::group_authorization_failed;
-      continue;
-    }
     if (!world.groups.ready()) {
       out.error_code = ErrorCode::group_id_not_found;
       continue;

@@ -18,10 +18,8 @@ using wire::ErrorCode;
 
 constexpr Duration wait_min = seconds(5);  // as for Produce: disks take their time
 
-ErrorCode delete_one(World& world, const Context& context, const std::string& topic,
-                     const wire::DeleteRecordsRequest::Topic::Partition& wanted, Offset& low_watermark) {
-  if (!world.authorizer.allows(context, Operation::remove, Resource::topic, topic))
-    return ErrorCode::topic_authorization_failed;
+ErrorCode delete_one(World& world, const std::string& topic, const wire::DeleteRecordsRequest::Topic::Partition& wanted,
+                     Offset& low_watermark) {
   if (world.controller.is_internal(topic)) return ErrorCode::invalid_topic;
   Partition* partition = world.find(topic, wanted.partition_index);
   if (partition == nullptr) return absent(world, topic, wanted.partition_index);
@@ -49,7 +47,7 @@ void handle_delete_records(World& world, const Context& context, const wire::Del
       auto& answer = out.partitions.emplace_back();
       answer.partition_index = wanted.partition_index;
       answer.low_watermark = Offset{-1};
-      answer.error_code = delete_one(world, context, topic.name, wanted, answer.low_watermark);
+      answer.error_code = delete_one(world, topic.name, wanted, answer.low_watermark);
       if (answer.error_code != ErrorCode::none) continue;
       held.awaited.push_back({world.find(topic.name, wanted.partition_index)->id(), answer.low_watermark,
                               held.response.topics.size() - 1, out.partitions.size() - 1});

@@ -23,8 +23,7 @@ struct Named {
   Uuid id{};
 };
 
-MetadataDecision decide(const World& world, const Context& context, const Named& named, bool twice,
-                        Response::Topic& out) {
+MetadataDecision decide(const World& world, const Named& named, bool twice, Response::Topic& out) {
   const auto refuse = [](ErrorCode error, std::string why) { return MetadataDecision{error, std::move(why), {}}; };
   if (twice) return refuse(ErrorCode::invalid_request, "Duplicate topic.");
   if (named.name && named.id != Uuid{}) return refuse(ErrorCode::invalid_request, "Both name and id were given.");
@@ -33,9 +32,6 @@ MetadataDecision decide(const World& world, const Context& context, const Named&
   if (topic == nullptr) {
     return named.name ? refuse(ErrorCode::unknown_topic_or_partition, "This server does not host this topic.")
                       : refuse(ErrorCode::unknown_topic_id, "This server does not host this topic ID.");
-  }
-  if (!world.authorizer.allows(context, Operation::remove, Resource::topic, topic->name)) {
-    return refuse(ErrorCode::topic_authorization_failed, not_authorized);
   }
   out.name = topic->name;
   out.topic_id = topic->id;
@@ -65,7 +61,7 @@ void handle_delete_topics(World& world, const Context& context, const wire::Dele
     Response::Topic& out = collected->response.topics.emplace_back();
     out.name = each.name;
     out.topic_id = each.id;
-    MetadataDecision decision = decide(world, context, each, times > 1, out);
+    MetadataDecision decision = decide(world, each, times > 1, out);
     collected->expect();
     world.metadata.perform(std::move(decision), context.at.wall, [collected, i](ErrorCode error, std::string why) {
       collected->response.topics[i].error_code = error;

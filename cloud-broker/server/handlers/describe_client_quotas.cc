@@ -5,14 +5,9 @@
 
 namespace edgelog::broker {
 
-using wire::ErrorCode;
-
 void handle_describe_client_quotas(World& world, const Context& context, const wire::DescribeClientQuotasRequest&) {
   wire::DescribeClientQuotasResponse response;
-  if (world.authorizer.allows(context, Operation::describe_configs, Resource::cluster, {}))
-    response.entries.emplace();
-  else
-    response.error_code = ErrorCode::cluster_authorization_failed;
+  response.entries.emplace();
   world.replies.send(context, response);
 }
 

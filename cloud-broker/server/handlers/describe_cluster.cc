@@ -18,9 +18,9 @@ void handle_describe_cluster(World& world, const Context& context, const wire::D
     return world.replies.send(context, response);
   }
   response.cluster_id = world.store.identity().cluster_id;
-  response.controller_id = world.cluster.leader(world.metadata.partition().id()).node;
-  for (const Member& each : world.cluster.members())
-    response.brokers.push_back({each.node, host_of(world, context, each), each.port, {}});
+  const std::vector<Member> members = members_seen_by(world, context);
+  response.controller_id = controller_among(world, members);
+  for (const Member& each : members) response.brokers.push_back({each.node, each.host, each.port, {}});
   if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = cluster_operations;
   world.replies.send(context, response);
 }

@@ -47,10 +47,6 @@ void handle_describe_groups(World& world, const Context& context, const wire::De
   for (std::size_t i = 0; i < request.groups.size(); ++i) {
     Response::Group& out = collected->response.groups[i];
     out.group_id = request.groups[i];
-    if (!world.authorizer.allows(context, Operation::describe, Resource::group, out.group_id)) {
-      out.error_code = ErrorCode::group_authorization_failed;
-      continue;
-    }
     if (!world.groups.ready()) {
       out.group_state = "Dead";
       continue;

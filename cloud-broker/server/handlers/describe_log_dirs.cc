@@ -27,10 +27,6 @@ void add(const World& world, const Topic& topic, PartitionIndex index, Response:
 
 void handle_describe_log_dirs(World& world, const Context& context, const wire::DescribeLogDirsRequest& request) {
   Response response;
-  if (!world.authorizer.allows(context, Operation::describe, Resource::cluster, "kafka-cluster")) {
-    response.error_code = wire::ErrorCode::cluster_authorization_failed;
-    return world.replies.send(context, response);
-  }
   Response::Result& here = response.results.emplace_back();
   here.log_dir = world.settings.data_directory;
   here.usable_bytes = world.store.metrics().free_bytes.value();

@@ -14,8 +14,7 @@ namespace {
 
 using DescribedTransaction = wire::DescribeTransactionsResponse::Transaction;
 
-void describe_transaction(const World& world, const Context& context, const transaction::State& state,
-                          DescribedTransaction& out) {
+void describe_transaction(const World& world, const transaction::State& state, DescribedTransaction& out) {
   out.state = transaction::phase_name(state.phase);
   out.timeout_ms = wire::Millis{state.timeout_ms};
   out.start_time_ms = state.started.value();
@@ -23,17 +22,14 @@ void describe_transaction(const World& world, const Context& context, const tran
   out.producer_epoch = state.producer.epoch;
   for (const transaction::Participant& each : state.partitions) {
     const Topic* const topic = world.controller.find(each.topic);
-    if (topic == nullptr || !world.authorizer.allows(context, Operation::describe, Resource::topic, topic->name))
-      continue;
+    if (topic == nullptr) continue;
     if (out.topics.empty() || out.topics.back().name != topic->name) out.topics.push_back({topic->name, {}});
     out.topics.back().partitions.push_back(each.index);
   }
 }
 
-TransactionService::Found find_to_describe(World& world, const Context& context, const std::string& id) {
+TransactionService::Found find_to_describe(World& world, const std::string& id) {
   if (id.empty()) return {ErrorCode::invalid_request};
-  if (!world.authorizer.allows(context, Operation::describe, Resource::transactional_id, id))
-    return {ErrorCode::transactional_id_authorization_failed};
   return world.transactions->find(id);
 }
 
@@ -50,11 +46,11 @@ void handle_describe_transactions(World& world, const Context& context,
     DescribedTransaction& out = all.emplace_back();
     out.transactional_id = id;
     const bool full = all.size() > response_resources_max || partitions > response_partitions_max;
-    const auto [error, driver] = find_to_describe(world, context, id);
+    const auto [error, driver] = find_to_describe(world, id);
     out.error_code = full ? ErrorCode::invalid_request : error;
     if (out.error_code != ErrorCode::none) continue;
     if (const transaction::State* const state = driver->state(id)) {
-      describe_transaction(world, context, *state, out);
+      describe_transaction(world, *state, out);
       partitions += state->partitions.size();
     } else {
       out.error_code = ErrorCode::transactional_id_not_found;

@@ -49,10 +49,6 @@ std::vector<Request::Topic> all_partitions(const World& world) {
 
 void handle_elect_leaders(World& world, const Context& context, const wire::ElectLeadersRequest& request) {
   Response response;
-  if (!world.authorizer.allows(context, Operation::alter, Resource::cluster, "kafka-cluster")) {
-    response.error_code = ErrorCode::cluster_authorization_failed;
-    return world.replies.send(context, response);
-  }
   std::vector<Elections::Awaited> awaited;
   const bool all = !request.topic_partitions;  // those that need nothing are left out then
   for (const auto& wanted : all ? all_partitions(world) : *request.topic_partitions) {

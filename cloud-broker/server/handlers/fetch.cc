@@ -42,9 +42,6 @@ ErrorCode check(const World& world, const Context& context, const Topic* topic, 
                 std::int32_t replica, const Request::Topic::Partition& wanted) {
   if (topic == nullptr)
     return context.version >= 13 ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
-  if (!world.authorizer.allows(context, Operation::read, Resource::topic, topic->name)) {
-    return ErrorCode::topic_authorization_failed;
-  }
   if (partition == nullptr) return absent(world, topic->name, wanted.partition);
   if (replica >= 0) return ErrorCode::not_leader_or_follower;  // no other broker follows this one
   return check_leader_epoch(world, *partition, std::max(wanted.current_leader_epoch, LeaderEpoch{-1}));

@@ -25,23 +25,19 @@ Coordinator find_one(const World& world, const Context& context, const std::stri
   if (!of_group && type != transaction_key) {
     out.error_code = ErrorCode::invalid_request;
     out.error_message = "Unknown key type.";
-  } else if (!world.authorizer.allows(context, Operation::describe,
-                                      of_group ? Resource::group : Resource::transactional_id, key)) {
-    out.error_code =
-        of_group ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
   } else if (!ready) {
     if (!of_group) out.error_message = text_or_null(world.transactions->obstacle());
     out.error_code = ErrorCode::coordinator_not_available;
   } else {
     const PartitionId partition = of_group ? world.groups.partition_of(key) : TransactionService::partition_of(key);
     const ErrorCode refusal = of_group ? world.groups.refusal(key) : world.transactions->find(key).error;
-    const auto member = world.cluster.member(world.cluster.leader(partition).node);
+    const auto member = seen_by(world, context, world.cluster.member(world.cluster.leader(partition).node));
     if (!member || refusal == ErrorCode::coordinator_not_available) {
       out.error_code = ErrorCode::coordinator_not_available;
       return out;
     }
     out.node_id = member->node;
-    out.host = host_of(world, context, *member);
+    out.host = member->host;
     out.port = member->port;
   }
   return out;

@@ -12,9 +12,7 @@ inline group::Who who(std::string member_id, std::optional<std::string> instance
 }
 
 // Before anything else of a member's request.
-inline wire::ErrorCode check_group(const World& world, const Context& context, const std::string& group) {
-  if (!world.authorizer.allows(context, Operation::read, Resource::group, group))
-    return wire::ErrorCode::group_authorization_failed;
+inline wire::ErrorCode check_group(const std::string& group) {
   return group.empty() ? wire::ErrorCode::invalid_group_id : wire::ErrorCode::none;
 }
 

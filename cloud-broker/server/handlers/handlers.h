@@ -1,6 +1,7 @@
 #pragma once
 // One function per API; each .cc begins with its contract. A handler answers exactly once, at once or
-// later, through World::replies, with the context that it was given (whose frame is then gone).
+// later, through World::replies, with the context that it was given (whose frame is then gone). It checks no rights:
+// the rule of its API (rules.h) has run before it.
 #include "cloud-broker/server/world.h"
 
 namespace edgelog::wire {
@@ -44,6 +45,12 @@ struct DescribeQuorumRequest;
 struct DescribeProducersRequest;
 struct DescribeTransactionsRequest;
 struct ListTransactionsRequest;
+struct CreateAclsRequest;
+struct DeleteAclsRequest;
+struct DescribeUserScramCredentialsRequest;
+struct AlterUserScramCredentialsRequest;
+struct SaslHandshakeRequest;
+struct SaslAuthenticateRequest;
 }  // namespace edgelog::wire
 
 namespace edgelog::broker {
@@ -95,5 +102,13 @@ void handle_describe_producers(World& world, const Context& context, const wire:
 void handle_describe_transactions(World& world, const Context& context,
                                   const wire::DescribeTransactionsRequest& request);
 void handle_list_transactions(World& world, const Context& context, const wire::ListTransactionsRequest& request);
+void handle_create_acls(World& world, const Context& context, const wire::CreateAclsRequest& request);
+void handle_delete_acls(World& world, const Context& context, const wire::DeleteAclsRequest& request);
+void handle_describe_user_scram_credentials(World& world, const Context& context,
+                                            const wire::DescribeUserScramCredentialsRequest& request);
+void handle_alter_user_scram_credentials(World& world, const Context& context,
+                                         const wire::AlterUserScramCredentialsRequest& request);
+void handle_sasl_handshake(World& world, const Context& context, const wire::SaslHandshakeRequest& request);
+void handle_sasl_authenticate(World& world, const Context& context, const wire::SaslAuthenticateRequest& request);
 
 }  // namespace edgelog::broker

@@ -11,7 +11,7 @@ using wire::ErrorCode;
 
 void handle_heartbeat(World& world, const Context& context, const wire::HeartbeatRequest& request) {
   wire::HeartbeatResponse response;
-  response.error_code = check_group(world, context, request.group_id);
+  response.error_code = check_group(request.group_id);
   if (response.error_code == ErrorCode::none)
     response.error_code = world.groups.ready() ? world.groups.refusal(request.group_id) : ErrorCode::unknown_member_id;
   if (response.error_code == ErrorCode::none) {

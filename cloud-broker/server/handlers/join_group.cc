@@ -18,7 +18,7 @@ group::JoinRequest to_core(const Context& context, const wire::JoinGroupRequest&
   join.group = request.group_id;
   join.who = who(request.member_id, request.group_instance_id, -1);
   join.client_id = context.client_id;
-  join.client_host = context.client_host;
+  join.client_host = context.caller->host;
   join.protocol_type = request.protocol_type;
   for (const auto& each : request.protocols) {
     join.protocols.push_back({each.name, Buffer(each.metadata.begin(), each.metadata.end())});
@@ -56,8 +56,7 @@ void handle_join_group(World& world, const Context& context, const wire::JoinGro
     refused.member_id = request.member_id;
     answer(world, context, refused);
   };
-  if (const ErrorCode error = check_group(world, context, request.group_id); error != ErrorCode::none)
-    return refuse(error);
+  if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) return refuse(error);
   world.groups.when_ready(context.at, [&](bool ready) {
     if (!ready) return refuse(ErrorCode::coordinator_not_available);
     if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none) return refuse(error);

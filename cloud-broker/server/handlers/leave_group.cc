@@ -31,7 +31,7 @@ void handle_leave_group(World& world, const Context& context, const wire::LeaveG
   std::vector<group::LeaveMember> members;
   if (context.version < 3) members.push_back({request.member_id, std::nullopt});
   for (const auto& each : request.members) members.push_back({each.member_id, each.group_instance_id});
-  if (const ErrorCode error = check_group(world, context, request.group_id); error != ErrorCode::none) {
+  if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) {
     return answer(world, context, members, error, {});
   }
   if (!world.groups.ready()) {

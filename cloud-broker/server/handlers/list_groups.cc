@@ -33,7 +33,6 @@ void handle_list_groups(World& world, const Context& context, const wire::ListGr
   for (const group::Coordinator* coordinator : world.groups.coordinators()) {
     for (const group::Listed& each : coordinator->list()) {
       if (!passes(request.states_filter, each.state) || !passes(request.types_filter, type)) continue;
-      if (!world.authorizer.allows(context, Operation::describe, Resource::group, each.group)) continue;
       collected->response.groups.push_back({each.group, each.protocol_type, each.state, type});
     }
   }

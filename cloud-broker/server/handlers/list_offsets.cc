@@ -62,9 +62,7 @@ Answer answer_one(World& world, const Context& context, const std::string& topic
   Answer answer;
   answer.partition_index = wanted.partition_index;
   Partition* partition = world.find(topic, wanted.partition_index);
-  if (!world.authorizer.allows(context, Operation::describe, Resource::topic, topic)) {
-    answer.error_code = ErrorCode::topic_authorization_failed;
-  } else if (context.version < known_since(wanted.timestamp)) {
+  if (context.version < known_since(wanted.timestamp)) {
     answer.error_code = ErrorCode::unsupported_version;
   } else if (partition == nullptr) {
     answer.error_code = absent(world, topic, wanted.partition_index);

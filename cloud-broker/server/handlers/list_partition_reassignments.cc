@@ -31,10 +31,6 @@ void describe(const Topic& topic, PartitionIndex index, Response::Topic& out) {
 void handle_list_partition_reassignments(World& world, const Context& context, const Request& request) {
   const auto collected = collect<Response>(world, context);
   Response& response = collected->response;
-  if (!world.authorizer.allows(context, Operation::describe, Resource::cluster, "kafka-cluster")) {
-    response.error_code = ErrorCode::cluster_authorization_failed;
-    return collected->arrive();
-  }
   const auto add = [&](const Topic& topic, const auto& indexes) {
     Response::Topic out{topic.name, {}};
     for (const PartitionIndex index : indexes) describe(topic, index, out);

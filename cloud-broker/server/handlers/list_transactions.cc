@@ -50,7 +50,6 @@ void handle_list_transactions(World& world, const Context& context, const wire::
     }
     for (const auto& [id, entry] : driver->coordinator().entries()) {
       if (!filter.passes(entry.state, context.at.wall)) continue;
-      if (!world.authorizer.allows(context, Operation::describe, Resource::transactional_id, id)) continue;
       response.transactions.push_back(
           {id, entry.state.producer.id, std::string(transaction::phase_name(entry.state.phase))});
     }

@@ -1,7 +1,8 @@
 // Metadata (3), versions 0-13. All topics for null (v0: for an empty list), none for an empty one. A topic
 // that is missing is made where the broker's auto_create_topics and the request allow it, and is answered
 // once it is durable; else UNKNOWN_TOPIC_OR_PARTITION(3), by id UNKNOWN_TOPIC_ID(100), for an impossible
-// name INVALID_TOPIC_EXCEPTION(17). A damaged partition has no leader: LEADER_NOT_AVAILABLE(5).
+// name INVALID_TOPIC_EXCEPTION(17). A damaged partition has no leader: LEADER_NOT_AVAILABLE(5). Brokers
+// that lack the client's listener are left out, and what they lead has LISTENER_NOT_FOUND(72).
 #include "common/wire/metadata.h"
 
 #include <algorithm>
@@ -20,7 +21,7 @@ namespace {
 using wire::ErrorCode;
 using Response = wire::MetadataResponse;
 
-Response::Topic describe(const World& world, const Topic& topic, bool with_operations) {
+Response::Topic describe(const World& world, const Context& context, const Topic& topic, bool with_operations) {
   Response::Topic out;
   out.name = topic.name;
   out.topic_id = topic.id;
@@ -30,6 +31,7 @@ Response::Topic describe(const World& world, const Topic& topic, bool with_opera
   const auto reachable = [&](NodeId node) {
     return std::any_of(members.begin(), members.end(), [&](const Member& each) { return each.node == node; });
   };
+  const std::vector<Member> seen = members_seen_by(world, context);
   for (std::int32_t index = 0; index < topic.partitions; ++index) {
     Response::Topic::Partition each;
     each.partition_index = PartitionIndex{index};
@@ -41,6 +43,10 @@ Response::Topic describe(const World& world, const Topic& topic, bool with_opera
     each.leader_id = led ? leader.node : NodeId{-1};
     if (led) each.leader_epoch = leader.epoch;
     if (!led) each.error_code = ErrorCode::leader_not_available;
+    if (led && std::ranges::count(seen, leader.node, &Member::node) == 0) {
+      each.leader_id = NodeId{-1};
+      each.error_code = context.version >= 6 ? ErrorCode::listener_not_found : ErrorCode::leader_not_available;
+    }
     // A damaged partition of a broker that is alone has no leader, and nobody who has it.
     for (const NodeId node : each.replica_nodes) {
       const bool online = reachable(node) && (led || each.replica_nodes.size() > 1);
@@ -63,17 +69,14 @@ struct Wanted {
 Response::Topic answer(const World& world, const Context& context, const Wanted& wanted, bool with_operations) {
   const bool by_id = !wanted.name;
   const Topic* topic = by_id ? world.controller.find(wanted.id) : world.controller.find(*wanted.name);
-  const bool allowed =
-      topic == nullptr || world.authorizer.allows(context, Operation::describe, Resource::topic, topic->name);
   const bool refused = by_id && wanted.refused != ErrorCode::none;
-  if (topic != nullptr && allowed && !refused) return describe(world, *topic, with_operations);
+  if (topic != nullptr && !refused) return describe(world, context, *topic, with_operations);
   Response::Topic out;
   out.name = wanted.name;
   if (by_id) out.topic_id = wanted.id;
   if (!by_id) out.is_internal = world.controller.is_internal(*wanted.name);
-  if (!allowed) {
-    out.error_code = ErrorCode::topic_authorization_failed;
-  } else if (wanted.refused != ErrorCode::none) {
+  if (!by_id && with_operations) out.topic_authorized_operations = topic_operations;
+  if (wanted.refused != ErrorCode::none) {
     out.error_code = wanted.refused;
   } else {
     out.error_code = by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
@@ -96,7 +99,6 @@ void create_missing(World& world, std::vector<Wanted>& wanted, const std::shared
       world.groups.when_ready(context.at, [](bool) {});
       continue;
     }
-    if (!world.authorizer.allows(context, Operation::create, Resource::topic, *each.name)) continue;
     collected->expect();
     world.metadata.perform(world.controller.create({*each.name, -1, -1, {}}, world.metadata.fresh_id()),
                            context.at.wall, [&each, collected](ErrorCode error, const std::string&) {
@@ -151,10 +153,10 @@ void handle_metadata(World& world, const Context& context, const wire::MetadataR
   collected->finish = [&world, wanted, all, &held = collected->context(),
                        with_operations = request.include_topic_authorized_operations,
                        cluster_too = request.include_cluster_authorized_operations](Response& response) {
-    for (const Member& each : world.cluster.members())
-      response.brokers.push_back({each.node, host_of(world, held, each), each.port, {}});
+    const std::vector<Member> members = members_seen_by(world, held);
+    for (const Member& each : members) response.brokers.push_back({each.node, each.host, each.port, {}});
     response.cluster_id = world.store.identity().cluster_id;
-    response.controller_id = world.cluster.leader(world.metadata.partition().id()).node;
+    response.controller_id = controller_among(world, members);
     if (cluster_too) response.cluster_authorized_operations = cluster_operations;
     for (Wanted& each : *wanted) {
       Response::Topic topic = each.answer ? std::move(*each.answer) : answer(world, held, each, with_operations);

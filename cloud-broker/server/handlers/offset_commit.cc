@@ -18,9 +18,7 @@ using Request = wire::OffsetCommitRequest;
 using Response = wire::OffsetCommitResponse;
 using Errors = std::vector<ErrorCode>;
 
-ErrorCode check_partition(const World& world, const Context& context, const std::string& topic, PartitionIndex index) {
-  if (!world.authorizer.allows(context, Operation::read, Resource::topic, topic))
-    return ErrorCode::topic_authorization_failed;
+ErrorCode check_partition(const World& world, const std::string& topic, PartitionIndex index) {
   return world.exists(topic, index) ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
@@ -55,7 +53,7 @@ Sorted sort(const World& world, const Context& context, const Request& request) 
     auto& out = sorted.response.topics.emplace_back();
     out.name = topic.name;
     for (const auto& each : topic.partitions) {
-      const ErrorCode error = check_partition(world, context, topic.name, each.partition_index);
+      const ErrorCode error = check_partition(world, topic.name, each.partition_index);
       out.partitions.push_back({each.partition_index, error});
       if (error != ErrorCode::none) continue;
       sorted.places.push_back({sorted.response.topics.size() - 1, out.partitions.size() - 1});
@@ -81,7 +79,7 @@ void refuse_all(World& world, const Context& context, Response& response, ErrorC
 
 void handle_offset_commit(World& world, const Context& context, const wire::OffsetCommitRequest& request) {
   Sorted sorted = sort(world, context, request);
-  ErrorCode error = check_group(world, context, request.group_id);
+  ErrorCode error = check_group(request.group_id);
   // Kafka still takes the empty group id of a consumer that is in no group.
   if (error == ErrorCode::invalid_group_id && request.generation_id < 0) error = ErrorCode::none;
   if (error != ErrorCode::none) return refuse_all(world, context, sorted.response, error);

@@ -70,34 +70,28 @@ bool add_all(const group::Offsets* committed, Room& room, std::vector<OutTopic>&
   return true;
 }
 
-bool add_wanted(const World& world, const Context& context, const Request::Group& wanted,
-                const group::Coordinator* coordinator, Room& room, std::vector<OutTopic>& topics) {
+bool add_wanted(const Request::Group& wanted, const group::Coordinator* coordinator, Room& room,
+                std::vector<OutTopic>& topics) {
   for (const auto& topic : *wanted.topics) {
     auto& to = topics.emplace_back();
     to.name = topic.name;
-    const bool allowed = world.authorizer.allows(context, Operation::describe, Resource::topic, topic.name);
     for (const PartitionIndex index : topic.partition_indexes) {
-      const bool known = allowed && coordinator != nullptr;
+      const bool known = coordinator != nullptr;
       const auto* committed = known ? coordinator->committed(wanted.group_id, topic.name, index) : nullptr;
       if (!room.take(committed)) return false;
       to.partitions.push_back(answer_one(index, committed));
-      if (!allowed) to.partitions.back().error_code = ErrorCode::topic_authorization_failed;
     }
   }
   return true;
 }
 
-Response::Group answer_group(const World& world, const Context& context, const Request::Group& wanted,
+Response::Group answer_group(const Context& context, const Request::Group& wanted,
                              const group::Coordinator* coordinator, Room& room) {
   Response::Group out;
   out.group_id = wanted.group_id;
-  if (!world.authorizer.allows(context, Operation::describe, Resource::group, wanted.group_id)) {
-    out.error_code = ErrorCode::group_authorization_failed;
-    return out;
-  }
   const auto* committed = coordinator != nullptr ? coordinator->committed(wanted.group_id) : nullptr;
-  const bool whole = wanted.topics ? add_wanted(world, context, wanted, coordinator, room, out.topics)
-                                   : add_all(committed, room, out.topics);
+  const bool whole =
+      wanted.topics ? add_wanted(wanted, coordinator, room, out.topics) : add_all(committed, room, out.topics);
   // Asked for with less it can be told.
   if (!whole) refuse(out, ErrorCode::coordinator_not_available, context.version);
   return out;
@@ -152,7 +146,7 @@ void handle_offset_fetch(World& world, const Context& context, const wire::Offse
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     Response::Group& out = collected->response.groups[i];
     const auto look = [&](const group::Coordinator* coordinator) {
-      out = answer_group(world, collected->context(), wanted[i], coordinator, room);
+      out = answer_group(collected->context(), wanted[i], coordinator, room);
       if (request.require_stable && coordinator != nullptr) hide_unstable(*coordinator, out);
     };
     if (const ErrorCode refusal = world.groups.refusal(wanted[i].group_id); refusal != ErrorCode::none) {

@@ -141,9 +141,6 @@ bool lacks_replicas(const World& world, const Partition& partition) {
 
 Refusal check_partition(const World& world, const Context& context, const std::string& topic, PartitionIndex index,
                         const Partition* partition, Bytes records, std::int16_t acks) {
-  if (!world.authorizer.allows(context, Operation::write, Resource::topic, topic)) {
-    return {ErrorCode::topic_authorization_failed, not_authorized, {}};
-  }
   if (partition == nullptr) return {absent(world, topic, index), {}, {}};
   if (world.cluster.leading(partition->id()) == Leading::no) return {ErrorCode::not_leader_or_follower, {}, {}};
   Bytes batch;
@@ -161,8 +158,7 @@ Refusal check_partition(const World& world, const Context& context, const std::s
 std::optional<TransactionVerifier::Verdicts> verify_batches(World& world, const Context& context,
                                                             const wire::ProduceRequest& request) {
   const auto& id = request.transactional_id;
-  if (!id || !world.authorizer.allows(context, Operation::write, Resource::transactional_id, *id))
-    return TransactionVerifier::Verdicts{};
+  if (!id) return TransactionVerifier::Verdicts{};
   std::vector<TransactionVerifier::Write> writes;
   for (const auto& topic : request.topics) {
     for (const auto& each : topic.partitions) {
@@ -231,11 +227,11 @@ void name_leader(const World& world, const Context& context, const std::string& 
                  std::vector<wire::ProduceResponse::Endpoint>& endpoints) {
   const Topic* const known = world.controller.find(topic);
   const Leader leader = known != nullptr ? world.cluster.leader({known->id, answer.index}) : Leader{};
-  const auto member = world.cluster.member(leader.node);
+  const auto member = seen_by(world, context, world.cluster.member(leader.node));
   if (!member || leader.node == world.settings.node) return;
   answer.current_leader = {leader.node, leader.epoch};
   if (std::none_of(endpoints.begin(), endpoints.end(), [&](const auto& each) { return each.node_id == leader.node; }))
-    endpoints.push_back({leader.node, host_of(world, context, *member), member->port, {}});
+    endpoints.push_back({leader.node, member->host, member->port, {}});
 }
 
 }  // namespace

@@ -1,7 +1,9 @@
 #pragma once
 // What several handlers do in the same way.
+#include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cloud-broker/server/world.h"
 #include "common/wire/errors.h"
@@ -45,7 +47,7 @@ inline wire::ErrorCode check_leader_epoch(const World& world, const Partition& p
                                             : wire::ErrorCode::unknown_leader_epoch;
 }
 
-// Bits of KIP-430 for whoever may do everything.
+// Bits of KIP-430 for whoever may do everything. The rules narrow them for others.
 inline constexpr std::int32_t topic_operations =
     1 << 3 | 1 << 4 | 1 << 5 | 1 << 6 | 1 << 7 | 1 << 8 | 1 << 10 | 1 << 11;
 inline constexpr std::int32_t cluster_operations = 1 << 5 | 1 << 7 | 1 << 8 | 1 << 9 | 1 << 10 | 1 << 11 | 1 << 12;
@@ -57,13 +59,33 @@ inline constexpr std::size_t response_bytes_max = 64 << 20;
 inline constexpr std::size_t response_resources_max = 20'000;
 inline constexpr std::size_t response_partitions_max = 400'000;
 
-// Where this client reaches a broker. One that listens on all addresses and was given no name is reached where the
-// client reached it.
-inline std::string host_of(const World& world, const Context& context, const Member& member) {
-  return member.host.empty() ? world.replies.local_host(context) : member.host;
+// A broker with the address of the client's listener; nothing if it is unreachable or lacks that listener. One that
+// listens on all addresses and was given no name is reached where the client reached it.
+inline std::optional<Member> seen_by(const World& world, const Context& context, std::optional<Member> member) {
+  if (!member) return std::nullopt;
+  if (const std::string& name = context.caller->listener; !name.empty()) {
+    const auto address = std::ranges::find(member->listeners, name, &Advertised::listener);
+    if (address == member->listeners.end()) return std::nullopt;
+    member->host = address->host;
+    member->port = address->port;
+  }
+  if (member->host.empty()) member->host = world.replies.local_host(context);
+  return member->port != 0 ? member : std::nullopt;
 }
 
-inline constexpr const char* not_authorized = "Authorization failed.";
+inline std::vector<Member> members_seen_by(const World& world, const Context& context) {
+  std::vector<Member> seen;
+  for (Member& each : world.cluster.members())
+    if (auto member = seen_by(world, context, std::move(each))) seen.push_back(std::move(*member));
+  return seen;
+}
+
+// Every broker passes requests on to the controller, so another one stands in where that lacks the client's listener.
+inline NodeId controller_among(const World& world, const std::vector<Member>& seen) {
+  const NodeId controller = world.cluster.leader(world.metadata.partition().id()).node;
+  const bool hidden = world.cluster.member(controller) && std::ranges::count(seen, controller, &Member::node) == 0;
+  return hidden && !seen.empty() ? seen.front().node : controller;
+}
 
 // A message for people. What it quotes came from the client, so it is cut: a string of the protocol has a limit.
 inline std::optional<std::string> text_or_null(std::string text) {

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "cloud-broker/server/handlers/handlers.h"
+#include "cloud-broker/server/handlers/rules.h"
 #include "common/wire/all.h"
 #include "common/wire/decode_request.h"
 
@@ -10,13 +11,18 @@ namespace edgelog::broker {
 
 namespace {
 
-// Kafka closes the connection of a request that it cannot parse; so do we.
+// Kafka closes the connection of a request that it cannot parse; so do we. This is the only way to a handler, and it
+// leads through the API's rule (access/README.md, A5).
 template <class Request, void (*handle)(World&, const Context&, const Request&)>
-void decode_and_handle(World& world, const Context& context, Bytes body) {
+void decode_and_handle(World& world, Context& context, Bytes body) {
   Request request;
   if (!wire::decode_request(body, context.version, request)) {
     world.metrics.malformed.add();
     return world.replies.close(context);
+  }
+  if (!context.caller->superuser) {
+    rules::Guard guard(world, context);
+    if (!rules::admit(guard, request)) return;
   }
   handle(world, context, request);
 }
@@ -25,6 +31,9 @@ template <class Request, void (*handle)(World&, const Context&, const Request&)>
 constexpr Route route() {
   return {&Request::api, &decode_and_handle<Request, handle>};
 }
+
+// Needs no rights, and not even a login.
+void offer_api_versions(World& world, Context& context, Bytes body) { handle_api_versions(world, context, body); }
 
 constexpr std::array table{
     route<wire::ProduceRequest, handle_produce>(),
@@ -40,7 +49,7 @@ constexpr std::array table{
     route<wire::SyncGroupRequest, handle_sync_group>(),
     route<wire::DescribeGroupsRequest, handle_describe_groups>(),
     route<wire::ListGroupsRequest, handle_list_groups>(),
-    Route{&wire::api_versions_api, &handle_api_versions},
+    Route{&wire::api_versions_api, &offer_api_versions},
     route<wire::CreateTopicsRequest, handle_create_topics>(),
     route<wire::DeleteTopicsRequest, handle_delete_topics>(),
     route<wire::DeleteRecordsRequest, handle_delete_records>(),
@@ -68,6 +77,12 @@ constexpr std::array table{
     route<wire::DescribeProducersRequest, handle_describe_producers>(),
     route<wire::DescribeTransactionsRequest, handle_describe_transactions>(),
     route<wire::ListTransactionsRequest, handle_list_transactions>(),
+    route<wire::CreateAclsRequest, handle_create_acls>(),
+    route<wire::DeleteAclsRequest, handle_delete_acls>(),
+    route<wire::DescribeUserScramCredentialsRequest, handle_describe_user_scram_credentials>(),
+    route<wire::AlterUserScramCredentialsRequest, handle_alter_user_scram_credentials>(),
+    route<wire::SaslHandshakeRequest, handle_sasl_handshake>(),
+    route<wire::SaslAuthenticateRequest, handle_sasl_authenticate>(),
 };
 
 }  // namespace

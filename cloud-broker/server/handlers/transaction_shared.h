@@ -14,13 +14,9 @@ inline wire::ErrorCode fenced_since(wire::Version since, const Context& context,
   return unknown ? wire::ErrorCode::invalid_producer_epoch : error;
 }
 
-// Whether the client may use the partition, and whether it exists on any broker.
-inline wire::ErrorCode check_access(const World& world, const Context& context, Operation operation,
-                                    const std::string& topic, PartitionIndex index) {
-  if (!world.authorizer.allows(context, operation, Resource::topic, topic))
-    return wire::ErrorCode::topic_authorization_failed;
-  const wire::ErrorCode error = absent(world, topic, index);
-  return error == wire::ErrorCode::unknown_topic_or_partition ? error : wire::ErrorCode::none;
+// Whether the partition exists on any broker.
+inline wire::ErrorCode check_exists(const World& world, const std::string& topic, PartitionIndex index) {
+  return world.exists(topic, index) ? wire::ErrorCode::none : wire::ErrorCode::unknown_topic_or_partition;
 }
 
 // Whether this broker can answer for the partition.

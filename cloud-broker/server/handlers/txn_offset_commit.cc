@@ -25,7 +25,7 @@ group::CommitRequest transactional_commit(const World& world, const Context& con
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
     for (const auto& each : topic.partitions) {
-      const ErrorCode error = check_access(world, context, Operation::read, topic.name, each.partition_index);
+      const ErrorCode error = check_exists(world, topic.name, each.partition_index);
       out.partitions.push_back({each.partition_index, error});
       if (error != ErrorCode::none) continue;
       const group::CommittedOffset offset{each.committed_offset, each.committed_leader_epoch,
@@ -39,10 +39,6 @@ group::CommitRequest transactional_commit(const World& world, const Context& con
 // Nothing: the request is held for verification.
 std::optional<ErrorCode> admit_transactional_commit(World& world, const Context& context,
                                                     const wire::TxnOffsetCommitRequest& request) {
-  if (!world.authorizer.allows(context, Operation::write, Resource::transactional_id, request.transactional_id))
-    return ErrorCode::transactional_id_authorization_failed;
-  if (!world.authorizer.allows(context, Operation::read, Resource::group, request.group_id))
-    return ErrorCode::group_authorization_failed;
   if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none) return error;
   const TransactionVerifier::Write write{world.groups.partition_of(request.group_id),
                                          {request.producer_id, request.producer_epoch}};

@@ -16,8 +16,6 @@ namespace {
 
 void abort_by_operator(World& world, const Context& context, const wire::WriteTxnMarkersRequest::Marker& wanted,
                        const std::string& topic, PartitionIndex index, const std::function<void(ErrorCode)>& done) {
-  if (!world.authorizer.allows(context, Operation::alter, Resource::cluster, {}))
-    return done(ErrorCode::cluster_authorization_failed);
   if (wanted.committed) return done(ErrorCode::invalid_request);
   if (const ErrorCode error = check_served(world, topic, index); error != ErrorCode::none) return done(error);
   const Partition& partition = *world.find(topic, index);
@@ -29,8 +27,9 @@ void abort_by_operator(World& world, const Context& context, const wire::WriteTx
   const LeaderEpoch coordinator_epoch{wanted.coordinator_epoch};
   if (coordinator_epoch < transactions.last_marker(wanted.producer_id).coordinator_epoch)
     return done(ErrorCode::transaction_coordinator_fenced);
-  LOG(warning, "{}-{}: aborting the transaction of producer {} from offset {}, as {} asks", topic, index.value(),
-      wanted.producer_id.value(), open->first.value(), context.client_host);
+  LOG(warning, "{}-{}: aborting the transaction of producer {} from offset {}, as {} at {} asks", topic, index.value(),
+      wanted.producer_id.value(), open->first.value(), access::in_quotes(context.caller->principal),
+      context.caller->address());
   world.transactions->write_marker(
       partition.id(), {wanted.producer_id, wanted.producer_epoch, false, coordinator_epoch}, context.at.wall, done);
 }

@@ -101,6 +101,16 @@ TEST_F(ClusterGolden, Forwarding) {
   expect("ReachResponse", 0, ReachResponse{true, "log2", 9092, {{id, epoch}}});
 }
 
+TEST_F(ClusterGolden, Listeners) {
+  const std::vector<Advertised> listeners{{"public", "log2", 9093}};
+  expect("About", 1, About{{"security"}, listeners});
+  expect("ReachResponse", 1, ReachResponse{true, "", 0, {}, listeners});
+  const ForwardRequest guarded = ForwardRequest::of({"/10.0.0.1", "public", "User:a", false}, payload);
+  expect("ForwardRequest", 1, guarded);
+  EXPECT_EQ(guarded.version_min(), 1);
+  EXPECT_EQ(ForwardRequest::of(Caller::unchecked("/10.0.0.1"), payload).version_min(), 0);
+}
+
 }  // namespace
 
 }  // namespace edgelog::broker::cluster

@@ -180,7 +180,7 @@ std::string talk(std::shared_ptr<TlsContext> mine, std::shared_ptr<TlsContext> s
   Loop loop;
   Mirror echo;
   TcpServerOptions server_options;
-  server_options.tls = std::move(servers);
+  server_options.entrances[0].tls = std::move(servers);
   TcpServer server(loop, echo, server_options);
   echo.server = &server;
   EXPECT_TRUE(server.start());

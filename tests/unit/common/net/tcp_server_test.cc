@@ -35,6 +35,8 @@ class Echo : public Service {
     const std::string text(as_text(request));
     if (text == "none") return clients->no_response(id, ticket);
     if (text == "close") return clients->close(id);
+    if (text == "login") clients->admit(id);
+    if (text == "last") clients->close_when_answered(id);
     if (text == "hold") return held.push_back({id, ticket});
     if (text == "count") return clients->respond(id, ticket, reply(std::to_string(held.size())));
     if (text == "go") {
@@ -137,6 +139,64 @@ TEST_F(TcpServerTest, AnswersEachFrameWithItsReply) {
   EXPECT_EQ(client.receive(), "one");
   client.send("");
   EXPECT_EQ(client.receive(), "");
+}
+
+TcpServerOptions with_login(StrangerLimits limits = {}) {
+  TcpServerOptions options;
+  options.entrances[0].admission = Admission::by_service;
+  options.strangers = limits;
+  return options;
+}
+
+TEST_F(TcpServerTest, AStrangerMaySendOnlyFewAndSmallRequests) {
+  serve(with_login({.frame_bytes_max = 100, .requests_max = 2}));
+  const std::string large(100'000, 'x');
+  Client user(port), bulky(port), talkative(port);
+  user.send_raw(Client::frame("login") + Client::frame(large) + Client::frame("third"));
+  for (const std::string& expected : {std::string("login"), large, std::string("third")})
+    EXPECT_EQ(user.receive(), expected);
+  bulky.send(large);
+  EXPECT_EQ(bulky.receive(), "<end>");
+  for (const char* expected : {"a", "a", "<end>"}) {
+    talkative.send("a");
+    EXPECT_EQ(talkative.receive(), expected);
+  }
+}
+
+TEST_F(TcpServerTest, AStrangerIsClosedWhenItsTimeIsOver) {
+  serve(with_login({.patience = milliseconds(20)}));
+  EXPECT_EQ(Client(port).receive(), "<end>");
+}
+
+TEST_F(TcpServerTest, StrangersPushOutTheOldestStrangerAndNeverAUser) {
+  serve(with_login({.connections_per_host_max = 2, .patience = seconds(600)}));
+  Client user(port);
+  user.send("login");
+  EXPECT_EQ(user.receive(), "login");
+  Client oldest(port), second(port), newest(port);
+  EXPECT_EQ(oldest.receive(), "<end>");
+  for (const Client* each : {&user, &second, &newest}) {
+    each->send("a");
+    EXPECT_EQ(each->receive(), "a");
+  }
+}
+
+TEST(Strangers, TheHostWithMostConnectionsMakesRoom) {
+  Strangers strangers({.connections_max = 3});
+  strangers.add(ConnectionId{1}, "patient", Instant{});
+  strangers.add(ConnectionId{2}, "flood", Instant{});
+  EXPECT_FALSE(strangers.to_evict("new", false));
+  EXPECT_TRUE(strangers.to_evict("new", true));
+  strangers.add(ConnectionId{3}, "flood", Instant{});
+  EXPECT_EQ(strangers.to_evict("new", false), ConnectionId{2});
+}
+
+TEST_F(TcpServerTest, TheLastReplyLeavesBeforeTheConnectionCloses) {
+  serve();
+  Client client(port);
+  client.send_raw(Client::frame("last") + Client::frame("more"));
+  EXPECT_EQ(client.receive(), "last");
+  EXPECT_EQ(client.receive(), "<end>");
 }
 
 TEST_F(TcpServerTest, RepliesLeaveInTheOrderOfRequests) {

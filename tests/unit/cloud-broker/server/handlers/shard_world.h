@@ -70,7 +70,7 @@ class ShardWorld : public ::testing::Test, public Clients {
     wire::encode_request({Request::api.key, version, correlation, std::move(client_id)}, request, frame);
     frame.erase(frame.begin(), frame.begin() + wire::frame_size_bytes);
     const Ticket ticket{next_ticket_++};
-    shard->request(at, client, ticket, frame);
+    shard->request(at, sender, ticket, frame);
     return ticket;
   }
   bool answered(Ticket ticket) const { return responses.contains(ticket); }
@@ -148,6 +148,7 @@ class ShardWorld : public ::testing::Test, public Clients {
   std::size_t room() const override { return room_; }
   std::string local_host(ConnectionId) const override { return "10.0.0.1"; }
 
+  ConnectionId sender = client;
   edgelog::testing::SimDisk disk;
   BrokerSettings settings;
   StoreConfig store_config;

@@ -1,0 +1,39 @@
+#pragma once
+// Users and ACLs as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4 and 5.
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "cloud-broker/access/acl.h"
+#include "common/sasl/scram.h"
+
+namespace edgelog::broker::access {
+
+struct CredentialRecord {
+  std::string user;
+  sasl::Scram scram{};
+  std::optional<sasl::Verifier> verifier;  // none: deleted
+  bool operator==(const CredentialRecord&) const = default;
+};
+
+struct AclRecord {
+  Acl acl;
+  bool exists = true;
+  bool operator==(const AclRecord&) const = default;
+};
+
+using Record = std::variant<CredentialRecord, AclRecord>;
+
+struct EncodedRecord {
+  Buffer key;
+  std::optional<Buffer> value;
+};
+
+EncodedRecord encode(const Record& record);
+bool is_record(Bytes key);  // of one of these kinds
+// Nothing if it is malformed or of a later version: a broker must not skip a rule that it does not understand.
+std::optional<Record> decode(Bytes key, std::optional<Bytes> value);
+// For the log: "adds ACL: ...". Without secrets.
+std::string to_text(const Record& record);
+
+}  // namespace edgelog::broker::access
