@@ -2,7 +2,10 @@
 
 #include <fmt/core.h>
 
-#include "common/sasl/scram.h"
+#include <algorithm>
+
+#include "common/sasl/server.h"
+#include "common/text/base64.h"
 #include "common/wire/alter_user_scram_credentials.h"
 #include "common/wire/create_acls.h"
 #include "common/wire/delete_acls.h"
@@ -16,17 +19,7 @@ using Users = std::map<std::string, User>;
 
 constexpr std::int8_t acl_any = 1, acl_literal = 3, acl_prefixed = 4, acl_deny = 2, acl_allow = 3;
 constexpr std::string_view principal_prefix = "User:";
-// Anybody can ask for a user's salt and iterations. Ours look like those of Kafka's tools, and like those that the
-// broker invents for a user who does not exist.
-constexpr std::int32_t scram_iterations = sasl::iterations_min;
-constexpr std::size_t salt_letters = 26, password_letters = 32;
-
-std::string random_letters(std::size_t count) {
-  constexpr std::string_view alphabet = "0123456789abcdefghijklmnopqrstuvwxyz";
-  std::string letters = sasl::random_bytes(count);
-  for (char& letter : letters) letter = alphabet[static_cast<unsigned char>(letter) % alphabet.size()];
-  return letters;
-}
+constexpr std::size_t password_bytes = 24;  // a multiple of three: no padding
 
 std::string principal_of(const std::string& name) { return fmt::format("{}{}", principal_prefix, name); }
 
@@ -125,15 +118,22 @@ Result<User> read_user(Cluster& cluster, const std::string& name) {
   return (*users)[name];
 }
 
-std::string random_password() { return random_letters(password_letters); }
+// Letters and digits only, which every client's configuration takes without quoting.
+std::string random_password() {
+  std::string password = text::base64(as_bytes(sasl::random_bytes(password_bytes)));
+  std::ranges::replace_if(password, [](char c) { return c == '+' || c == '/'; }, 'x');
+  return password;
+}
 
+// Salt and iterations are those that our broker shows for this name while it is no user. So a stranger sees no
+// difference, and setting the same password again changes nothing and closes no connection.
 Status set_password(Cluster& cluster, const std::string& name, const std::string& password) {
   for (const sasl::Scram mechanism : sasl::scram_mechanisms) {
-    const std::string salt = random_letters(salt_letters);
-    const std::string salted = sasl::salted_password(mechanism, password, salt, scram_iterations);
+    const sasl::Verifier decoy = sasl::decoy_verifier(mechanism, cluster.id(), name);
+    const std::string salted = sasl::salted_password(mechanism, password, decoy.salt, decoy.iterations);
     TRY(alter_credential(
         cluster,
-        {{}, {{name, static_cast<std::int8_t>(mechanism), scram_iterations, as_bytes(salt), as_bytes(salted)}}}));
+        {{}, {{name, static_cast<std::int8_t>(mechanism), decoy.iterations, as_bytes(decoy.salt), as_bytes(salted)}}}));
   }
   return Ok{};
 }

@@ -3,6 +3,7 @@
   ./run bench broker                     all of it, without Apache Kafka
   ./run bench broker --only partitions   one part: partitions, producer
   ./run bench broker --kafka             the producer part on Apache Kafka too, in turn (needs a JRE, and mvn once)
+  ./run bench broker --only producer --kafka --tls     both with TLS, a login and ACLs
 
 partitions  with 100 and with 10,000 partitions: how long creating them takes, and how long another client had to wait for
             an answer meanwhile and afterwards; processor time while idle; processor time of a batch of one small record
@@ -22,6 +23,7 @@ import tempfile
 import threading
 import time
 from collections import deque
+from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -31,11 +33,13 @@ from batches import batch  # noqa: E402
 from procs import Process, Trouble, json_line, metrics, port_answers, programs, say, wait_until  # noqa: E402
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
 from rounds import measure  # noqa: E402
+from secured import SecuredBroker, SecuredKafka  # noqa: E402
 
 PARTS = ('partitions', 'producer')
 PARTITIONS = (100, 10_000)
 OF_A_REQUEST = 100  # partitions
 IN_FLIGHT = 5
+KAFKA_JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC']  # as Kafka's own start script
 TICKS = os.sysconf('SC_CLK_TCK')
 
 
@@ -129,6 +133,7 @@ def send_all(port, requests, count):
 class Bench:
     def __init__(self, args):
         self.args, self.figures = args, {}
+        self.secured = None  # the log that is measured with --tls
 
     def note(self, part, **figures):
         self.figures[part] = figures
@@ -166,12 +171,14 @@ class Bench:
     # ---- librdkafka's producer --------------------------------------------------------------------------------------
 
     def produce(self, port, topic, **configs):
-        with Connection(port) as client:
+        with self.secured.connect('admin') if self.secured else Connection(port) as client:
             client.call('CreateTopics', 4, timeout_ms=60_000, topics=[{
                 'name': topic, 'partitions': 1, 'replication': 1,
                 'configs': [{'name': k.replace('_', '.'), 'value': str(v)} for k, v in configs.items()]}])
-        command = [self.args.bin / 'edgelog-load', 'produce', '--brokers', f'127.0.0.1:{port}', '--topic', topic, '--count',
-                   str(self.args.records)]
+        command = [self.args.bin / 'edgelog-load', 'produce', '--topic', topic, '--count', str(self.args.records),
+                   '--brokers', self.secured.brokers if self.secured else f'127.0.0.1:{port}']
+        if self.secured:
+            command += ['--settings', ','.join(f'{key}={value}' for key, value in self.secured.login('bench', 'PLAIN').items())]
         run = subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True)
         return json.loads(run.stdout)['mb_per_s']
 
@@ -192,7 +199,7 @@ class Bench:
     def apache(self):
         data = Path(self.args.dir) / 'kafka'
         broker = kafka.ApacheKafka(self.args.base_port, str(data))
-        broker.jvm = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC']  # as Kafka's own start script
+        broker.jvm = KAFKA_JVM
         try:
             broker.start()
             return {'kafka': self.rates(broker.port), 'kafka_flush': self.rates(broker.port, flush_messages=1)}
@@ -200,10 +207,35 @@ class Bench:
             broker.stop()
             shutil.rmtree(data, ignore_errors=True)
 
+    @contextmanager
+    def with_tls(self, kind):
+        """One node. The producer is no superuser: a prefixed ACL lets it write."""
+        log = kind(self.args.bin, Path(self.args.dir) / kind.name, self.args.base_port, 1, ['bench'])
+        if kind is SecuredKafka:
+            log.servers[0].jvm = KAFKA_JVM
+        try:
+            with log as self.secured:
+                log.add_user('bench', 'writer', '--topics', 'bench-*')
+                yield log
+        finally:
+            shutil.rmtree(log.folder, ignore_errors=True)
+
+    def ours_with_tls(self):
+        with self.with_tls(SecuredBroker) as log:
+            rates, pid = self.rates(log.port), log.cluster.processes[0].pid
+            before = cpu_seconds(pid)
+            self.produce(log.port, 'bench-cpu')
+            return rates, (cpu_seconds(pid) - before) * 1e6 / self.args.records
+
+    def apache_with_tls(self):
+        with self.with_tls(SecuredKafka) as log:
+            return {'kafka': self.rates(log.port), 'kafka_flush': self.rates(log.port, flush_messages=1)}
+
     def producer(self):
-        say(f'producer: rounds of {self.args.records} records of 1 KiB')
-        rates, cpu = self.ours()
-        found = {'edgelog': rates, **(self.apache() if self.args.kafka else {})}
+        say(f'producer: rounds of {self.args.records} records of 1 KiB{", with TLS and ACLs" if self.args.tls else ""}')
+        ours, apache = (self.ours_with_tls, self.apache_with_tls) if self.args.tls else (self.ours, self.apache)
+        rates, cpu = ours()
+        found = {'edgelog': rates, **(apache() if self.args.kafka else {})}
         self.note('producer', cpu_us_per_record=round(cpu, 2),
                   **{f'{name}_mb_per_s': figure.median for name, figure in found.items()},
                   all={name: figure.values for name, figure in found.items()})
@@ -217,6 +249,7 @@ def main(words):
     parser.add_argument('--quick', action='store_true', help='shorter, each once')
     parser.add_argument('--only', choices=PARTS, action='append')
     parser.add_argument('--kafka', action='store_true', help='measure Apache Kafka too')
+    parser.add_argument('--tls', action='store_true', help='the producer part with TLS, a login and ACLs')
     parser.add_argument('--partitions', type=int, action='append', help='instead of 100 and 10,000; may be repeated')
     parser.add_argument('--records', type=int, default=500_000, help='of the producer')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')

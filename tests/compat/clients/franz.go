@@ -4,6 +4,9 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +18,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 var printing sync.Mutex
@@ -83,9 +88,41 @@ func copyRecords(options []kgo.Opt, output string) {
 	}
 }
 
+// TLS and login from a JSON object of librdkafka's properties.
+func security(text string) []kgo.Opt {
+	var login map[string]string
+	if err := json.Unmarshal([]byte(text), &login); err != nil {
+		fail(err)
+	}
+	ca, err := os.ReadFile(login["ssl.ca.location"])
+	if err != nil {
+		fail(err)
+	}
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(ca)
+	user, password := login["sasl.username"], login["sasl.password"]
+	switch login["sasl.mechanism"] {
+	case "PLAIN":
+		return []kgo.Opt{kgo.DialTLSConfig(config), kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())}
+	case "SCRAM-SHA-256":
+		return []kgo.Opt{kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism())}
+	case "SCRAM-SHA-512":
+		return []kgo.Opt{kgo.DialTLSConfig(config), kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism())}
+	}
+	own, err := tls.LoadX509KeyPair(login["ssl.certificate.location"], login["ssl.key.location"])
+	if err != nil {
+		fail(err)
+	}
+	config.Certificates = []tls.Certificate{own}
+	return []kgo.Opt{kgo.DialTLSConfig(config)}
+}
+
 func main() {
 	topic := os.Args[3]
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(os.Args[2], ",")...), kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil))}
+	if login := os.Getenv("KAFKA_LOGIN"); login != "" {
+		options = append(options, security(login)...)
+	}
 	if os.Args[1] != "write" {
 		options = append(options, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.SessionTimeout(10*time.Second),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))

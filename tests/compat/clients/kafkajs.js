@@ -1,9 +1,19 @@
 // kafkajs.js write|read BROKERS TOPIC COUNT PER_SECOND: writes the numbers from 0 on, or reads until it is ended. Prints
 // a line of JSON for each record that was acknowledged or read, as Kafka's VerifiableProducer and VerifiableConsumer do.
+// KAFKA_LOGIN has TLS and login as a JSON object of librdkafka's properties.
+const { readFileSync } = require('fs')
 const { Kafka, logLevel } = require('kafkajs')
 
+function security(login) {
+  const file = (key) => login[key] && readFileSync(login[key])
+  const ssl = { ca: file('ssl.ca.location'), cert: file('ssl.certificate.location'), key: file('ssl.key.location') }
+  const mechanism = login['sasl.mechanism']
+  return { ssl, sasl: mechanism && { mechanism, username: login['sasl.username'], password: login['sasl.password'] } }
+}
+
 const [what, brokers, topic, count, perSecond] = process.argv.slice(2)
-const kafka = new Kafka({ brokers: brokers.split(','), clientId: 'kafkajs', logLevel: logLevel.WARN })
+const login = process.env.KAFKA_LOGIN && security(JSON.parse(process.env.KAFKA_LOGIN))
+const kafka = new Kafka({ brokers: brokers.split(','), clientId: 'kafkajs', logLevel: logLevel.WARN, ...login })
 const print = (name, partition, offset, value) =>
   console.log(JSON.stringify({ name, partition, offset: Number(offset), value }))
 const fail = (why) => {
