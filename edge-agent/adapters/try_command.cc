@@ -29,7 +29,9 @@ struct TryConfig {
 // mosquitto_sub puts a space between topic and payload, and either may contain more.
 std::size_t topic_length(std::string_view line, const Mapping& mapping) {
   const std::size_t json = std::min({line.find(" {"), line.find(" ["), line.find(" \"")});
-  if (json != std::string_view::npos) return json;
+  const bool within_text =
+      json != std::string_view::npos && line[json + 1] == '"' && !is_one_value(line.substr(json + 1));
+  if (json != std::string_view::npos && !within_text) return json;
   Captures captures;
   for (std::size_t space = line.find(' '); space != std::string_view::npos; space = line.find(' ', space + 1))
     if (line.find('/', space) == std::string_view::npos && mapping.match(line.substr(0, space), captures, true))

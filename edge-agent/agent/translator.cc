@@ -173,11 +173,12 @@ std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) 
   }
   bare_name_.clear();
   if (rule->bare.empty() || !rule->bare.render({site_, topic_, &captures_, nullptr}, bare_name_)) bare_name_ = "value";
-  // A badge such as 12E345, NAN or [A1 only looks like JSON.
+  // A badge such as 12E345, NAN, [A1 or a GUID in braces only looks like JSON.
   const std::string_view text = trim_payload(as_text(payload));
   const bool understood = reason.empty() && (object_.fields.front().kind == JsonKind::string ||
                                              list_of_messages(*rule, object_) != nullptr);
-  const bool broken_object = text.starts_with('{') && rule->bare.empty();
+  const bool broken_object =
+      text.starts_with('{') && text.find_first_of("\":") != std::string_view::npos && rule->bare.empty();
   if (!understood && !broken_object && !text.empty() && calls_it_a_string(*rule, bare_name_) && is_utf8(text)) {
     append_json_string(decoded_, text);
     reason = parse_(as_bytes(decoded_), object_);

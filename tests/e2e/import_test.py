@@ -149,7 +149,8 @@ class Import(unittest.TestCase):
         """Runs only when it is named: the agent believes such a loss after a minute."""
         agent = subprocess.Popen([self.bin / 'edgelog-agent', '--id', AGENT, '--data', f'{self.folder.name}/back', '--stdin',
                                   'json', '--drain', '5m', '--uplink-port', str(self.stack.ports.mqtt), '--uplink-password-file',
-                                  self.stack.passwords[AGENT]], stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+                                  self.stack.passwords[AGENT]], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                                 stderr=subprocess.PIPE, text=True)
         self.addCleanup(agent.kill)
         print(events(3), file=agent.stdin, flush=True)
         wait_until(lambda: self.imported() == [0, 1, 2], 'the first events arrive', SECONDS)
@@ -212,6 +213,15 @@ class Import(unittest.TestCase):
         self.assertEqual(broken['refused'], 'not valid JSON')
         self.assertEqual(unknown['refused'], 'no rule for this topic; the mapping reads zigbee2mqtt/#')
         self.assertEqual(ended.returncode, 1)
+
+    def test_try_keeps_identifiers_with_braces_and_quotes(self) -> None:
+        mapping = Path(self.folder.name) / 'badges.toml'
+        mapping.write_text('mapping = 1\nname = "badges"\n[[topic]]\npattern = "badges/{device}"\n[[topic.event]]\n'
+                           'stream = "badges"\nvalue.badge = { field = "value", kind = "string" }\n')
+        badges = ['{6F9619FF-8B86}', 'the "spare" card']
+        printed = subprocess.check_output([self.bin / 'edgelog-agent', 'try', '--mapping', mapping], text=True, timeout=SECONDS,
+                                          input=''.join(f'badges/gate {badge}\n' for badge in badges))
+        self.assertEqual([json.loads(line)['value']['badge'] for line in printed.splitlines()], badges)
 
     def test_bad_lines_are_named(self) -> None:
         lines = events(3).splitlines()
