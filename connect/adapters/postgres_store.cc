@@ -323,6 +323,9 @@ Outcome PostgresStore::write(const Write& write) {
   Outcome outcome = transact(write);
   if (write.next_slice) return outcome;
   for (int tries = 1; outcome.sqlstate == "55P03" && tries < lock_tries; ++tries) outcome = transact(write);
+  // Slow triggers can make every full batch exceed the statement's timeout. A rejected one is halved.
+  if (outcome.sqlstate == "57014" && write.sheet.rows.size() + write.deleted.size() > 1)
+    return {Verdict::rejected, outcome.reason};
   if (outcome.verdict != Verdict::rejected) return outcome;
   if (outcome.blame == Blame::record && outcome.sqlstate.starts_with("22") && write.sheet.rows.size() == 1 &&
       fails_without_fields(write, outcome.reason))

@@ -212,6 +212,9 @@ Status TableWriter::describe(Table& table) {
 
 // The sink's own columns have no constraints, so the table keeps its credit.
 Status TableWriter::add_columns(Table& table, const std::vector<Column>& columns) {
+  if (!settings_.unwrap && columns.size() == 2 && columns[0].name == "payload" && columns[1].name == "schema")
+    LOG(warning, "{}: the records seem to have Kafka Connect's envelope; envelope = \"kafka-connect\" unwraps it",
+        settings_.name);
   const std::size_t credit = table.credit;
   if (auto added = store_.add_columns(table.name, columns); !added) {
     const auto& present = table.description.columns;

@@ -75,7 +75,8 @@ def a_check_commits_nothing_and_sees_a_wrong_topic(world: World, postgres: Postg
     fill(world, climate=[('a', {'n': 1})])
     code, said = world.worker(sink(postgres, on_create=["CREATE INDEX ON climate (at) WHERE key <> 'a'"])).check()
     assert code == 0, said
-    code, said = world.worker(sink(postgres, on_create=['COMMIT']) + file_sink(world, 'climate', 'on_create = ["COMMIT"]')).check()
+    config = sink(postgres, on_create=['COMMIT']) + file_sink(world, 'climate', 'on_create = ["COMMIT"]')
+    code, said = world.worker(config).check()
     assert code == 2 and postgres.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'") == [['rooms']], said
     assert in_file(world, 'SELECT name FROM sqlite_schema') == [('rooms',)]
     code, said = world.worker(source(postgres.url, table='rooms', topic='climate')).check()

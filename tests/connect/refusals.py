@@ -81,10 +81,20 @@ def a_table_that_breaks_unaltered_discards_no_record(world: World, postgres: Pos
     postgres.sql('TRUNCATE known CASCADE')
     world.produce('climate', [('a', {'n': 2})] * 3)
     world.expect(lambda: [name for name, text in faults.items() if text not in worker.reason(name)], [])
-    postgres.sql('INSERT INTO known VALUES (1), (2); ALTER TABLE numbered ALTER id TYPE int; ALTER TABLE timed ALTER at TYPE text')
+    postgres.sql("""INSERT INTO known VALUES (1), (2); ALTER TABLE numbered ALTER id TYPE int;
+        ALTER TABLE timed ALTER at TYPE text""")
     written(world, worker, **dict.fromkeys(faults, 4))
     world.produce('climate', [('a', {'n': 3})])
     dead(world, refers=1, gated=0, numbered=0, timed=0)
+
+
+def a_batch_that_takes_too_long_is_halved(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE TABLE climate (key text PRIMARY KEY); CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
+        $$ BEGIN IF count(*) > 2 FROM added THEN RAISE query_canceled; END IF; RETURN NULL; END $$;
+        CREATE TRIGGER slow AFTER INSERT ON climate REFERENCING NEW TABLE added EXECUTE FUNCTION slow()""")
+    fill(world, climate=[(key, {}) for key in 'abcdefga'])
+    written(world, world.worker(sink(postgres, rows='latest')).start(), climate=8)
+    assert count(postgres, 'climate') == 7
 
 
 def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> None:
@@ -97,4 +107,4 @@ def a_large_bad_record_is_set_aside_by_key(world: World, postgres: Postgres) -> 
 
 ALL = [a_record_with_a_forbidden_value_needs_no_good_one, a_table_that_accepted_rows_is_trusted_after_a_restart,
        a_bad_table_does_not_discard_a_lone_record, a_large_bad_record_is_set_aside_by_key,
-       a_table_that_breaks_unaltered_discards_no_record]
+       a_table_that_breaks_unaltered_discards_no_record, a_batch_that_takes_too_long_is_halved]

@@ -34,7 +34,8 @@ def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
     written(world, world.worker(file_sink(world, 'climate', 'rows = "latest"')).start(), file=4)
     rows = in_file(world, 'SELECT * FROM climate ORDER BY rowid')
     assert rows == [(7, '{"code":"007","rowid":9}', 21.5, None, 2**63 - 1, b'\0\xff', None),
-                    ('b', f'{{"exact":{2**64 + 1}}}', '21.5', 'a', None, None, None), ('c', None, 1, None, None, None, None)], rows
+                    ('b', f'{{"exact":{2**64 + 1}}}', '21.5', 'a', None, None, None),
+                    ('c', None, 1, None, None, None, None)], rows
     assert [key for key, _ in world.dead_letters('file')] == ['orphan']
 
 
@@ -53,4 +54,5 @@ def a_long_batch_is_written_once_whatever_its_end_holds(world: World, postgres: 
     assert worker.metric('misfits_total', 'climate') == 1
 
 
-ALL = [a_long_batch_is_written_once_whatever_its_end_holds, what_postgres_would_round_or_cut_is_kept, sqlite_keeps_the_type_of_each_value]
+ALL = [a_long_batch_is_written_once_whatever_its_end_holds, what_postgres_would_round_or_cut_is_kept,
+       sqlite_keeps_the_type_of_each_value]
