@@ -6,3 +6,10 @@ install(DIRECTORY firmware-sim/profiles DESTINATION ${share}/firmware-sim)
 install(DIRECTORY edge-agent/mappings DESTINATION ${share} FILES_MATCHING PATTERN *.toml)
 install(DIRECTORY deploy/systemd/ DESTINATION lib/systemd/system FILES_MATCHING PATTERN *.service)
 install(DIRECTORY docs DESTINATION share/doc/edgelog)
+install(FILES deploy/systemd/edgelog-server.conf DESTINATION lib/sysusers.d)
+# Where `edgelog setup` looks for its script.
+install(CODE [[
+  set(libexec $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/libexec/edgelog)
+  file(MAKE_DIRECTORY ${libexec})
+  file(CREATE_LINK ../../share/edgelog/deploy/setup/main.py ${libexec}/edgelog-setup SYMBOLIC)
+]])

@@ -1,0 +1,34 @@
+#!/bin/bash
+# build.sh BIN ARCH OUT: makes the packages of the programs in BIN and puts them into OUT; ./run package calls it.
+# For another architecture than this machine's it makes only the agent's. It works on a copy, so the sources stay clean.
+# build.sh --time prints the time that the version contains: the last commit's, so that later sources are an upgrade.
+set -euo pipefail
+tree=$(dirname "$(readlink -f "$0")")/..
+time=${SOURCE_DATE_EPOCH:-$(git -C "$tree" log -1 --format=%ct 2>/dev/null || date +%s)}
+if [ "$1" = --time ]; then echo "$time"; exit; fi
+bin=$1 arch=$2 out=$3
+
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+mkdir "$stage/edgelog"
+cp -rL "$bin" "$stage/edgelog/bin"
+cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings} "$stage/edgelog"
+
+release=$(. /etc/os-release; echo "${VERSION_ID:-0}")
+version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' "$tree/CMakeLists.txt")+$(date -ud "@$time" +%Y%m%d.%H%M%S)
+cat >"$stage/edgelog/debian/changelog" <<E2
+edgelog ($version+deb$release) stable; urgency=medium
+
+  * /usr/share/doc/edgelog/docs/upgrade.md lists what changed.
+
+ -- $(sed -n 's/^Maintainer: //p' "$tree/debian/control")  $(date -uRd "@$time")
+E2
+
+only=()
+[ "$arch" = "$(dpkg --print-architecture)" ] || only=(--host-arch "$arch" --build-profiles=pkg.edgelog.agent)
+(cd "$stage/edgelog" && dpkg-buildpackage --build=binary --no-sign --no-pre-clean --no-check-builddeps "${only[@]}") \
+  >"$stage/log" 2>&1 || { tail -30 "$stage/log" >&2; exit 1; }
+mkdir -p "$out"
+rm -f "$out"/edgelog*.deb
+mv "$stage"/*.deb "$out"
+(cd "$out" && du -h ./*.deb) >&2
