@@ -1,0 +1,149 @@
+"""What setup does to this machine: files and their owners, programs, services and addresses."""
+import ipaddress
+import os
+import pwd
+import shutil
+import socket
+import subprocess
+import sys
+import time
+import tomllib
+import urllib.error
+import urllib.request
+from pathlib import Path
+from typing import Any
+
+READY_SECONDS = 120  # without any change in what /readyz says
+REPORT_SECONDS = 5
+
+
+class Trouble(Exception):
+    """Its text has the cause and the remedy."""
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)
+
+
+def run(*command: str | Path, stdin: str = '') -> str:
+    done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise Trouble(done.stderr.strip() or f'{command[0]} {command[1]} ended with code {done.returncode}')
+    return done.stdout
+
+
+def directory(path: Path, owner: str, group: str | int, mode: int) -> None:
+    """Creates it, with owner and mode in one step. One that exists stays as it is."""
+    if not path.exists():
+        new = path.with_name(f'.{path.name}.new')
+        new.mkdir(0o700, exist_ok=True)
+        shutil.chown(new, owner, group)
+        new.chmod(mode)
+        new.rename(path)
+
+
+def replace(path: Path, text: str, group: str | int = 0, mode: int = 0o640) -> None:
+    """A power cut leaves the old file or the new one."""
+    new = path.with_name(f'.{path.name}.new')
+    with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 'w') as file:
+        file.write(text)
+        file.flush()
+        shutil.chown(new, 'root', group)
+        new.chmod(mode)
+        os.fsync(file.fileno())
+    new.rename(path)
+    folder = os.open(path.parent, os.O_RDONLY)
+    os.fsync(folder)
+    os.close(folder)
+
+
+def create(path: Path, text: str, group: str | int = 0, mode: int = 0o640) -> None:
+    if not path.exists():
+        replace(path, text, group, mode)
+
+
+def edit(path: Path, text: str) -> None:
+    replace(path, text, path.stat().st_gid, path.stat().st_mode & 0o777)
+
+
+def read_toml(path: Path) -> dict[str, Any]:
+    try:
+        return tomllib.loads(path.read_text()) if path.exists() else {}
+    except tomllib.TOMLDecodeError as error:
+        raise Trouble(f'{path}: {error}. Correct it and run this command again.') from None
+
+
+def addresses(host: str) -> list[str]:
+    try:
+        return list(dict.fromkeys(str(found[4][0]) for found in socket.getaddrinfo(host, None)))
+    except socket.gaierror:
+        raise Trouble(f'{host}: this name has no address. Check its spelling, or add it to DNS or /etc/hosts.') from None
+
+
+def is_loopback(address: str) -> bool:
+    return ipaddress.ip_address(address).is_loopback
+
+
+def is_own(address: str) -> bool:
+    try:
+        with socket.socket(socket.AF_INET6 if ':' in address else socket.AF_INET) as probe:
+            probe.bind((address, 0))
+    except OSError:
+        return False
+    return True
+
+
+def readiness(admin: str) -> tuple[bool, str]:
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with direct.open(f'http://{admin}/readyz', timeout=5):
+            return True, ''
+    except urllib.error.HTTPError as error:
+        return False, error.read().decode(errors='replace').strip()
+    except OSError as error:
+        return False, f'no answer at {admin}: {error}'
+
+
+class Service:
+    def __init__(self, name: str) -> None:
+        self.name, self.unit = name, f'edgelog-{name}.service'
+
+    def show(self, what: str) -> str:
+        return run('systemctl', 'show', '--value', '--property', what, self.unit).strip()
+
+    def installed(self) -> bool:
+        return self.show('LoadState') == 'loaded'
+
+    def group(self) -> int:
+        """Of the user that runs it: its own, or "edgelog" in an installation from source."""
+        user = self.show('User')
+        try:
+            return pwd.getpwnam(user).pw_gid
+        except KeyError:
+            raise Trouble(f'{self.unit} runs as the user "{user}", who does not exist. '
+                          f'Create it: useradd --system {user}') from None
+
+    def stop(self) -> None:
+        run('systemctl', 'stop', self.unit)
+
+    def disable(self) -> None:
+        run('systemctl', 'disable', '--now', self.unit)
+
+    def start(self, admin: str = '') -> None:
+        """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted."""
+        run('systemctl', 'enable', '--now', self.unit)
+        restarts, last = self.show('NRestarts'), ''
+        changed = reported = time.monotonic()
+        while admin and not (state := readiness(admin))[0]:
+            now = time.monotonic()
+            if state[1] != last:
+                last, changed = state[1], now
+            if self.show('ActiveState') == 'failed' or self.show('NRestarts') != restarts or now > changed + READY_SECONDS:
+                raise Trouble(f'{self.unit} is not ready: {last}\n{self.log()}Correct that and run this command again.')
+            if now > reported + REPORT_SECONDS:
+                say(f'  {self.name}: {last}')
+                reported = now
+            time.sleep(0.3)
+
+    def log(self) -> str:
+        return run('journalctl', '--unit', self.unit, '--lines', '10', '--output', 'cat', '--no-pager')

@@ -1,0 +1,172 @@
+#!/usr/bin/python3
+"""Makes this machine a secured server: broker, gateway, console, Mosquitto and the enrolment of sites.
+
+It creates what is missing and keeps every configuration that exists, so it is safe to run again: after an error, after
+installing edgelog-connect or edgelog-streams, or to renew the broker's certificate.
+
+examples:
+  sudo edgelog setup log1.example.org
+  sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
+  sudo edgelog setup log2.example.org --join CODE
+"""
+import argparse
+import fcntl
+import os
+import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True  # the directory belongs to the package
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+import certificates
+import machine
+import server
+import texts
+from machine import Service, Trouble, say
+from texts import ETC, Place
+
+
+def host_name(text: str) -> str:
+    try:
+        certificates.alternative_name(text.replace('*', ' '))
+    except ValueError:
+        raise argparse.ArgumentTypeError(f'"{text}": expected a host name or an IP address, without a port') from None
+    return text.strip('[]').lower()
+
+
+def host_names(text: str) -> list[str]:
+    return list(dict.fromkeys(host_name(name) for name in text.split(',') if name))
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog='edgelog setup', description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('host', metavar='HOST', type=host_name,
+                        help='the name or address by which sites, applications and other servers reach this one')
+    parser.add_argument('--names', metavar='HOST,...', type=host_names, default=[],
+                        help='more names of this server, for its certificates')
+    growth = parser.add_mutually_exclusive_group()
+    growth.add_argument('--add', metavar='HOST,...', type=host_names, default=[],
+                        help='form a cluster with these servers, and print the command that joins each. It adds them '
+                        'to broker.toml and restarts the broker. For a member of the cluster it only prints the command')
+    growth.add_argument('--join', metavar='CODE', help='join the server that printed this code')
+    return parser.parse_args()
+
+
+def check_machine() -> None:
+    if os.geteuid() != 0:
+        raise Trouble('This command creates files in /etc and starts services: run it with sudo.')
+    if not Path('/run/systemd/system').is_dir():
+        raise Trouble('This machine does not run systemd. In containers, use docker-compose.yml.')
+    for name in ('broker', 'gateway', 'console', 'enrol', 'mqtt'):
+        if not Service(name).installed():
+            raise Trouble(f'The service edgelog-{name} is missing or masked: install the package edgelog-server.')
+
+
+def check_host(host: str, *, in_cluster: bool) -> None:
+    found = machine.addresses(host)
+    if in_cluster and (loopback := [address for address in found if machine.is_loopback(address)]):
+        raise Trouble(f'{host} is {loopback[0]} here, where the other servers cannot reach it. In /etc/hosts, give it the '
+                      'address that they use.')
+    if not any(map(machine.is_own, found)):
+        text = (f'{host} is {found[0]}, which is no address of this machine. Behind address translation, give the name '
+                'the private address of this machine in /etc/hosts.')
+        if in_cluster:
+            raise Trouble(text)
+        say(f'Warning: {text}')
+
+
+def with_servers(place: Place, hosts: list[str]) -> Place:
+    """What --add makes of the cluster. It checks everything, since a cluster cannot shrink."""
+    if not server.has_own_broker():
+        raise Trouble(f'--add forms a cluster of brokers, but this server has none: there is no {server.BROKER}.')
+    if place.host in hosts:
+        raise Trouble(f'--add names the other servers; {place.host} is this one.')
+    if place.cluster:
+        if unknown := [host for host in hosts if host not in place.nodes()]:
+            member = f'{max(place.nodes().values()) + 1}={texts.endpoint(unknown[0], texts.CLUSTER_PORT)}'
+            raise Trouble(f'The cluster has {", ".join(place.nodes())}, but not {unknown[0]}. Add "{member}" to `cluster` in '
+                          f'{server.BROKER} on each server, restart the brokers one by one, and run this command again.')
+        return place
+    if not 2 <= len(hosts) <= 4:
+        raise Trouble('A cluster has three to five servers, because it needs a majority: name two to four with --add.')
+    for host in hosts:
+        if own := [address for address in machine.addresses(host) if machine.is_own(address)]:
+            raise Trouble(f'{host} is {own[0]}, an address of this machine. Each server needs a machine of its own.')
+    return place.grown(hosts)
+
+
+def joined(code: str, place: Place, names: list[str]) -> Place:
+    if not (server.CA / 'server.pem').exists() or not server.BROKER.exists():
+        say('Fetching the secrets of the cluster')
+        return server.join(code, place.host, names)
+    if not place.cluster:
+        raise Trouble('This machine is already a server of its own. To join, it must start empty: purge the packages, delete '
+                      '/var/lib/edgelog-* with the events stored here, and install again.')
+    return place
+
+
+def make_server(place: Place, names: list[str]) -> None:
+    say('Starting Mosquitto and the enrolment of sites')
+    server.make_site_ca(place.host, names)
+    server.start_site_services()
+    if server.has_own_broker():
+        say('Starting the broker')
+        server.make_broker(place, names)
+    if server.has_our_logins():
+        server.make_client(place)
+    say('Starting the gateway and the console')
+    server.make_gateway(place)
+    server.make_console(place)
+    server.make_workers(place)
+
+
+def report(place: Place) -> None:
+    print(f'\n{place.host} is ready.\n')
+    print('  Sites         ports 8883 and 8443; add one: sudo edgelog agent invite NAME')
+    if server.has_our_logins():
+        print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
+    if place.cluster:
+        print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and 8443 between them')
+    if machine.read_toml(ETC / 'console.toml').get('events_token_file') == f'{ETC}/console/events.token':
+        print(f'  Console       http://{texts.ADMINS["console"]}/; its token: sudo cat {ETC}/console/events.token')
+    if server.has_own_broker() and 'listeners' not in machine.read_toml(server.BROKER):
+        print(f'\nThe broker keeps your configuration, and admits everybody who reaches it. For TLS and logins, add this to the '
+              f'end of\n{server.BROKER}, restart the broker, and run this command again:\n')
+        print(texts.listener_lines(place, server.every_address()), end='')
+
+
+def setup(args: argparse.Namespace) -> None:
+    place = server.present_place(args.host)
+    check_host(place.host, in_cluster=bool(args.add or args.join))
+    wanted = with_servers(place, args.add) if args.add else place
+    server.make_directories()
+    if args.join:
+        place = wanted = joined(args.join, place, args.names)
+    make_server(place, args.names)
+    if wanted != place:
+        say('Restarting the broker as the first of a cluster')
+        server.grow(place, wanted)
+    report(wanted)
+    for host in args.add:
+        print(f'\nOn {host}, within an hour:\n  {server.invite(wanted, host)}')
+
+
+def main() -> int:
+    args = arguments()
+    os.umask(0o077)
+    try:
+        check_machine()
+        with open('/run/edgelog-setup.lock', 'w') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            setup(args)
+    except (Trouble, OSError, ValueError) as trouble:
+        say(f'edgelog setup: {trouble}')
+        return 1
+    except KeyboardInterrupt:
+        say('edgelog setup: interrupted; run it again to continue')
+        return 130
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
