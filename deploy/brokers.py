@@ -11,7 +11,8 @@ import time
 from pathlib import Path
 
 from machines import Machines
-from procs import Process, Trouble, check_free, ready, say, wait_until, write_text
+from procs import Process, Trouble, check_free, listen_flags, ready, say, wait_until, write_text
+from security import Security
 
 RESTART_SECONDS = 5  # after a broker was killed: long enough to see the others continue
 
@@ -20,7 +21,7 @@ class Brokers:
     """`nodes` brokers that form one cluster when all have started. A Stack uses it as `brokers=cluster.bootstrap`."""
 
     def __init__(self, bin_dir: Path, data: Path, logs: Path, base_port: int, *, nodes: int = 3,
-                 arguments: tuple[str, ...] = (), machines: Machines | None = None) -> None:
+                 arguments: tuple[str, ...] = (), machines: Machines | None = None, security: Security | None = None) -> None:
         self.base_port, self.data = base_port, data
         self.hosts = machines.hosts if machines else ['127.0.0.1'] * nodes
         members = ','.join(f'{i + 1}={host}:{base_port + 50 + i}' for i, host in enumerate(self.hosts))
@@ -31,7 +32,8 @@ class Brokers:
             Process(f'broker{i + 1}', [
                 *(machines.inside(i) if machines else []),
                 bin_dir / 'edgelog-broker', '--data', self.directory(i), '--node', i + 1,
-                '--listen', f'{"0.0.0.0" if machines else host}:{base_port + i}', '--admin', f'{host}:{base_port + 200 + i}',
+                *listen_flags(f'{"0.0.0.0" if machines else host}:{base_port + i}', security),
+                '--admin', f'{host}:{base_port + 200 + i}',
                 '--cluster', members, '--cluster-secret', secret, *arguments], logs / f'broker{i + 1}.log')
             for i, host in enumerate(self.hosts)]
         self.restart_at: dict[str, float] = {}

@@ -8,11 +8,12 @@ CONSOLE_PORT = 800  # above the base port
 
 
 class Console:
-    def __init__(self, bin_dir: Path, brokers: str, port: int, logs: Path, *, workers: Sequence[str] = ()) -> None:
+    def __init__(self, bin_dir: Path, brokers: str, port: int, logs: Path, *, workers: Sequence[str] = (),
+                 flags: Sequence[str | Path] = ()) -> None:
         self.port, self.url = port, f'http://127.0.0.1:{port}'
         self.process = Process('console', [
             bin_dir / 'edgelog', 'console', '--brokers', brokers, '--listen', f'127.0.0.1:{port}', '--refresh', '2s',
-            *(['--workers', ','.join(workers)] if workers else [])], logs / 'console.log')
+            *(['--workers', ','.join(workers)] if workers else []), *flags], logs / 'console.log')
 
     def start(self, seconds: float = 60) -> None:
         self.process.start()

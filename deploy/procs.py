@@ -217,6 +217,11 @@ def write_text(path, text):
     return path
 
 
+def listen_flags(address, security):
+    """A broker's flags: open to every client, unless there is a security.Security."""
+    return security.broker_flags(address) if security else ['--listen', address]
+
+
 class Ports:
     def __init__(self, base):
         self.kafka, self.mqtt, self.broker_admin, self.gateway_admin = base, base + 100, base + 200, base + 300
@@ -239,17 +244,17 @@ class Stack:
     """Mosquitto, broker (unless `brokers` names a log that is there) and gateways, in a directory."""
 
     def __init__(self, bin_dir, data, base_port=9092, agents=(), topics=(), brokers=None, gateways=1, broker_args=(),
-                 gateway_args=()):
+                 gateway_args=(), security=None):
         self.bin, self.data, self.ports = Path(bin_dir), Path(data).absolute(), Ports(base_port)
         self.brokers = brokers or f'127.0.0.1:{self.ports.kafka}'
-        self.logs = self.data / 'logs'
+        self.logs, self.security = self.data / 'logs', security
         cloud = mosquitto.write_cloud(self.data / 'mosquitto', self.ports.mqtt, list(agents))
         self.passwords = cloud['passwords']
         self.mosquitto = Process('mosquitto', [find_mosquitto(), '-c', cloud['conf']], self.logs / 'mosquitto.log')
         self.broker = None
         if not brokers:
             self.broker = Process('broker', [
-                self.bin / 'edgelog-broker', '--data', self.data / 'broker', '--listen', f'127.0.0.1:{self.ports.kafka}',
+                self.bin / 'edgelog-broker', '--data', self.data / 'broker', *listen_flags(self.brokers, security),
                 '--admin', f'127.0.0.1:{self.ports.broker_admin}', *broker_args], self.logs / 'broker.log')
         self.gateways = [self._gateway(i, topics, gateway_args) for i in range(gateways)]
 
@@ -258,6 +263,7 @@ class Stack:
             self.bin / 'edgelog-gateway', '--brokers', self.brokers, '--mqtt', f'127.0.0.1:{self.ports.mqtt}',
             '--user', 'gateway', '--password-file', self.passwords['gateway'],
             '--admin', f'127.0.0.1:{self.ports.gateway_admin + i}',
+            *(self.security.client_flags('gateway') if self.security else []),
             *(['--topics', ','.join(topics)] if topics else []), *extra], self.logs / f'gateway{i}.log')
 
     @property
@@ -282,6 +288,8 @@ class Stack:
         if self.broker:
             self.broker.start()
             wait_until(lambda: ready(self.admins()[0]), 'the broker is ready', seconds, [self.broker])
+        if self.security:
+            self.security.add_users(self.brokers)
         for gateway in self.gateways:
             gateway.start()
         for admin, gateway in zip(self.admins()[-len(self.gateways):], self.gateways):

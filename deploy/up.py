@@ -11,7 +11,11 @@ bases are 1,000 apart.
 With --nodes 3, three brokers form a cluster. Kill one: the others continue, and it is restarted after 5 s. The second
 and third have the ports behind those of the first.
 
+With --secure, the brokers demand TLS and a login, and gateway and console have only the rights of their roles. The JSON
+line then names the administrator's login: kafka_config for `edgelog --kafka-config`, kafka_properties for `kcat -F`.
+
   ./run up
+  ./run up --secure
   ./run up --nodes 3
   ./run up --sites house-1 --mapping zigbee2mqtt
   ./run up --base-port 10092 --data /var/tmp/edgelog
@@ -28,6 +32,7 @@ from brokers import Brokers
 from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
 from procs import Stack, Trouble, check_free, json_line, programs, say
+from security import Security
 from sites import Site
 
 TOPICS = 'door-motion:3,climate:3,other:3,events:3,*'
@@ -61,19 +66,24 @@ def arguments():
     parser.add_argument('--gateways', type=number(1, 16), default=1, help='how many gateways share the work')
     parser.add_argument('--workers', type=words(*BROKERS), default=[],
                         help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
+    parser.add_argument('--secure', action='store_true', help='TLS, logins and ACLs at the brokers')
     args = parser.parse_args()
+    if args.brokers and args.secure:
+        parser.error('--secure sets up the brokers that it starts, --brokers uses others: expected one of them')
     if args.brokers and args.nodes > 1:
         parser.error('--nodes starts brokers, --brokers uses others: expected one of them')
     return args
 
 
-def cluster(args, bin_dir, folder):
+def cluster(args, bin_dir, folder, security):
     """The brokers of --nodes 3, or None. A broker's data cannot move into a cluster, nor back."""
     wanted, other = ('broker1', 'broker') if args.nodes > 1 else ('broker', 'broker1')
     if not args.brokers and (folder / other).exists() and not (folder / wanted).exists():
         raise Trouble(f'{folder} has the data of {"one broker" if args.nodes > 1 else "a cluster"}: use --nodes '
                       f'{1 if args.nodes > 1 else 3}, or another --data')
-    return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes) if args.nodes > 1 else None
+    if args.nodes == 1:
+        return None
+    return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes, security=security)
 
 
 def main():
@@ -81,12 +91,15 @@ def main():
 
     def work(folder, started):
         bin_dir, folder = programs(args.bin), folder.absolute()
-        brokers = cluster(args, bin_dir, folder)
+        security = Security(bin_dir, folder / 'security') if args.secure else None
+        brokers = cluster(args, bin_dir, folder, security)
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
-                      args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways)
+                      args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways,
+                      security=security)
         mapping = Path(args.mapping).absolute() if Path(args.mapping).is_file() else args.mapping
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
-        console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers)
+        console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers,
+                          flags=security.client_flags('console') if security else ())
         check_free([console.port, *(port for site in sites for port in site.ports)])
         if brokers:
             stack.check_ports()
@@ -102,7 +115,7 @@ def main():
         console.start()
         say(f'up in {stack.data}; logs in {stack.logs}; console at {console.url}; Ctrl-C stops it')
         devices = {site.agent_id: f'127.0.0.1:{site.mqtt_port}' for site in sites}
-        endpoints = stack.endpoints()
+        endpoints = stack.endpoints() | (security.endpoints() if security else {})
         if brokers:
             endpoints['admin'] = brokers.admins() + endpoints['admin']
         json_line({**endpoints, 'console': console.url, **({'devices': devices} if devices else {})})

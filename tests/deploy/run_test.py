@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-COMMANDS = ('demo', 'up', 'build', 'test', 'check', 'sim', 'e2e', 'bench', 'lint', 'fmt')
+COMMANDS = ('demo', 'up', 'build', 'package', 'test', 'check', 'sim', 'e2e', 'bench', 'lint', 'fmt')
 
 
 def run(*args, script=ROOT / 'run', **environment):
@@ -34,6 +34,8 @@ class Arguments(unittest.TestCase):
         for wrong, said in ((['dmeo'], 'unknown command "dmeo"'), ([], ''), (['help', 'dmeo'], 'unknown command "dmeo"'),
                             (['build', 'fast'], 'unknown preset "fast"'), (['test', '--ful'], 'unknown arguments: --ful'),
                             (['sim', 'fog'], 'unknown simulator "fog"'), (['lint', '--fix'], 'unknown arguments: --fix'),
+                            (['package', '--arch', 'z80'], 'unknown arguments: --arch z80'),
+                            (['up', '--secure', '--brokers', 'log:9092'], 'expected one of them'),
                             (['fmt', 'run'], 'unknown arguments: run'), (['e2e', 'mouse'], 'mouse: expected one of house'),
                             (['bench', 'cloud'], "'cloud'"), (['bench', '--only', 'fog'], "'fog'"),
                             (['up', '--base-port', '70000'], '"70000": expected 1 to 64000'),

@@ -111,6 +111,16 @@ class Up(unittest.TestCase):
         self.assertEqual(two.left_behind(), [])
         self.assertEqual(one.out.read_text().count('\n'), 1)
 
+    def test_secure_serves_the_administrator_and_nobody_else(self):
+        up = self.up(base_port(), '--secure')
+        endpoints = up.endpoints()
+        metadata = ['kcat', '-L', '-m', '1', '-b', endpoints['kafka']]
+        self.assertNotEqual(subprocess.run(metadata, capture_output=True).returncode, 0)
+        seen = subprocess.run([*metadata, '-m', str(SECONDS), '-F', endpoints['kafka_properties']], capture_output=True, text=True)
+        self.assertIn('door-motion', seen.stdout, seen.stderr)  # the gateway created it, with its own login
+        self.assertIn('door-motion', get(f'{endpoints["console"]}/api/v1/topics', SECONDS)[1])
+        self.assertEqual(up.end(signal.SIGTERM), 0)
+
     def test_children_end_with_a_supervisor_that_is_killed(self):
         up = self.up(base_port())
         admin = up.endpoints()['admin']
