@@ -107,12 +107,15 @@ def check_workers(server, events):
     server.type(f'sudo apt install ./edgelog-{{connect,streams}}_*.deb; sudo edgelog setup {SERVER}')
     server.type('sudo tee -a /etc/edgelog/connect.toml',
                 '[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:/var/lib/edgelog-connect/building.db"\n')
-    server.type('sudo cp /usr/share/edgelog/examples/queries/denied-badges.toml /etc/edgelog/queries; '
-                'sudo systemctl enable --now edgelog-connect edgelog-streams')
+    server.write('/etc/edgelog/queries/seventh.toml',
+                 'sql = "SELECT key, count FROM doors WHERE count = 7"\nto = "seventh"\nfrom.doors = { count = "integer?" }\n')
+    server.type('sudo systemctl enable --now edgelog-connect edgelog-streams')
     rows = ('sudo python3 -c "import sqlite3; print(sqlite3.connect(\'file:/var/lib/edgelog-connect/building.db?mode=ro\', '
             'uri=True).execute(\'SELECT count(count) FROM doors\').fetchone()[0])"')
     until('the sink has all rows', lambda: server.attempt(rows).stdout == f'{sum(events.sent.values())}\n', server.journal)
-    await_ready(server, 9500)
+    until('the query has its result', lambda: '"count":7' in server.attempt('sudo edgelog consume seventh --from start').stdout,
+          server.journal)
+    server.type('sudo systemctl reload edgelog-streams edgelog-mqtt')
 
 
 def quick_start(base, packages):
