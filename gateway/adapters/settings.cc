@@ -126,6 +126,8 @@ Status resolve(GatewayConfig& config) {
   config.mqtt_options.host = mqtt->host;
   config.mqtt_options.port = mqtt->port;
   config.mqtt_options.user = config.user;
+  // Each batch gets an answer, and a busy Mosquitto takes milliseconds to acknowledge it. Its own limit holds too.
+  config.mqtt_options.in_flight_max = 256;
   if (!config.password_file.empty()) {
     auto secret = config::read_secret(config.password_file);
     if (!secret) return bad("password_file", secret.error());
