@@ -153,7 +153,8 @@ Result<Form> call(const Service& service, std::string_view path, const Form& req
   const std::string reason = reply->form.text("error");
   if (reason.empty()) return Error{Code::io, fmt::format("{}: HTTP status {}", service.address, reply->status)};
   if (reply->status == 403) return Error{Code::invalid, reason};
-  return Error{Code::io, fmt::format("{}: {}", service.address, reason)};
+  const Code code = reply->status == status_misdirected ? Code::not_found : Code::io;
+  return Error{code, fmt::format("{}: {}", service.address, reason)};
 }
 
 }  // namespace edgelog::enrol

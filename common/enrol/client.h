@@ -19,7 +19,7 @@ inline constexpr int status_misdirected = 421;
 
 // Tries each address of the service's host. Nothing is sent before the server has shown a certificate for service_name
 // that the CA signed; dates are not checked, so the clock may be wrong. Code::invalid: the service refuses, and `what`
-// is its reason. After any other error, a later call may succeed.
+// is its reason. Code::not_found: so it does, but another server may not. After Code::io, a later call may succeed.
 Result<Form> call(const Service& service, std::string_view path, const Form& request, const std::string& token = {});
 
 // Connects to each address of HOST:PORT until `use` returns true. Reads and writes on the socket time out.

@@ -204,6 +204,9 @@ class OneServer(Case):
         withdrawn = server.run('invite', 'b', '--code-only')
         server.run('revoke', 'b')
         self.assert_refused(thief.attempt(withdrawn), 'revoked code: b was revoked')
+        copy = shutil.copytree(server.home, self.dir / 'copy')  # with the same CA and address
+        unknown = subprocess.run([server.program, 'invite', 'c', '--code-only', '--dir', copy], capture_output=True, text=True)
+        self.assert_refused(thief.attempt(unknown.stdout), 'unknown code')
         wait_until(lambda: time.time() > expired_at, 'the code expires')
         self.assert_refused(thief.attempt(late), 'expired code: the invitation of late')
 

@@ -103,10 +103,13 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
   const auto answer = enrol::call(
       plan.invitation.service, "/v1/enrol",
       {{"secret", plan.invitation.secret}, {"key", key->public_pem()}, {"name", name_to_keep(plan, files)}});
-  if (!answer && answer.error().code != Code::invalid)
+  if (!answer && answer.error().code == Code::io)
     return Error{Code::io, answer.error().what +
                                ". Check that edgelog-enrol runs there and its port is open, then run this again"};
-  TRY(answer);
+  if (!answer) {
+    if (answer.error().code == Code::invalid) ::unlink(pending.c_str());
+    return Error{Code::invalid, answer.error().what};
+  }
   const auto certificate = enrol::Certificate::from_pem(answer->text("certificate"));
   const Enrolment enrolment{certificate ? certificate->name() : "", answer->text("site"), answer->texts("mqtt"),
                             answer->texts("service")};
