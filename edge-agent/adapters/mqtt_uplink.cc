@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "common/base/log.h"
@@ -21,16 +19,9 @@ namespace {
 constexpr std::string_view test_payload = "test";  // no answer begins so: the first byte is a version
 constexpr Duration test_patience = seconds(10);
 constexpr Duration server_check_period = milliseconds(500);
-constexpr std::int64_t spread_ms_max = 60'000;
 
-Duration spread_of(const io::MqttMessage& message) {
-  std::int64_t ms = 0;
-  for (const auto& [name, value] : message.properties)
-    if (name == uplink::spread_property) std::from_chars(value.data(), value.data() + value.size(), ms);
-  return milliseconds(std::clamp<std::int64_t>(ms, 0, spread_ms_max));
-}
-
-io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent) {
+io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent, const Duration& spread) {
+  options.crowd = [&spread] { return uplink::reconnect_spread(spread); };
   options.client_id = agent;
   if (options.user.empty()) options.user = agent;
   options.will = io::MqttWill{uplink::state_topic(agent), "offline", true};
@@ -58,7 +49,7 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<Serv
       return_(static_cast<std::uint64_t>(io::boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40),
       alarm_(loop, [this] { check_server(); }),
       turn_(loop, [this] { return_begins(); }),
-      link_(loop, as_agent(std::move(options), agent), ring_for(agent, std::move(servers)),
+      link_(loop, as_agent(std::move(options), agent, spread_), ring_for(agent, std::move(servers)),
             {std::string(uplink::topics_topic), uplink::ack_topic(agent)}, handlers()) {}
 
 io::MqttHandlers MqttUplink::handlers() {
@@ -132,6 +123,7 @@ void MqttUplink::message(const io::MqttMessage& message) {
   if (answers) awaits_test_ = false;
   if (as_text(message.payload) == test_payload) return;
   if (answers && !message.retained) note_answers(message.payload);
+  if (message.topic == uplink::topics_topic) spread_ = uplink::spread_in(message.properties);
   if (message.topic == uplink::topics_topic && !message.retained) {
     watch_.listed(io::boottime_now());
     if (is_held(message)) return;
@@ -154,9 +146,8 @@ void MqttUplink::note_answers(Bytes payload) {
 
 bool MqttUplink::is_held(const io::MqttMessage& message) {
   list_came_at_ = io::boottime_now();
-  const Duration spread = spread_of(message);
-  if (return_.returns()) driver_->crowded(spread);
-  const Duration held = return_.hold(list_came_at_, spread);
+  if (return_.returns()) driver_->crowded(spread_);
+  const Duration held = return_.hold(list_came_at_, spread_);
   held_list_.reset();
   if (held == Duration{0}) return false;
   held_list_ = message.payload;

@@ -55,6 +55,7 @@ class MqttUplink : public Uplink {
   std::uint64_t test_ticket_ = 0;
   bool awaits_test_ = false;
   Instant connected_at_{}, list_came_at_{};
+  Duration spread_{0};  // of the latest list of topics
   ReturnTurn return_;
   std::optional<Buffer> held_list_;  // until this agent's turn
   io::Alarm alarm_, turn_;

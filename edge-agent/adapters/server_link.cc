@@ -102,13 +102,15 @@ void ServerLink::failed(const std::string& reason) {
   handlers_.disconnected(reason);
 }
 
-// Short within a round over all servers, and longer from round to round.
+// Short within a round over all servers, and longer from round to round. The first attempt and each new round wait for
+// their turn in the crowd.
 Duration ServerLink::next_pause() {
   ++failures_;
   const std::size_t count = ring_.size();
   const std::size_t doublings = failures_ % count == 0 ? std::min<std::size_t>(failures_ / count, 16) : 0;
   const std::int64_t most = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
-  return Duration{chance_.between(most / 2, most)};
+  const std::int64_t crowd = options_.crowd && (failures_ == 1 || doublings > 0) ? options_.crowd().value() : 0;
+  return Duration{chance_.between(most / 2, most) + chance_.between(failures_ == 1 ? 0 : crowd / 2, crowd)};
 }
 
 Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payload, bool retain,

@@ -1,5 +1,5 @@
 // edgelog-sites: thousands of synthetic sites at a real Mosquitto, each with its own TLS connection and certificate.
-// A site has the agent's MQTT client, will, subscriptions, heartbeat and rule for resending, but no log on disk. It
+// A site has the agent's MQTT client, will, subscriptions, heartbeat and rules for retrying, but no log on disk. It
 // makes one event a second, and sends all that wait as one batch. Used by tests/bench/gateway.py.
 //
 //   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
@@ -24,6 +24,7 @@
 #include "common/record/builder.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
+#include "common/uplink/spread.h"
 #include "common/window/window.h"
 
 namespace edgelog::bench {
@@ -37,6 +38,7 @@ struct Tally {
   std::size_t listed = 0;  // sites that are connected and know the topic
   std::size_t behind = 0;  // sites with unanswered events from before they came back
   std::uint64_t made = 0, answered = 0, sent_again = 0, refused = 0, disconnects = 0;
+  std::uint64_t failures = 0;  // of connections and of attempts
   Instant first_disconnect = never;
   std::vector<std::int64_t> latencies_us;  // of each event, since it was due
 };
@@ -49,7 +51,7 @@ class Site {
         id_(uplink::make_producer_id(name_, seed)),
         window_(window::Backoff{}, seed),
         tally_(tally),
-        client_(loop, options, handlers()) {
+        client_(loop, with_crowd(options), handlers()) {
     client_.subscribe(std::string(uplink::topics_topic));
     client_.subscribe(uplink::ack_topic(name_));
     client_.start();
@@ -81,18 +83,25 @@ class Site {
   }
 
  private:
+  io::MqttOptions with_crowd(io::MqttOptions options) {
+    options.crowd = [this] { return uplink::reconnect_spread(spread_); };
+    return options;
+  }
+
   io::MqttHandlers handlers() {
     io::MqttHandlers made;
     made.connected = [this] { std::ignore = client_.publish(uplink::state_topic(name_), as_bytes("online"), true); };
     made.disconnected = [this](const std::string&) { lost(); };
     made.message = [this](const io::MqttMessage& message) {
-      if (message.topic == uplink::topics_topic) return listed(message.payload);
-      answered(message.payload);
+      if (message.topic != uplink::topics_topic) return answered(message.payload);
+      spread_ = uplink::spread_in(message.properties);
+      listed(message.payload);
     };
     return made;
   }
 
   void lost() {
+    ++tally_.failures;
     if (!std::exchange(partition_, std::nullopt)) return;
     --tally_.listed;
     ++tally_.disconnects;
@@ -153,6 +162,7 @@ class Site {
   std::deque<Instant> waiting_;            // when each unanswered event was due
   std::size_t in_batch_ = 0;
   std::int32_t first_ = 0;
+  Duration spread_{0};
   Instant back_at_{0};  // 0: it has caught up; never: it is away
   io::LoopMqttClient client_;
 };
@@ -199,8 +209,9 @@ class Sites {
     const std::int64_t caught_up_ms = since_outage();
     making_ = false;
     if (!run_until([this] { return tally_.answered == tally_.made; })) return false;
-    report(fmt::format(R"("back_ms": {}, "caught_up_ms": {}, "disconnects": {}, "made": {})", back_ms, caught_up_ms,
-                       tally_.disconnects - before, tally_.made));
+    report(fmt::format(R"("back_ms": {}, "caught_up_ms": {}, "disconnects": {}, "failed_attempts": {}, "made": {})",
+                       back_ms, caught_up_ms, tally_.disconnects - before, tally_.failures - tally_.disconnects,
+                       tally_.made));
     return true;
   }
 
@@ -221,6 +232,8 @@ class Sites {
     const Instant now = io::boottime_now();
     for (; next_slot_at_ <= now; next_slot_at_ = next_slot_at_ + slot_time, ++slots_) {
       const std::int64_t second = slots_ / slots_per_second;
+      if (slots_ % (10 * slots_per_second) == 0 && tally_.listed < sites_.size())
+        fmt::print(stderr, "  {} sites are connected\n", tally_.listed);
       for (std::int64_t i = slots_ % slots_per_second; i < std::ssize(sites_); i += slots_per_second) {
         Site& site = sites_[static_cast<std::size_t>(i)];
         if (making_) site.make_event(next_slot_at_);

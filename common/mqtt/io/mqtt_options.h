@@ -2,6 +2,7 @@
 // How to reach an MQTT server, and as whom.
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -27,6 +28,8 @@ struct MqttOptions {
   Duration backoff_min = milliseconds(200), backoff_max = seconds(10);
   Duration refused_pause = seconds(30);  // then what the server refused is subscribed to again
   std::size_t in_flight_max = 20;        // QoS 1 messages not yet PUBACKed; never above the server's Receive Maximum
+  // How long the server needs to let all its clients in. Attempts are spread over that time, on top of the backoff.
+  std::function<Duration()> crowd = {};
 };
 
 }  // namespace edgelog::io

@@ -48,7 +48,9 @@ Instant MqttRetry::over(Instant now) {
   }
   const auto doublings = std::min<std::uint32_t>(failures_++, 16);
   const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
-  return now + nanoseconds(chance_.between(ceiling / 2, ceiling));
+  const std::int64_t crowd = options_.crowd ? options_.crowd().value() : 0;
+  const std::int64_t turn = chance_.between(doublings == 0 ? 0 : crowd / 2, crowd);
+  return now + nanoseconds(chance_.between(ceiling / 2, ceiling) + turn);
 }
 
 }  // namespace edgelog::io

@@ -1,0 +1,26 @@
+#include "common/mqtt/io/mqtt_retry.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace edgelog::io {
+namespace {
+
+TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) {
+  const MqttOptions options{.crowd = [] { return seconds(60); }};
+  MqttRetry retry(options);
+  const Instant began{0}, lost = began + seconds(100);
+  int early = 0;
+  for (int i = 0; i < 10'000; ++i) {
+    retry.ready(began);
+    const Duration first = retry.over(lost) - lost, second = retry.over(lost) - lost;
+    early += first < seconds(15) ? 1 : 0;
+    ASSERT_LE(std::max(first, second), seconds(61));
+    ASSERT_GE(second, seconds(30));
+  }
+  EXPECT_NEAR(early, 2500, 500);
+}
+
+}  // namespace
+}  // namespace edgelog::io
