@@ -3,5 +3,7 @@
 # release to release, so they are asked for instead of listed.
 set -eu
 ldd "$@" | awk '/=> \//{print $3}' | sort -u | while read -r library; do
-  dpkg-query -S "*/$(basename "$(readlink -f "$library")")" | head -n 1 | cut -d: -f1
+  # With its folder, because a 32-bit library can have the same name.
+  real=$(readlink -f "$library")
+  dpkg-query -S "*/$(basename "$(dirname "$real")")/$(basename "$real")" | head -n 1 | cut -d: -f1
 done | sort -u
