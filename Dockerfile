@@ -15,10 +15,13 @@ FROM debian:${DEBIAN}
 COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat /tmp/packages.txt) \
-      mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat \
+      ca-certificates tzdata mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat \
  && rm -rf /var/lib/apt/lists/* /tmp/packages.txt \
  && useradd --system --uid 900 --home-dir /data edgelog \
- && install -d -o edgelog -g edgelog /data /secrets /site
+ && install -d -o edgelog -g edgelog /data /secrets /site /for
+# A new volume gets the owner of its mount point. docker-compose.yml hands out secrets through these.
+RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console streams overheating who-is-in \
+      agent-1 agent-2 agent-3 site-1 site-2 site-3 devices-1 devices-2 devices-3
 COPY --from=build /src/build/package/bin/ /usr/local/bin/
 COPY deploy/ /opt/edgelog/deploy/
 COPY examples/ /opt/edgelog/examples/

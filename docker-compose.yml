@@ -1,25 +1,31 @@
 # The whole way of an event in containers: docker compose up --build
 # The console: https://127.0.0.1:8090/, with a self-signed certificate. Its token: docker compose exec console cat events.token
 # Or look with: docker compose exec broker edgelog consume doors --follow
-# From this machine: 127.0.0.1:9092, with "127.0.0.1 broker broker-2 broker-3" in /etc/hosts, since these are the names
-# that clients are given.
-# Three nodes of Apache Kafka as the log instead, for a fleet that outgrows ours:
+# The brokers demand TLS and a login. For a client on this machine, at 127.0.0.1:9092 with SCRAM-SHA-512:
+#   docker compose exec broker edgelog user add me --role reader --topics doors --password-file /tmp/me.password
+#   docker compose cp broker:/tmp/me.password . && docker compose cp broker:/secrets/ca.pem .
+# Volumes from before there were logins stay open on these ports, under the names broker, broker-2 and broker-3.
+# Three nodes of Apache Kafka as the log instead, without logins, for a fleet that outgrows ours:
 #   EDGELOG_LOG=kafka:9192,kafka-2:9193,kafka-3:9194 docker compose --profile kafka up --build
 # The same commands run without containers in tests/deploy/compose_test.py.
 
 x-edgelog: &edgelog
   image: edgelog
-  build: .
+  pull_policy: never
   init: true
   restart: unless-stopped
   mem_limit: 128m
 
 # Any one of the three brokers may die. Each has a port of its own, so that this machine reaches all of them.
 x-cluster: &cluster "1=broker:9192,2=broker-2:9192,3=broker-3:9192"
-x-log: &log "${EDGELOG_LOG:-broker:9092,broker-2:9093,broker-3:9094}"
+x-brokers: &brokers "broker:9095,broker-2:9095,broker-3:9095"
+x-log: &log "${EDGELOG_LOG:-broker:9095,broker-2:9095,broker-3:9095}"
+x-after-secrets: &after-secrets {secrets: {condition: service_completed_successfully}}
 x-broker: &broker
   <<: *edgelog
   mem_limit: 512m
+  depends_on: *after-secrets
+  environment: {EDGELOG_BROKERS: *brokers , EDGELOG_KAFKA_CONFIG: /secrets/kafka.toml}
   healthcheck:
     test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9292/readyz"]
     interval: 5s
@@ -54,6 +60,7 @@ x-apache: &apache
 x-site: &site
   <<: *edgelog
   command: ["sh", "-c", "python3 /opt/edgelog/deploy/mosquitto.py site --dir /site --host 0.0.0.0 --port 1883 --users agent,devices && exec mosquitto -c /site/mosquitto.conf"]
+  depends_on: *after-secrets
   healthcheck:
     test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "tcp://127.0.0.1:1883"]
     interval: 5s
@@ -73,11 +80,46 @@ x-devices-health: &devices-health
   retries: 5
 
 services:
-  # Between agents and gateway. Makes the passwords the first time; they stay in the volume.
+  # Makes all secrets the first time, and gives each service a volume with only its own. Only this service builds the
+  # image: several builds of one name collide.
+  secrets:
+    image: edgelog
+    build: .
+    mem_limit: 128m
+    command: ["python3", "/opt/edgelog/deploy/compose/provision.py", "secrets", "/secrets", "/for", "--log", *log , "--brokers", *brokers ]
+    volumes:
+      - secrets:/secrets
+      - secrets-mqtt:/for/mqtt
+      - secrets-broker:/for/broker
+      - secrets-gateway:/for/gateway
+      - secrets-console:/for/console
+      - secrets-streams:/for/streams
+      - secrets-overheating:/for/overheating
+      - secrets-who-is-in:/for/who-is-in
+      - secrets-agent-1:/for/agent-1
+      - secrets-agent-2:/for/agent-2
+      - secrets-agent-3:/for/agent-3
+      - secrets-devices-1:/for/devices-1
+      - secrets-devices-2:/for/devices-2
+      - secrets-devices-3:/for/devices-3
+      - site-1:/for/site-1
+      - site-2:/for/site-2
+      - site-3:/for/site-3
+
+  # Gives each service a user with the rights of its role.
+  users:
+    <<: *edgelog
+    restart: "no"
+    command: ["python3", "/opt/edgelog/deploy/compose/provision.py", "users", "/secrets", "--log", *log , "--brokers", *brokers ]
+    depends_on: {broker: {condition: service_healthy}}
+    volumes: ["secrets:/secrets"]
+
+  # Between agents and gateway.
   mqtt:
     <<: *edgelog
+    depends_on: *after-secrets
     command: ["sh", "-c", "python3 /opt/edgelog/deploy/mosquitto.py cloud --dir /secrets --host 0.0.0.0 --port 1883 --agents house-1,house-2,house-3 && exec mosquitto -c /secrets/mosquitto.conf"]
-    volumes: ["secrets:/secrets"]
+    volumes: ["secrets-mqtt:/secrets"]
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "tcp://127.0.0.1:1883"]
       interval: 5s
@@ -87,20 +129,20 @@ services:
   broker:
     <<: *broker
     ports: ["127.0.0.1:9092:9092"]
-    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets/cluster", *cluster , "--node", "1", "--listen", "0.0.0.0:9092", "--advertised", "broker:9092", "--admin", "127.0.0.1:9292"]
-    volumes: ["broker:/data", "secrets:/secrets"]
+    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets", *cluster , "0.0.0.0:9095", "broker:9095", "0.0.0.0:9092", "broker:9092", "--node", "1", "--admin", "127.0.0.1:9292"]
+    volumes: ["broker:/data", "secrets-broker:/secrets:ro"]
 
   broker-2:
     <<: *broker
     ports: ["127.0.0.1:9093:9093"]
-    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets/cluster", *cluster , "--node", "2", "--listen", "0.0.0.0:9093", "--advertised", "broker-2:9093", "--admin", "127.0.0.1:9292"]
-    volumes: ["broker-2:/data", "secrets:/secrets"]
+    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets", *cluster , "0.0.0.0:9095", "broker-2:9095", "0.0.0.0:9093", "broker-2:9093", "--node", "2", "--admin", "127.0.0.1:9292"]
+    volumes: ["broker-2:/data", "secrets-broker:/secrets:ro"]
 
   broker-3:
     <<: *broker
     ports: ["127.0.0.1:9094:9094"]
-    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets/cluster", *cluster , "--node", "3", "--listen", "0.0.0.0:9094", "--advertised", "broker-3:9094", "--admin", "127.0.0.1:9292"]
-    volumes: ["broker-3:/data", "secrets:/secrets"]
+    command: ["sh", "/opt/edgelog/deploy/compose/broker.sh", "/data", "/secrets", *cluster , "0.0.0.0:9095", "broker-3:9095", "0.0.0.0:9094", "broker-3:9094", "--node", "3", "--admin", "127.0.0.1:9292"]
+    volumes: ["broker-3:/data", "secrets-broker:/secrets:ro"]
 
   kafka:
     <<: *apache
@@ -137,11 +179,11 @@ services:
 
   gateway:
     <<: *edgelog
-    command: ["edgelog-gateway", "--brokers", *log , "--mqtt", "mqtt:1883", "--user", "gateway", "--password-file", "/secrets/gateway.password", "--admin", "127.0.0.1:9392", "--topics", "doors:3,climate:3,*"]
+    command: ["edgelog-gateway", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--mqtt", "mqtt:1883", "--user", "gateway", "--password-file", "/secrets/gateway.password", "--admin", "127.0.0.1:9392", "--topics", "doors:3,climate:3,*"]
     depends_on:
       mqtt: {condition: service_healthy}
-      broker: {condition: service_healthy}
-    volumes: ["secrets:/secrets:ro"]
+      users: {condition: service_completed_successfully}
+    volumes: ["secrets-gateway:/secrets:ro"]
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9392/readyz"]
       interval: 5s
@@ -151,8 +193,9 @@ services:
   console:
     <<: *edgelog
     ports: ["127.0.0.1:8090:8090"]
-    command: ["sh", "/opt/edgelog/deploy/compose/console.sh", "/data", "--brokers", *log , "--listen", "0.0.0.0:8090", "--workers", "streams:9500"]
-    volumes: ["console:/data"]
+    command: ["sh", "/opt/edgelog/deploy/compose/console.sh", "/data", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--listen", "0.0.0.0:8090", "--workers", "streams:9500"]
+    depends_on: {users: {condition: service_completed_successfully}}
+    volumes: ["console:/data", "secrets-console:/secrets:ro"]
     healthcheck:
       test: ["CMD", "env", "SSL_CERT_FILE=/data/console.pem", "python3", "/opt/edgelog/deploy/healthy.py", "https://127.0.0.1:8090/readyz"]
       interval: 5s
@@ -170,13 +213,13 @@ services:
     command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-1", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-1", "--uplink-password-file", "/secrets/house-1.password"]
     networks: {default: {}, site-1: {aliases: [agent]}}
     depends_on: {mqtt: {condition: service_healthy}, site-1: {condition: service_healthy}}
-    volumes: ["agent-1:/data", "secrets:/secrets:ro", "site-1:/site:ro"]
+    volumes: ["agent-1:/data", "secrets-agent-1:/secrets:ro"]
     healthcheck: *agent-health
   devices-1:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/site/devices.password", "--seed", "1", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--seed", "1", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-1]
-    volumes: ["site-1:/site:ro"]
+    volumes: ["secrets-devices-1:/secrets:ro"]
     depends_on: {agent-1: {condition: service_healthy}}
     healthcheck: *devices-health
 
@@ -189,13 +232,13 @@ services:
     command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-2", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-2", "--uplink-password-file", "/secrets/house-2.password"]
     networks: {default: {}, site-2: {aliases: [agent]}}
     depends_on: {mqtt: {condition: service_healthy}, site-2: {condition: service_healthy}}
-    volumes: ["agent-2:/data", "secrets:/secrets:ro", "site-2:/site:ro"]
+    volumes: ["agent-2:/data", "secrets-agent-2:/secrets:ro"]
     healthcheck: *agent-health
   devices-2:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/site/devices.password", "--kind", "numbered", "--seed", "2", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "2", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-2]
-    volumes: ["site-2:/site:ro"]
+    volumes: ["secrets-devices-2:/secrets:ro"]
     depends_on: {agent-2: {condition: service_healthy}}
     healthcheck: *devices-health
 
@@ -208,13 +251,13 @@ services:
     command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-3", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-3", "--uplink-password-file", "/secrets/house-3.password"]
     networks: {default: {}, site-3: {aliases: [agent]}}
     depends_on: {mqtt: {condition: service_healthy}, site-3: {condition: service_healthy}}
-    volumes: ["agent-3:/data", "secrets:/secrets:ro", "site-3:/site:ro"]
+    volumes: ["agent-3:/data", "secrets-agent-3:/secrets:ro"]
     healthcheck: *agent-health
   devices-3:
     <<: *edgelog
-    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/site/devices.password", "--kind", "numbered", "--seed", "3", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
+    command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "3", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-3]
-    volumes: ["site-3:/site:ro"]
+    volumes: ["secrets-devices-3:/secrets:ro"]
     depends_on: {agent-3: {condition: service_healthy}}
     healthcheck: *devices-health
 
@@ -222,7 +265,8 @@ services:
   streams:
     <<: *edgelog
     mem_limit: 512m
-    command: ["edgelog-streams", "--brokers", *log , "--queries", "/opt/edgelog/examples/queries", "--data", "/data", "--admin", "0.0.0.0:9500"]
+    command: ["edgelog-streams", "--config", "/secrets/kafka.toml", "--brokers", *log , "--queries", "/opt/edgelog/examples/queries", "--data", "/data", "--admin", "0.0.0.0:9500"]
+    volumes: ["secrets-streams:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9500/readyz"]
@@ -233,20 +277,23 @@ services:
   # Plain Kafka clients, topic to topic.
   overheating:
     <<: *edgelog
-    command: ["overheating", *log , "climate", "alarms"]
+    command: ["overheating", *log , "climate", "alarms", "/secrets/kafka.properties"]
+    environment: {KCAT_CONFIG: /secrets/kafka.properties}
+    volumes: ["secrets-overheating:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "group://${EDGELOG_LOG:-broker:9092,broker-2:9093,broker-3:9094}/overheating"]
+      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "group://${EDGELOG_LOG:-broker:9095,broker-2:9095,broker-3:9095}/overheating"]
       interval: 10s
       timeout: 5s
       retries: 5
   who-is-in:
     <<: *edgelog
-    command: ["python3", "/opt/edgelog/examples/who_is_in.py", "--kafka", *log , "--from", "doors", "--to", "building"]
+    command: ["python3", "/opt/edgelog/examples/who_is_in.py", "--kafka", *log , "--from", "doors", "--to", "building", "--properties", "/secrets/kafka.properties"]
+    volumes: ["secrets-who-is-in:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     # In no group, since its own topic tells it where it was: from outside, only that it reaches the log can be asked.
     healthcheck:
-      test: ["CMD", "kcat", "-b", *log , "-L", "-t", "building"]
+      test: ["CMD", "kcat", "-F", "/secrets/kafka.properties", "-b", *log , "-L", "-t", "building"]
       interval: 10s
       timeout: 5s
       retries: 5
@@ -258,6 +305,19 @@ networks:
 
 volumes:
   secrets:
+  secrets-mqtt:
+  secrets-broker:
+  secrets-gateway:
+  secrets-console:
+  secrets-streams:
+  secrets-overheating:
+  secrets-who-is-in:
+  secrets-agent-1:
+  secrets-agent-2:
+  secrets-agent-3:
+  secrets-devices-1:
+  secrets-devices-2:
+  secrets-devices-3:
   console:
   broker:
   broker-2:

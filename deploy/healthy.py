@@ -4,13 +4,15 @@
   http://HOST:PORT/PATH   with status 200
   tcp://HOST:PORT         with a connection
   group://HOST:PORT/NAME  the log there has a consumer group of this name, stable and with a member: for services whose
-                          only door is the log
+                          only door is the log. KCAT_CONFIG names a file with the login, as for kcat
 """
+import os
 import socket
 import sys
 import urllib.error
 import urllib.parse
 import urllib.request
+from pathlib import Path
 
 SECONDS = 3
 
@@ -18,8 +20,10 @@ SECONDS = 3
 def group_trouble(brokers, name):
     from confluent_kafka import KafkaException
     from confluent_kafka.admin import AdminClient
+    lines = Path(os.environ.get('KCAT_CONFIG', os.devnull)).read_text().splitlines()
+    login = dict(line.split('=', 1) for line in lines)
     try:
-        groups = AdminClient({'bootstrap.servers': brokers, 'log_level': 0}).list_groups(name, timeout=SECONDS)
+        groups = AdminClient({'bootstrap.servers': brokers, 'log_level': 0, **login}).list_groups(name, timeout=SECONDS)
     except KafkaException as error:
         return str(error)
     states = [f'{group.state} with {len(group.members)} members' for group in groups if group.id == name]

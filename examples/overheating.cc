@@ -1,5 +1,5 @@
 // Overheating rooms: an alarm when one is 3 degrees above its setpoint, an all-clear when it is within 1 again.
-//   overheating 127.0.0.1:9092 climate alarms
+//   overheating 127.0.0.1:9092 climate alarms [FILE of KEY=VALUE lines for librdkafka, such as TLS and a login]
 // At least once, and a repeat is harmless: an alarm says what is (room, since when), not what changed, and offsets
 // follow the alarms that came of them. Which rooms are hot it reads at its start from partition 0 of the alarms.
 #include <librdkafka/rdkafkacpp.h>
@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -18,12 +19,26 @@ namespace {
 volatile std::sig_atomic_t running = 1;
 std::map<std::string, std::int64_t> hot;  // room -> when it began to be too hot
 
+using Settings = std::map<std::string, std::string>;
+
+Settings read_properties(const char* path) {
+  std::ifstream file(path);
+  if (!file) std::exit((std::perror(path), 2));
+  Settings settings;
+  for (std::string line; std::getline(file, line);)
+    if (const auto equals = line.find('='); equals != std::string::npos && !line.starts_with('#'))
+      settings[line.substr(0, equals)] = line.substr(equals + 1);
+  return settings;
+}
+
 template <class Client>
-std::unique_ptr<Client> connect(const char* brokers, std::map<std::string, std::string> settings) {
+std::unique_ptr<Client> connect(const Settings& connection, Settings settings) {
   const std::unique_ptr<RdKafka::Conf> conf(RdKafka::Conf::create(RdKafka::Conf::CONF_GLOBAL));
   std::string error;
-  settings["bootstrap.servers"] = brokers;
-  for (const auto& [key, value] : settings) conf->set(key, value, error);
+  settings.insert(connection.begin(), connection.end());
+  for (const auto& [key, value] : settings)
+    if (conf->set(key, value, error) != RdKafka::Conf::CONF_OK)
+      std::exit((std::fprintf(stderr, "%s\n", error.c_str()), 2));
   if (std::unique_ptr<Client> client{Client::create(conf.get(), error)}) return client;
   std::exit((std::fprintf(stderr, "%s\n", error.c_str()), 1));
 }
@@ -70,14 +85,17 @@ std::string judge(const std::string& room, std::int64_t at, const nlohmann::json
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 4) return std::fprintf(stderr, "usage: overheating HOST:PORT READINGS ALARMS\n"), 2;
+  if (argc != 4 && argc != 5)
+    return std::fprintf(stderr, "usage: overheating HOST:PORT READINGS ALARMS [PROPERTIES]\n"), 2;
+  Settings connection = argc == 5 ? read_properties(argv[4]) : Settings{};
+  connection["bootstrap.servers"] = argv[1];
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { running = 0; });
-  const auto consumer = connect<RdKafka::KafkaConsumer>(argv[1], {{"group.id", "overheating"},
-                                                                  {"enable.auto.commit", "false"},
-                                                                  {"enable.partition.eof", "true"},
-                                                                  {"allow.auto.create.topics", "true"},
-                                                                  {"auto.offset.reset", "earliest"}});
-  const auto producer = connect<RdKafka::Producer>(argv[1], {{"enable.idempotence", "true"}, {"linger.ms", "5"}});
+  const auto consumer = connect<RdKafka::KafkaConsumer>(connection, {{"group.id", "overheating"},
+                                                                     {"enable.auto.commit", "false"},
+                                                                     {"enable.partition.eof", "true"},
+                                                                     {"allow.auto.create.topics", "true"},
+                                                                     {"auto.offset.reset", "earliest"}});
+  const auto producer = connect<RdKafka::Producer>(connection, {{"enable.idempotence", "true"}, {"linger.ms", "5"}});
   if (!recall(*consumer, argv[3]) && running != 0) return std::fprintf(stderr, "%s could not be read\n", argv[3]), 1;
   consumer->subscribe({argv[2]});
   for (std::uint64_t uncommitted = 0; running != 0;) {

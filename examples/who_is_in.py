@@ -15,8 +15,14 @@ import json
 import signal
 import sys
 import time
+from pathlib import Path
 
 from confluent_kafka import Consumer, Producer, TopicPartition
+
+
+def connection(args):
+    lines = Path(args.properties).read_text().splitlines() if args.properties else []
+    return {'bootstrap.servers': args.kafka, **dict(line.split('=', 1) for line in lines if '=' in line and line[0] != '#')}
 
 
 def partitions(consumer, topic):
@@ -25,7 +31,7 @@ def partitions(consumer, topic):
 
 def remember(args, state, positions):
     """What this service knew when it was stopped or killed: its last records."""
-    reader = Consumer({'bootstrap.servers': args.kafka, 'group.id': args.group, 'enable.auto.commit': False})
+    reader = Consumer({**connection(args), 'group.id': args.group, 'enable.auto.commit': False})
     for partition in partitions(reader, args.to):
         low, end = reader.get_watermark_offsets(TopicPartition(args.to, partition), 30)
         reader.assign([TopicPartition(args.to, partition, low)])
@@ -59,6 +65,7 @@ def count(building, event):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--kafka', default='127.0.0.1:9092')
+    parser.add_argument('--properties', help='a file of KEY=VALUE lines for librdkafka, such as TLS and a login')
     parser.add_argument('--from', dest='source', default='doors')
     parser.add_argument('--to', default='building')
     parser.add_argument('--group', default='who-is-in')
@@ -69,8 +76,8 @@ def main():
         signal.signal(number, lambda *_: running.clear())
     state, positions = {}, {}
     remember(args, state, positions)
-    producer = Producer({'bootstrap.servers': args.kafka, 'enable.idempotence': True, 'linger.ms': 5})
-    consumer = Consumer({'bootstrap.servers': args.kafka, 'group.id': args.group, 'enable.auto.commit': False})
+    producer = Producer({**connection(args), 'enable.idempotence': True, 'linger.ms': 5})
+    consumer = Consumer({**connection(args), 'group.id': args.group, 'enable.auto.commit': False})
     consumer.assign([TopicPartition(args.source, p, positions.get(p, 0)) for p in partitions(consumer, args.source)])
     heard = time.monotonic()
     while running and (not args.until_idle or time.monotonic() - heard < args.until_idle):

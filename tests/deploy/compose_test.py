@@ -3,7 +3,8 @@
 service's own command and health check run here, with names and ports translated to loopback and volumes to a folder.
 All become healthy within their limits of memory, and events of all three agents stand in the log; then all are stopped
 and started again on what their volumes kept, and nothing else: what was in the log still is, and events go on, also
-after one broker was killed. A volume of a release with one broker continues. With --profile kafka the log is the three nodes of
+after one broker was killed. A client without a login is refused, and no service has a secret that is not its own. A
+volume of a release with one broker continues, and stays open. With --profile kafka the log is the three nodes of
 Apache Kafka, by their own settings, and one of them is killed. Exit code 77 where the programs are not built."""
 import argparse
 import os
@@ -23,7 +24,8 @@ import kafka  # noqa: E402
 SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
-SERVICES = {'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'overheating', 'who-is-in',
+ONCE = {'secrets', 'users'}  # they end when their work is done
+SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'overheating', 'who-is-in',
             *(f'{what}-{k}' for what in ('site', 'agent', 'devices') for k in (1, 2, 3))}
 DURABLE = {'console': '/data', **{name: '/data' for name in BROKERS}, **{name: '/var/lib/kafka/data' for name in APACHE},
            **{f'agent-{k}': '/data' for k in (1, 2, 3)}, **{f'site-{k}': '/site' for k in (1, 2, 3)}}
@@ -54,13 +56,13 @@ def complaints(compose):
                 f'{name}:{port}' not in places['KAFKA_ADVERTISED_LISTENERS'] or f':{port}' not in places['KAFKA_LISTENERS']:
             yield f'{name}: expected port {port} on loopback, in the container and where clients are sent, and its profile'
     for name, service in services.items():
-        if 'image' not in service or 'mem_limit' not in service or 'build' not in service and name not in APACHE:
-            yield f'{name}: expected image, build and mem_limit'
+        if 'image' not in service or 'mem_limit' not in service or ('build' in service) != (name == 'secrets'):
+            yield f'{name}: expected image and mem_limit, and build for the service "secrets" alone'
         if name not in APACHE and not isinstance(service.get('command'), list) or not all(isinstance(w, str) for w in service.get('command', [])):
             yield f'{name}: expected a command as a list of strings'
-        if service.get('restart') != 'unless-stopped':
+        if name not in ONCE and service.get('restart') != 'unless-stopped':
             yield f'{name}: expected to be started again'
-        if 'healthcheck' not in service:
+        if name not in ONCE and 'healthcheck' not in service:
             yield f'{name}: expected a health check'
         for other, how in service.get('depends_on', {}).items():
             if other not in services:
@@ -100,11 +102,29 @@ class Loopback:
                 self.ports[key] = probe.getsockname()[1]
         return self.ports[key]
 
-    def data(self, name):
-        for volume in self.services[name].get('volumes', []):
-            if volume.split(':')[1] == '/data':
-                return self.folder / 'volumes' / volume.split(':')[0]
-        return self.folder / 'unnamed' / name
+    def mounts(self, name):
+        """{path in the container: folder here}"""
+        volumes = (volume.split(':') for volume in self.services[name].get('volumes', []))
+        return {at: self.folder / 'volumes' / source for source, at, *_ in volumes}
+
+    def path(self, name, at):
+        return self.mounts(name).get(at, self.folder / 'unnamed' / name / at[1:])
+
+    def paths(self, name, text):
+        return re.sub(r'(?<![\w/])/(secrets|site|data|for)\b', lambda m: str(self.path(name, m[0])), text)
+
+    def mount(self, name):
+        self.path(name, '/data').mkdir(parents=True, exist_ok=True)
+        for at, volume in self.mounts(name).items():
+            volume.mkdir(parents=True, exist_ok=True)
+            if at.startswith('/for/'):
+                self.path(name, '/for').mkdir(exist_ok=True)
+                if not (link := self.path(name, '/for') / Path(at).name).exists():
+                    link.symlink_to(volume)
+        if name not in ONCE:
+            for login in self.path(name, '/secrets').glob('kafka.*'):
+                if (translated := self.paths(name, login.read_text())) != login.read_text():
+                    login.write_text(translated)
 
     def text(self, name, text):
         """One word of a command, or a configuration file."""
@@ -115,9 +135,7 @@ class Loopback:
         text = re.sub(r'(?<![\d.])(?:127\.0\.0\.1|0\.0\.0\.0):(\d{4})\b', lambda m: f'127.0.0.1:{self.port(name, m[1])}', text)
         text = text.replace('--host 0.0.0.0', '--host 127.0.0.1')
         text = re.sub(r'(port = |--port )(\d{4})\b', lambda m: f'{m[1]}{self.port(name, m[2])}', text)
-        text = text.replace('/secrets', str(self.folder / 'volumes/secrets'))
-        text = re.sub(r'(?<![\w/])/site\b', str(self.folder / 'volumes' / self.alias(name, 'site')), text)
-        text = re.sub(r'(?<![\w/])/data\b', str(self.data(name)), text)
+        text = self.paths(name, text)
         text = text.replace('/opt/edgelog/profiles', str(ROOT / 'firmware-sim/profiles'))
         return text.replace('/opt/edgelog', str(ROOT))
 
@@ -160,7 +178,7 @@ def resident_bytes(group):
 class Running:
     def __init__(self, compose, folder, bin_dir, log=BROKERS):
         self.log_nodes = log
-        self.wanted = [*log, *(name for name in compose['services'] if name not in APACHE and name not in log)]
+        self.wanted = [*log, *BROKERS, *(name for name in compose['services'] if name not in APACHE)]
         self.compose, self.folder, self.loopback = compose, Path(folder), Loopback(compose, folder)
         self.environment = {**os.environ, 'PATH': f'{bin_dir}:/usr/bin:/usr/sbin:{os.environ["PATH"]}'}
         self.processes, self.until = {}, time.monotonic() + SECONDS
@@ -185,24 +203,29 @@ class Running:
         for other, how in self.compose['services'][name].get('depends_on', {}).items():
             if other not in self.processes:
                 self.start(other)
-            if how['condition'] == 'service_healthy':
+            if how['condition'] != 'service_started':
                 self.wait_healthy(other)
-        self.loopback.data(name).mkdir(parents=True, exist_ok=True)
-        for volume in self.compose['services'][name].get('volumes', []):
-            (self.folder / 'volumes' / volume.split(':')[0]).mkdir(parents=True, exist_ok=True)
+        self.loopback.mount(name)
         with open(self.log(name), 'wb') as log:
             self.processes[name] = subprocess.Popen(
                 self.loopback.command(name, self.compose['services'][name]['command']), stdout=log,
-                stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env=self.environment, cwd=self.folder,
+                stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env=self.environment_of(name), cwd=self.folder,
                 start_new_session=True)
 
+    def environment_of(self, name):
+        own = self.compose['services'][name].get('environment', {})
+        return {**self.environment, **{key: self.loopback.text(name, str(value)) for key, value in own.items()}}
+
     def wait_healthy(self, name):
+        if name in ONCE:
+            assert self.processes[name].wait(SECONDS) == 0, f'{name} failed:\n{self.log(name).read_text()[-2000:]}'
+            return
         words = self.compose['services'][name]['healthcheck']['test'][1:]
         while True:
             if name in APACHE and kafka.answers(self.loopback.port(name, APACHE[name])):  # as its image's nc sees it
                 return
             run = subprocess.run(['false'] if name in APACHE else self.loopback.command(name, words), capture_output=True,
-                                 text=True, env=self.environment)
+                                 text=True, env=self.environment_of(name))
             if run.returncode == 0:
                 return
             if self.processes[name].poll() is not None or time.monotonic() > self.until:
@@ -216,10 +239,12 @@ class Running:
         for name in self.wanted:
             self.wait_healthy(name)
 
-    def kafka(self):
+    def kafka(self, login=True):
         from confluent_kafka import Consumer
         brokers = ','.join(f'127.0.0.1:{self.loopback.port(name, port)}' for name, port in self.log_nodes.items())
-        return Consumer({'bootstrap.servers': brokers, 'group.id': 'look',
+        lines = (self.folder / 'volumes/secrets-broker/kafka.properties').read_text().splitlines()
+        admin = dict(line.split('=', 1) for line in lines) if login and self.log_nodes is BROKERS else {}
+        return Consumer({'bootstrap.servers': brokers, 'group.id': 'look', **admin,
                          'auto.offset.reset': 'earliest', 'topic.metadata.refresh.interval.ms': 1000, 'log_level': 0})
 
     def wait_for_events(self, since):
@@ -241,6 +266,29 @@ class Running:
                     seen.add(message.key().decode().split('/')[0])
         consumer.close()
         return {place: (first[place], end[place]) for place in first}
+
+    def is_open(self, seconds):
+        from confluent_kafka import KafkaException
+        consumer = self.kafka(login=False)
+        try:
+            return bool(consumer.list_topics(timeout=seconds).brokers)
+        except KafkaException:
+            return False
+        finally:
+            consumer.close()
+
+    def shared_secrets(self):
+        """Passwords and keys that a service can read although it neither uses nor checks them."""
+        readers = {}
+        for name in self.compose['services'].keys() - ONCE - APACHE.keys():
+            for at in ('/secrets', '/site'):
+                for file in self.loopback.path(name, at).rglob('*'):
+                    if file.suffix in ('.password', '.key') or file.name == 'cluster':
+                        readers.setdefault(file.read_text(), set()).add(name)
+        assert len(readers) > 15 and (self.folder / 'volumes/secrets/kafka/ca.key').read_text() not in readers
+        allowed = [set(BROKERS), {'gateway', 'mqtt'}, *(pair for k in (1, 2, 3) for pair in (
+            {f'agent-{k}', 'mqtt'}, {f'agent-{k}', f'site-{k}'}, {f'devices-{k}', f'site-{k}'}))]
+        return [f'{sorted(names)} share a secret' for names in readers.values() if len(names) > 1 and names not in allowed]
 
     def kill(self, name):
         os.killpg(self.processes[name].pid, signal.SIGKILL)
@@ -274,10 +322,14 @@ def continue_alone(compose, bin_dir):
     """A volume in which a broker was alone, as releases before the cluster had it. Gives what is wrong."""
     with tempfile.TemporaryDirectory(prefix='edgelog-compose.') as folder:
         Path(folder, 'volumes/broker/broker').mkdir(parents=True)
+        Path(folder, 'volumes/secrets').mkdir()
+        Path(folder, 'volumes/secrets/gateway.password').write_text('as before\n')
         running = Running(compose, folder, bin_dir)
         try:
             running.start('broker')
             running.wait_healthy('broker')
+            assert running.is_open(SECONDS)
+            assert Path(folder, 'volumes/secrets-gateway/gateway.password').read_text() == 'as before\n'
         finally:
             bad = running.stop()
         return bad
@@ -330,6 +382,7 @@ def main():
                 running.start_all()
                 now = running.wait_for_events({place: end for place, (_, end) in before.items()})
                 bad += running.over_their_limits() if measured else []
+                bad += running.shared_secrets() + ['a client without a login is served'] * running.is_open(3)
                 if turn == 'again':
                     running.kill('broker')
                     running.wait_for_events({place: end for place, (_, end) in now.items()})
