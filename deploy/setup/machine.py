@@ -127,11 +127,15 @@ class Service:
         run('systemctl', 'stop', self.unit)
 
     def disable(self) -> None:
-        run('systemctl', 'disable', '--now', self.unit)
+        if self.show('UnitFileState') == 'enabled':
+            run('systemctl', 'disable', self.unit)
+        self.stop()
 
     def start(self, admin: str = '') -> None:
         """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted."""
-        run('systemctl', 'enable', '--now', self.unit)
+        if self.show('UnitFileState') != 'enabled':
+            run('systemctl', 'enable', self.unit)
+        run('systemctl', 'start', self.unit)
         restarts, last = self.show('NRestarts'), ''
         changed = reported = time.monotonic()
         while admin and not (state := readiness(admin))[0]:

@@ -195,7 +195,7 @@ def cluster(base, packages):
         for server in servers:
             await_ready(server, 9292)
         site.type('sudo systemctl restart edgelog-agent')  # it asks for new servers daily, and when it starts
-        until('the site knows all servers', lambda: third.name in site.type('sudo cat /var/lib/edgelog-agent/enrolment/*.toml'))
+        until('the site knows all servers', lambda: third.name in site.type('sudo cat /var/lib/edgelog-agent/enrolment/enrolled.toml'))
 
         first.link('down')
         events.send(site)
