@@ -123,6 +123,22 @@ Status Publisher::send(const Outbox& outbox) {
   return Ok{};
 }
 
+// Offsets of this producer can stay pending although its transaction has ended (a hanging transaction, KIP-890), and
+// then the broker gives out none. Only another marker in the group's partition ends that, so a failure leaves a
+// transaction with offsets open, which the destructor or the next start aborts.
+Result<rdkafka::GroupOffsets> Publisher::committed() {
+  auto stored = rdkafka::read_offsets(reader_, task_.inputs);
+  if (stored || !transactions_ || !transactions_->begin()) return stored;
+  const rdkafka::PartitionList list(rd_kafka_topic_partition_list_new(1));
+  const Place& place = task_.inputs.front();
+  rd_kafka_topic_partition_list_add(list.get(), place.topic.c_str(), place.partition)->offset = 0;
+  rd_kafka_consumer_group_metadata_t* const group = rd_kafka_consumer_group_metadata_new(offsets_group(query_).c_str());
+  const rdkafka::Owned<rd_kafka_error_t> ignored(
+      rd_kafka_send_offsets_to_transaction(writer_->handle(), list.get(), group, task_.environment.kafka.request_ms));
+  rd_kafka_consumer_group_metadata_destroy(group);
+  return stored;
+}
+
 Status Publisher::commit(const std::vector<Checkpoint>& checkpoints) {
   rdkafka::GroupOffsets offsets;
   for (std::size_t i = 0; i < checkpoints.size(); ++i)

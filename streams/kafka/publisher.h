@@ -18,6 +18,8 @@ class Publisher {
 
   // Fences the task's previous owner, and creates the result topic if it is missing.
   Status open(const std::atomic<bool>& stop);
+  // After open(), when no earlier owner can commit any more. After an error, do not commit.
+  Result<rdkafka::GroupOffsets> committed();
   Status send(const Outbox& outbox);
   Status commit(const std::vector<Checkpoint>& checkpoints);
   bool exactly_once() const { return transactions_.has_value(); }

@@ -18,16 +18,14 @@ class Resumption {
   Resumption(const Assignment& task, KafkaReader& reader, Select& select)
       : task_(task), query_(task.query), reader_(reader), select_(select) {}
 
-  Result<Checkpoints> run(Outbox& outbox, const std::atomic<bool>& stop) {
-    const auto stored = rdkafka::read_offsets(reader_, task_.inputs);
-    if (!stored) return stored.error();
+  Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, Outbox& outbox, const std::atomic<bool>& stop) {
     const bool moved =
-        query_.windows && std::ranges::any_of(*stored, [](const auto& each) { return each.second.metadata.empty(); });
-    if (select_.uses_previous() || stored->empty() || moved) TRY(read_results(stop));
+        query_.windows && std::ranges::any_of(stored, [](const auto& each) { return each.second.metadata.empty(); });
+    if (select_.uses_previous() || stored.empty() || moved) TRY(read_results(stop));
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
-    TRY(stored->empty() ? start_without_offsets() : start_from(*stored));
+    TRY(stored.empty() ? start_without_offsets() : start_from(stored));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
     TRY(fit_into_log(outbox));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
@@ -186,9 +184,9 @@ class Resumption {
 
 }  // namespace
 
-Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, Select& select, Outbox& outbox,
-                                       const std::atomic<bool>& stop) {
-  return Resumption(task, reader, select).run(outbox, stop);
+Result<std::vector<Checkpoint>> resume(const Assignment& task, KafkaReader& reader, const rdkafka::GroupOffsets& stored,
+                                       Select& select, Outbox& outbox, const std::atomic<bool>& stop) {
+  return Resumption(task, reader, select).run(stored, outbox, stop);
 }
 
 }  // namespace edgelog::streams

@@ -33,7 +33,9 @@ Status Task::open() {
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
   evaluator_.emplace(query_, *select_);
-  const auto checkpoints = resume(task_, *reader_, *select_, evaluator_->outbox(), stop_);
+  const auto stored = publisher_->committed();
+  if (!stored) return stored.error();
+  const auto checkpoints = resume(task_, *reader_, *stored, *select_, evaluator_->outbox(), stop_);
   if (!checkpoints) return checkpoints.error();
   engine_.emplace(*evaluator_, *checkpoints, environment.data,
                   [this] { return retention_.complete_from(*engine_, seconds(5)); });

@@ -62,7 +62,7 @@ class Clauses {
     };
     for (rest = tokens_until(rest, ends); !rest.empty();) {
       const Tokens body = tokens_until(rest.subspan(1), begins);
-      bodies_.emplace(rest[0].text, body.subspan(rest[0].is("group") ? 1 : 0));
+      bodies_.emplace(rest[0].text, body.subspan(rest[0].is("group") && !body.empty() ? 1 : 0));
       rest = rest.subspan(body.size() + 1);
     }
   }

@@ -1,5 +1,5 @@
 // Finds SELECTs that SQLite accepts, but answers differently from what their author means. It reads tokens, not a
-// grammar, so it may miss a case; what it reports is certain to be ambiguous.
+// grammar, so it may miss a case. Each error names a way to write the SELECT that leaves no doubt.
 #pragma once
 
 #include "streams/query/query.h"

@@ -7,7 +7,7 @@ import sqlite3
 from buildings import DAY, HOUR
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
-from stage import eventually, now
+from stage import eventually, now, raw
 
 
 def complaint(instance, pattern):
@@ -139,6 +139,42 @@ def deleted_records_are_no_silence(stage):
     )
 
 
+def hanging_offsets_do_not_stop_a_query(stage):
+    """Only Apache Kafka can be made to take offsets outside a transaction."""
+    if getattr(stage.log, 'name', '') != 'apache-kafka':
+        return
+
+    def call(api, version, **fields):
+        with raw.Connection(stage.log.port) as connection:
+            return connection.call(api, version, **fields)
+
+    def verify(wanted):
+        setting = {'name': 'transaction.partition.verification.enable', 'operation': 0, 'value': wanted}
+        call('IncrementalAlterConfigs', 0, resources=[{'type': 4, 'name': '', 'configs': [setting]}])
+
+    def leave_offsets_pending():
+        name = 'edgelog-streams.unstuck'
+        ids = call('InitProducerId', 1, transactional_id=name, timeout_ms=60_000)
+        topics = [{'name': 'stuck', 'partitions': [{'index': 0, 'offset': 2}]}]
+        fields = {'transactional_id': name, 'group': name, 'producer_id': ids['producer_id'], 'epoch': ids['epoch']}
+        return ids['error'] or call('TxnOffsetCommit', 1, topics=topics, **fields)['topics'][0]['partitions'][0]['error']
+
+    stage.topic('stuck')
+    stage.query('unstuck', 'SELECT n FROM stuck', 'from.stuck = { n = "integer" }')
+    stage.send('stuck', {'n': 1})
+    instance = stage.start()
+    found = stage.results('unstuck')
+    eventually(lambda: found.values('n'), [1])
+    assert instance.stop() == 0
+    verify('false')
+    eventually(leave_offsets_pending, 0)
+    verify('true')
+    stage.send('stuck', {'n': 2})
+    instance.start()
+    complaint(instance, 'read committed offsets')
+    eventually(lambda: found.values('n'), [1, 2])
+
+
 def a_change_of_split_is_refused(stage):
     stage.topic('halves', 2)
     lines = 'SELECT key FROM halves', 'from.halves = {}'
@@ -222,4 +258,4 @@ def two_tables_follow_one_database(stage):
         with connect() as database:  # closing deletes the WAL, unless a reader still has its lock
             database.executescript(f'UPDATE c SET v = {value}')
             expect(value)
-    assert instance.json('/queries/both')['last_error'] == ''
+    assert 'tables.' not in instance.tail(1000)

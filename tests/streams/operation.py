@@ -1,6 +1,7 @@
 """Scenarios of daily operation. Each has topics of its own, so that they can share a log."""
 
 import datetime
+import re
 import sqlite3
 import subprocess
 import time
@@ -44,7 +45,9 @@ def bad_queries_do_not_stop_good_ones(stage):
         404,
         404,
     ]
-    assert 'edgelog_streams_records_total{query="good"} 21' in instance.get('/metrics')[1]
+    # A task that restarts, as after a timeout of the log, counts its uncommitted records again.
+    assert re.search(r'edgelog_streams_records_total{query="good"} (\d+)', instance.get('/metrics')[1])[1] != '0'
+    eventually(lambda: [instance.json('/queries/good')[count] for count in ('results', 'dead_letters')], [20, 1])
 
     for name in ('picky', 'endless', 'broken'):
         (stage.dir / f'{name}.toml').unlink()

@@ -48,7 +48,7 @@ GENTLE = [
     mishaps.totals_need_a_topic_that_keeps_them,
     mishaps.two_tables_follow_one_database,
 ]
-SCENARIOS = [*GENTLE, promises.examples_survive_kills]
+SCENARIOS = [*GENTLE, mishaps.hanging_offsets_do_not_stop_a_query, promises.examples_survive_kills]
 
 
 class Cluster:
