@@ -8,7 +8,7 @@ namespace edgelog::broker {
 
 namespace {
 constexpr Duration quiet_check = milliseconds(5);
-constexpr std::size_t offloaded_max = 256;  // a second or two of work
+constexpr std::size_t offloaded_max = 1024;  // twice as many as may wait to log in
 }  // namespace
 
 ShardLoop::ShardLoop(io::Loop& loop, const Listeners& listeners, io::TcpServerOptions options)

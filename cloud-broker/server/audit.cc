@@ -38,9 +38,9 @@ void Audit::login_failed(Instant now, const Caller& caller, const std::string& w
 
 void Audit::denied(Instant now, const Caller& caller, const Denial& denial) {
   metrics_.denials.add();
-  denials_.write(
-      now, fmt::format("denied {} to {}: it needs an ACL that allows {} on {} {}", denial.api, caller_text(caller),
-                       name_of(denial.operation), name_of(denial.resource), access::in_quotes(denial.name)));
+  denials_.write(now, fmt::format("denied {} to {}: it needs an ACL that allows {} on {} {}, and none that denies it",
+                                  denial.api, caller_text(caller), name_of(denial.operation), name_of(denial.resource),
+                                  access::in_quotes(denial.name)));
 }
 
 void Audit::changed(Instant now, const Caller& caller, const access::Record& record) {

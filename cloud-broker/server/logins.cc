@@ -94,13 +94,15 @@ void Logins::check_password(const Context& context, std::string_view message) {
   const Credential credential =
       credential_or_decoy(login->user, has_sha256_only ? sasl::Scram::sha256 : sasl::Scram::sha512);
   const auto matches = std::make_shared<bool>(false);
-  const auto work = [matches, credential, password = login->password] {
-    *matches = sasl::password_matches(credential.scram, credential.verifier, password);
+  attempts_.at(context.connection).state = Busy{matches};
+  // A connection that was closed meanwhile costs no work, so a flood of them cannot hold up the others.
+  const auto work = [result = std::weak_ptr(matches), credential, password = login->password] {
+    if (const auto wanted = result.lock())
+      *wanted = sasl::password_matches(credential.scram, credential.verifier, password);
   };
-  const auto done = [alive = std::weak_ptr(alive_), context, credential, matches] {
-    const auto self = alive.lock();
-    if (self && (*self)->attempts_.contains(context.connection))
-      (*self)->conclude(context, credential, *matches ? std::optional<std::string>("") : std::nullopt);
+  const auto done = [this, result = std::weak_ptr(matches), context, credential] {
+    if (const auto wanted = result.lock())  // so the attempt still exists, and this object with it
+      conclude(context, credential, *wanted ? std::optional<std::string>("") : std::nullopt);
   };
   if (!offload_) {
     work();

@@ -48,7 +48,9 @@ class Logins {
     sasl::ScramServer server;
     Credential credential;
   };
-  struct Busy {};  // the answer is ours to give
+  struct Busy {                              // the answer is ours to give
+    std::shared_ptr<bool> password_matches;  // while another thread finds that out
+  };
   struct Attempt {
     std::variant<AwaitsPassword, AwaitsName, AwaitsProof, Busy> state;
     bool bare = false;  // without Kafka's headers
@@ -72,7 +74,6 @@ class Logins {
   std::map<sasl::Scram, sasl::Verifier> superuser_;
   std::map<ConnectionId, Attempt> attempts_;
   std::deque<std::pair<Instant, std::function<void()>>> failures_;
-  const std::shared_ptr<Logins*> alive_ = std::make_shared<Logins*>(this);
 };
 
 }  // namespace edgelog::broker
