@@ -136,7 +136,8 @@ def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subproces
     pids = {'mosquitto': server.mosquitto_pid(), 'gateway': server.gateway.pid, 'broker': broker.pid, 'sites': sites.pid}
     began, before = time.monotonic(), {name: cpu_seconds(pid) for name, pid in pids.items()}
     steady = phase()
-    cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / (time.monotonic() - began), 2) for name, pid in pids.items()}
+    took = time.monotonic() - began
+    cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / took, 2) for name, pid in pids.items()}
     bench.note(f'tls {count} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']))
     say('  Mosquitto is killed, and starts again')
     os.kill(pids['mosquitto'], signal.SIGKILL)

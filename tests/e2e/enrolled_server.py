@@ -23,7 +23,7 @@ def give_away(folder, user, group):
 class EnrolledServer:
     """Uses five ports from `port` on."""
 
-    def __init__(self, bin_dir, folder, port, brokers, serve_flags=(), gateway_flags=()):
+    def __init__(self, bin_dir, folder, port, brokers, *, serve_flags=(), gateway_flags=()):
         self.program, self.folder = Path(bin_dir) / 'edgelog-enrol', Path(folder)
         self.home, self.files = self.folder / 'enrol', self.folder / 'mosquitto'
         self.port, self.mqtt_port, self.gateway_port = port, port + 1, port + 2
@@ -37,9 +37,9 @@ class EnrolledServer:
         self.mosquitto = Process('mosquitto', [self.program, 'mosquitto', '--mosquitto-dir', self.files, '--user',
                                                'nobody' if self.has_users else 'root'], self.folder / 'mosquitto.log')
         self.gateway = Process('gateway', [
-            Path(bin_dir) / 'edgelog-gateway', '--brokers', brokers, '--mqtt', f'127.0.0.1:{self.gateway_port}', '--user', 'gateway',
-            '--password-file', self.home / 'gateway.password', '--admin', f'127.0.0.1:{port + 4}', *gateway_flags],
-            self.folder / 'gateway.log')
+            Path(bin_dir) / 'edgelog-gateway', '--brokers', brokers, '--mqtt', f'127.0.0.1:{self.gateway_port}',
+            '--user', 'gateway', '--password-file', self.home / 'gateway.password', '--admin', f'127.0.0.1:{port + 4}',
+            *gateway_flags], self.folder / 'gateway.log')
         self.processes = [self.service, self.mosquitto, self.gateway]
 
     def attempt(self, *words):

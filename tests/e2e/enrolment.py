@@ -93,8 +93,8 @@ class Site:
         self.files = [self.data / 'enrolment' / name for name in ('ca.pem', 'site.pem', 'site.key')]
         case.sites += 1
         self.admin = f'http://127.0.0.1:{BASE + 50 + case.sites}'
-        self.agent = Process(folder, [BIN / 'edgelog-agent', '--data', self.data, '--stdin', 'json', '--admin', self.admin[7:]],
-                             case.dir / f'{folder}.log', self.environment, subprocess.PIPE)
+        self.agent = Process(folder, [BIN / 'edgelog-agent', '--data', self.data, '--stdin', 'plain-json', '--admin',
+                                      self.admin[7:]], case.dir / f'{folder}.log', self.environment, subprocess.PIPE)
         case.addCleanup(self.stop)
 
     def attempt(self, code):
@@ -113,9 +113,10 @@ class Site:
             self.agent.start()
         wait_until(lambda: metrics(self.admin), 'the agent runs', PATIENCE, [self.agent])
         before = self.acknowledged()
-        self.agent.child.stdin.write(json.dumps({'device': 'door', 'open': True}).encode() + b'\n')
+        self.agent.child.stdin.write(json.dumps({'stream': 'doors', 'device': 'front', 'open': True}).encode() + b'\n')
         self.agent.child.stdin.flush()
         wait_until(lambda: self.acknowledged() > before, 'the log has the event', PATIENCE, [self.agent])
+        assert metrics(self.admin)['edgelog_agent_input_refused_total{input="stdin"}'] == 0, 'that was a dead letter'
 
     def acknowledged(self):
         return metrics(self.admin).get('edgelog_agent_events_acknowledged_total', 0)
@@ -139,7 +140,7 @@ class Case(unittest.TestCase):
         wait_until(lambda: ready(f'http://127.0.0.1:{BASE + 1}'), 'the broker is ready', PATIENCE, [broker])
 
     def server(self, number=1, serve_flags=()):
-        server = EnrolledServer(BIN, self.dir / f'log{number}', BASE + 10 * number, BROKERS, serve_flags)
+        server = EnrolledServer(BIN, self.dir / f'log{number}', BASE + 10 * number, BROKERS, serve_flags=serve_flags)
         self.addCleanup(server.stop)
         return server
 
@@ -169,7 +170,9 @@ class OneServer(Case):
         self.assertEqual(command[:3], ['sudo', 'edgelog-agent', 'enrol'])
         site, other = Site(self, 'ams-1').enrol(command[3]), self.site(server, 'ams-2')
         site.send()
-        self.assertIn('site = "west"', (site.data / 'enrolment/enrolled.toml').read_text())
+        stored = subprocess.run([BIN / 'edgelog', 'consume', 'doors', '--from', 'start', '--brokers', BROKERS],
+                                capture_output=True, text=True, check=True)
+        self.assertRegex(stored.stdout, r'west/front\s.*"open":true')
         self.assertEqual(site.files[2].stat().st_mode & 0o777, 0o600)
         secret = site.files[2].read_text().splitlines()[1].encode()
         self.assertFalse([file for file in server.folder.rglob('*') if file.is_file() and secret in file.read_bytes()])
@@ -255,7 +258,8 @@ class OneServer(Case):
         self.assertFalse([file for file in server.files.iterdir() if ca_key in file.read_text()])
         if server.has_users:
             self.assertIn(f'Uid:\t{NOBODY}\t{NOBODY}\t{NOBODY}', Path(f'/proc/{server.mosquitto_pid()}/status').read_text())
-            read = subprocess.run(['cat', server.home / 'ca.key'], user=NOBODY, group=NOBODY, extra_groups=[], capture_output=True)
+            read = subprocess.run(['cat', server.home / 'ca.key'], user=NOBODY, group=NOBODY, extra_groups=[],
+                                  capture_output=True)
             self.assertIn(b'Permission denied', read.stderr)
         os.kill(server.mosquitto_pid(), signal.SIGKILL)
         self.assertEqual(server.mosquitto.child.wait(PATIENCE), 1)
@@ -393,8 +397,8 @@ class Import(Case):
     def test_copied_certificates_passwords_and_revocations_stay_valid(self):
         self.start_broker()
         server, old = self.server(), self.dir / 'old'
-        mosquitto.write_cloud(old, server.gateway_port, ['kept', 'gone', 'plain'], tls_port=server.mqtt_port, tls_host='127.0.0.1',
-                              names=['old.example.org'])
+        mosquitto.write_cloud(old, server.gateway_port, ['kept', 'gone', 'plain'], tls_port=server.mqtt_port,
+                              tls_host='127.0.0.1', names=['old.example.org'])
         copies = shutil.copytree(old, self.dir / 'copies')
         kept, gone = ([copies / 'ca.pem', copies / f'{name}.pem', copies / f'{name}.key'] for name in ('kept', 'gone'))
         mosquitto.remove(old, ['gone'])
@@ -419,7 +423,7 @@ class Import(Case):
 
         for name, site in (('plain', by_password), ('kept', by_certificate)):
             server.run('revoke', name)
-            wait_until(lambda site=site: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, f'{name} is cut off', PATIENCE)
+            wait_until(lambda site=site: metrics(site.admin)['edgelog_agent_uplink_connected'] == 0, 'it is cut off', PATIENCE)
         self.assertFalse(Session(server, [old / 'ca.pem', old / 'kept.pem', old / 'kept.key']).accepted)
 
 
