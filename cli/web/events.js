@@ -104,7 +104,7 @@ export function render({ name, found, failure }, context) {
   return h('div', {},
     h('div', { class: 'tools' },
       filter('key', 'Key begins with', 'site/device'), filter('text', 'Text', 'Search'), filter('partition', 'Partition', 'All'),
-      filter('from', 'From', '2h, 09:30, offset', { follow: '' }),
+      filter('from', 'From time or offset', '2h, 09:30', { follow: '' }),
       h('button', { type: 'button', class: 'follow', 'aria-pressed': String(!!query.follow), onclick: toggle }, 'Follow')),
     h('p', { class: 'pages' }, found && summary(found, context)),
     eventTable(name, found?.messages ?? [], failure ?? (found.running || query.follow ? 'Nothing yet.' : 'No matching events.'), redraw));

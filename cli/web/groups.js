@@ -5,12 +5,13 @@ import { commands, count, duration, h, heading, label, link, links, plural, sect
 
 export const load = loader('-time_lag');
 
+const behindMs = 300_000;  // as for the filter "Problems" and the alert
 const trends = { growing: ['warning', 'Lag growing'], shrinking: ['ok', 'Catching up'], steady: ['ok', 'Stable'] };
 function state(g) {
   if (g.expired) return status('critical', `${count(g.expired)} deleted unread`);
-  if (g.state === 'empty') return status(g.lag_ms > 60_000 ? 'warning' : 'ok', 'No consumers');
+  if (g.state === 'empty') return status(g.lag_ms > behindMs ? 'warning' : 'ok', 'No consumers');
   if (g.state !== 'stable') return status('warning', label(g.state));
-  return g.trend === 'steady' && g.lag_ms > 300_000 ? status('warning', 'Behind') : status(...trends[g.trend]);
+  return g.trend === 'steady' && g.lag_ms > behindMs ? status('warning', 'Behind') : status(...trends[g.trend]);
 }
 
 const filters = { consumers: 'Groups', attention: 'Problems', empty: 'No consumers', all: 'Include internal' };
@@ -41,7 +42,7 @@ const details = (g, { redraw }) => h('div', {},
   h('p', { class: 'lead' }, state(g)),
   h('div', { class: 'charts' },
     historyChart('Lag in events', g.history, (p) => p.lag, (n) => plural(n, 'event'), redraw),
-    historyChart('Lag in minutes', g.history, (p) => p.lag_ms / 60_000, (minutes) => duration(minutes * 60_000), redraw)),
+    historyChart('Time lag in minutes', g.history, (p) => p.lag_ms / 60_000, (minutes) => duration(minutes * 60_000), redraw)),
   section('Members', members(g.member_list)),
   section('Partitions', partitions(g.partition_list)),
   commands(`edgelog group describe ${word(g.name)}`, `edgelog group seek ${word(g.name)} --to 2h --dry-run`));

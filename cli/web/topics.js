@@ -38,12 +38,20 @@ const partitions = {
     { name: 'End offset', num: true, cell: (p) => count(p.end) }] }),
 };
 
+// A duration or size is also given as people read it.
+function setting({ name, value }) {
+  const format = name.endsWith('.ms') ? duration : name.endsWith('.bytes') && size;
+  if (!format || !/^\d{4,}$|^-1$/.test(value)) return value;
+  const unlimited = value === '-1' || Number(value) > Number.MAX_SAFE_INTEGER;
+  return [value, ' ', h('span', { class: 'muted' }, `(${unlimited ? 'unlimited' : format(Number(value))})`)];
+}
+
 const settings = {
   load: (_, api) => api('settings'),
   render: (topic) => h('div', {},
     table({ caption: 'Settings', rows: topic.settings?.toSorted((a, b) => b.overridden - a.overridden) ?? [], key: (s) => s.name, empty: topic.failure, columns: [
       { name: 'Setting', narrow: 'main', cell: (s) => h('code', {}, s.name) },
-      { name: 'Value', narrow: 'side', cell: (s) => s.value },
+      { name: 'Value', narrow: 'side', cell: setting },
       { name: 'Source', narrow: 'hide', cell: (s) => (s.overridden ? 'Topic' : h('span', { class: 'muted' }, 'Default')) }] }),
     commands(`edgelog topic set ${topic.name} --retention 30d`)),
 };

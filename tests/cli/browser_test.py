@@ -13,7 +13,8 @@ MARKUP = '<img src=x onerror=alert(1)>'
 VIEWS = {  # and a text that shows that it has loaded
     '': 'Pipeline', 'agents': 'house-2', 'agents/depot': 'oldest events dropped', 'losses': 'Dead letters',
     'topics': 'Retention', 'topics/climate': 'newest first', 'topics/climate?tab=chart&field=temperature_c': r'\d values?',
-    'topics/climate?tab=partitions': 'Node', 'topics/climate?tab=settings': 'retention.ms', 'groups': r'\.warm\s+Stable',
+    'topics/climate?tab=partitions': 'Node', 'topics/climate?tab=settings': r'604800000\s+\(7 days\)',
+    'groups': r'\.warm\s+Stable',
     'groups/billing': 'Lag in events', 'connectors': 'archive', 'queries': 'warm', 'queries/warm': 'Latest results',
     'agents/absent': 'Cannot load'}
 
@@ -87,6 +88,14 @@ class Page(unittest.TestCase):
         page.shows('7 at ')
         page.tab_to('.plot', Keys.ARROW_LEFT)
         page.shows('-3.5 at ')
+
+    def test_old_events_show_their_year_and_long_numbers_all_digits(self):
+        world.topic('recorded', [{'value': '{"id":23958446825181076828}', 'timestamp': 1_679_092_641_000}])
+        page = self.open('topics/recorded')
+        page.shows('Mar 2023')
+        page.tab_to('.when button')
+        page.shows('"id": 23958446825181076828')
+        self.examine('recorded')
 
     def test_search_finds_one_event_among_a_million(self):
         world.topic('gates', ({'key': f'ams/door-{i % 50}', 'value': '{"event":"forced"}' if i == 9 else '{"event":"opened"}'}
