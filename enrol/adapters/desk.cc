@@ -66,10 +66,13 @@ Result<Form> Desk::renew(const Form& request) {
   const auto now = trusted_now();
   TRY(now);
   std::vector<Server> servers;
-  TRY(home_.locked([&](const Register& known) {
+  const Status done = home_.locked([&](const Register& known) -> Status {
     servers = known.servers();
-    return known.may_renew(old->name(), old->serial());
-  }));
+    TRY(known.may_renew(old->name(), old->serial()));
+    const auto missing = known.missing_enrolment(old->name(), {old->serial(), hex(old->key().fingerprint())}, *now);
+    return missing ? home_.append({*missing}) : Ok{};
+  });
+  TRY(done);
   const std::int64_t left_ms = old->expires().value() - now->value(), third_ms = to_millis(lifetime_) / 3;
   if (left_ms > 2 * third_ms && left_ms < 4 * third_ms) return welcome(*old, servers);
   return welcome(authority.issue({old->name(), old->key(), *now + lifetime_, old->serial()}), servers);

@@ -86,8 +86,7 @@ Status Home::settle(const std::string& folder, const std::string& address, const
 // Every server's certificate has the names of all, so that one name may lead to any of them.
 Result<std::string> Home::server_certificate(const Register& known) const {
   std::set<std::string> hosts{"localhost", "127.0.0.1", "::1"};
-  for (const Server& server : known.servers())
-    for (const std::string& host : server.hosts) hosts.insert(canonical_host(host).value_or("localhost"));
+  for (const std::string& host : known.hosts()) hosts.insert(canonical_host(host).value_or("localhost"));
   const std::string key_path = mosquitto_folder_ + "/server.key";
   if (!file_exists(key_path)) TRY(replace_file(key_path, Key::generate().private_pem(), for_mosquitto));
   const auto key_text = read_file(key_path);

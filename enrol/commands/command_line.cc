@@ -22,7 +22,7 @@ struct Flag {
 // clang-format off
 constexpr Flag all_flags[] = {
   {"dir", "DIR", "/var/lib/edgelog-enrol", "the CA and the register; also $EDGELOG_ENROL_DIR"},
-  {"site", "NAME", "", "first part of the site's event keys; default: its name"},
+  {"site", "NAME", "", "first part of the site's event keys; default: as before, at first its name"},
   {"valid", "DURATION", "24h", "how long the code works"},
   {"replace", "", "", "the site is enrolled: its key works until the new code is used"},
   {"code-only", "", "", "print only the code"},

@@ -94,7 +94,6 @@ Result<std::uint16_t> write_conf(const Plan& plan, const std::string& imported) 
   return plan.mqtt_port_given || !listener ? plan.listeners.sites.port : listener->port;
 }
 
-// Sites may still use the names that this server had, so those stay in its certificate.
 Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& origin) {
   const auto mqtt_port = write_conf(plan, origin.conf);
   TRY(mqtt_port);
@@ -106,8 +105,6 @@ Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& orig
   const Status done = (*home)->locked([&](const Register& known) -> Status {
     std::set<std::string> hosts(plan.hosts.begin(), plan.hosts.end());
     hosts.insert(origin.hosts.begin(), origin.hosts.end());
-    for (const Server& server : known.servers())
-      if (server.address == old_address) hosts.insert(server.hosts.begin(), server.hosts.end());
     const Server own{plan.address, address_of(plan.host, *mqtt_port), {hosts.begin(), hosts.end()}};
     std::vector<Fact> facts{known.announce(own, io::wall_now())};
     if (old_address != plan.address) facts.push_back(known.forget(old_address, io::wall_now()));

@@ -16,6 +16,14 @@ namespace {
 Fact make_fact(std::string_view kind, const Form& fields) { return fmt::format("{} {}", kind, fields.encode()); }
 std::string millis_text(WallMillis at) { return std::to_string(at.value()); }
 
+Fact enrolment_fact(const std::string& name, const Claim& claim, const Credential& credential, WallMillis at) {
+  return make_fact("enrol", {{"name", name},
+                             {"serial", claim.serial},
+                             {"at", millis_text(at)},
+                             {"invited", millis_text(credential.since)},
+                             {"key", claim.key}});
+}
+
 template <class... T>
 Error refusal(fmt::format_string<T...> format, T&&... arguments) {
   return {Code::invalid, fmt::format(format, std::forward<T>(arguments)...)};
@@ -26,6 +34,13 @@ bool is_gateway_id(const std::string& name) {
   constexpr std::string_view prefix = "gateway-";
   return name.starts_with(prefix) && name.size() == prefix.size() + 16 &&
          name.find_first_not_of("0123456789abcdef", prefix.size()) == std::string::npos;
+}
+
+// A name that is invited again keeps the keys of its events.
+std::string latest_site_setting(const Site& site) {
+  const auto latest =
+      std::ranges::max_element(site.credentials, {}, [](const auto& each) { return each.second.since; });
+  return latest == site.credentials.end() ? "" : latest->second.site;
 }
 
 }  // namespace
@@ -72,13 +87,13 @@ bool Register::add(const Fact& fact) {
   };
   if (kind == "invite") {
     Credential& invited = credential();
-    invited.since = at;
+    invited.since = std::max(invited.since, at);
     invited.expires = WallMillis{fields.number("expires")};
     invited.issuer = fields.text("issuer");
     invited.site = fields.text("site");
   } else if (kind == "enrol") {
     Credential& used = credential();
-    used.since = WallMillis{fields.number("invited")};
+    used.since = std::max(used.since, WallMillis{fields.number("invited")});
     used.used = std::max(used.used, at);
     used.key = std::max(used.key, fields.text("key"));
   } else if (kind == "import") {
@@ -88,6 +103,7 @@ bool Register::add(const Fact& fact) {
   } else if (kind == "block") {
     blocked_.insert(serial);
   } else if (kind == "server") {
+    for (const std::string& host : fields.texts("host")) hosts_.insert(host);
     add_server(fact, name, at, Server{name, fields.text("mqtt"), fields.texts("host")});
   } else if (kind == "forget") {
     add_server(fact, name, at, std::nullopt);
@@ -121,12 +137,13 @@ Result<Fact> Register::invite(const Invite& invite, WallMillis now) const {
     return Error{Code::exists, fmt::format("{} is already enrolled; to give it a new machine or key, add --replace: "
                                            "the old one works until the new code is used",
                                            invite.name)};
+  const bool inherits = invite.site.empty() && site != sites_.end();
   return make_fact("invite", {{"name", invite.name},
                               {"serial", invite.serial},
                               {"at", millis_text(next_time_of_site(invite.name, now))},
                               {"expires", millis_text(now + invite.valid)},
                               {"issuer", invite.issuer},
-                              {"site", invite.site}});
+                              {"site", inherits ? latest_site_setting(site->second) : invite.site}});
 }
 
 Result<Fact> Register::enrol(const Claim& claim, WallMillis now) const {
@@ -156,11 +173,15 @@ Result<Fact> Register::enrol(const Claim& claim, WallMillis now) const {
         "wrong code: it is for {}, but this machine has the log of {}; invite that name, or empty the "
         "agent's data folder",
         name, claim.expected);
-  return make_fact("enrol", {{"name", name},
-                             {"serial", claim.serial},
-                             {"at", millis_text(credential.in_use() ? credential.used : now)},
-                             {"invited", millis_text(credential.since)},
-                             {"key", claim.key}});
+  return enrolment_fact(name, claim, credential, credential.in_use() ? credential.used : now);
+}
+
+std::optional<Fact> Register::missing_enrolment(const std::string& name, const Claim& shown, WallMillis now) const {
+  const auto site = sites_.find(name);
+  const bool known = site != sites_.end() && site->second.credentials.contains(shown.serial);
+  const Credential credential = known ? site->second.credentials.at(shown.serial) : Credential{};
+  if (credential.in_use()) return std::nullopt;
+  return enrolment_fact(name, shown, credential, now);
 }
 
 Fact Register::revoke(const std::string& name, WallMillis now) const {

@@ -58,8 +58,8 @@ struct Invite {
 
 struct Claim {
   std::string serial, key;
-  std::string server;    // that was asked
-  std::string expected;  // the name that the site must keep; empty: any
+  std::string server = {};    // that was asked
+  std::string expected = {};  // the name that the site must keep; empty: any
 };
 
 // Code::invalid unless it can be an agent's id that no gateway or monitor uses.
@@ -77,6 +77,9 @@ class Register {
   Result<Fact> invite(const Invite& invite, WallMillis now) const;
   // The same key gets the same fact again. Code::not_found: the invitation is another server's.
   Result<Fact> enrol(const Claim& claim, WallMillis now) const;
+  // For a certificate that may be renewed. A register from a backup lacks later enrolments, and can revoke only the
+  // serial numbers that it knows.
+  std::optional<Fact> missing_enrolment(const std::string& name, const Claim& shown, WallMillis now) const;
   Fact revoke(const std::string& name, WallMillis now) const;
   Fact announce(const Server& server, WallMillis now) const;
   Fact forget(const std::string& address, WallMillis now) const;
@@ -89,6 +92,8 @@ class Register {
   const std::map<std::string, Site>& sites() const { return sites_; }
   const std::string& name_of(const std::string& serial) const { return names_.at(serial); }
   std::vector<Server> servers() const;
+  // Every name that a server has ever had: sites may use it after that server is replaced or forgotten.
+  const std::set<std::string>& hosts() const { return hosts_; }
 
  private:
   struct ServerEntry {
@@ -104,7 +109,7 @@ class Register {
   std::vector<std::string_view> order_;  // views of facts_
   std::map<std::string, Site> sites_;
   std::map<std::string, std::string> names_;  // by serial number
-  std::set<std::string> blocked_;
+  std::set<std::string> blocked_, hosts_;
   std::map<std::string, ServerEntry> servers_;
 };
 

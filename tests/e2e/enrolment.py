@@ -334,6 +334,20 @@ class Time(Case):
         wait_until(lambda: not session.is_open(), 'the connection ends', PATIENCE)
         self.assertFalse(Session(server, first).accepted or Session(server, site.files).accepted)
 
+    def test_a_register_from_a_backup_learns_later_sites_and_revokes_them(self):
+        server = self.first_server()
+        backup = (server.home / 'register').read_bytes()
+        old = self.site(server, 'a')
+        server.service.stop()
+        (server.home / 'register').write_bytes(backup)
+        server.service.start()
+        old.agent.start()
+        wait_until(lambda: 'enrolled' in server.run('list'), 'the server knows the site', PATIENCE, [old.agent])
+        old.stop()
+        server.run('revoke', 'a')
+        self.site(server, 'a', folder='new')
+        self.assertFalse(Session(server, old.files).accepted)
+
     def test_the_server_renews_its_own_certificate_without_a_restart(self):
         server = self.first_server()
         session = Session(server, (site := self.site(server, 'a')).files)

@@ -109,6 +109,28 @@ TEST_F(Registers, TheOrderOfFactsDoesNotMatterAndNoSerialComesBack) {  // R1, R3
   } while (std::ranges::next_permutation(facts).found);
 }
 
+TEST_F(Registers, ANameThatIsInvitedAgainKeepsItsSite) {
+  known.add(*known.invite({"a", "01", "west", "log1", seconds(100)}, at(10)));
+  invite("02", 20);
+  EXPECT_EQ(known.sites().at("a").pending()->site, "west");
+}
+
+TEST_F(Registers, AServersNamesOutliveIt) {
+  known.add(known.announce({"log1", "log1:1", {"log1", "mqtt"}}, at(1)));
+  known.add(known.announce({"log1", "log1:1", {"log1"}}, at(2)));
+  known.add(known.forget("log1", at(3)));
+  EXPECT_THAT(known.hosts(), ElementsAre("log1", "mqtt"));
+}
+
+TEST_F(Registers, RenewalRecordsAnEnrolmentThatABackupLacks) {
+  known.add(*known.missing_enrolment("a", {"01", "k1"}, at(10)));
+  EXPECT_FALSE(known.missing_enrolment("a", {"01", "k1"}, at(11)));
+  invite("02", 20);
+  known.add(*known.missing_enrolment("a", {"02", "k2"}, at(30)));
+  EXPECT_THAT(enrol("02", "k3", 31), HasSubstr("used code"));
+  EXPECT_THAT(known.ended_serials(), ElementsAre("01"));
+}
+
 TEST(SiteNames, CannotBeThoseOfTheServersPrograms) {
   for (const char* name :
        {"gateway", "monitor", "gateway-0123456789abcdef", "edgelog@supervisor", "a/b", "+", "", "a\nb"})
