@@ -78,13 +78,13 @@ bool PartitionLog::must_roll(std::uint64_t bytes, Offset last, std::int64_t appe
 }
 
 std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms) {
-  if (auto noted = require_features(header); !noted) return failed(noted.error());
+  if (auto noted = require_features(header); !noted) return append_failed(noted.error());
   const std::uint64_t bytes = header.total_bytes();
   const bool urgent = may_use_reserve(header);
   if (must_roll(bytes, at, append_ms) && (!urgent || context_.has_room(reserve_min))) {
-    if (auto rolled = roll(append_ms); !rolled) return failed(rolled.error());
+    if (auto rolled = roll(append_ms); !rolled) return append_failed(rolled.error());
   }
-  if (auto made = make_files(); !made) return failed(made.error());
+  if (auto made = make_files(); !made) return append_failed(made.error());
   Segment& to = active();
   if (to.info.size + bytes <= to.reserved) return 0;
   // Ahead of the need, in proportion to what the segment holds: many small partitions must not fill the disk.
@@ -96,16 +96,28 @@ std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset a
     const bool room = context_.has_room(until - to.reserved);
     if (!room && !(urgent && extra == 0 && context_.has_reserve(bytes))) continue;
     auto opened = file(to);
-    if (!opened) return failed(opened.error());
+    if (!opened) return append_failed(opened.error());
     const auto reserved = context_.disk.reserve(*opened, to.reserved, until - to.reserved);
     if (reserved) {
       to.reserved = until;
       context_.set_full(!room);
       return 0;
     }
-    if (reserved.error().code != Code::full) return failed(reserved.error());
+    if (reserved.error().code != Code::full) return append_failed(reserved.error());
   }
   return failed(context_.no_room("append", to.info.size + bytes - std::min(to.reserved, to.info.size + bytes)));
+}
+
+// A broker that cannot write its files must not keep partitions that others could lead.
+std::int16_t PartitionLog::append_failed(const Error& error) {
+  if (error.code == Code::io && has_other_replicas()) context_.fail(error);
+  return failed(error);
+}
+
+// A bad sector or a lost file is damage where another replica can repair it. An only replica retries: it may pass.
+Error PartitionLog::unreadable(Error error) const {
+  if ((error.code == Code::io || error.code == Code::not_found) && has_other_replicas()) error.code = Code::corrupt;
+  return error;
 }
 
 std::int16_t PartitionLog::failed(const Error& error) {

@@ -225,6 +225,7 @@ void StoreState::abandon_checkpoint(const Error& error) {
 void StoreState::close(std::function<void(Status)> done) {
   ASSERT(!closing_);
   closing_ = true;
+  stop_compacting();
   when_closed_ = std::move(done);
   if (failed_) return std::exchange(when_closed_, {})(Error{Code::io, "close: the disk has failed"});
   start_round();

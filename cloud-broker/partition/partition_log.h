@@ -31,8 +31,6 @@ struct Segment {
   bool index_rebuilt = false;                    // from the segment, since a walk that began at its index failed
 };
 
-using LatestOffsets = std::map<std::string, Offset, std::less<>>;  // by record key
-
 class PartitionLog {
  public:
   PartitionLog(StoreContext& context, PartitionId partition)
@@ -171,11 +169,12 @@ class PartitionLog {
   void expire_producers(WallMillis wall);
   void evict_producers(std::size_t count);
   bool trim_waits() const { return trim_waits_; }
-  Status compact(WallMillis wall);  // a pass over the closed segments, if it is worth one
+  std::optional<Offset> compaction_due(WallMillis wall);  // the end of the segments that are worth a pass
   Status roll(std::int64_t append_ms);
 
  private:
   friend class PartitionRecovery;
+  friend class CompactionPass;
 
   struct Spot {
     std::size_t segment = 0;  // number in segments_
@@ -203,6 +202,9 @@ class PartitionLog {
   void begin_log(Offset base);  // without a file
   Status add_segment(Offset base, std::uint32_t version);
   void damage(std::string why);
+  bool has_other_replicas() const { return !epochs_.empty() && epochs_.back().voters.size() > 1; }
+  Error unreadable(Error error) const;             // what a failed read of a segment means
+  std::int16_t append_failed(const Error& error);  // like failed()
 
   std::int16_t make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms);
   bool must_roll(std::uint64_t bytes, Offset last, std::int64_t append_ms);
@@ -253,11 +255,13 @@ class PartitionLog {
 
   Offset compactable_end(WallMillis wall);
   bool worth_compacting(Offset end, WallMillis wall) const;
-  Result<Offset> collect_keys(Offset end, const CompactedTransactions& transactions, LatestOffsets& latest);
-  Status rewrite_group(Offset base, Offset group_end, WallMillis wall, const LatestOffsets& latest,
-                       CompactedTransactions& transactions);
-  void swap_in(const disklog::SegmentInfo& info, const std::vector<std::uint32_t>& versions);
-  Status broken(const Error& error);
+  struct Replacement {
+    disklog::SegmentInfo info;
+    disklog::SegmentIndex index;
+    std::vector<std::uint32_t> versions;  // of the segments that it replaces
+  };
+  void replace_segments(Replacement made, port::FileId file);  // once `file` is synced
+  void swap_in(const Replacement& replacement);
   void end_pass();
   struct Pass {  // of compaction
     Offset through, kept_by_all;

@@ -15,6 +15,9 @@ constexpr std::int16_t offset_out_of_range = 1, storage_error = 56;
 constexpr std::size_t index_bytes_max = 256u << 20;
 constexpr std::size_t plain_bytes_max = 256u << 20;
 
+// Other failures to open a file, such as wrong permissions, say nothing about its data.
+bool is_missing(const Result<port::FileId>& opened) { return !opened && opened.error().code == Code::not_found; }
+
 }  // namespace
 
 std::size_t PartitionLog::segment_holding(Offset offset) const {
@@ -37,6 +40,7 @@ Result<disklog::SegmentIndex*> PartitionLog::index_of(Segment& segment) {
     }
   }
   auto opened = file(segment);
+  if (is_missing(opened)) return unreadable(opened.error());
   if (!opened) return std::move(opened).error();
   auto index = std::make_unique<disklog::SegmentIndex>(segment.info.base);
   const disklog::WalkPlan plan{0, segment.info.size, segment.info.base, segment.info.jumps(), segment.info.size};
@@ -46,7 +50,7 @@ Result<disklog::SegmentIndex*> PartitionLog::index_of(Segment& segment) {
         index->add(header, position);
         return true;
       });
-  if (!walked) return std::move(walked).error();
+  if (!walked) return unreadable(walked.error());
   if (walked->stop == disklog::WalkStop::enough) walked->why = "offsets beyond the end of the segment";
   // Compaction may have taken the last records.
   if (walked->stop != disklog::WalkStop::end ||
@@ -76,6 +80,7 @@ Result<std::optional<PartitionLog::Spot>> PartitionLog::find_in(std::size_t numb
   if (!index) return std::move(index).error();
   const auto place = (*index)->find_offset(from);
   auto opened = file(segment);
+  if (is_missing(opened)) return unreadable(opened.error());
   if (!opened) return std::move(opened).error();
   std::optional<Spot> spot;
   bool elsewhere = false;  // a batch before it may be the one, where offsets may jump
@@ -88,7 +93,7 @@ Result<std::optional<PartitionLog::Spot>> PartitionLog::find_in(std::size_t numb
         spot = Spot{number, position, header.base_offset};
         return false;
       });
-  if (!walked) return std::move(walked).error();
+  if (!walked) return unreadable(walked.error());
   if (walked->stop != disklog::WalkStop::bad && !elsewhere) return spot;
   if (doubt_index(segment)) return find_in(number, from);
   return Error{Code::corrupt, fmt::format("{} at byte {}: {}", segment_path(segment.info), walked->position,
@@ -127,15 +132,16 @@ Result<std::optional<Buffer>> PartitionLog::cut(const Spot& spot, std::size_t by
                                                 Offset limit, Offset& next) {
   Segment& segment = segments_[spot.segment];
   auto opened = file(segment);
+  if (is_missing(opened)) return unreadable(opened.error());
   if (!opened) return std::move(opened).error();
   const std::uint64_t left = disk_bytes(segment) - spot.position;
   Buffer bytes(std::min<std::uint64_t>(left, std::max<std::size_t>(bytes_max, record::header_bytes)));
   auto got = context_.disk.read(*opened, spot.position, bytes);
-  if (!got) return std::move(got).error();
-  bytes.resize(*got);
+  if (!got) return unreadable(got.error());
   const auto bad = [&](std::uint64_t at, std::string_view why) {
     return Error{Code::corrupt, fmt::format("{} at byte {}: {}", segment_path(segment.info), spot.position + at, why)};
   };
+  if (*got < bytes.size()) return bad(*got, "the file ends too early");
   std::size_t size = 0;
   next = spot.offset;
   while (true) {
@@ -151,7 +157,7 @@ Result<std::optional<Buffer>> PartitionLog::cut(const Spot& spot, std::size_t by
     if (size + total > bytes.size()) {  // only the first one, larger than asked for
       bytes.resize(total);
       got = context_.disk.read(*opened, spot.position, bytes);
-      if (!got) return std::move(got).error();
+      if (!got) return unreadable(got.error());
       if (*got < total) return bad(size, "cut short in a batch");
     }
     if (auto why = judge(Bytes(bytes).subspan(size, total), *header, next, segment.info.jumps()); !why.empty())
@@ -220,12 +226,12 @@ Result<TimedOffset> PartitionLog::record_for_time(std::size_t number, std::uint6
     return Error{Code::corrupt, fmt::format("{} at byte {}: {}", segment_path(segment.info), position, why)};
   };
   auto got = context_.disk.read(*opened, position, bytes);
-  if (!got) return std::move(got).error();
+  if (!got) return unreadable(got.error());
   const auto header = record::parse_header(Bytes(bytes).first(*got));
   if (!header || header->total_bytes() > disk_bytes(segment) - position) return corrupt("cut short");
   bytes.resize(header->total_bytes());
   got = context_.disk.read(*opened, position, bytes);
-  if (!got) return std::move(got).error();
+  if (!got) return unreadable(got.error());
   if (record::compute_crc(bytes) != header->crc) return corrupt("checksum does not match");
   auto reader = record::open_records(bytes, *header, context_.scratch, plain_bytes_max);
   if (!reader) return TimedOffset{};  // a client's own nonsense: no record in it has a time
@@ -262,7 +268,7 @@ TimedOffset PartitionLog::offset_for_time(std::int64_t timestamp, Offset limit) 
             place = {position + header.total_bytes(), header.next_offset()};
             return !candidate;
           });
-      if (!walked) return {.error = failed(walked.error())};
+      if (!walked) return {.error = failed(unreadable(walked.error()))};
       if (walked->stop == disklog::WalkStop::bad) {
         if (!doubt_index(segments_[number]))
           return {.error =
@@ -304,7 +310,7 @@ TimedOffset PartitionLog::max_timestamp(Offset limit) {
       if (header.next_offset() > log_start_) largest = std::max(largest, header.max_timestamp);
       return true;
     });
-    if (!walked) return {.error = failed(walked.error())};
+    if (!walked) return {.error = failed(unreadable(walked.error()))};
   }
   return largest < 0 ? TimedOffset{} : offset_for_time(largest, limit);
 }

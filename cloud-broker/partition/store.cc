@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/partition/compaction_pass.h"
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -12,6 +13,7 @@ namespace edgelog::broker {
 // A full disk has space again when the largest usual batch fits, and what is reserved with it: less would be full
 // again with the next append, and say so only then.
 constexpr std::uint64_t room_again = (1 << 20) + (256 << 10);
+constexpr Duration compaction_pause = milliseconds(1);  // from the beginning of one step to the next
 
 StoreState::StoreState(port::Disk& disk, StoreConfig config, StoreEvents events)
     : context(disk, std::move(config)), disk_(disk), events_(std::move(events)) {
@@ -92,6 +94,7 @@ void StoreState::maintain(WallMillis wall) {
   std::size_t producers = 0;
   PartitionLog* most = nullptr;
   bool trim_waits = false;
+  const bool begins_compactions = to_compact_.empty();
   for (auto& [id, partition] : partitions) {
     PartitionLog& log = partition->log();
     log.retain(wall);
@@ -99,9 +102,7 @@ void StoreState::maintain(WallMillis wall) {
     trim_waits |= log.trim_waits();
     producers += log.producers().size();
     if (most == nullptr || log.producers().size() > most->producers().size()) most = &log;
-    if (log.settings().cleanup_compact) {
-      if (auto compacted = log.compact(wall); !compacted) trouble(compacted.error());
-    }
+    if (begins_compactions && log.settings().cleanup_compact) to_compact_.push_back(id);
   }
   // Of the partition with the most, a sixteenth of all at once, so that it does not happen with every id.
   if (producers > context.config.producer_ids_max) {
@@ -113,6 +114,29 @@ void StoreState::maintain(WallMillis wall) {
   context.metrics.pending_bytes.set(static_cast<std::int64_t>(context.pending_bytes));
 }
 
+void StoreState::compact(Instant now, WallMillis wall) {
+  // Steps grow with what was appended since the previous one, or a busy loop would leave compaction behind.
+  const std::uint64_t appended = context.metrics.appended_bytes.value();
+  const std::uint64_t step = context.config.compaction_step_bytes;
+  std::uint64_t budget = std::clamp(2 * (appended - std::exchange(bytes_at_compaction_, appended)), step, 16 * step);
+  while (budget > 0 && !failed_ && (compaction_ || !to_compact_.empty())) {
+    if (compaction_) {
+      if (!compaction_->step(budget, wall)) compaction_.reset();
+      continue;
+    }
+    Partition* const partition = find(to_compact_.front());
+    to_compact_.pop_front();
+    if (const auto end = partition != nullptr ? partition->log().compaction_due(wall) : std::nullopt)
+      compaction_ = std::make_unique<CompactionPass>(context, partition->log(), *end);
+  }
+  compact_at_ = compaction_ || !to_compact_.empty() ? now + compaction_pause : never;
+}
+
+void StoreState::stop_compacting() {
+  if (compaction_) compaction_->abandon();
+  compaction_.reset();
+}
+
 void StoreState::tick(Instant now, WallMillis wall) {
   if (failed_ || closing_) return;
   if (context.full && context.has_room(room_again)) {
@@ -122,7 +146,9 @@ void StoreState::tick(Instant now, WallMillis wall) {
   if (now >= next_maintenance_) {
     next_maintenance_ = now + context.config.maintenance_interval;
     maintain(wall);
+    compact_at_ = now;
   }
+  if (now >= compact_at_) compact(now, wall);
   if (now >= next_idle_check_) {
     next_idle_check_ = now + context.config.checkpoint_idle;
     if (!checkpoint_ && anything_dirty() && context.metrics.rounds.value() == rounds_at_tick_) begin_checkpoint();
@@ -134,7 +160,7 @@ void StoreState::tick(Instant now, WallMillis wall) {
 Instant StoreState::deadline() const {
   if (failed_ || closing_) return never;
   const bool watch = context.full || anything_dirty();
-  return watch ? std::min(next_idle_check_, next_maintenance_) : next_maintenance_;
+  return std::min({watch ? next_idle_check_ : never, next_maintenance_, compact_at_});
 }
 
 Store::Store(std::unique_ptr<StoreState> state) : state_(std::move(state)) {}

@@ -38,9 +38,11 @@ struct StoreConfig {
   std::uint32_t open_files_max = 512;           // descriptors of segments; at least 64
   std::size_t producer_ids_max = 2'000'000;     // of all partitions; the longest idle go first
   Duration agent_producer_memory = seconds(90ll * 86'400);
-  Duration producer_memory = seconds(86'400);   // of ids that a cluster handed out
-  Duration checkpoint_idle = seconds(2);        // after so long without a round, segments are synced
-  Duration maintenance_interval = seconds(30);  // retention, expiry, compaction
+  Duration producer_memory = seconds(86'400);         // of ids that a cluster handed out
+  Duration checkpoint_idle = seconds(2);              // after so long without a round, segments are synced
+  Duration maintenance_interval = seconds(30);        // retention, expiry, compaction
+  std::uint64_t compaction_step_bytes = 128U << 10;   // read in one turn of the loop
+  std::size_t compaction_key_bytes_max = 128U << 20;  // of a pass's keys; what does not fit waits for the next pass
   // Elections, commits and truncations come from outside (Partition's calls for replication). Else every partition has
   // this node as its only voter: each start begins an epoch, and what is flushed is committed.
   bool replicated = false;

@@ -15,6 +15,7 @@
 namespace edgelog::broker {
 
 struct Unsynced;
+class CompactionPass;
 
 class StoreState {
  public:
@@ -136,6 +137,8 @@ class StoreState {
   Status write_manifests(Unsynced unsynced);
 
   void maintain(WallMillis wall);
+  void compact(Instant now, WallMillis wall);  // one step
+  void stop_compacting();
 
   // Of a removed partition, until no journal tells of it and no power cut brings its files back: a start would take one
   // made of the same id meanwhile for the one that went.
@@ -149,6 +152,10 @@ class StoreState {
   std::unique_ptr<disklog::Journal> journal_;
   std::vector<std::unique_ptr<Partition>> graveyard_;
   std::map<PartitionId, Removal> removed_;
+  std::deque<PartitionId> to_compact_;          // each may be due
+  std::unique_ptr<CompactionPass> compaction_;  // one at a time, which bounds the memory of keys
+  Instant compact_at_ = never;
+  std::uint64_t bytes_at_compaction_ = 0;  // appended, at its latest step
   std::optional<Round> round_;
   std::vector<Waiter> waiters_;  // not in a round yet, in the order of their numbers
   std::optional<CheckpointRun> checkpoint_;

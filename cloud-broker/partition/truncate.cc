@@ -44,7 +44,7 @@ Result<disklog::Truncated> PartitionLog::plan_truncation(LogPosition to) {
           out.closed_max_timestamp = std::max(out.closed_max_timestamp, header.max_timestamp);
           return true;
         });
-    if (!walked) return std::move(walked).error();
+    if (!walked) return unreadable(walked.error());
     if (walked->stop == disklog::WalkStop::bad)
       return Error{Code::corrupt, segment_path(segment.info) + ": " + walked->why};
   }

@@ -88,7 +88,9 @@ Result<FileId> SimDisk::open(std::string_view path, OpenMode mode) {
 void SimDisk::close(FileId file) { handles_.erase(file.value()); }
 
 Result<std::size_t> SimDisk::read(FileId file, std::uint64_t at, MutableBytes to) {
-  const auto& live = handle(file).node->live;
+  const Handle& from = handle(file);
+  if (from.node->unreadable) return error(Code::io, "read", from.path, "input/output error");
+  const auto& live = from.node->live;
   if (at >= live.size()) return std::size_t{0};
   const std::size_t n = std::min<std::size_t>(to.size(), live.size() - at);
   std::copy_n(live.begin() + static_cast<std::ptrdiff_t>(at), n, to.begin());

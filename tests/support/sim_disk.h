@@ -67,8 +67,9 @@ class SimDisk final : public port::Disk {
 
   // Faults.
   void set_capacity(std::uint64_t bytes) { capacity_ = bytes; }
-  void fail_next_sync() { fail_sync_ = true; }    // EIO; its dirty pages are dropped
-  void fail_next_write() { fail_write_ = true; }  // EIO; nothing is written
+  void fail_next_sync() { fail_sync_ = true; }                               // EIO; its dirty pages are dropped
+  void fail_next_write() { fail_write_ = true; }                             // EIO; nothing is written
+  void fail_reads(std::string_view path) { find(path)->unreadable = true; }  // EIO, as long as that file exists
   void no_faults() { fail_sync_ = fail_write_ = false; }
   // Sees each sync call as it completes; where it says true nothing is synced, and Ok is told.
   void on_sync(std::function<bool(const SyncCall&)> ignored) { ignored_ = std::move(ignored); }
@@ -97,7 +98,7 @@ class SimDisk final : public port::Disk {
 
  private:
   struct Node {
-    bool directory = false;
+    bool directory = false, unreadable = false;
     Buffer live, durable;
     std::set<std::uint64_t> dirty;  // sectors of live that durable may lack
     std::uint64_t reserved = 0;

@@ -19,7 +19,9 @@ class Damage : public OnePartition {
   }
   void rot(Node* node, std::size_t number) {
     node->disk().flip_bit(segment(node, number), 500, 1);
-    // Drops the batches that a leader keeps in memory.
+    forget_recent_batches(node);
+  }
+  void forget_recent_batches(Node* node) {
     log(node).set_leading(false);
     log(node).set_leading(node == leader());
   }
@@ -33,6 +35,15 @@ TEST_F(Damage, TheWholeReplicaLeadsWhileAnotherBrokerIsReplaced) {
   EXPECT_EQ(leader(), third);
   write(1);
   expect_whole({first, second, third}, 11);
+}
+
+TEST_F(Damage, ALeaderThatCannotReadASectorIsRepairedWithoutWaitingForTheScrub) {
+  first->disk().fail_reads(segment(first, 1));
+  forget_recent_batches(first);
+  find_damage(first, 2);
+  cluster.pass(seconds(2));
+  EXPECT_NE(leader(), first);
+  expect_whole({first, second, third}, 10);
 }
 
 TEST_F(Damage, TwoDamagedReplicasKeepTheirVotesThroughACrash) {

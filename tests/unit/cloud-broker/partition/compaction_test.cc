@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 
 #include "cloud-broker/partition/partition_log.h"
@@ -125,6 +126,118 @@ TEST(Compaction, KeepsTheLatestOfEachKeyAndEveryOffset) {
     EXPECT_EQ(replay(*c.p), model);
     EXPECT_EQ(c.p->end(), Offset{300});
   }
+}
+
+// A log whose pass takes dozens of steps.
+class CompactionInSteps : public ::testing::Test {
+ protected:
+  CompactionInSteps() {
+    c.world.config.compaction_step_bytes = 500;
+    c.world.commit();
+    c.reopen(false);
+  }
+  void fill(int keys) {
+    for (int i = 0; i < 200; ++i) put("k" + std::to_string(i % keys), "value " + std::to_string(i));
+  }
+  void put(const std::string& key, const std::string& value) { c.put(key, model[key] = value); }
+  bool step() {
+    c.world.tick(milliseconds(1));
+    c.world.commit();
+    return c.world.store->deadline() <= c.world.now + milliseconds(1);
+  }
+  // Until the first new file is partly written.
+  void begin_rewriting() {
+    const std::size_t before = segment_files();
+    c.world.tick(seconds(1));
+    while (segment_files() == before) ASSERT_TRUE(step());
+  }
+  void finish() {
+    while (step()) {
+    }
+  }
+  std::size_t segment_files() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(c.world.disk.files(), [](const std::string& path) { return path.ends_with(".log"); }));
+  }
+  int records() {
+    int count = 0;
+    EXPECT_EQ(replay(*c.p, &count), model);
+    return count;
+  }
+
+  Compacted c;
+  std::map<std::string, std::string> model;
+};
+
+TEST_F(CompactionInSteps, WritesAndReadsGoOnBetweenThem) {
+  fill(7);
+  c.world.tick(seconds(1));
+  int steps = 0;
+  for (; step(); ++steps) {
+    put("k" + std::to_string(steps % 3), "during step " + std::to_string(steps));
+    records();
+  }
+  EXPECT_GT(steps, 30);
+  EXPECT_LT(records(), steps + 40);
+}
+
+TEST_F(CompactionInSteps, APassEndsWhenTheTopicIsNoLongerCompacted) {
+  fill(7);
+  begin_rewriting();
+  c.p->set_settings({});
+  finish();
+  EXPECT_EQ(records(), 200);
+  EXPECT_EQ(segment_files(), c.p->log().segments().size());
+}
+
+TEST_F(CompactionInSteps, APassOutlivesItsPartition) {
+  fill(7);
+  begin_rewriting();
+  c.world.store->remove(partition_id(1));
+  c.world.commit();
+  finish();
+  EXPECT_EQ(segment_files(), 0U);
+  EXPECT_FALSE(c.world.fatal);
+}
+
+TEST_F(CompactionInSteps, APassGivesUpSegmentsThatWereDeleted) {
+  fill(7);
+  c.world.idle_checkpoint();
+  finish();
+  fill(7);
+  begin_rewriting();
+  ASSERT_TRUE(c.p->delete_records(Offset{350}));
+  finish();
+  EXPECT_LE(records(), 50);
+  EXPECT_EQ(segment_files(), c.p->log().segments().size());
+}
+
+TEST_F(CompactionInSteps, AStopOrCrashLeavesNoUnfinishedFile) {
+  fill(7);
+  for (const bool stops : {true, false}) {
+    begin_rewriting();
+    if (stops) c.world.close();
+    c.reopen(false);
+    EXPECT_EQ(records(), 200);
+    EXPECT_EQ(segment_files(), c.p->log().segments().size());
+  }
+}
+
+TEST_F(CompactionInSteps, KeysThatDoNotFitIntoMemoryWaitForLaterPasses) {
+  c.world.config.compaction_key_bytes_max = 500;  // a quarter of a segment's keys
+  c.reopen(false);
+  TopicSettings eager = Compacted::settings();
+  eager.min_cleanable_dirty_percent = 0;
+  c.p->set_settings(eager);
+  fill(20);
+  c.world.tick(seconds(1));
+  finish();
+  EXPECT_EQ(c.p->log().compacted_through(), Offset{6});
+  for (int pass = 0; pass < 40; ++pass) {
+    c.world.tick(seconds(1));
+    finish();
+  }
+  EXPECT_LT(records(), 50);
 }
 
 // As Apache Kafka leaves it: the latest of ten keys, and one record behind them that is not worth a pass.
@@ -350,6 +463,11 @@ struct CompactedAndFlipped : Compacted {
     while (at < interval) at += record::parse_header(Bytes(bytes).subspan(at))->total_bytes();
     EXPECT_LT(at, bytes.size() - 1000);
     world.disk.flip_bit(path, at + 2, 0);
+    const std::string index = p->log().path() + "/" + disklog::index_name(info.base, info.version);
+    world.close();
+    world.disk.lose_file(index);  // so that the next read rebuilds it
+    reopen(false);
+    p->set_settings(larger);
   }
   // Beyond one segment, so that it is closed.
   void fill() {
