@@ -3,6 +3,7 @@
 
 #include "cloud-broker/cluster/contradiction.h"
 #include "cloud-broker/cluster/state.h"
+#include "cloud-broker/cluster/timeouts.h"
 #include "cloud-broker/log/names.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -16,6 +17,7 @@ constexpr Duration forward_timeout = seconds(30);
 Cluster::Cluster(Self self, ClusterPorts ports, std::uint64_t seed)
     : self_(std::move(self)), ports_(std::move(ports)), prng_(seed) {
   self_.life = self_.fresh_nonce();
+  self_.wall = ports_.wall;
 }
 
 Cluster::~Cluster() = default;
@@ -57,6 +59,7 @@ Peers::Events Cluster::peer_events() {
           [this](NodeId peer, Stage stage) {
             if (stopped_) return;
             renew();
+            read_clock(peer);
             stage_heard(peer, stage);
           },
           [this](NodeId) { state_->events.turn_soon(); },
@@ -298,6 +301,23 @@ void Cluster::watch_disk() {
   if (self_.full) caught_up_ = false;  // it cannot follow
 }
 
+// From its latest answer to a ping. A slow answer does not tell when the clock was read.
+void Cluster::read_clock(NodeId node) {
+  const Peers::Peer& peer = state_->peers.at(node);
+  if (peer.wall.value() < 0 || peer.round_trip > ping_timeout) return;
+  state_->clocks.heard(node, peer.asked, peer.wall);
+  const Instant now = ports_.timer.now();
+  const WallMillis own = ports_.wall();
+  const bool overruled = agreed_time(now, own) != own;
+  if (std::exchange(state_->clock_overruled, overruled) == overruled) return;
+  if (overruled)
+    LOG(warning, "{}", state_->clocks.notes(now, own).front());
+  else
+    LOG(info, "this broker's clock agrees with the others again");
+}
+
+WallMillis Cluster::agreed_time(Instant now, WallMillis own) const { return state_->clocks.agreed(now, own); }
+
 void Cluster::end_of_turn() {
   if (stopped_) return;
   watch_disk();
@@ -311,7 +331,7 @@ void Cluster::end_of_turn() {
   const std::vector<NodeId> all = voters();
   const bool votes = std::find(all.begin(), all.end(), self_.node) != all.end();
   state_->restorer.end_of_turn([&](const PartitionId& id) { return votes || id == state_->metadata_id; });
-  state_->followers.end_of_turn(ports_.timer.now(), ports_.wall());
+  state_->followers.end_of_turn(ports_.timer.now(), agreed_time(ports_.timer.now(), ports_.wall()));
   state_->fetcher.end_of_turn();
   schedule();
 }

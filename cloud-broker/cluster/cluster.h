@@ -49,6 +49,7 @@ class Cluster final : public Replication, public Service {
   bool has_all_metadata() const override;
   bool alone() const override;
   bool cut_off() const override;
+  WallMillis agreed_time(Instant now, WallMillis own) const override;
   void on_alarm();
   // Where clients reach this broker, once its port is known.
   void advertise(std::int32_t port) { self_.client_port = port; }
@@ -107,6 +108,8 @@ class Cluster final : public Replication, public Service {
   void disconnect(const ConnectionFilter& chosen);
   ReachResponse reach(NodeId asker, NodeId lost);
   void watch_disk();
+  void read_clock(NodeId node);
+  std::string wrong_address() const;
   std::string refusals() const;
   std::string stuck_partitions() const;
   std::string copying();

@@ -125,7 +125,7 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
       return take<PingRequest>(asked, body, [&](const PingRequest& ping) {
         connections_.at(asked.connection).pinged = timer_.now();
         events_.stage(asked.peer, ping.stage);
-        answer(asked, PingResponse{self_.stage, self_.full});
+        answer(asked, PingResponse{self_.stage, self_.full, self_.wall()});
       });
     case reach_api.key:
       return take<ReachRequest>(

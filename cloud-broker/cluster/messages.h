@@ -16,7 +16,7 @@ namespace edgelog::broker::cluster {
 
 inline constexpr wire::Api hello_api{.key = 1000, .name = "Hello", .first = 1, .last = 1};
 inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .last = 1};
-inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 0};
+inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 1};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
 inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
@@ -97,9 +97,11 @@ struct PingResponse {
   static constexpr const wire::Api& api = ping_api;
   Stage stage{};
   bool full = false;  // its disk is full or hangs: it should lead nothing
+  WallMillis wall{-1};
   static void describe(auto& v, auto& m) {
     v.field(m.stage);
     v.field(m.full);
+    v.field(m.wall, wire::since(1));
   }
 };
 

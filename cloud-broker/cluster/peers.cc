@@ -66,6 +66,7 @@ void Peers::ping(Peer& peer) {
                                                   if (answer == nullptr) return;
                                                   peer.pinging = false;
                                                   peer.full = answer->full;
+                                                  peer.wall = answer->wall;
                                                   peer.round_trip = timer_.now() - asked;
                                                   peer.asked = asked;
                                                   peer.ping_at = asked + ping_interval;

@@ -24,6 +24,10 @@ std::string partitions_text(const std::vector<PartitionId>& partitions, const Sa
   return named < partitions.size() ? fmt::format("{} and {} more", out, partitions.size() - named) : out;
 }
 
+bool names_loopback(const std::string& host) {
+  return host == "localhost" || host == "::1" || host.starts_with("127.");
+}
+
 std::string refusal_text(const Peers::Peer& peer) {
   const std::string& why = peer.control->complaint();
   if (why.empty()) return {};
@@ -48,9 +52,32 @@ std::string Cluster::trouble() {
   if (alone()) return "This broker cannot reach a majority of the cluster and accepts no writes." + refusals();
   const auto refused = [](const auto& each) { return !each.second.control->complaint().empty(); };
   if (std::ranges::all_of(state_->peers.all(), refused)) return "This broker runs apart from all others." + refusals();
+  if (std::string wrong = wrong_address(); !wrong.empty()) return wrong;
   const std::string stuck = stuck_partitions();
   const std::string left = state_->salvager.stranded().empty() || stuck.empty() ? copying() : "";
   return stuck.empty() || left.empty() ? stuck + left : stuck + " " + left;
+}
+
+// Replication works, but clients that are sent to this broker arrive at another one, or nowhere.
+std::string Cluster::wrong_address() const {
+  for (const auto& [node, peer] : state_->peers.all()) {
+    if (!peer.heard || self_.client_port == 0) continue;
+    const Introduction& other = peer.known;
+    if (other.client_host == self_.client_host && other.client_port == self_.client_port)
+      return fmt::format(
+          "Brokers {} and {} both advertise {}, port {}, so clients cannot reach one of them. Set `advertised` on each "
+          "to "
+          "its own address.",
+          self_.node.value(), node.value(), self_.client_host, self_.client_port);
+    if (names_loopback(self_.client_host) && !names_loopback(other.client_host) &&
+        !names_loopback(self_.peers.at(node).host))
+      return fmt::format(
+          "This broker advertises {}, which clients on other machines cannot reach. Set `listen` and `advertised` as "
+          "on "
+          "broker {}.",
+          self_.client_host, node.value());
+  }
+  return {};
 }
 
 std::string Cluster::refusals() const {
@@ -93,7 +120,7 @@ std::string Cluster::copying() {
 bool Cluster::observes() const { return self_.stage != Stage::active || !state_->replicas.observers().empty(); }
 
 std::vector<std::string> Cluster::notes() const {
-  std::vector<std::string> out;
+  std::vector<std::string> out = state_->clocks.notes(ports_.timer.now(), ports_.wall());
   if (const std::size_t lost = state_->replicas.observers().size(); caught_up_ && lost > 0)
     out.push_back(
         "This broker copies " + std::to_string(lost) +

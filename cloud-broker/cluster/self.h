@@ -25,6 +25,7 @@ struct Self {
   std::string secret;
   std::map<NodeId, Address> peers;    // without this broker
   std::function<Uuid()> fresh_nonce;  // never the same twice, and not to be guessed
+  std::function<WallMillis()> wall;   // this machine's clock
   Stage stage = Stage::empty;
   bool full = false;  // its disk is full or hangs
   std::int64_t scrub_bytes_per_second = 4 << 20;

@@ -6,6 +6,7 @@
 
 #include "cloud-broker/cluster/assignments.h"
 #include "cloud-broker/cluster/claim.h"
+#include "cloud-broker/cluster/clocks.h"
 #include "cloud-broker/cluster/cluster.h"
 #include "cloud-broker/cluster/disk_watch.h"
 #include "cloud-broker/cluster/known_peers.h"
@@ -41,7 +42,8 @@ struct Cluster::State {
         disk(on, cluster.ports_.timer),
         detours(peers, cluster.ports_.timer),
         transfer(replicas, peers, detours, on, metadata.id()),
-        health(replicas, peers) {}
+        health(replicas, peers),
+        clocks(cluster.self_.peers.size() + 1) {}
 
   std::function<void()> soon() const {
     return [this] { events.turn_soon(); };
@@ -65,6 +67,8 @@ struct Cluster::State {
   Detours detours;
   Transfer transfer;
   Health health;
+  Clocks clocks;
+  bool clock_overruled = false;  // as last logged
   struct Shunned {
     Uuid life{};
     Instant until{};

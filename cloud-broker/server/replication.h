@@ -66,6 +66,8 @@ class Replication : public ClusterView {
   virtual bool alone() const = 0;
   // None has answered for so long that the others may have elected new leaders.
   virtual bool cut_off() const = 0;
+  // The time of day to work with: `own`, unless most brokers' clocks contradict it. Cheap.
+  virtual WallMillis agreed_time(Instant now, WallMillis own) const = 0;
   // The store is about to close: nothing is appended, voted or answered from now on.
   virtual void stop() = 0;
   // Whether what this broker takes itself to lead is surely led by nobody else: a majority answered so recently

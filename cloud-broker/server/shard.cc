@@ -77,6 +77,12 @@ struct Shard::State {
     sessions.emplace(*world, ports.clients, ports.offload);
   }
 
+  // Begins a call, with the cluster's time of day instead of this machine's.
+  At enter(At own) {
+    if (joined) own.wall = ports.cluster->agreed_time(own.now, own.wall);
+    return at = own;
+  }
+
   const ClusterView& view() {
     if (ports.cluster != nullptr) return *ports.cluster;
     return lone.emplace(settings, *store);
@@ -256,6 +262,7 @@ void Shard::refuse(const Context& context, const char* why) {
 
 void Shard::request(At at, ConnectionId connection, Ticket ticket, MutableBytes frame) {
   State& state = *state_;
+  at = state.enter(at);
   std::shared_ptr<const Caller> caller = state.sessions->admit(at, connection, ticket, frame);
   if (!caller) return state.ports.turn_soon();
   const Replication* const cluster = state.ports.cluster;
@@ -343,7 +350,7 @@ void Shard::committed(std::span<Partition* const> partitions) {
 
 void Shard::end_of_turn(At at) {
   State& state = *state_;
-  state.at = at;
+  at = state.enter(at);
   serve_held(at);
   if (const auto& unsupported = state.metadata->unsupported()) return state.ports.fatal(*unsupported);
   state.metadata->end_of_turn(at.wall);
@@ -367,7 +374,7 @@ void Shard::end_of_turn(At at) {
 
 void Shard::wake(At at) {
   State& state = *state_;
-  state.at = at;
+  at = state.enter(at);
   if (state.store->deadline() <= at.now) state.store->tick(at.now, at.wall);
   if (state.groups->deadline() <= at.now) state.groups->tick(at);
   state.produces.tick(at.now, state.ports.cluster != nullptr && state.ports.cluster->alone());

@@ -95,7 +95,7 @@ void Node::start() {
   shard::cluster::Self self;
   self.cluster_id = cluster_id;
   self.node = id();
-  self.client_host = std::to_string(machine_);
+  self.client_host = advertised.value_or(std::to_string(machine_));
   self.client_port = kafka_port;
   self.secret = "not a secret";
   for (int other = 0; other < net_.size(); ++other)
@@ -132,6 +132,7 @@ void Node::start() {
   store.free_bytes_min = 256 << 10;
   store.checkpoint_idle = milliseconds(500);
   store.maintenance_interval = seconds(1);
+  store.compaction_step_bytes = 200;  // so that faults come within a pass
   shard::ShardPorts ports{*disk_, clients_, [this] { turn_soon(); },
                           [this](const Error& error) { refused("goes on", error); }, cluster_.get()};
   auto made = shard::Shard::start(std::move(ports), settings, store, shard::handler_table(), random_.next(), at());

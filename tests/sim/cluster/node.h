@@ -2,6 +2,7 @@
 // One broker: its disk, its process with the real shard and the real cluster, and the alarm of each.
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "cloud-broker/cluster/cluster.h"
@@ -46,6 +47,7 @@ struct NodeWeather {
   bool hung = false;                    // no sync ends
   Duration turn_max = microseconds(5);  // until the process deals with what came
   bool slow_syncs = false;
+  Duration clock_error{};
   testing::Survival survival = testing::Survival::nothing;
 };
 
@@ -83,6 +85,7 @@ class Node {
   edgelog::broker::Shard& shard() { return *shard_; }
   edgelog::broker::cluster::Cluster& cluster() { return *cluster_; }
   NodeWeather weather;
+  std::optional<std::string> advertised;              // instead of its own address
   std::string cluster_id = "simulated-cluster-0000";  // as derived from its settings
   // Up to where the checker has seen what this process takes for committed.
   std::map<PartitionId, Offset> seen;
@@ -90,7 +93,7 @@ class Node {
  private:
   class Serve;
   edgelog::broker::At at() const {
-    return {events_.now(), WallMillis{1'700'000'000'000} + (events_.now() - Instant{})};
+    return {events_.now(), WallMillis{1'700'000'000'000} + (events_.now() - Instant{}) + weather.clock_error};
   }
   void turn_soon();
   void turn();

@@ -95,6 +95,24 @@ TEST_F(Mistakes, DifferentlySpelledSettingsFormOneCluster) {
   expect_whole({first, second, third}, 1);
 }
 
+TEST_F(Mistakes, ACopiedOrLoopbackAddressIsReported) {
+  create();
+  const auto restart_advertising = [this](std::optional<std::string> host) {
+    second->kill(false);
+    second->advertised = std::move(host);
+    second->start();
+    cluster.pass(seconds(5));
+  };
+  restart_advertising(std::to_string(first->machine()));
+  EXPECT_TRUE(complains(first, "both advertise"));
+  EXPECT_TRUE(complains(second, "both advertise"));
+  restart_advertising("127.0.0.1");
+  EXPECT_EQ(first->cluster().trouble(), "");
+  EXPECT_TRUE(complains(second, "advertises 127.0.0.1"));
+  restart_advertising(std::nullopt);
+  EXPECT_EQ(second->cluster().trouble(), "");
+}
+
 TEST_F(Mistakes, TwoLostDisksWaitForTheOperator) {
   create();
   write(5);
