@@ -34,7 +34,9 @@ struct UserChange {
 };
 
 std::optional<Objection> check_user(const std::string& name, std::int8_t mechanism) {
-  const auto unacceptable = [](std::string why) { return Objection{ErrorCode::unacceptable_credential, why}; };
+  const auto unacceptable = [](std::string why) {
+    return Objection{ErrorCode::unacceptable_credential, std::move(why)};
+  };
   if (name.empty()) return unacceptable("Username must not be empty");
   if (name.size() > name_bytes_max) return unacceptable("Username is too long");
   if (name == superuser_name) return unacceptable("The password of admin is in the brokers' superuser_password_file");

@@ -157,12 +157,13 @@ void Logins::refuse(const Context& context, const std::string& why) {
 void Logins::fail(const Context& context, const std::string& why, std::function<void()> respond) {
   world_.audit.login_failed(context.at.now, *context.caller, why);
   attempts_[context.connection].state = Busy{};
-  failures_.emplace_back(context.at.now + failure_delay, [this, connection = context.connection, respond] {
-    if (!attempts_.contains(connection)) return;
-    if (!respond) return clients_.close(connection);
-    respond();
-    clients_.close_when_answered(connection);
-  });
+  failures_.emplace_back(context.at.now + failure_delay,
+                         [this, connection = context.connection, respond = std::move(respond)] {
+                           if (!attempts_.contains(connection)) return;
+                           if (!respond) return clients_.close(connection);
+                           respond();
+                           clients_.close_when_answered(connection);
+                         });
 }
 
 void Logins::tick(Instant now) {

@@ -36,7 +36,8 @@ def logged(log, text):
 def rights_hold_on_every_broker(log):
     for node in range(3):  # two of them forward
         with log.connect('admin', node) as admin:
-            assert admin.call('AlterUserScramCredentials', 0, upsertions=[scram_upsertion(f'user{node}')])['results'][0]['error'] == 0
+            added = admin.call('AlterUserScramCredentials', 0, upsertions=[scram_upsertion(f'user{node}')])
+            assert added['results'][0]['error'] == 0, added
             acls = [allow(f'User:user{node}', f'topic{node}'), allow('User:CN=billing', f'topic{node}')]
             assert not any(each['error'] for each in admin.call('CreateAcls', 3, acls=acls)['results'])
     for node in range(3):
@@ -61,8 +62,11 @@ def kcat_logs_in(log):
     assert kcat(log, 'ssl', by_certificate, '-C', '-t', 'topic0', '-e', '-q').stdout.split() == list('01234')
     assert 'Topic authorization failed' in kcat(log, 'sasl_ssl', log.login('user1', 'PLAIN'), '-C', '-t', 'topic0', '-e').stderr
     wrong = log.login('user0', 'SCRAM-SHA-256') | {'sasl.password': password_of('user1')}
-    for protocol, properties, line in (('sasl_ssl', wrong, 'wrong password for user "user0"'), ('ssl', {}, 'it has no certificate')):
+
+    def refused(protocol, properties, line):
         wait_until(lambda: kcat(log, protocol, properties, '-L', '-m', '1').returncode != 0 and logged(log, line), line, 60)
+    refused('sasl_ssl', wrong, 'wrong password for user "user0"')
+    refused('ssl', {}, 'it has no certificate')
 
 
 def a_broker_rejoins_among_strangers(log):
