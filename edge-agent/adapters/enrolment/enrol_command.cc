@@ -1,6 +1,7 @@
 #include "edge-agent/adapters/enrolment/enrol_command.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -189,6 +190,17 @@ bool systemctl(const char* verb) {
              [verb] { return ::execlp("systemctl", "systemctl", "--quiet", verb, "edgelog-agent", nullptr); }) == 0;
 }
 
+// `restart` succeeds as soon as the process exists, also if it then refuses its settings.
+bool start_service() {
+  constexpr int checks = 6, pause_ms = 500;
+  bool running = systemctl("enable") && systemctl("restart");
+  for (int i = 0; running && i < checks; ++i) {
+    ::poll(nullptr, 0, pause_ms);
+    running = systemctl("is-active");
+  }
+  return running;
+}
+
 }  // namespace
 
 int run_enrol_command(int argc, const char* const* argv) {
@@ -205,7 +217,7 @@ int run_enrol_command(int argc, const char* const* argv) {
   }
   // The child gives up root; this process needs it for systemctl.
   if (const int code = in_child_process([&] { return exit_code_of(enrol_site(*plan)); }); code != 0) return code;
-  if (!systemctl("enable") || !systemctl("restart"))
+  if (!start_service())
     return exit_code_of(Error{Code::io, "the service does not start: see `journalctl -u edgelog-agent`"});
   fmt::print("Started the service edgelog-agent.\n");
   return 0;
