@@ -147,7 +147,7 @@ class SecuredBroker(SecuredLog):
         super().__init__(programs, folder, port, nodes)
         self.cluster = Brokers(programs, folder, folder / 'logs', port, nodes=nodes)
         for index, process in enumerate(self.cluster.processes):
-            process.command += self.listeners(index)
+            process.command += [*self.listeners(index), '--group-rebalance-delay', '0s']
             remove_flag(process, '--listen')
             if nodes == 1:
                 remove_flag(process, '--cluster')
