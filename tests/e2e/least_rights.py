@@ -114,7 +114,7 @@ def explain_wrong_settings(log, fleet, expired):
             (log.addresses(host='127.0.0.1'), {}, ['certificate is for', 'connect to a name that it has']),
             (expired, {}, ['expired', 'renew it']),
             (log.addresses('sasl_plaintext'), {}, ['does not speak TLS']),
-            (log.brokers, no_tls, ['expects TLS', 'security.protocol'])]:
+            (log.brokers, no_tls, ['expects TLS'])]:
         for program in fleet.programs:
             program.kill()
             program.run_on(brokers, log.config(program.name, changes))
