@@ -3,10 +3,12 @@
 #include <openssl/ssl.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <utility>
 
 #include "common/net/tcp_stream.h"
+#include "common/net/tls_trouble.h"
 
 namespace edgelog::io {
 namespace {
@@ -81,6 +83,12 @@ Went TlsStream::outcome(int result, Wants& wants) {
     return Went::would_block;
   }
   trouble_ = context_->explain(session_.get(), host_);
+  if (trouble_ == client_without_tls) {
+    // OpenSSL closes in silence. Kafka sends an alert, by which clients know that the port expects TLS.
+    static constexpr std::array<unsigned char, 7> protocol_version_alert{21, 3, 3, 0, 2, 2, 70};
+    const Bytes alert = std::as_bytes(std::span(protocol_version_alert));
+    tcp_->write({&alert, 1});
+  }
   ended_ = error != SSL_ERROR_SYSCALL || &wants == &reader_;  // a peer's last bytes can be read after a failed write
   return Went::ended;
 }

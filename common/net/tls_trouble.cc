@@ -108,7 +108,7 @@ std::string client_trouble(const ssl_st* session, const TlsOptions& options) {
   switch (ERR_GET_REASON(ERR_peek_last_error())) {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
-    case SSL_R_HTTP_REQUEST: return "it does not speak TLS, which this port requires: turn TLS on in the client";
+    case SSL_R_HTTP_REQUEST: return std::string(client_without_tls);
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return fmt::format("it has no certificate: give it one from the CA in {}", options.ca_file);
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:

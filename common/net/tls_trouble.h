@@ -9,6 +9,8 @@ namespace edgelog::io {
 
 inline constexpr std::string_view server_without_tls =
     "the server does not speak TLS on this port: use its TLS port, or turn TLS off here";
+inline constexpr std::string_view client_without_tls =
+    "it does not speak TLS, which this port requires: turn TLS on in the client";
 
 // OpenSSL's last error on this thread, or the system's.
 std::string tls_error();
