@@ -159,9 +159,14 @@ Status user_add(Call& call) {
 
 Status user_password(Call& call) {
   TRY(existing_user(call));
+  const std::string file = call.text("password-file");
+  const bool given = !file.empty() && config::read_secret(file);
   const auto password = choose_password(call);
   if (!password) return password.error();
   TRY(set_password(call.cluster(), call.words[0], *password));
+  if (given)
+    return call.done(fmt::format(
+        "User {} has the password that was already in {}; for a new one, delete that file first", call.words[0], file));
   return print_outcome(call, "Changed the password of " + call.words[0], *password);
 }
 
