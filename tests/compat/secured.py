@@ -143,7 +143,7 @@ def scram_upsertion(user):
 class SecuredBroker(SecuredLog):
     name = 'cloud-broker'
 
-    def __init__(self, programs, folder, port, nodes=3, users=()):
+    def __init__(self, programs, folder, port, nodes=3, _users=()):
         super().__init__(programs, folder, port, nodes)
         self.cluster = Brokers(programs, folder, folder / 'logs', port, nodes=nodes)
         for index, process in enumerate(self.cluster.processes):

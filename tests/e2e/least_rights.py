@@ -40,7 +40,8 @@ def users(log, folder):
     assert 'already in' in log.edgelog('user', 'password', 'billing', '--password-file', log.password_file('billing'))
     assert 'lacks the right' in log.edgelog('produce', 'meters', user='billing', lines='1\n', code=1)
     assert 'may not manage users' in log.edgelog('user', 'list', user='billing', code=1)
-    assert '1 right added, 3 removed' in log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
+    replaced = log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
+    assert '1 right added, 3 removed' in replaced
     log.edgelog('produce', 'meters', user='billing', lines='2\n')
     assert 'lacks the right' in log.edgelog('consume', 'meters', user='billing', code=1)
     assert log.edgelog('consume', 'meters', '--values') == '2\n'

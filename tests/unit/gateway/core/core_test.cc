@@ -71,6 +71,15 @@ class CoreTest : public ::testing::Test {
   std::map<Ticket, Release> released;
 };
 
+TEST_F(CoreTest, AnIdOfTheFormerLogMayOnlyBeFenced) {
+  BatchArrived events = batch(7), fence = batch(0);
+  events.in_former_log = fence.in_former_log = true;
+  fence.facts.producer_epoch = uplink::fence_epoch;
+  fence.facts.fence_record = true;
+  EXPECT_EQ(refusal_of(events), code(ErrorCode::invalid_producer_epoch));
+  EXPECT_EQ(all_of<Produce>(step(fence)).size(), 1u);
+}
+
 TEST_F(CoreTest, SendsABatchAndAnswersWithItsOwnName) {
   const auto sent = all_of<Produce>(step(batch(0, 3)));
   ASSERT_EQ(sent.size(), 1u);
