@@ -15,6 +15,7 @@ from typing import Any
 
 READY_SECONDS = 120  # without any change in what /readyz says
 REPORT_SECONDS = 5
+STEADY_SECONDS = 2  # longer than the units' RestartSec
 
 
 class Trouble(Exception):
@@ -126,10 +127,10 @@ class Service:
     def stop(self) -> None:
         run('systemctl', 'stop', self.unit)
 
-    def disable(self) -> None:
-        if self.show('UnitFileState') == 'enabled':
-            run('systemctl', 'disable', self.unit)
-        self.stop()
+    def retire(self) -> None:
+        """Stops it for good: nobody starts it again out of habit."""
+        run('systemctl', 'disable', '--no-reload', self.unit)
+        run('systemctl', 'mask', '--now', self.unit)
 
     def start(self, admin: str = '') -> None:
         """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted."""
@@ -148,6 +149,13 @@ class Service:
                 say(f'  {self.name}: {last}')
                 reported = now
             time.sleep(0.3)
+
+    def check_steady(self) -> None:
+        """For a service without /readyz."""
+        restarts = self.show('NRestarts')
+        time.sleep(STEADY_SECONDS)
+        if self.show('ActiveState') != 'active' or self.show('NRestarts') != restarts:
+            raise Trouble(f'{self.unit} does not stay up:\n{self.log()}Correct that and run this command again.')
 
     def log(self) -> str:
         return run('journalctl', '--unit', self.unit, '--lines', '10', '--output', 'cat', '--no-pager')

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/python3 -B
 """Makes this machine a secured server: broker, gateway, console, Mosquitto and the enrolment of sites.
 
 It creates what is missing and keeps every configuration that exists, so it is safe to run again: after an error, after
@@ -15,7 +15,6 @@ import os
 import sys
 from pathlib import Path
 
-sys.dont_write_bytecode = True  # the directory belongs to the package
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 import certificates
 import machine
@@ -87,6 +86,8 @@ def with_servers(place: Place, hosts: list[str]) -> Place:
             raise Trouble(f'The cluster has {", ".join(place.nodes())}, but not {unknown[0]}. Add "{member}" to `cluster` in '
                           f'{server.BROKER} on each server, restart the brokers one by one, and run this command again.')
         return place
+    if server.BROKER.exists() and not server.has_our_logins():
+        raise Trouble('The new servers would demand logins, but this broker has none. Secure it first: run setup without --add.')
     if not 2 <= len(hosts) <= 4:
         raise Trouble('A cluster has three to five servers, because it needs a majority: name two to four with --add.')
     for host in hosts:
@@ -138,6 +139,9 @@ def report(place: Place) -> None:
 def setup(args: argparse.Namespace) -> None:
     place = server.present_place(args.host)
     check_host(place.host, in_cluster=bool(args.add or args.join))
+    if place.cluster and not (args.add or args.join or (server.ENROL / 'server').exists()):
+        raise Trouble("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server that "
+                      "has the sites' ca.key, and the command that it prints on each other server.")
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
     if args.join:

@@ -16,7 +16,7 @@ from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
 ENROL = Path('/var/lib/edgelog-enrol')
 EARLIER_MOSQUITTO = ETC / 'mosquitto'  # of deploy/mosquitto.py
-BROKER, CLIENT = ETC / 'broker.toml', ETC / 'client.toml'
+BROKER, GATEWAY, CLIENT = ETC / 'broker.toml', ETC / 'gateway.toml', ETC / 'client.toml'
 SHARED = (CA / 'ca.key', CA / 'ca.pem', ADMIN_PASSWORD, CLUSTER_SECRET)  # the same on all servers
 
 
@@ -26,12 +26,12 @@ def every_address() -> str:
 
 def has_own_broker() -> bool:
     """A gateway's configuration without a broker's says that the log is elsewhere, such as Apache Kafka."""
-    return BROKER.exists() or not (ETC / 'gateway.toml').exists()
+    return BROKER.exists() or not GATEWAY.exists()
 
 
 def has_our_logins() -> bool:
     """False for a broker whose operator wrote its configuration, until that names setup's admin password."""
-    return machine.read_toml(BROKER).get('superuser_password_file') == str(ADMIN_PASSWORD)
+    return bool(machine.read_toml(BROKER).get('superuser_password_file') == str(ADMIN_PASSWORD))
 
 
 def present_place(host: str) -> Place:
@@ -86,17 +86,25 @@ def join(code: str, host: str, names: list[str]) -> Place:
     if host not in place.nodes():
         raise Trouble(f'This code is for one of {", ".join(place.nodes())}, not for {host}.')
     place.node = place.nodes()[host]
+    if not bundle['secured'] and not BROKER.exists():
+        raise Trouble(f'The other brokers have configurations of their own. Write {BROKER} like theirs, with node = '
+                      f'{place.node}, and run this command again.')
     for path in SHARED:
         create_private(path, bundle[path.name])
+    create(BROKER, texts.broker(place, every_address()), mode=0o644)
+    if has_our_logins():
+        create(GATEWAY, texts.gateway(place, bundle['gateway']), mode=0o644)
     return place
 
 
 def invite(place: Place, host: str) -> str:
     """The command that joins a server."""
-    bundle = {'cluster': place.cluster, **{path.name: path.read_text() for path in SHARED}}
+    gateway = {key: value for key, value in machine.read_toml(GATEWAY).items() if key in texts.TOPIC_SETTINGS}
+    bundle = {'cluster': place.cluster, 'secured': has_our_logins(), 'gateway': gateway,
+              **{path.name: path.read_text() for path in SHARED}}
     if secret := machine.read_toml(BROKER).get('cluster_secret'):
         bundle[CLUSTER_SECRET.name] = Path(secret).read_text()
-    code = run('edgelog-enrol', 'invite-server', '--bundle', '-', stdin=json.dumps(bundle))
+    code = run('edgelog-enrol', 'invite-server', '--valid', '1h', '--bundle', '-', stdin=json.dumps(bundle))
     return f'sudo edgelog setup {host} --join {code.strip()}'
 
 
@@ -123,7 +131,7 @@ def make_client(place: Place) -> None:
 def make_login(place: Place, name: str) -> str:
     """Each program on each server has a user of its own. Returns its [kafka] table."""
     user, password = f'{name}-{place.node}', ETC / name / 'kafka.password'
-    table = logins.kafka_table(KAFKA_CA, user, password)
+    table: str = logins.kafka_table(KAFKA_CA, user, password)
     done = ETC / name / 'kafka.toml'  # afterwards the user's rights are the operator's business
     if not done.exists() or user not in run('edgelog', 'user', 'list', '--names', '--timeout', '2m').split():
         create_private(password, logins.new_secret())
@@ -133,22 +141,21 @@ def make_login(place: Place, name: str) -> str:
 
 
 def make_gateway(place: Place) -> None:
-    config = ETC / 'gateway.toml'
     create_private(ETC / 'gateway/mqtt.password', (ENROL / 'gateway.password').read_text())
     if has_our_logins():
         make_login(place, 'gateway')
-        create(config, texts.gateway(place), mode=0o644)
-    elif not config.exists():
-        raise Trouble(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {config}, or add '
+        create(GATEWAY, texts.gateway(place), mode=0o644)
+    elif not GATEWAY.exists():
+        raise Trouble(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {GATEWAY}, or add '
                       f'this to {BROKER} and restart the broker:\n\n{texts.listener_lines(place, every_address())}')
-    Service('gateway').start(machine.read_toml(config).get('admin', ADMINS['gateway']))
+    Service('gateway').start(machine.read_toml(GATEWAY).get('admin', ADMINS['gateway']))
 
 
 def make_console(place: Place) -> None:
     config, login = ETC / 'console.toml', ETC / 'console/kafka.toml'
     for right in ('state', 'events'):
         create_private(ETC / f'console/{right}.token', logins.new_secret())
-    gateway = machine.read_toml(ETC / 'gateway.toml')
+    gateway = machine.read_toml(GATEWAY)
     if has_our_logins():
         make_login(place, 'console')
         create(config, texts.console(place.brokers(), login), mode=0o644)
@@ -177,9 +184,10 @@ def make_workers(place: Place) -> None:
 
 def start_site_services() -> None:
     if Service('mosquitto').installed():
-        Service('mosquitto').disable()
+        Service('mosquitto').retire()  # its old lists would admit sites that are revoked from now on
     Service('mqtt').start()
     Service('enrol').start(ADMINS['enrol'])
+    Service('mqtt').check_steady()
 
 
 def grow(alone: Place, grown: Place) -> None:

@@ -1,4 +1,5 @@
 """The places and the texts of the configuration files that setup creates. Nothing here touches the machine."""
+import json
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -10,6 +11,7 @@ ADMIN_PASSWORD = ETC / 'broker/admin.password'
 CLUSTER_SECRET = ETC / 'broker/cluster.secret'
 KAFKA_PORT, CLUSTER_PORT = 9093, 9094
 ADMINS = {'broker': '127.0.0.1:9292', 'gateway': '127.0.0.1:9392', 'console': '127.0.0.1:8090', 'enrol': '127.0.0.1:9443'}
+TOPIC_SETTINGS = 'retention', 'partitions', 'replication', 'topics'  # of gateways: any of them may create a topic
 NOTE = '# What differs from the defaults; `{} --print-config` shows all settings. `edgelog setup` keeps your changes.\n'
 
 
@@ -65,12 +67,14 @@ admin = "{ADMINS['broker']}"
 """ + listener_lines(place, every_address)
 
 
-def gateway(place: Place) -> str:
+def gateway(place: Place, topic_settings: dict[str, object] | None = None) -> str:
+    rows = {'retention': '7d', **(topic_settings or {})}
     return NOTE.format('edgelog-gateway') + brokers_line(place) + f"""\
 kafka_config = "{ETC}/gateway/kafka.toml"
 password_file = "{ETC}/gateway/mqtt.password"
-retention = "7d"  # of the topics that the gateway creates; or "unlimited"
-"""
+
+# For the topics that the gateway creates. Keep these alike on all servers. Retention may be "unlimited".
+""" + ''.join(f'{key} = {json.dumps(value)}\n' for key, value in rows.items())
 
 
 def console(brokers: list[str], kafka_config: Path | None) -> str:

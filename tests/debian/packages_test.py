@@ -33,12 +33,12 @@ def blocks(page, heading):
     """(the text before it, its commands) for each block of commands in that section."""
     section = (ROOT / 'docs' / page).read_text().split(f'## {heading}\n')[1].split('\n## ')[0]
     parts = section.split('```')
-    return [(text, [line.strip() for line in code.strip().splitlines()]) for text, code in zip(parts[::2], parts[1::2], strict=False)]
+    return [(text, code.strip().splitlines()) for text, code in zip(parts[::2], parts[1::2], strict=False)]
 
 
-def await_ready(system, port):
+def await_ready(system, port, status=200):
     ask = f'exec 3<>/dev/tcp/127.0.0.1/{port}; printf "GET /readyz HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3'
-    until(f'{system.name}:{port} is ready', lambda: ' 200 ' in system.attempt(ask).stdout[:20],
+    until(f'{system.name}:{port} answers {status}', lambda: f' {status} ' in system.attempt(ask).stdout[:20],
           lambda: system.attempt(ask).stdout + system.journal())
 
 
@@ -94,10 +94,11 @@ def check_secured(server, site):
               if not re.match(r'127\.|\[::1\]', line.split()[3])}
     assert public == {'8443', '8883', '9093'}, public
     assert f'{server.address}:8883' in site.type('ss -Htn')
-    for name, user in {'mqtt': 'mosquitto', 'enrol': 'enrol', 'broker': 'broker', 'gateway': 'gateway', 'console': 'console'}.items():
+    for name in ('mqtt', 'enrol', 'broker', 'gateway', 'console'):
+        user = 'mosquitto' if name == 'mqtt' else name
         assert server.type(f'stat -c %U /proc/$(systemctl show --value -p MainPID edgelog-{name})') == f'edgelog-{user}\n'
         others = server.attempt(f'sudo -u edgelog-{user} find /etc/edgelog /var/lib/edgelog-* -readable -type f '
-                                r'\( -name "*.key" -o -name "*.password" -o -name "*.secret" -o -name "*.token" \)').stdout.split()
+                                r'-regex ".*\.\(key\|password\|secret\|token\)"').stdout.split()
         own = f'/etc/edgelog/{user}/', f'/var/lib/edgelog-{user}/', *(['/var/lib/edgelog-mosquitto/'] * (user == 'enrol'))
         assert others and all(path.startswith(own) for path in others), (user, others)
     assert server.type('systemd-analyze verify /lib/systemd/system/edgelog-* 2>&1') == ''
@@ -131,6 +132,7 @@ def quick_start(base, packages):
         events = Events()
         site.link('down')
         events.send(site)
+        await_ready(site, 9590, 503)
         site.type('sudo systemctl restart edgelog-agent')
         events.send(site)
         site.link('up')
@@ -145,6 +147,9 @@ def quick_start(base, packages):
         assert 'has no address' in server.refusal(f'sudo edgelog setup {SERVER} --add site-1,nowhere.invalid')
         assert 'server of its own' in server.refusal(f'sudo edgelog setup {SERVER} --join EL1-x')
         assert server.type(FINGERPRINT) == before
+        server.type('sudo systemctl stop edgelog-mqtt; sudo systemd-run python3 -m http.server 9192 --bind 127.0.0.1')
+        until('the port is taken', lambda: ':9192 ' in server.type('ss -Hltn'))
+        assert 'edgelog-mqtt.service does not stay up' in server.refusal(f'sudo edgelog setup {SERVER}')
 
         for system in (server, site):
             system.power_off()
@@ -185,17 +190,21 @@ def cluster(base, packages):
         events.check(first)
 
         (_, (add,)), (_, (join,)), *_ = blocks('cluster.md', 'Set up')
+        first.type('sudo sed -i s/7d/unlimited/ /etc/edgelog/gateway.toml')
         printed = first.type(add)
         for server in (second, third):
             typed = re.search(re.escape(join.replace('log2', server.name[:4]).removesuffix('CODE')) + r'\S+', printed)[0]
             server.type(typed)
             server.type(typed)
+            server.type('grep ^retention.*unlimited /etc/edgelog/gateway.toml')
         events.send(site)
-        until('three replicas', lambda: json.loads(third.type('sudo edgelog topic list --json | grep \'"doors"\''))['replicas'] == 3)
+        doors = 'sudo edgelog topic list --json | grep doors'
+        until('three replicas', lambda: json.loads(third.type(doors))['replicas'] == 3)
         for server in servers:
             await_ready(server, 9292)
         site.type('sudo systemctl restart edgelog-agent')  # it asks for new servers daily, and when it starts
-        until('the site knows all servers', lambda: third.name in site.type('sudo cat /var/lib/edgelog-agent/enrolment/enrolled.toml'))
+        until('the site knows all servers',
+              lambda: third.name in site.type('sudo cat /var/lib/edgelog-agent/enrolment/enrolled.toml'))
 
         first.link('down')
         events.send(site)
@@ -212,7 +221,8 @@ def cluster(base, packages):
 
 def install_release(system, released):
     """The files are where its `cmake --install` puts them. It needs no library that the packages do not need."""
-    for source, target in (('build/release/bin', 'bin'), ('deploy', 'share/edgelog/deploy'), ('deploy/systemd', 'lib/systemd/system')):
+    for source, target in (('build/release/bin', 'bin'), ('deploy', 'share/edgelog/deploy'),
+                           ('deploy/systemd', 'lib/systemd/system')):
         shutil.copytree(released / source, system.root / 'usr/local' / target, dirs_exist_ok=True)
     libraries = '$(for name in agent broker gateway; do dpkg-deb --field edgelog-${name}_*.deb Depends; done)'
     system.type(f'IFS=$\'\\n\'; sudo apt satisfy --no-install-recommends mosquitto mosquitto-clients {libraries}; '
@@ -225,7 +235,8 @@ def start_release(server, sites):
     server.type('sudo apt install python3 openssl; sudo /usr/local/share/edgelog/deploy/mosquitto.py cloud --dir '
                 f'/etc/edgelog/mosquitto --port 9192 --tls-port 8883 --names {SERVER} --agents site-1,site-2; '
                 'sudo install -o edgelog -m 600 /etc/edgelog/mosquitto/gateway.password /etc/edgelog/')
-    server.write('/etc/edgelog/broker.toml', 'data = "/var/lib/edgelog-broker"\nlisten = "0.0.0.0:9092"\nadmin = "127.0.0.1:9292"\n')
+    server.write('/etc/edgelog/broker.toml',
+                 'data = "/var/lib/edgelog-broker"\nlisten = "0.0.0.0:9092"\nadmin = "127.0.0.1:9292"\n')
     server.write('/etc/edgelog/gateway.toml', 'brokers = ["127.0.0.1:9092"]\nmqtt = "127.0.0.1:9192"\n'
                                               'password_file = "/etc/edgelog/gateway.password"\n')
     server.type('sudo systemctl enable --now edgelog-mosquitto edgelog-broker edgelog-gateway')
@@ -273,7 +284,8 @@ def upgrade(base, packages, released):
 
         events.send(untouched, 1000)
         events.send(upgraded, 1000)
-        until('the old log has events', lambda: server.attempt('sudo grep -rq site-2/counter /var/lib/edgelog-broker').returncode == 0)
+        until('the old log has events',
+              lambda: server.attempt('sudo grep -rq site-2/counter /var/lib/edgelog-broker').returncode == 0)
         for site in (untouched, upgraded):
             site.link('down')
             events.send(site, 1000)
@@ -294,6 +306,8 @@ def upgrade(base, packages, released):
         assert server.type('sudo cat /etc/edgelog/{broker,gateway}.toml') == configuration
         assert server.type('stat -c %U /proc/$(systemctl show --value -p MainPID edgelog-mqtt)') == 'edgelog-mosquitto\n'
         server.refusal('cat /etc/edgelog/broker.toml')
+        assert 'masked' in server.refusal('sudo systemctl restart edgelog-mosquitto')
+        assert 'Secure it first' in server.refusal(f'sudo edgelog setup {SERVER} --add site-1,site-2')
         send_and_check(read)
 
         server.type('sudo tee -a /etc/edgelog/broker.toml', printed[printed.index('listeners = '):])
