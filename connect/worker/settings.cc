@@ -23,7 +23,7 @@ constexpr const char* sample = R"TOML(
 
 # [sink.climate]                           # topic -> PostgreSQL, TimescaleDB or SQLite, exactly once
 # topics = ["climate"]
-# database = "postgresql://edgelog@db/building"    # or "sqlite:/var/lib/edgelog/building.db"
+# database = "postgresql://edgelog@db/building"    # or "sqlite:/var/lib/edgelog-connect/building.db"
 # password_file = "/run/secrets/building"
 # rows = "all"                             # "latest": one row per key; a tombstone deletes it
 # table = "climate"                        # default: the topic's name
