@@ -6,13 +6,12 @@
 namespace edgelog::broker {
 
 Status FeatureGate::check(NodeId node, std::string_view feature) const {
-  if (cluster_ == nullptr || node == world_.settings.node) return Ok{};
+  // A broker that has died since it was last reached must not keep the others from using the feature.
+  if (cluster_ == nullptr || node == world_.settings.node || cluster_->supports(node, feature)) return Ok{};
   if (!cluster_->member(node))
     return Error{Code::unsupported,
                  fmt::format("broker {} is unreachable, so its version is unknown; start it", node.value())};
-  if (!cluster_->supports(node, feature))
-    return Error{Code::unsupported, fmt::format("broker {} runs an older version; upgrade it", node.value())};
-  return Ok{};
+  return Error{Code::unsupported, fmt::format("broker {} runs an older version; upgrade it", node.value())};
 }
 
 Status FeatureGate::enable(std::string_view feature, WallMillis wall) {
