@@ -99,7 +99,7 @@ Offset Checker::committed(const PartitionId& partition) const {
 void Checker::look_at_leader(Node& node, const Partition& partition) {
   const Leading leading = node.cluster().leading(partition.id());
   if (leading == Leading::no) return;
-  const LeaderEpoch epoch = node.cluster().leader(partition.id()).epoch;
+  const LeaderEpoch epoch = partition.term();  // Cluster::leader() may name a successor that another broker reported
   const auto [known, fresh] = leaders_.try_emplace({partition.id(), epoch}, Elected{node.id()});
   auto& [leader, committed] = known->second;
   if (fresh) elected(node);
