@@ -71,6 +71,7 @@ class Cluster final : public Replication, public Service {
   Metrics metrics() const;  // once it was started
 
   std::vector<Member> members() const override;
+  std::vector<Member> departed() const override;
   std::optional<Member> member(NodeId node) const override;
   Leading leading(const PartitionId& partition) const override;
   Leader leader(const PartitionId& partition) const override;

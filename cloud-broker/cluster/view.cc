@@ -123,6 +123,15 @@ std::vector<Member> Cluster::members() const {
   return out;
 }
 
+std::vector<Member> Cluster::departed() const {
+  constexpr Duration remembered_for = seconds(20);  // librdkafka caches a coordinator for 15 s
+  std::vector<Member> out;
+  for (const auto& [node, peer] : state_->peers.all())
+    if (!member(node) && !peer.known.cluster_id.empty() && ports_.timer.now() < peer.since + remembered_for)
+      out.push_back({node, peer.known.client_host, peer.known.client_port, peer.known.listeners});
+  return out;
+}
+
 std::optional<Member> Cluster::member(NodeId node) const {
   if (node == self_.node) return Member{node, self_.client_host, self_.client_port, self_.listeners};
   if (!state_->peers.heard(node)) {

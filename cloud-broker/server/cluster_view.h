@@ -33,6 +33,8 @@ class ClusterView {
   virtual ~ClusterView() = default;
   // Those that can be reached, this one included.
   virtual std::vector<Member> members() const = 0;
+  // Those that were members until some seconds ago.
+  virtual std::vector<Member> departed() const { return {}; }
   virtual std::optional<Member> member(NodeId node) const = 0;
   virtual Leading leading(const PartitionId& partition) const = 0;
   virtual Leader leader(const PartitionId& partition) const = 0;

@@ -155,6 +155,11 @@ void handle_metadata(World& world, const Context& context, const wire::MetadataR
                        cluster_too = request.include_cluster_authorized_operations](Response& response) {
     const std::vector<Member> members = members_seen_by(world, held);
     for (const Member& each : members) response.brokers.push_back({each.node, each.host, each.port, {}});
+    // Since 2.10, which brought version 13, librdkafka destroys a broker that is no longer listed. A transactional
+    // producer that has cached it as a group's coordinator then waits for it without end.
+    for (Member& lost : held.version >= 13 ? world.cluster.departed() : std::vector<Member>{})
+      if (const auto each = seen_by(world, held, std::move(lost)))
+        response.brokers.push_back({each->node, each->host, each->port, {}});
     response.cluster_id = world.store.identity().cluster_id;
     response.controller_id = controller_among(world, members);
     if (cluster_too) response.cluster_authorized_operations = cluster_operations;

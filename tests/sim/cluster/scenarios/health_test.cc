@@ -65,6 +65,18 @@ TEST_F(Health, ANewLeaderCountsWhatTheDeadOneMisses) {
   EXPECT_EQ(metrics(third).leaderless.value(), 2);  // with the metadata
 }
 
+TEST_F(Health, NewClientsKeepADeadBrokerForLongerThanTheyCacheACoordinator) {
+  const auto listed = [this](wire::Version version) {
+    return cluster.call<wire::MetadataResponse>(*first, wire::MetadataRequest{}, version).brokers.size();
+  };
+  third->kill(false);
+  cluster.pass(seconds(16));
+  EXPECT_EQ(listed(12), 2U);
+  EXPECT_EQ(listed(13), 3U);
+  cluster.pass(seconds(6));
+  EXPECT_EQ(listed(13), 2U);
+}
+
 TEST_F(Health, AFollowerNamesTheLeaderToAProducer) {
   const wire::ProduceResponse response = send(second, {});
   const Produced& answer = response.topics.at(0).partitions.at(0);
