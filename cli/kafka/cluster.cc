@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "common/client/metadata.h"
 #include "common/wire/metadata.h"
 
 namespace edgelog::cli {
@@ -84,7 +85,7 @@ Status Cluster::ask_metadata(const Address& address) {
   request.allow_auto_topic_creation = false;
   if (!only_.empty()) request.topics.emplace().push_back({{}, only_});
   answering_ = address;
-  auto response = ask<wire::MetadataResponse>(any_node, request);
+  auto response = ask<wire::MetadataResponse>(any_node, request, client::metadata_version_max);
   if (!response) return response.error();
   if (response->brokers.empty())
     return Error{Code::timeout, fmt::format("broker {}: has not joined its cluster yet", address_text(address))};

@@ -153,7 +153,8 @@ void Client::ask_metadata() {
   metadata_node_ = any_node();
   ask<wire::MetadataResponse>(
       metadata_node_, Way::control, std::move(request), options_.request_timeout,
-      [this](ErrorCode error, wire::MetadataResponse& response) { took_metadata(error, response); });
+      [this](ErrorCode error, wire::MetadataResponse& response) { took_metadata(error, response); },
+      metadata_version_max);
 }
 
 // A server that was set up again without its cluster's settings answers at the old address, as a cluster of one.

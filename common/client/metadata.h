@@ -15,6 +15,9 @@
 
 namespace edgelog::client {
 
+// From version 13 on, our brokers go on listing one that has died, for librdkafka's sake. We want the live ones only.
+inline constexpr wire::Version metadata_version_max = 12;
+
 struct PartitionState {
   NodeId leader{-1};  // -1: none now
   LeaderEpoch leader_epoch{-1};
