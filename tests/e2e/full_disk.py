@@ -141,7 +141,8 @@ def broker_disk_full(faults):
 
 
 def agent_disk_full(faults):
-    with SmallDisk(faults.dir, 48, 12) as disk, Stack(faults.bin, faults.dir / 'stack', faults.args.base_port, [AGENT],
+    # The ballast alone covers the 16 MiB that the agent wants before it reads again, however little else is left.
+    with SmallDisk(faults.dir, 55, 18) as disk, Stack(faults.bin, faults.dir / 'stack', faults.args.base_port, [AGENT],
                                                     ['filling:1']) as stack:
         admin = f'http://127.0.0.1:{stack.ports.agent_admin(1)}'
         link, data = Link(stack.ports.mqtt), disk.mount / 'agent'
