@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <map>
 
 #include "common/config/flags.h"
 #include "common/config/table.h"

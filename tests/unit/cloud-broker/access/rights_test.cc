@@ -18,7 +18,7 @@ Alter::Upsertion password(std::string user) {
 }
 
 template <class Response>
-Response commit(Rights& rights, Decision<Response> decision) {
+Response commit(Rights& rights, const Decision<Response>& decision) {
   for (const Record& record : decision.records) rights.apply(record);
   return decision.response;
 }

@@ -83,7 +83,7 @@ class FormerLogTest : public ::testing::Test {
   RangeRead spot(Offset at) {
     RangeRead read;
     joined.read({ReadId{2}, "doors", PartitionIndex{0}, at, at + 1, true, {}},
-                [&](RangeRead answer) { read = answer; });
+                [&](RangeRead answer) { read = std::move(answer); });
     before.run();
     after.run();
     return read;
