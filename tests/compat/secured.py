@@ -43,7 +43,8 @@ class Authority:
         self.folder, self.file = folder, folder / 'ca.pem'
         write_text(folder / 'signing.cnf', SIGNING)
         write_text(folder / 'issued.txt', '')
-        self.request('ca', '-x509', '-days', '30', '-out', 'ca.pem')
+        # Python 3.13 refuses a CA without a key usage.
+        self.request('ca', '-x509', '-days', '30', '-addext', 'keyUsage=critical,keyCertSign', '-out', 'ca.pem')
 
     def openssl(self, *words):
         subprocess.run(['openssl', *words], cwd=self.folder, check=True, capture_output=True)
