@@ -19,8 +19,7 @@ namespace {
 
 constexpr std::array<unsigned char, 7> identity{'e', 'd', 'g', 'e', 'l', 'o', 'g'};
 constexpr std::array<unsigned char, 2> aes_128_gcm_sha256{0x13, 0x01};  // RFC 8446, B.4
-constexpr std::size_t read_ahead_bytes = 64 << 10;
-constexpr int key_index = 0;  // of a context's data
+constexpr int key_index = 0;                                            // of a context's data
 
 // The shared key in the shape of an earlier session, as TLS 1.3 has it. The caller owns it.
 SSL_SESSION* session_of(SSL* ssl) {
@@ -62,10 +61,8 @@ std::unique_ptr<SSL_CTX, FreeTls> new_context(int version_min) {
   return context;
 }
 
-void read_ahead(SSL_CTX* context) {
-  SSL_CTX_set_read_ahead(context, 1);
-  SSL_CTX_set_default_read_buffer_len(context, read_ahead_bytes);
-}
+// Into the default buffer of 16 KiB. A larger one is slower: OpenSSL moves all that is left in it after each record.
+void read_ahead(SSL_CTX* context) { SSL_CTX_set_read_ahead(context, 1); }
 
 WallMillis wall_time_of(const ASN1_TIME* time) {
   std::tm parts{};

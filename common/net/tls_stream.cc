@@ -97,7 +97,7 @@ Moved TlsStream::read(MutableBytes into) {
   Moved moved{ended_ ? Went::ended : Went::on};
   while (!ended_ && moved.bytes < into.size()) {
     std::size_t bytes = 0;
-    ERR_clear_error();
+    if (ERR_peek_error() != 0) ERR_clear_error();  // clearing costs a tenth of a small record
     const int result = SSL_read_ex(session_.get(), into.data() + moved.bytes, into.size() - moved.bytes, &bytes);
     if (result != 1) {
       moved.went = outcome(result, reader_);
