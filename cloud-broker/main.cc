@@ -3,10 +3,12 @@
 #include <unistd.h>
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "cloud-broker/adapters/clock_watch.h"
 #include "cloud-broker/adapters/cluster_loop.h"
 #include "cloud-broker/adapters/cluster_metrics.h"
 #include "cloud-broker/adapters/cluster_recover.h"
@@ -245,10 +247,19 @@ int fail(const char* what, const Error& error) {
   return error.code == Code::locked ? exit_locked : exit_failed;
 }
 
+void stop_at_once(const Error& error) {
+  if (error.code == Code::unsupported) _exit(fail("stopping; this broker needs an upgrade", error));
+  LOG(error, "disk failure; stopping: {}", error.what);
+  _exit(exit_sync_failed);
+}
+
 int serve(const Config& config, const Endpoints& where, const Cluster& cluster) {
   io::Loop loop;
   auto disk = io::PosixDisk::open(config.data, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return fail("data directory", disk.error());
+  http::Readiness readiness;
+  std::optional<broker::ClockWatch> clock;  // the brokers of a cluster compare their clocks instead
+  if (!cluster) clock.emplace(loop, **disk, readiness);
   std::optional<broker::ClusterLoop> peers;
   if (cluster) peers.emplace(loop, **disk, *cluster, where.clients, config.request_bytes_max);
   const auto descriptors = broker::raise_descriptors(static_cast<std::size_t>(config.connections_max));
@@ -259,21 +270,23 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   store.free_bytes_min = static_cast<std::uint64_t>(config.disk_reserve.value());
   broker::BrokerSettings settings = broker_settings(config, where, cluster);
   if (peers) settings.controller.reachable = [&peers](NodeId id) { return peers->cluster().member(id).has_value(); };
-  const Status recovered = node.recover(
-      **disk, std::move(settings), store, broker::handler_table(), random_seed(),
-      [](const Error& error) {
-        if (error.code == Code::unsupported) _exit(fail("stopping; this broker needs an upgrade", error));
-        LOG(error, "disk failure; stopping: {}", error.what);
-        _exit(exit_sync_failed);
-      },
-      peers ? &peers->cluster() : nullptr);
+  if (clock) {
+    store.clock_jumps = settings.groups.clock_jumps = &clock->jumps();
+    node.guard_clock(std::bind_front(&broker::ClockWatch::read, &*clock));
+  }
+  const Status recovered = node.recover(**disk, std::move(settings), store, broker::handler_table(), random_seed(),
+                                        stop_at_once, peers ? &peers->cluster() : nullptr);
   if (!recovered) {
     const int code = fail("start", recovered.error());
     return (*disk)->sync_failed() ? exit_sync_failed : code;
   }
 
-  http::Readiness readiness;
+  if (clock) clock->start();
+  if (Status removed = clock ? Ok{} : broker::cluster::ClockFile::remove(**disk); !removed)
+    return fail("start", removed.error());
+
   MetricList metrics;
+  if (clock) clock->list_metrics(metrics);
   broker::list_metrics(metrics, node, (*disk)->syncs());
   if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
   broker::ListenerWatch listeners(loop, where.clients, node, readiness);

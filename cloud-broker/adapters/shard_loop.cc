@@ -26,6 +26,11 @@ ShardLoop::ShardLoop(io::Loop& loop, const Listeners& listeners, io::TcpServerOp
 
 ShardLoop::~ShardLoop() = default;
 
+At ShardLoop::now() const {
+  const At read{io::boottime_now(), io::wall_now()};
+  return {read.now, clock_guard_ ? clock_guard_(read.now, read.wall) : read.wall};
+}
+
 Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const StoreConfig& store,
                           std::span<const Route> routes, std::uint64_t seed, std::function<void(const Error&)> fatal,
                           Replication* cluster) {

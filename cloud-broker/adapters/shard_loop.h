@@ -21,6 +21,8 @@ class ShardLoop final : public Service {
   ShardLoop(io::Loop& loop, const Listeners& listeners, io::TcpServerOptions options);
   ~ShardLoop() override;
 
+  // Every reading of the clocks passes through `guard`, which returns the time of day to use. Before recover().
+  void guard_clock(std::function<WallMillis(Instant, WallMillis)> guard) { clock_guard_ = std::move(guard); }
   // Recovers. Nobody is served before listen().
   Status recover(port::Disk& disk, BrokerSettings settings, const StoreConfig& store, std::span<const Route> routes,
                  std::uint64_t seed, std::function<void(const Error&)> fatal, Replication* cluster = nullptr);
@@ -44,7 +46,7 @@ class ShardLoop final : public Service {
   void closed(ConnectionId connection) override;
 
  private:
-  static At now() { return {io::boottime_now(), io::wall_now()}; }
+  At now() const;
   bool offload(std::function<void()> work, std::function<void()> done);
   const std::string& listener_at(std::size_t index) const { return listeners_.ports[index].settings.address.listener; }
   void turn_soon();
@@ -62,6 +64,7 @@ class ShardLoop final : public Service {
   Instant alarm_at_ = never, stop_by_ = never;
   bool turn_scheduled_ = false;
   std::function<void()> watch_;
+  std::function<WallMillis(Instant, WallMillis)> clock_guard_;
   std::function<void(Status)> stopped_;
   std::size_t offloaded_ = 0;
   std::optional<io::SyncPool> worker_;  // checks PLAIN passwords; started for the first

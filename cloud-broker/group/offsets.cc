@@ -134,11 +134,12 @@ void Coordinator::topic_removed(const std::string& topic, Effects& effects) {
 bool Coordinator::offset_expired(const Group& group, const std::string& topic, const CommittedOffset& offset,
                                  WallMillis wall, const std::optional<std::set<std::string>>& subscribed) const {
   if (!group.is<Empty>() && !(group.is<Stable>() && subscribed && !subscribed->contains(topic))) return false;
-  if (offset.expires_at) return *offset.expires_at <= wall;
+  if (offset.expires_at) return *offset.expires_at <= without_jumps(settings_.clock_jumps, offset.committed_at, wall);
   const bool by_state = group.is<Empty>() && !group.protocol_type.empty() && group.state_since.value() >= 0;
   const WallMillis since = by_state ? std::max(group.state_since, offset.committed_at) : offset.committed_at;
   // OffsetCommit v1 lets a client say when it committed, up to the end of time: nothing is added to that.
-  return since.value() <= wall.value() - to_millis(settings_.offsets_retention);
+  return since.value() <=
+         without_jumps(settings_.clock_jumps, since, wall).value() - to_millis(settings_.offsets_retention);
 }
 
 // In parts, since a batch that is larger than the partition takes would be refused for ever. The rest follows at once;

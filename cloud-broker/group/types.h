@@ -9,6 +9,7 @@
 
 #include "cloud-broker/group/records.h"
 #include "common/base/bytes.h"
+#include "common/base/clock_jumps.h"
 #include "common/base/ids.h"
 #include "common/base/time.h"
 #include "common/wire/errors.h"
@@ -33,6 +34,8 @@ struct Settings {
   // part of what the partition does. A name of 32 KiB is in each of them.
   std::size_t step_bytes_max = 4 << 20;
   std::size_t expiry_bytes_max = 1 << 20;  // and one look for old offsets, which then goes on
+
+  const ClockJumps* clock_jumps = nullptr;  // of a single broker; outlives the coordinator
 };
 
 // Both clocks of the step: timers count by `now`, records carry `wall`.

@@ -22,7 +22,7 @@ Offset PartitionLog::compactable_end(WallMillis wall) {
   Offset end = segments_.front().info.base;
   for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
     const auto& info = segments_[i].info;
-    if (info.end > decided || (lag_ms > 0 && wall.value() - info.last_append_ms < lag_ms)) break;
+    if (info.end > decided || (lag_ms > 0 && context_.age_ms(info.last_append_ms, wall) < lag_ms)) break;
     end = info.end;
   }
   return end;

@@ -142,7 +142,7 @@ Status CompactionPass::begin_output(const Group& group) {
     if (info.first_append_ms < 0) info.first_append_ms = input.first_append_ms;
   }
   output_ = Output{info, context_.files.new_key()};
-  rewriter_.emplace(log_, latest_, transactions_, context_.scratch, info.base);
+  rewriter_.emplace(log_, latest_, transactions_, context_, info.base);
   if (const auto file = output_file(port::OpenMode::fresh); !file) return file.error();
   return Ok{};
 }

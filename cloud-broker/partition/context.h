@@ -80,6 +80,10 @@ struct StoreContext {
                         static_cast<double>(bytes + config.free_bytes_min) / mib,
                         static_cast<double>(config.free_bytes_min) / mib)};
   }
+  // Of something that was stamped with the time of day.
+  std::int64_t age_ms(std::int64_t stamp_ms, WallMillis wall) const {
+    return without_jumps(config.clock_jumps, WallMillis{stamp_ms}, wall).value() - stamp_ms;
+  }
   void set_full(bool now_full) {
     full = now_full;
     metrics.full.set(now_full ? 1 : 0);

@@ -9,6 +9,18 @@
 
 namespace edgelog::broker {
 
+namespace {
+
+// A stamp from a clock that was far ahead would keep its data until that time comes. True if it was changed.
+bool pull_back(std::int64_t& stamp_ms, WallMillis wall) {
+  constexpr std::int64_t lead_ms_max = 3'600'000;
+  if (stamp_ms <= wall.value() + lead_ms_max) return false;
+  stamp_ms = wall.value();
+  return true;
+}
+
+}  // namespace
+
 void PartitionLog::set_log_start(Offset offset) {
   ASSERT(offset >= log_start_ && offset <= committed_);  // S5
   if (offset == log_start_) return;
@@ -30,15 +42,16 @@ bool PartitionLog::delete_records(Offset offset) {
 bool PartitionLog::compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const {
   const std::int64_t since = segment.first_append_ms >= 0 ? segment.first_append_ms : segment.last_append_ms;
   return settings_.cleanup_compact && segment.end > compacted_through_ &&
-         wall.value() - since >= settings_.max_compaction_lag_ms;
+         context_.age_ms(since, wall) >= settings_.max_compaction_lag_ms;
 }
 
 // Retention and compaction work on closed segments only.
 bool PartitionLog::closes_active(WallMillis wall) const {
   const auto& info = active().info;
   if (info.size == 0 || settings_.segment_ms < 0 || !quiet()) return false;
-  const bool expired = settings_.retention_ms >= 0 && wall.value() - info.last_append_ms > settings_.retention_ms;
-  return wall.value() - info.first_append_ms >= settings_.segment_ms || compaction_overdue(info, wall) ||
+  const bool expired =
+      settings_.retention_ms >= 0 && context_.age_ms(info.last_append_ms, wall) > settings_.retention_ms;
+  return context_.age_ms(info.first_append_ms, wall) >= settings_.segment_ms || compaction_overdue(info, wall) ||
          (settings_.cleanup_delete && (expired || settings_.retention_bytes == 0));
 }
 
@@ -46,6 +59,16 @@ bool PartitionLog::closes_active(WallMillis wall) const {
 // is on its way nothing is decided about the end that it takes: a start would do it after the truncation.
 void PartitionLog::retain(WallMillis wall) {
   if (!why_damaged_.empty() || truncating()) return;
+  // Only where jumps are recorded: if it is `wall` that is wrong, its correction must not make these records old.
+  if (context_.config.clock_jumps != nullptr) {
+    bool changed = false;
+    for (auto& segment : segments_) {
+      changed |= pull_back(segment.info.first_append_ms, wall);
+      changed |= pull_back(segment.info.last_append_ms, wall);
+    }
+    for (auto& mark : marks_) changed |= pull_back(mark.ms, wall);
+    if (changed) save_manifest();
+  }
   for (auto& segment : segments_) {
     // Else a record that was on its way when the process died, and is acknowledged after the start, would be as old
     // as the time that nobody wrote down, and go at once.
@@ -62,7 +85,8 @@ void PartitionLog::retain(WallMillis wall) {
     Offset start = log_start_;
     for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
       const auto& info = segments_[i].info;
-      const bool expired = settings_.retention_ms >= 0 && wall.value() - info.last_append_ms > settings_.retention_ms;
+      const bool expired =
+          settings_.retention_ms >= 0 && context_.age_ms(info.last_append_ms, wall) > settings_.retention_ms;
       const bool too_much =
           settings_.retention_bytes >= 0 && bytes - info.size >= static_cast<std::uint64_t>(settings_.retention_bytes);
       if ((!expired && !too_much) || info.end > settled()) break;
@@ -112,15 +136,15 @@ void PartitionLog::trim() {
 
 // Offset below which everything was appended at least `memory` ago, as far as the time marks tell.
 Offset PartitionLog::expiry_horizon(Duration memory, WallMillis wall) const {
-  const std::int64_t cutoff = wall.value() - to_millis(memory);
+  const auto old = [&](std::int64_t stamp_ms) { return context_.age_ms(stamp_ms, wall) >= to_millis(memory); };
   Offset horizon{0};
   for (const auto& mark : marks_) {
-    if (mark.ms <= cutoff) horizon = mark.offset;
+    if (old(mark.ms)) horizon = mark.offset;
   }
   // An idle partition's last segment may have been rolled, and then its time is that of the roll.
   const bool rolled = active().info.size == 0 && segments_.size() > 1;
   const auto& newest = rolled ? segments_[segments_.size() - 2].info : active().info;
-  if (newest.last_append_ms >= 0 && newest.last_append_ms <= cutoff) horizon = end_;
+  if (newest.last_append_ms >= 0 && old(newest.last_append_ms)) horizon = end_;
   return horizon;
 }
 
@@ -139,13 +163,14 @@ void PartitionLog::expire_producers(WallMillis wall) {
     forget_producers(ProducerKind::agent, expiry_horizon(context_.config.agent_producer_memory, wall));
   }
   // Marks that no horizon needs any more, and fewer of those that are days old.
-  const std::int64_t oldest = wall.value() - to_millis(context_.config.agent_producer_memory);
-  const std::int64_t dense = wall.value() - 2 * to_millis(context_.config.producer_memory);
+  const std::int64_t age_max = to_millis(context_.config.agent_producer_memory);
+  const std::int64_t dense_age_max = 2 * to_millis(context_.config.producer_memory);
   std::size_t kept = 0;
   for (std::size_t i = 0; i < marks_.size(); ++i) {
     const bool last = i + 1 == marks_.size();
-    if (!last && marks_[i + 1].ms <= oldest) continue;
-    if (!last && kept > 0 && marks_[i].ms < dense && marks_[i].ms - marks_[kept - 1].ms < 86'400'000) continue;
+    if (!last && context_.age_ms(marks_[i + 1].ms, wall) >= age_max) continue;
+    const bool sparse = context_.age_ms(marks_[i].ms, wall) > dense_age_max;
+    if (!last && kept > 0 && sparse && marks_[i].ms - marks_[kept - 1].ms < 86'400'000) continue;
     marks_[kept++] = marks_[i];
   }
   marks_.resize(kept);

@@ -34,13 +34,13 @@ void Rewriter::take(const record::BatchHeader& header, Bytes batch, WallMillis w
   if (header.control()) return take_marker(header, batch);
   if (header.count > 0) transactions_.saw_records(header);
   if (header.count == 0 || transactions_.aborted(header)) return keep_if_needed(header, batch);
-  auto reader = record::open_records(batch, header, scratch_, compacted_plain_bytes_max);
+  auto reader = record::open_records(batch, header, context_.scratch, compacted_plain_bytes_max);
   if (!reader) return put(batch);  // a client's own nonsense stays what it is
   const bool has_horizon = header.has(record::attribute::delete_horizon);
   // Not before all below was compacted with it: an older value there would come back. Nor before all replicas have
   // it: one that was away would keep the older value.
-  const bool past = has_horizon && header.base_timestamp <= wall_.value() &&
-                    header.base_offset < log_.compacted_through() && header.next_offset() <= log_.kept_by_all();
+  const bool past = has_horizon && horizon_passed(header) && header.base_offset < log_.compacted_through() &&
+                    header.next_offset() <= log_.kept_by_all();
   std::int32_t kept = 0;
   bool tombstones = false;
   record::RecordReader counting = *reader;
@@ -60,7 +60,7 @@ void Rewriter::take(const record::BatchHeader& header, Bytes batch, WallMillis w
 void Rewriter::take_marker(const record::BatchHeader& header, Bytes batch) {
   if (transactions_.ends_records(header)) return put(batch);
   if (header.has(record::attribute::delete_horizon)) {
-    if (header.base_timestamp > wall_.value() || !log_.may_drop_marker(header)) put(batch);
+    if (!horizon_passed(header) || !log_.may_drop_marker(header)) put(batch);
     return;
   }
   record::RecordView marker;
@@ -75,6 +75,12 @@ void Rewriter::take_marker(const record::BatchHeader& header, Bytes batch) {
 
 std::int64_t Rewriter::delete_horizon() const {
   return wall_.value() + std::min(log_.settings().delete_retention_ms, INT64_MAX - wall_.value());
+}
+
+bool Rewriter::horizon_passed(const record::BatchHeader& header) const {
+  const std::int64_t horizon = header.base_timestamp;
+  const WallMillis set_at{std::max<std::int64_t>(horizon, 0) - log_.settings().delete_retention_ms};
+  return horizon <= without_jumps(context_.config.clock_jumps, set_at, wall_).value();
 }
 
 // Without records a batch stays only to remember its producer, or where an epoch ends: copies of the log must reach

@@ -18,8 +18,8 @@ inline constexpr std::size_t compacted_plain_bytes_max = 256U << 20;  // of one 
 class Rewriter {
  public:
   Rewriter(const PartitionLog& log, const LatestOffsets& latest, CompactedTransactions& transactions,
-           record::Scratch& scratch, Offset base)
-      : log_(log), latest_(latest), transactions_(transactions), scratch_(scratch), index_(base) {}
+           StoreContext& context, Offset base)
+      : log_(log), latest_(latest), transactions_(transactions), context_(context), index_(base) {}
 
   // The next batch of the old segments.
   void take(const record::BatchHeader& header, Bytes batch, WallMillis wall);
@@ -34,12 +34,13 @@ class Rewriter {
   void keep_if_needed(const record::BatchHeader& header, Bytes batch);
   void rewrite(const record::BatchHeader& header, record::RecordReader reader, bool past, bool tombstones);
   std::int64_t delete_horizon() const;
+  bool horizon_passed(const record::BatchHeader& header) const;
   void put(Bytes batch);
 
   const PartitionLog& log_;
   const LatestOffsets& latest_;
   CompactedTransactions& transactions_;
-  record::Scratch& scratch_;
+  StoreContext& context_;
   disklog::SegmentIndex index_;
   WallMillis wall_;
   record::BatchBuilder builder_;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cloud-broker/partition/partition.h"
+#include "common/base/clock_jumps.h"
 #include "common/base/ids.h"
 #include "common/base/metrics.h"
 #include "common/base/result.h"
@@ -48,6 +49,7 @@ struct StoreConfig {
   bool replicated = false;
   // Only to be looked at: opening does not count as a start. Nothing may be changed, and close() is not called.
   bool inspect = false;
+  const ClockJumps* clock_jumps = nullptr;  // of a single broker; outlives the store
 };
 
 struct StoreIdentity {

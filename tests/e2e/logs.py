@@ -54,6 +54,7 @@ class CloudBroker:
     def forget_producers(self):
         """It is opened once with a clock that is 100 days ahead: ids of agents are kept 90 days."""
         self.stop()
+        (self.data / 'clock').unlink(missing_ok=True)  # else the broker would not count those days
         library = self.dir / 'ahead.so'
         made = subprocess.run(['cc', '-shared', '-fPIC', '-o', str(library), '-x', 'c', '-', '-ldl'], input=AHEAD, text=True)
         if made.returncode:
@@ -67,6 +68,7 @@ class CloudBroker:
                    90, [self.process])
         self.stop()
         self.process.environment = before
+        (self.data / 'clock').unlink(missing_ok=True)
         self.start()
         if metrics(self.admin).get('edgelog_broker_producer_ids'):
             raise Trouble('the broker remembers again what it had forgotten')

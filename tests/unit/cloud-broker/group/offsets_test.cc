@@ -87,6 +87,18 @@ TEST_F(OffsetsTest, OffsetsOfASimpleGroupExpireAfterTheirCommit) {
   EXPECT_EQ(coordinator->groups(), 0u);
 }
 
+TEST_F(OffsetsTest, AJumpOfTheClockExpiresNoOffset) {
+  commit({"", {}, -1}, 5);
+  const ClockJumps jumps{{{at.wall, at.wall + seconds(100 * 86'400)}}};
+  at.wall = jumps.skipped.front().to;
+  settings.clock_jumps = &jumps;
+  restart();
+  later(seconds(7 * 86'400 - 700));
+  EXPECT_EQ(committed(), 5);
+  later(seconds(1400));
+  EXPECT_EQ(committed(), -1);
+}
+
 TEST_F(OffsetsTest, OffsetsOfAGroupExpireAfterItBecameEmpty) {
   const std::string id = settle_one();
   commit({id, {}, 1}, 5);
