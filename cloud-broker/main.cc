@@ -92,9 +92,11 @@ void describe_cluster(config::Settings& settings, Config& config) {
                "the three to five brokers of a cluster and where each listens for the others, the same on all of them: "
                "\"1=log1:9192\", \"2=log2:9192\", \"3=log3:9192\"",
                "empty: this broker is alone");
-  settings.add("cluster_secret", config.cluster_secret,
-               "file whose first line is a secret that all brokers of the cluster share",
-               "empty: the brokers are all on this machine");
+  settings
+      .add("cluster_secret", config.cluster_secret,
+           "file whose first line is a secret that all brokers of the cluster share",
+           "empty: the brokers are all on this machine")
+      .names_files = true;
   settings
       .add("scrub_rate", config.scrub_rate,
            "bytes per second that a broker in a cluster reads to find and repair damage; 0: off",

@@ -22,11 +22,11 @@ Status read_kafka(const Table& table, KafkaProperties& to) {
     if (key == "sasl.password" || key == "ssl.key.password" || key == "ssl.keystore.password") {
       table.refuse(key + "_file", fmt::format("a file with the secret, instead of {}", key));
     } else if (key.ends_with("_file")) {
-      auto secret = read_secret(text);
+      auto secret = read_secret(table.locate(text));
       if (!secret) return Error{Code::invalid, fmt::format("kafka.{}: {}", key, secret.error().what)};
       to.emplace_back(key.substr(0, key.size() - 5), std::move(*secret));
     } else {
-      to.emplace_back(key, text);
+      to.emplace_back(key, key.ends_with(".location") ? table.locate(text) : text);
     }
   }
   return Ok{};

@@ -111,6 +111,12 @@ void read_row(const Setting& row, const Table& table, const std::string& name) {
       row.target);
 }
 
+void locate_files(const Setting& row, const Table& table) {
+  if (auto* const* path = std::get_if<std::string*>(&row.target)) **path = table.locate(**path);
+  if (auto* const* paths = std::get_if<std::vector<std::string>*>(&row.target))
+    for (std::string& path : **paths) path = table.locate(path);
+}
+
 template <class T>
 Status keep(Result<T> value, T& to) {
   TRY(value);
@@ -201,6 +207,7 @@ Settings::Settings(Program program) : program_(std::move(program)) {
 Setting& Settings::add(Setting row) {
   ASSERT(std::none_of(rows_.begin(), rows_.end(), [&](const Setting& other) { return other.key == row.key; }));
   row.fallback = as_toml(row.target);
+  if (row.key.ends_with("_file") || row.key.ends_with("_config")) row.names_files = true;
   rows_.push_back(std::move(row));
   return rows_.back();
 }
@@ -220,7 +227,9 @@ Status Settings::set_flag(const std::string& key, const std::string& text) {
 void Settings::read_rows(const Table& root) {
   for (const Setting& row : rows_) {
     const auto [path, name] = split_key(row.key);
-    read_row(row, table_for(root, path), name);
+    const Table table = table_for(root, path);
+    read_row(row, table, name);
+    if (row.names_files && table.has(name)) locate_files(row, table);
   }
 }
 

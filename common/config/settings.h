@@ -41,6 +41,7 @@ struct Setting {
   std::vector<std::string> choices = {};  // of a string: nothing else is taken
   bool required = false;                  // of a string or list: may not stay empty
   std::string remedy = {};                // for a required one that is empty, besides setting it
+  bool names_files = false;               // see Table::locate(); add() sets it for keys that end in _file or _config
   std::string fallback = {};              // filled by add(): the default as TOML
 };
 

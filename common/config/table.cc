@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <set>
@@ -229,6 +230,13 @@ std::optional<Scalar> Table::scalar(std::string_view key) const {
   if (const auto value = node_of(node).value_exact<bool>()) return Scalar{*value};
   wrong(key, node, "a string, a number, true or false");
   return std::nullopt;
+}
+
+std::string Table::locate(const std::string& path) const {
+  std::error_code unknown;
+  if (path.empty() || std::filesystem::exists(path, unknown)) return path;
+  const std::filesystem::path beside = std::filesystem::path(state_->name).parent_path() / path;
+  return std::filesystem::exists(beside, unknown) ? beside.string() : path;
 }
 
 std::string Table::required_text(std::string_view key) const {

@@ -56,8 +56,15 @@ class Table {
   std::string choice(std::string_view key, std::string fallback, const std::vector<std::string>& allowed) const;
   std::optional<Scalar> scalar(std::string_view key) const;  // whatever simple value stands there
 
+  // The path of a file that the program reads, as locate() gives it; empty if the key is absent.
+  std::string file(std::string_view key) const { return locate(text(key, "")); }
+  // A relative path that is not in the working directory, but beside this document, becomes the path of that file. The
+  // working directory comes first because earlier releases looked only there.
+  std::string locate(const std::string& path) const;
+
   // As above, and it is an error that the key is absent ("" and 0 are returned then).
   std::string required_text(std::string_view key) const;
+  std::string required_file(std::string_view key) const { return locate(required_text(key)); }
   std::int64_t required_integer(std::string_view key, Range range = {}) const;
   double required_number(std::string_view key) const;
 

@@ -73,7 +73,7 @@ bool has_password(std::string_view url) {
 }
 
 DatabaseSettings read_database(const config::Table& table) {
-  DatabaseSettings database{table.required_text("database"), table.text("password_file", "")};
+  DatabaseSettings database{table.required_text("database"), table.file("password_file")};
   const std::string& url = database.url;
   if (url.empty()) return database;
   if (!url.starts_with("postgresql://") && !url.starts_with("postgres://") && (!database.sqlite() || url.size() == 7))
@@ -96,7 +96,7 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
       table.refuse("url", "http://HOST/PATH or https://HOST/PATH");
     else if (has_password(sink.webhook))
       table.refuse("headers_file", "a file with an Authorization header, and no password in the URL");
-    sink.headers_file = table.text("headers_file", "");
+    sink.headers_file = table.file("headers_file");
     sink.timeout = table.duration("timeout", sink.timeout);
     return sink;
   }
@@ -124,6 +124,9 @@ SourceConfig read_source(const std::string& name, const config::Table& table) {
   SourceConfig source;
   source.name = name;
   source.database = read_database(table);
+  constexpr std::string_view scheme = "sqlite:";
+  if (std::string& url = source.database.url; source.database.sqlite())
+    url = fmt::format("{}{}", scheme, table.locate(url.substr(scheme.size())));
   source.table = table.required_text("table");
   source.key = table.text("key", "");
   source.topic = table.text("topic", name);

@@ -79,13 +79,13 @@ config::Endpoint read_endpoint(const Table& table, std::string_view key) {
 void read_mqtt_tls(const Table& table, InputConfig& input) {
   const bool proxy = input.kind == "mqtt-proxy";
   io::TlsOptions &server = input.server_tls, &listen = input.listen_tls, &own = proxy ? listen : server;
-  if (proxy) listen.ca_file = table.text("client_ca_file", "");
+  if (proxy) listen.ca_file = table.file("client_ca_file");
   if (table.has("certificate_file") || table.has("key_file") || !listen.ca_file.empty()) {
     own.on = true;
-    own.certificate_file = table.required_text("certificate_file");
-    own.key_file = table.required_text("key_file");
+    own.certificate_file = table.required_file("certificate_file");
+    own.key_file = table.required_file("key_file");
   }
-  server.ca_file = table.text("ca_file", "");
+  server.ca_file = table.file("ca_file");
   server.on = table.boolean("tls", false) || server.on || !server.ca_file.empty();
   std::string trouble = io::check_tls_files(listen, io::TlsSide::server);
   if (trouble.starts_with("ca_file")) trouble = fmt::format("client_{}", trouble);
@@ -108,6 +108,13 @@ void read_proxy(const Table& table, InputConfig& input) {
     table.refuse("listen", "another address than that of the server");
 }
 
+// A folder beside the file may well have the name of a mapping that ships.
+std::string locate_mapping(const Table& table, const std::string& name_or_path) {
+  for (const ShippedMapping& shipped : shipped_mappings())
+    if (shipped.name == name_or_path) return name_or_path;
+  return table.locate(name_or_path);
+}
+
 void read_input(const Table& table, AgentConfig& config) {
   InputConfig input;
   input.kind = table.choice("kind", "mqtt", {"mqtt", "mqtt-proxy", "http", "stdin", "socket"});
@@ -116,7 +123,7 @@ void read_input(const Table& table, AgentConfig& config) {
     if (other.name == input.name)
       table.refuse("name", fmt::format("a name that no other input has, not '{}'", input.name));
   const std::string mapping = table.text("mapping", input.kind == "http" ? "json" : "plain-json");
-  auto found = find_mapping(mapping);
+  auto found = find_mapping(locate_mapping(table, mapping));
   if (found)
     input.mapping = std::move(*found);
   else
@@ -126,7 +133,7 @@ void read_input(const Table& table, AgentConfig& config) {
   input.port = static_cast<std::uint16_t>(table.integer("port", input.server_tls.on ? 8883 : 1883, {1, 65535}));
   input.user = table.text("user", "");
   input.password = table.text("password", "");
-  if (const std::string file = table.text("password_file", ""); !file.empty()) {
+  if (const std::string file = table.file("password_file"); !file.empty()) {
     auto secret = config::read_secret(file);
     if (secret)
       input.password = *secret;
@@ -169,6 +176,7 @@ Status read_lists(const Table& root, AgentConfig& config) {
   config.inputs.clear();
   config.core.streams.clear();
   config.core.defaults.linger = config.linger;
+  config.stdin_mapping = locate_mapping(root, config.stdin_mapping);
   const auto inputs = root.tables("input");
   if (inputs.size() > inputs_max) root.refuse("input", fmt::format("at most {} inputs", inputs_max));
   for (const Table& input : inputs) read_input(input, config);

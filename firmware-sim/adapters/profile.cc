@@ -165,7 +165,8 @@ void describe(config::Settings& s, Profile& p) {
       .range = {1, 65'535};
   describe_source(s, p);
   s.add("input", p.input, "files of a recording to replay, in order; empty: the model makes events",
-        "works without any file");
+        "works without any file")
+      .names_files = true;
   s.add("part", p.part, "K/N: play only the Kth of N parts of the devices, by a hash of their names", "all devices");
   s.add("speed", p.speed,
         "how many times faster than recorded, or than the clock; 0: a recording as fast as possible, the model in real "

@@ -62,8 +62,10 @@ std::optional<int> read_config(int argc, const char* const* argv, StreamsConfig&
                "where ./run up has them");
   settings.add("kafka_config", kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
                "programs can share one; its properties replace those of this file's [kafka] table");
-  settings.add("queries", config.queries, "directory of query files, or one file; read again on SIGHUP",
-               "beside the other configuration");
+  settings
+      .add("queries", config.queries, "directory of query files, or one file; read again on SIGHUP",
+           "beside the other configuration")
+      .names_files = true;
   settings.add("data", environment.data, "directory for kept results and scratch files; needs no backup",
                "where the service has it");
   settings.add("admin", admin, "host:port of /queries, /results, /readyz and /metrics", "loopback: safe by default");

@@ -66,7 +66,8 @@ def main() -> None:
         library, jumped = Path(directory) / 'jumping.so', Path(directory) / 'jumped'
         subprocess.run(['cc', '-shared', '-fPIC', '-o', library, '-x', 'c', '-'], input=JUMPING, text=True, check=True)
         broker = CloudBroker(args.bin, directory, 19092, 19292)
-        broker.process.environment = {'LD_PRELOAD': str(library), 'JUMPED': str(jumped), 'ASAN_OPTIONS': 'verify_asan_link_order=0'}
+        broker.process.environment = {'LD_PRELOAD': str(library), 'JUMPED': str(jumped),
+                                      'ASAN_OPTIONS': 'verify_asan_link_order=0'}
         try:
             broker.start()
             check(broker, jumped)

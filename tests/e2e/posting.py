@@ -205,6 +205,12 @@ class Posting(unittest.TestCase):
             wait_until(lambda text=complaint: text in (self.folder / 'agent.log').read_text(), 'the log names it', SECONDS)
         self.assertEqual(self.events('logins', {'Authorization': 'Bearer sesame'}), [{'value': 2}, {'value': 4}])
 
+    def test_files_are_found_beside_the_configuration(self) -> None:
+        (self.folder / 'token').write_text('beside\n')
+        (self.folder / 'own.toml').write_text((ROOT / 'edge-agent/mappings/json.toml').read_text())
+        self.start('token_file = "token"\nmapping = "own.toml"\n', online=False)
+        self.assertEqual(self.post('/events/logins/gate', '{}', {'Authorization': 'Bearer beside'})[0], 200)
+
     def test_an_empty_secret_is_refused_at_the_start(self) -> None:
         for keys in ('token = ""', 'user = "door"'):
             with self.assertRaisesRegex(Trouble, 'not empty'):

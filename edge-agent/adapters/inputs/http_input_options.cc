@@ -7,7 +7,7 @@ namespace {
 
 void read_http_login(const config::Table& table, http::Login& login) {
   login.token = table.text("token", "");
-  if (const std::string file = table.text("token_file", ""); !file.empty()) {
+  if (const std::string file = table.file("token_file"); !file.empty()) {
     auto secret = config::read_secret(file);
     if (!secret) return table.refuse("token_file", "a readable file: " + secret.error().what);
     login.token = std::move(*secret);
@@ -22,8 +22,8 @@ void read_http_login(const config::Table& table, http::Login& login) {
 
 void read_http_certificate(const config::Table& table, HttpInputOptions& options) {
   if (!table.has("certificate_file") && !table.has("key_file")) return;
-  options.certificate_file = table.required_text("certificate_file");
-  options.key_file = table.required_text("key_file");
+  options.certificate_file = table.required_file("certificate_file");
+  options.key_file = table.required_file("key_file");
   const std::string trouble =
       io::check_tls_files({true, "", options.certificate_file, options.key_file}, io::TlsSide::server);
   if (!trouble.empty()) table.refuse("certificate_file", "a certificate and its key: " + trouble);
