@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <span>
+#include <utility>
 
 namespace edgelog::connect {
 namespace {
@@ -63,45 +65,89 @@ constexpr const char* next_number_sql = R"(CASE
       SELECT format('nextval(%L)', name) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) name
       WHERE has_sequence_privilege(name, 'USAGE, UPDATE')) END)";
 
+// What typed_column() needs to know of `base`, whose row in pg_type is `t`.
+constexpr const char* type_sql = R"(t.typname, format_type(base.oid, -1), base.modifier, t.typcategory,
+    t.typnamespace = 'pg_catalog'::regnamespace, base.oid)";
+constexpr std::size_t type_fields = 6;
+
+// An array's modifier is that of its elements.
+Result<TextRows> read_parts(Postgres& database, const std::string& type, const std::string& modifier) {
+  return database.rows(fmt::format(R"(SELECT {}, part.name FROM (
+      SELECT '' AS name, typelem AS type, $2::int AS modifier, 0 AS place FROM pg_type WHERE oid = $1 AND typelem <> 0
+      UNION ALL SELECT attname, atttypid, atttypmod, attnum FROM pg_type JOIN pg_attribute ON attrelid = typrelid
+      WHERE pg_type.oid = $1 AND attnum > 0 AND NOT attisdropped) part,
+      {} JOIN pg_type t ON t.oid = base.oid ORDER BY part.place)",
+                                   type_sql, base_type_sql("part.type", "part.modifier")),
+                       {type, modifier});
+}
+
+// `row` has the fields of type_sql, then the name. The recursion ends, because no type may contain itself.
+Result<Column> typed_column(Postgres& database, const std::vector<std::string>& row) {
+  const std::string &type_name = row[0], &modifier = row[2], &category = row[3];
+  Column column{row[type_fields], row[4] == "t" ? type_named(type_name) : Type::other, row[1]};
+  set_limits(column, type_name, number_in<int>(modifier));
+  if (category != "A" && category != "C") return column;
+  const auto parts = read_parts(database, row[5], modifier);
+  if (!parts) return parts.error();
+  for (const auto& each : *parts) {
+    auto part = typed_column(database, each);
+    if (!part) return part;
+    column.parts.push_back(std::move(*part));
+  }
+  if (!column.parts.empty()) column.type = category == "A" ? Type::array : Type::composite;
+  return column;
+}
+
+// Changes when a composite type in the table `c` is altered. NULL if it has none.
+constexpr const char* composites_version_sql = R"((
+    SELECT string_agg(xmin::text, ',' ORDER BY attrelid, attnum) FROM pg_attribute WHERE attrelid = ANY (ARRAY(
+      WITH RECURSIVE used(type) AS (
+        SELECT atttypid FROM pg_attribute WHERE attrelid = c.oid AND atttypid >= 16384
+        UNION SELECT inside FROM used, unnest((
+          SELECT ARRAY[typbasetype, typelem] || ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid)
+          FROM pg_type WHERE oid = used.type)) inside WHERE inside >= 16384)
+      SELECT (SELECT typrelid FROM pg_type WHERE oid = used.type) FROM used))))";
+
 }  // namespace
 
 // Any column of a view may have a default in the table behind it.
 Result<std::vector<Column>> read_columns(Postgres& database, const std::string& table) {
-  const auto rows = database.rows(fmt::format(R"(SELECT a.attname, t.typname, format_type(base.oid, -1), base.modifier,
+  const auto rows = database.rows(fmt::format(R"(SELECT {}, a.attname,
       a.atthasdef OR a.attidentity = 'd' OR (SELECT typdefault IS NOT NULL FROM pg_type WHERE oid = a.atttypid)
         OR (SELECT relkind = 'v' FROM pg_class WHERE oid = a.attrelid),
-      a.attgenerated <> '' OR a.attidentity = 'a', t.typcategory IN ('A', 'C'),
-      t.typnamespace = 'pg_catalog'::regnamespace, a.attrelid < 16384, {}
+      a.attgenerated <> '' OR a.attidentity = 'a', a.attrelid < 16384, {}
       FROM pg_attribute a, {} JOIN pg_type t ON t.oid = base.oid
       WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum)",
-                                              next_number_sql, base_type_sql("a.atttypid", "a.atttypmod")),
+                                              type_sql, next_number_sql, base_type_sql("a.atttypid", "a.atttypmod")),
                                   {database.quoted_table(table)});
   if (!rows) return rows.error();
   std::vector<Column> columns;
   for (const auto& row : *rows) {
-    if (row[8] == "t")
+    const auto own = std::span(row).subspan(type_fields + 1);
+    if (own[2] == "t")
       return Error{Code::invalid,
                    fmt::format("{} is a system table: name another with table = \"SCHEMA.TABLE\"", table)};
-    Column column{row[0], row[6] == "t" ? Type::structured : row[7] == "t" ? type_named(row[1]) : Type::other, row[2]};
-    set_limits(column, row[1], number_in<int>(row[3]));
-    column.has_default = row[4] == "t";
-    column.generated = row[5] == "t";
-    column.next_number = row[9];
-    columns.push_back(std::move(column));
+    auto column = typed_column(database, row);
+    if (!column) return std::move(column).error();
+    column->has_default = own[0] == "t";
+    column->generated = own[1] == "t";
+    column->next_number = own[3];
+    columns.push_back(std::move(*column));
   }
   return columns;
 }
 
 Result<std::string> read_version(Postgres& database, const std::string& table) {
-  const auto rows = database.prepared(R"(SELECT concat(c.oid, (relowner, row_security_active(c.oid)),
+  static const std::string sql = fmt::format(R"(SELECT concat(c.oid, (relowner, row_security_active(c.oid)),
       ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
       ARRAY(SELECT oid FROM pg_constraint WHERE conrelid = c.oid ORDER BY conname),
       ARRAY(SELECT xmin FROM pg_policy WHERE polrelid = c.oid ORDER BY polname),
       ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = c.oid ORDER BY rulename),
       ARRAY(SELECT (xmin, (SELECT xmin FROM pg_proc WHERE oid = tgfoid))
-            FROM pg_trigger WHERE tgrelid = c.oid ORDER BY tgname))
+            FROM pg_trigger WHERE tgrelid = c.oid ORDER BY tgname), {})
       FROM pg_class c WHERE c.oid = to_regclass($1))",
-                                      {database.quoted_table(table)});
+                                             composites_version_sql);
+  const auto rows = database.prepared(sql, {database.quoted_table(table)});
   if (!rows) return rows.error();
   return rows->empty() ? std::string() : rows->front().front();
 }

@@ -49,7 +49,7 @@ std::string column_list(const Postgres& database, const Write& write, const Shee
 
 // SQL that turns `text` into a value for the column. Assigning it checks the length and the domain.
 std::string converted(const Column& column, const std::string& text) {
-  if (column.type != Type::structured) return fmt::format("{}::{}", text, column.declared);
+  if (!column.structured()) return fmt::format("{}::{}", text, column.declared);
   return fmt::format(R"((SELECT v FROM json_to_record(('{{"v":' || {} || '}}')::json) AS r(v {})))", text,
                      column.declared);
 }
@@ -182,7 +182,7 @@ Outcome insert_rows(Postgres& database, const Write& write) {
 }
 
 bool suits_copy(const Write& write) {
-  const auto structured = [&](std::size_t i) { return write.columns[i].type == Type::structured; };
+  const auto structured = [&](std::size_t i) { return write.columns[i].structured(); };
   const auto& columns = write.sheet.columns;
   return !write.sheet.uneven && !columns.empty() && std::none_of(columns.begin(), columns.end(), structured);
 }

@@ -25,7 +25,7 @@ const char* declaration(Type type) {
 Status check_time_column(const std::string& table, const std::vector<Column>& columns, const std::string& name) {
   for (const Column& column : columns)
     for (const Type type :
-         {Type::boolean, Type::int16, Type::int32, Type::float32, Type::json, Type::uuid, Type::structured})
+         {Type::boolean, Type::int16, Type::int32, Type::float32, Type::json, Type::uuid, Type::array, Type::composite})
       if (column.name == name && column.type == type && !column.generated)
         return Error{Code::invalid, fmt::format("the column \"{}\" of table {} is {} and cannot hold a record's time: "
                                                 "make it timestamptz, or name another with time_column",

@@ -41,8 +41,9 @@ std::string_view encoding_problem(std::string_view row) {
 
 Status read_rows(Postgres& database, const CodePage& code_page, const std::vector<KeyPart>& key,
                  const std::string& from, const TableReader::Row& row) {
+  // A cast, because convert_to() refuses a text that is damaged.
   const auto sent = [&](const std::string& text) {
-    return code_page.has_gaps() ? fmt::format("pg_catalog.convert_to({}, getdatabaseencoding())", text) : text;
+    return code_page.has_gaps() ? fmt::format(R"(pg_catalog.replace(({}) COLLATE "C", '\', '\\')::bytea)", text) : text;
   };
   // A bare t would mean a column of that name.
   const std::string sql = fmt::format("SELECT {}, {} FROM {}", sent(key_expression(database, key, "t")),

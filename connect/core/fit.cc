@@ -220,6 +220,15 @@ bool is_rounded(const Column& column, const Value& value) {
   return !number.digits.empty() && number.places() > *column.scale;
 }
 
+bool is_special_value(Type type, std::string_view text) {
+  if (type == Type::float32 || type == Type::float64 || type == Type::numeric)
+    return text == "NaN" || text == "Infinity" || text == "-Infinity";
+  if (type != Type::timestamptz && type != Type::timestamp && type != Type::date) return false;
+  const std::size_t year_digits = text.find_first_not_of("0123456789");
+  return text == "infinity" || text == "-infinity" || text.ends_with(" BC") ||
+         (year_digits > 4 && year_digits < 8 && text[year_digits] == '-');
+}
+
 Type type_of(Json kind) {
   switch (kind) {
     case Json::number: return Type::float64;

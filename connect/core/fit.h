@@ -8,11 +8,16 @@
 
 namespace edgelog::connect {
 
+enum class Fits : unsigned char { no, rounded, yes };
+
 // The text to write, which lives as long as `value` or for ever; nothing: it does not fit. `value` is not null.
 std::optional<std::string_view> fit(const Column& column, const Value& value);
 
 // Whether the column keeps fewer digits than a value that fits it has, as numeric(4, 1) does with 21.45.
 bool is_rounded(const Column& column, const Value& value);
+
+// Values of PostgreSQL that JSON can only write as strings.
+bool is_special_value(Type type, std::string_view text);
 
 // The type of a new column, by the first value seen: a number is float64, an object or array json.
 Type type_of(Json kind);

@@ -50,7 +50,8 @@ enum class Type : unsigned char {
   date,
   time,  // of day, without a zone
   uuid,
-  structured,      // an array or a composite type
+  array,
+  composite,
   number,          // SQLite: an int64 or a float64
   number_or_text,  // SQLite: turns text that looks like a number into one
   any,             // SQLite: keeps the type of each value
@@ -67,6 +68,9 @@ struct Column {
   int precision = 0;                // of numeric(p, s); 0: no limit
   std::optional<int> scale = {};    // the database rounds a number or a second to this many decimal places
   std::string next_number = {};     // SQL of a default that draws from a sequence which can run out
+  std::vector<Column> parts = {};   // of an array its element, of a composite type its attributes
+
+  bool structured() const { return type == Type::array || type == Type::composite; }
   bool operator==(const Column&) const = default;
 };
 

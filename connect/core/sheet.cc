@@ -11,21 +11,12 @@
 #include "common/json/writer.h"
 #include "common/text/iso8601.h"
 #include "connect/core/fit.h"
+#include "connect/core/fit_parts.h"
 
 namespace edgelog::connect {
 namespace {
 
 constexpr std::size_t nowhere = static_cast<std::size_t>(-1);
-
-// Values of PostgreSQL that JSON can only write as strings.
-bool is_special_value(Type type, std::string_view text) {
-  if (type == Type::float32 || type == Type::float64 || type == Type::numeric)
-    return text == "NaN" || text == "Infinity" || text == "-Infinity";
-  if (type != Type::timestamptz && type != Type::timestamp && type != Type::date) return false;
-  const std::size_t year_digits = text.find_first_not_of("0123456789");
-  return text == "infinity" || text == "-infinity" || text.ends_with(" BC") ||
-         (year_digits > 4 && year_digits < 8 && text[year_digits] == '-');
-}
 
 class Layout {
  public:
@@ -62,8 +53,6 @@ class Layout {
   }
 
  private:
-  enum class Fits : unsigned char { no, rounded, yes };
-
   // How often a new field had a value of each type. The most frequent one decides, so that one "unavailable" does not
   // make a text of a temperature.
   struct Seen {
@@ -157,9 +146,17 @@ class Layout {
 
   bool has_nul(std::string_view text) const { return rules_.refuses_nul && text.find('\0') != std::string_view::npos; }
 
-  Fits put(std::size_t place, const Value& value, const Row& row, Cell* cells) const {
+  Fits put_parts(std::size_t place, const Value& value, const Row& row, Cell* cells) {
+    if (!parts_) parts_.emplace();
+    const Fits fits = parts_->judge(table_[place], value, row.from_table);
+    cells[slots_[place]] = fits == Fits::no ? Cell{} : Cell{value.raw.data(), value.raw.size(), value.kind};
+    return fits;
+  }
+
+  Fits put(std::size_t place, const Value& value, const Row& row, Cell* cells) {
     const Column& column = table_[place];
-    auto text = column.type == Type::structured ? value.raw : fit(column, value);
+    if (column.structured()) return put_parts(place, value, row, cells);
+    auto text = fit(column, value);
     const bool rounded = text && is_rounded(column, value);
     if (!text && row.from_table && rules_.special_values && is_special_value(column.type, value.text))
       text = value.text;
@@ -168,12 +165,14 @@ class Layout {
   }
 
   // A rounded key could be that of another row.
-  bool put_key(std::string_view key, const Row& row, Cell* cells) const {
-    return !has_nul(key) && put(key_, {Json::string, key, key}, row, cells) == Fits::yes;
+  bool put_key(std::string_view key, const Row& row, Cell* cells) {
+    if (has_nul(key)) return false;
+    if (!table_[key_].structured()) return put(key_, {Json::string, key, key}, row, cells) == Fits::yes;
+    return put_parts(key_, {Json::nested, key, key}, row, cells) == Fits::yes;
   }
 
   // False if the field is a misfit. So is one that its column rounds, if the table can keep the original.
-  bool put_field(std::size_t place, const Field& field, const Row& row, Cell* cells) const {
+  bool put_field(std::size_t place, const Field& field, const Row& row, Cell* cells) {
     const bool null = field.value.kind == Json::null;
     if (place == nowhere) return null || (key_ != nowhere && field.name == rules_.key && field.value.text == row.key);
     // Two fields whose names differ in case only share a column; the second one is kept beside it.
@@ -240,6 +239,7 @@ class Layout {
   std::vector<std::size_t> slots_;
   std::int64_t second_ms_ = 0;  // the last whole second that time() has written, and
   std::string second_;          // its text, which ends in ".000Z"
+  std::optional<PartFitter> parts_;
   Sheet sheet_;
 };
 

@@ -104,7 +104,11 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
   auto status = as_member(kafka, "source", config.name, "connect-" + config.name + ".source", {config.topic}, compare);
   if (status || status.error().code != Code::unsupported) return status;
   LOG(warning, "{0}: may not join the group connect-{0}.source; trying connect-{0}", config.name);
-  return as_member(kafka, "source", config.name, "connect-" + config.name, {config.topic}, compare);
+  status = as_member(kafka, "source", config.name, "connect-" + config.name, {config.topic}, compare);
+  if (status || status.error().code != Code::unsupported) return status;
+  return Error{
+      Code::unsupported,
+      fmt::format("may not join the group connect-{}.source: give this user the right Read on it", config.name)};
 }
 
 StoreSettings store_settings(const SinkConfig& config) {

@@ -2,14 +2,21 @@
 import json
 import shutil
 import signal
+import ssl
+import sys
 from contextlib import closing
+from pathlib import Path
 
 from databases import Postgres
 from sink_tables import OURS, file_sink, fill, in_file, written
 from sinks import count, sink
 from source_tables import LARGE, copied, follow, same
-from sources import source
-from world import World
+from sources import latest, source
+from world import World, free_port
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / 'compat'))
+from raw import Connection
+from secured import Authority
 
 
 def a_sink_respects_views_rules_and_rights(world: World, postgres: Postgres) -> None:
@@ -69,6 +76,45 @@ def a_source_shares_its_name_with_a_sink_but_no_publication(world: World, postgr
     assert postgres.sql('SELECT tablename FROM pg_publication_tables') == [['theirs']]
 
 
+def guarded_listener(world: World, *groups: str) -> str:
+    """The address of a listener whose clients may use all topics, but only these groups."""
+    guarded, managing = f'127.0.0.1:{free_port()}', free_port()
+    authority = Authority(world.data / 'ca')
+    certificate, key = authority.issue('broker')
+    (world.data / 'password').write_text('only for this test\n')
+    world.broker.stop()
+    world.broker.command += ['--listeners', f'guarded=plaintext://{guarded},managing=sasl_ssl://127.0.0.1:{managing}',
+                             '--superuser-password-file', str(world.data / 'password'),
+                             '--tls-certificate-file', str(certificate), '--tls-key-file', str(key)]
+    world.start_broker()
+    topic, group, literal, everything, allow = 2, 3, 3, 2, 3  # Kafka's numbers
+    with Connection(managing) as broker:
+        broker.socket = ssl.create_default_context(cafile=authority.file).wrap_socket(broker.socket, server_hostname='localhost')
+        broker.call('SaslHandshake', 1, mechanism='PLAIN')
+        broker.call('SaslAuthenticate', 2, bytes='\0admin\0only for this test')
+        answer = broker.call('CreateAcls', 3, acls=[
+            {'type': kind, 'name': name, 'pattern': literal, 'principal': 'User:ANONYMOUS', 'host': '*',
+             'operation': everything, 'permission': allow} for kind, name in [(topic, '*'), *((group, one) for one in groups)]])
+    assert not any(result['error'] for result in answer['results']), answer
+    return guarded
+
+
+def a_source_keeps_its_earlier_group_where_only_that_is_allowed(world: World, _: Postgres) -> None:
+    guarded = guarded_listener(world, 'connect-old', 'connect-new.source')
+    in_file(world, 'CREATE TABLE rooms AS SELECT 1 AS id')
+    database = 'sqlite:sink.db'  # found beside the worker's file
+    worker = world.worker(''.join(source(database, name, table='rooms', key='{id}') for name in ('old', 'new', 'denied')))
+    worker.process.command += ['--brokers', guarded]
+    worker.start()
+    for name in ('old', 'new'):
+        world.expect(lambda name=name: latest(world, name), {'1': {'id': 1}})
+    with Connection(world.port) as broker:
+        groups = broker.call('ListGroups', 1)['groups']
+    assert {one['group'] for one in groups} == {'connect-old', 'connect-new.source'}
+    world.wait(lambda: 'connect-denied.source' in worker.reason('denied'), 'the third names the group that it needs')
+    assert worker.state('denied') == 'waiting' and not latest(world, 'denied')
+
+
 def a_check_commits_nothing_and_sees_a_wrong_topic(world: World, postgres: Postgres) -> None:
     postgres.sql('CREATE TABLE rooms (id int PRIMARY KEY)')
     in_file(world, 'CREATE TABLE rooms (id)')
@@ -126,4 +172,5 @@ def a_waiting_source_lets_postgres_shut_down(world: World, postgres: Postgres) -
 
 ALL = [a_sink_respects_views_rules_and_rights, a_sink_uses_up_no_sequence_and_yields_in_a_deadlock,
        a_source_shares_its_name_with_a_sink_but_no_publication, a_log_from_a_backup_is_compared,
-       a_waiting_source_lets_postgres_shut_down, a_check_commits_nothing_and_sees_a_wrong_topic]
+       a_waiting_source_lets_postgres_shut_down, a_check_commits_nothing_and_sees_a_wrong_topic,
+       a_source_keeps_its_earlier_group_where_only_that_is_allowed]

@@ -24,6 +24,36 @@ def what_postgres_would_round_or_cut_is_kept(world: World, postgres: Postgres) -
     assert postgres.sql('TABLE plain') == rows and postgres.sql('TABLE ids') == [['2', '2']]
 
 
+def the_parts_of_arrays_and_composite_types_are_kept_too(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE DOMAIN price AS numeric(4,1); CREATE TYPE spot AS (x price, tags varchar(2)[]);
+        CREATE TABLE plain (fixed numeric(5,2)[], code varchar(2)[], second timestamp(0)[], single real[], clock time[],
+            prices price[], spot spot, spots spot[], flags bool[], docs jsonb[], moments timestamptz[]);
+        CREATE TABLE kept (key text, misfits jsonb, LIKE plain)""")
+    exact = [{'fixed': [[1.25, None], [2, 3]], 'code': ['ab'], 'second': ['2024-01-01T00:00:01'], 'single': [21.3],
+              'clock': ['12:00'], 'prices': [1.5], 'spot': {'x': 1.5, 'tags': ['a'], 'y': None}, 'spots': [{'x': 2}, None],
+              'flags': [True], 'docs': [{'a': 1.23456}], 'moments': []},
+             {'fixed': '[0:2]={ 1.25 , NULL,"2"}', 'code': '{"a\\"", b }', 'single': '{NaN}', 'spot': '(,"{""a,""}")',
+              'flags': '{t,f}', 'moments': '{"2024-01-01 00:00:00+00"}', 'prices': '{}'}]
+    rounded = [{'fixed': [[1], [1.256]], 'second': ['2024-01-01T00:00:00.7'], 'single': [1, 16777217], 'prices': [1.55],
+                'spot': {'x': 1.55}, 'spots': [{'x': 1}, {'x': 1.55}]},
+               {'fixed': '{1,1.256}', 'spot': '(1.55,)', 'spots': '{"(1.55,{a})"}'}]
+    unfit = [{'fixed': [12345], 'code': ['ab  '], 'second': ['2024-01-01T00:00:00+02:00'], 'single': ['unavailable'],
+              'clock': ['12:00+02:00'], 'prices': 1, 'spot': {'x': 1, 'y': 2}, 'spots': [{'tags': ['abc']}]}]
+    records = exact + rounded + unfit
+    fill(world, climate=[(str(n), record) for n, record in enumerate(records)])
+    worker = world.worker(sink(postgres, name='kept', table='kept') + sink(postgres, name='plain', table='plain')).start()
+    written(world, worker, kept=5, plain=4)
+    rows = postgres.sql('SELECT misfits, fixed, spot FROM kept ORDER BY key')
+    assert [json.loads(row[0] or '{}') for row in rows] == [{}, {}, *rounded, *unfit], rows
+    assert [row[1:] for row in rows[2:]] == [['{{1.00},{1.26}}', '(1.6,)'], ['{1.00,1.26}', '(1.6,)'], ['', '']], rows
+    world.expect(lambda: [key for key, _ in world.dead_letters('plain')], ['4'])
+
+    postgres.sql('ALTER TYPE spot ADD ATTRIBUTE y int')
+    world.produce('climate', [('5', {'spots': [{'y': 2}]})])
+    written(world, worker, kept=6, plain=5)
+    assert postgres.sql("SELECT misfits, (spots[1]).y FROM kept WHERE key = '5'") == [['', '2']]
+
+
 def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
     in_file(world, 'CREATE TABLE sites (id INTEGER PRIMARY KEY)')
     in_file(world, """CREATE TABLE climate (key STRING PRIMARY KEY, misfits, loose, code STRING, exact DECIMAL, raw BLOB,
@@ -55,4 +85,4 @@ def a_long_batch_is_written_once_whatever_its_end_holds(world: World, postgres: 
 
 
 ALL = [a_long_batch_is_written_once_whatever_its_end_holds, what_postgres_would_round_or_cut_is_kept,
-       sqlite_keeps_the_type_of_each_value]
+       sqlite_keeps_the_type_of_each_value, the_parts_of_arrays_and_composite_types_are_kept_too]

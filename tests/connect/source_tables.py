@@ -238,6 +238,27 @@ def a_byte_without_a_character_costs_only_its_row(world: World, postgres: Postgr
         assert {key for key, _ in world.dead_letters(name)} == {'1', '3'}
 
 
+def an_euc_code_without_a_character_costs_only_its_row(world: World, postgres: Postgres) -> None:
+    """Row 1 has a vendor's own character. Row 2 has half a character, which only a damaged table can hold."""
+    good = {'EUC_JP': '部屋ｱ丂 \\x', 'EUC_KR': '방', 'EUC_CN': '房间', 'EUC_TW': '房間乂'}
+    config = ''
+    for name, text in good.items():
+        postgres.sql(f"""CREATE DATABASE "{name}" ENCODING {name} LOCALE 'C' TEMPLATE template0; \\connect "{name}"
+            SET client_encoding = UTF8; CREATE TABLE rooms (id text PRIMARY KEY, name text);
+            CREATE CAST (bytea AS text) WITHOUT FUNCTION;
+            INSERT INTO rooms VALUES ('1', E'\\xfe\\xfe'), ('2', '\\xb0'::bytea::text), ('{text}', '{text}')""")
+        config += source(postgres.url.replace('/postgres?', f'/{name}?'), name.lower(), table='rooms',
+                         mode='changes' if name == 'EUC_JP' else 'compare')
+    world.worker(config).start()
+    for name, text in good.items():
+        world.expect(partial(latest, world, name.lower()), {text: {'id': text, 'name': text}})
+        world.expect(lambda name=name: {key for key, _ in world.dead_letters(name.lower())}, {'1', '2'})
+    postgres.sql("""\\connect "EUC_JP"
+        SET client_encoding = UTF8; INSERT INTO rooms VALUES ('3', E'\\xfe\\xfe'), ('4', '丂ｱ部')""")
+    world.expect(lambda: latest(world, 'euc_jp').get('4'), {'id': '4', 'name': '丂ｱ部'})
+    assert {key for key, _ in world.dead_letters('euc_jp')} == {'1', '2', '3'}
+
+
 def a_sqlite_file_may_be_replaced_or_wrong(world: World, _: Postgres) -> None:
     def replace(rows: str) -> None:
         with closing(sqlite3.connect(world.data / 'new.db')) as database:
@@ -258,4 +279,5 @@ ALL = [the_owners_statements_keep_working, no_change_blocks_a_source, a_source_t
        an_interrupted_comparison_is_repeated, the_first_formats_in_the_database_are_continued,
        a_byte_that_is_not_utf8_costs_only_its_row, a_sqlite_file_may_be_replaced_or_wrong,
        comparisons_fit_between_the_changes_of_a_busy_table, writes_to_a_detached_partition_stay_out,
-       a_rewritten_table_never_looks_empty, a_byte_without_a_character_costs_only_its_row]
+       a_rewritten_table_never_looks_empty, a_byte_without_a_character_costs_only_its_row,
+       an_euc_code_without_a_character_costs_only_its_row]
