@@ -177,7 +177,7 @@ namespace {
 
 uplink::StreamPhase phase_of(const Stream& stream) {
   using uplink::StreamPhase;
-  if (!stream.listed) return StreamPhase::topic_not_listed;
+  if (stream.lacks_topic) return StreamPhase::topic_not_listed;
   if (!stream.waits_for.empty()) return StreamPhase::refused;
   if (!stream.in_state(Flowing{})) return stream.in_state(Fencing{}) ? StreamPhase::fencing : StreamPhase::looking;
   const bool full = stream.bytes >= stream.settings.bytes_max - stream.settings.bytes_max / 16;

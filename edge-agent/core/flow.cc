@@ -1,6 +1,7 @@
 #include "edge-agent/core/flow.h"
 
 #include <algorithm>
+#include <string>
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
@@ -122,6 +123,15 @@ const uplink::TopicPartition* told(const State& state, const Stream& stream) {
   if (entry == state.topics.end() || stream.row.partition.value() < 0) return nullptr;
   const auto at = static_cast<std::size_t>(stream.row.partition.value());
   return at < entry->second.partitions.size() ? &entry->second.partitions[at] : nullptr;
+}
+
+std::string why_not_listed(const State& state, const Stream& stream) {
+  const std::int32_t partition = stream.row.partition.value();
+  if (partition < 0 || !state.topics.contains(stream.row.topic))
+    return "waiting for the gateway to list the topic; if it stays missing, check the gateway's topics";
+  return "the topic no longer has partition " + std::to_string(partition) +
+         ", which this agent keeps: run `edgelog topic set " + stream.row.topic + " --partitions N`, with N at least " +
+         std::to_string(partition + 1);
 }
 
 bool can_place(const State& state, const Stream& stream) {
@@ -282,11 +292,11 @@ void pump(State& state, Moment moment, Stream& stream, Effects& out) {
   if (!state.connected || !state.listed) return;
   stream.waits_for.clear();
   if (stream.row.partition.value() < 0) on_listed(state, stream);  // it began after the list came
-  stream.listed = stream.row.partition.value() >= 0 && told(state, stream) != nullptr;
-  if (!stream.listed) {
-    stream.waits_for = "waiting for the gateway to list the topic; if it stays missing, check the gateway's topics";
-    return;
-  }
+  const bool listed = told(state, stream) != nullptr;
+  // Gateways create a topic only for an agent that has events for it, so an empty stream would wait without an end.
+  stream.lacks_topic = !listed && oldest_index(stream) < stream.row.next;
+  if (stream.lacks_topic) stream.waits_for = why_not_listed(state, stream);
+  if (!listed) return;
   if (stream.in_state(Flowing{})) flow(state, moment, stream, out);
   if (!stream.in_state(Flowing{})) pump_recovery(state, moment, stream, out);
   if (stream.bytes > 0 && stream.fruitless > 1 && stream.waits_for.empty() && stream.refused_with != 0)

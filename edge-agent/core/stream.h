@@ -114,7 +114,7 @@ struct Stream {
   Instant stale_since = never;    // an older leader epoch is told since (rule 9)
   Instant verified_until{};       // a check passed lately: an answer under an older epoch is of the log before it
   bool known = false;             // the log knows the lane's id: a batch of it succeeded since connecting (rule 4)
-  bool listed = true;             // the gateways list its topic
+  bool lacks_topic = false;       // it has events, and the gateways do not list its partition
   std::string waits_for;          // nothing is sent, and why
   Instant large_answer_due{};     // a large batch is not sent again before
   Instant next_age_check{};
