@@ -243,7 +243,13 @@ void Driver::forget(const Transaction& transaction) {
 void Driver::perform(const PublishBatch& effect) {
   const StreamId stream = effect.batch.stream;
   const auto found = stored_.find({stream, effect.batch.first});
-  if (found != stored_.end() && !reading_.contains(stream)) return publish_stored(effect, found->second);
+  if (found != stored_.end() && !reading_.contains(stream)) {
+    if (found->second.size() <= stored_bytes_max) return publish_stored(effect, found->second);
+    // A large batch is seldom sent twice, and the log has it.
+    const auto large = stored_.extract(found);
+    stored_bytes_ -= large.mapped().size();
+    return publish_stored(effect, large.mapped());
+  }
   const std::uint64_t number = ++last_reading_;
   Reading& reading = reading_[stream].emplace_back(Reading{number, effect, std::nullopt});
   if (found != stored_.end()) {

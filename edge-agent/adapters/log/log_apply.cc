@@ -75,6 +75,7 @@ Status LogApply::apply(const CommitWork& work, CommitDone& done) {
   next_run_ = 0;
   fresh_.clear();
   auto status = perform_all(work);
+  blob_.shrink();
   fresh_.clear();
   if (status) return status;
   done.sealed_bytes.clear();
@@ -239,6 +240,7 @@ Status LogApply::take_from_table(StreamId stream, EventIndex first, EventIndex l
     const auto events = blob_.unpack(select.blob(3));
     if (!events) return events.error();
     auto owner = std::make_shared<const Buffer>(events->begin(), events->end());
+    blob_.shrink();
     const RunPart part{*owner, index_of_key(key), WallMillis{select.integer(2)}};
     held.push_back({EventIndex{select.integer(1)}, part, std::move(owner)});
   }

@@ -22,6 +22,12 @@ Bytes RunBlob::pack(Bytes events) {
   return packed_;
 }
 
+void RunBlob::shrink() {
+  constexpr std::size_t reused_bytes_max = 1 << 20;
+  for (Buffer* buffer : {&packed_, &scratch_})
+    if (buffer->capacity() > reused_bytes_max) Buffer().swap(*buffer);
+}
+
 Result<Bytes> RunBlob::unpack(Bytes blob) {
   if (blob.empty()) return Error{Code::corrupt, "an empty run"};
   const auto codec = static_cast<record::Codec>(blob[0]);

@@ -11,6 +11,8 @@ class RunBlob {
   Bytes pack(Bytes events);
   // The events, valid until the next call. Code::corrupt if it is none.
   Result<Bytes> unpack(Bytes blob);
+  // Frees the buffers if a large run has grown them. It ends the life of both results.
+  void shrink();
 
  private:
   record::Compressor compressor_;

@@ -56,6 +56,18 @@ TEST(Receipts, ARequestWithoutRoomLeavesNoTrace) {
   }
 }
 
+TEST(Streams, OneWithoutEventsNeedsNoTopic) {
+  Bench b("json");
+  ASSERT_TRUE(b.driver->stream("doors"));
+  b.driver->connected();
+  b.list_topics({"lights"});
+  b.settle();
+  EXPECT_EQ(b.driver->core().status().back().waits_for, "");
+  b.deliver("events/doors/gate", "{}");
+  b.settle();
+  EXPECT_THAT(b.driver->core().status().back().waits_for, ::testing::HasSubstr("to list the topic"));
+}
+
 struct LargeBatches : ::testing::Test {
   static Config small_limits() {
     Config config;
@@ -100,6 +112,25 @@ TEST_F(LargeBatches, AreRepeatedWhenNoAnswerFollowsTheTransfer) {
   EXPECT_EQ(large_publishes(), 1);
   b.settle(seconds(4));
   EXPECT_EQ(large_publishes(), 2);
+}
+
+TEST_F(LargeBatches, AreReadFromTheLogForARepeatIfTooLargeToCache) {
+  Config config;
+  config.batch_bytes = 1 << 20;
+  b.open("json", config);
+  for (int i = 0; i < 15; ++i) {
+    std::string picture;
+    while (picture.size() < 60'000) picture += static_cast<char>('0' + random.below(43));
+    b.deliver("events/front/camera", R"({"picture":")" + picture + "\"}");
+  }
+  for (int connection = 1; connection <= 2; ++connection) {
+    b.driver->connected();
+    b.list_topics({"front"});
+    b.settle();
+    EXPECT_EQ(large_publishes(), connection);
+    EXPECT_GT(b.uplink.sent.back().payload.size(), 512U << 10);
+    b.driver->disconnected();
+  }
 }
 
 TEST_F(LargeBatches, WaitUntilTheCloudsLimitIsRaised) {
