@@ -14,6 +14,10 @@ mkdir "$stage/edgelog"
 cp -rL "$bin" "$stage/edgelog/bin"
 cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings} "$stage/edgelog"
 
+for library in libcli11-dev nlohmann-json3-dev; do
+  { printf '\n==== %s ====\n\n' "$library"; cat "/usr/share/doc/$library/copyright"; } >>"$stage/edgelog/debian/copyright"
+done
+
 release=$(. /etc/os-release; echo "${VERSION_ID:-0}")
 version=$(sed -n 's/^project(edgelog VERSION \([0-9.]*\).*/\1/p' "$tree/CMakeLists.txt")+$(date -ud "@$time" +%Y%m%d.%H%M%S)
 cat >"$stage/edgelog/debian/changelog" <<E2

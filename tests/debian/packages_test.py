@@ -101,7 +101,15 @@ def check_secured(server, site):
                                 r'-regex ".*\.\(key\|password\|secret\|token\)"').stdout.split()
         own = f'/etc/edgelog/{user}/', f'/var/lib/edgelog-{user}/', *(['/var/lib/edgelog-mosquitto/'] * (user == 'enrol'))
         assert others and all(path.startswith(own) for path in others), (user, others)
+    assert 'Future versions' not in server.type('sudo journalctl --unit edgelog-mqtt --no-pager')  # of files' owners
     assert server.type('systemd-analyze verify /lib/systemd/system/edgelog-* 2>&1') == ''
+
+
+def check_copyright(system):
+    for package in system.type("dpkg-query -W -f '${db:Status-Status} ${Package}\\n' 'edgelog*'").splitlines():
+        if package.startswith('installed '):
+            notices = system.type(f'cat /usr/share/doc/{package.split()[1]}/copyright')
+            assert all(holder in notices for holder in ('edgelog developers', 'Cincinnati', 'Lohmann')), package
 
 
 def check_workers(server, events):
@@ -128,6 +136,7 @@ def quick_start(base, packages):
         type_quick_start(server, site)
         print(f'from packages to the first event: {time.monotonic() - began:.0f} s', flush=True)
         check_secured(server, site)
+        check_copyright(server)
 
         events = Events()
         site.link('down')
@@ -339,6 +348,7 @@ def arm64(base, packages, agent):
         invitation = server.type('sudo edgelog agent invite site-1').strip().splitlines()[-1]
         site.type(invitation.replace('edgelog-agent', 'qemu-aarch64 /usr/bin/edgelog-agent', 1))
         await_ready(site, 9590)
+        check_copyright(site)
         events = Events()
         events.send(site, 1000)
         site.link('down')
