@@ -11,6 +11,10 @@ small CA signs the server's certificate and one for each agent. A site needs ca.
 no password. Keep ca.key secret. On that listener the certificate's name is also the client id, so that no site can
 disconnect another; several gateways that share gateway.pem need --client-ids any.
 
+On --port, clients choose their ids, since all gateways have one user name. So agents that log in with a password belong
+on --password-port, where the user name is the client id. If they use --port today, give that number to --password-port,
+and the gateways a new --port on loopback.
+
 For a server on the internet, prefer `edgelog setup` (docs/sites.md), which also takes over such a folder: there Mosquitto
 does not run as root beside ca.key, certificates renew by themselves, and revocation needs no restart.
 
@@ -44,6 +48,7 @@ import certificates  # noqa: E402  (beside this file)
 AGENT = re.compile(r'[a-z0-9._-]{1,64}')  # as common/uplink/names.h has it
 USER = re.compile(r'[A-Za-z0-9._@-]{1,64}')
 OWN = ('gateway', 'monitor')
+LOOPBACK = ('127.0.0.1', '::1', 'localhost')
 RESERVED = (*OWN, 'ca', 'server')  # `ca` and `server` are files of the CA
 
 # %u is the user name. Agents: own batches, looks, heartbeats and state out; own answers, own commands and the
@@ -78,6 +83,7 @@ log_type warning
 connection_messages false
 """
 OWN_IDS = 'use_username_as_clientid true\n'
+OWN_IDS_WITH_TLS = f'use_identity_as_username true\n{OWN_IDS}'
 PACKET_SIZE = re.compile(r'^max_packet_size (\d+)$', re.M)
 
 # The cloud's keeps nothing: the agents' logs are the only queues, and what was not answered is sent again. For each
@@ -170,30 +176,42 @@ def _tls_listener(directory: Path, port: int, host: str, own_ids: bool = False) 
             f'use_identity_as_username true\n{OWN_IDS if own_ids else ""}')
 
 
+def _password_listener(before: str, port: int | None, host: str) -> str:
+    """Without a port, the one that the configuration `before` has, if any."""
+    if port:
+        return f'\n{_listener(port, host)}\n{OWN_IDS}'
+    found = re.search(rf'^\nlistener .*\n{OWN_IDS}', before, re.M)
+    return found[0] if found else ''
+
+
 def write_cloud(directory: str | Path, port: int, agents: Sequence[str], host: str = '127.0.0.1', extra: str = '',
                 tls_port: int | None = None, tls_host: str = '', names: Sequence[str] = (),
-                own_ids: bool | None = None) -> dict[str, Any]:
+                own_ids: bool | None = None, password_port: int | None = None,
+                password_host: str = '127.0.0.1') -> dict[str, Any]:
     """Gives {"conf": path, "passwords": {user: file}} for agents, "gateway" and "monitor"; all that were there stay.
     With `tls_port` there are certificates too; `names`: the hosts under which agents reach the server. `own_ids`:
-    whether a certificate's name is also the client id; by default as before, and at first true."""
+    whether a certificate's name is also the client id; by default as before, and at first true.
+    `password_port`: a listener without TLS on which the user name is the client id."""
     directory = Path(directory).absolute()
     for agent in agents:
         if not AGENT.fullmatch(agent) or agent in RESERVED:
             raise ValueError(f'agent id "{agent}": expected [a-z0-9._-]{{1,64}}, not {", ".join(RESERVED)}')
     if names and not tls_port:
         raise ValueError('names are for certificates: expected a port for TLS too')
+    if password_port and password_port in (port, tls_port):
+        raise ValueError(f'port {password_port} for passwords: expected another one than for gateways and for TLS')
     certificates.require_ca_key(directory)
     directory.mkdir(parents=True, exist_ok=True)
     passwords = _passwords(directory, [*OWN, *agents])
     _access_list(directory, agents)
-    listeners = f'{_listener(port, host)}\n{extra}'
     conf = directory / 'mosquitto.conf'
+    listeners = f'{_listener(port, host)}\n{extra}{_password_listener(_read(conf), password_port, password_host)}'
     # A listener with TLS stays when agents are added without naming it again.
     before = re.search(r'^\nlistener (\d+) ?(\S*)\ncafile .*', _read(conf), re.M)
     if not tls_port and before:
         tls_port, tls_host = int(before[1]), before[2]
     if own_ids is None:
-        own_ids = not before or OWN_IDS in _read(conf)
+        own_ids = not before or OWN_IDS_WITH_TLS in _read(conf)
     if tls_port:
         certificates.make_ca(directory)
         certificates.revoke(directory, [])
@@ -222,7 +240,7 @@ def write_site(directory: str | Path, port: int, host: str = '127.0.0.1', users:
     """A site's own. Without users it is anonymous, and then only on loopback."""
     directory = Path(directory).absolute()
     users = [*users, *(file.name.removesuffix('.password') for file in sorted(directory.glob('*.password')))]
-    if not users and host.strip('[]') not in ('127.0.0.1', '::1', 'localhost'):
+    if not users and host.strip('[]') not in LOOPBACK:
         raise ValueError(f'host {host}: expected loopback, or users with passwords')
     for user in users:
         if not USER.fullmatch(user):
@@ -268,6 +286,8 @@ def _arguments() -> argparse.Namespace:
             sub.add_argument('--agents', type=_names, default=[], help='ids to add, separated by commas')
             sub.add_argument('--tls-port', type=int, help='a listener with TLS on this port, such as 8883')
             sub.add_argument('--tls-host', default='', help='address that it listens on (default: all, IPv4 and IPv6)')
+            sub.add_argument('--password-port', type=int, help='a listener for agents with passwords (default: as before)')
+            sub.add_argument('--password-host', default='127.0.0.1', help='address that it listens on, such as that of a VPN')
             sub.add_argument('--client-ids', choices=('own', 'any'),
                              help="with TLS; own: the certificate's name (default: as before, at first own)")
             sub.add_argument('--export', metavar='FILE.tar', help='also write what the other servers of a cluster need')
@@ -281,8 +301,11 @@ def _arguments() -> argparse.Namespace:
 def _warnings(conf: str, removed: Sequence[str]) -> Iterable[str]:
     if removed:
         yield f'restart Mosquitto to cut off {", ".join(removed)}: a reload leaves TLS connections open'
-    if '\ncafile ' in conf and OWN_IDS not in conf:
+    if '\ncafile ' in conf and OWN_IDS_WITH_TLS not in conf:
         yield 'a site can disconnect another by taking its client id: add --client-ids own'
+    first = re.search(r'^listener \d+ ?(.*)', conf, re.M)
+    if '\nacl_file ' in conf and first and first[1] not in LOOPBACK:
+        yield "a site that reaches --port can take another's client id: keep that to gateways, and see --password-port"
     if '\ncafile ' in conf and conf.startswith('user root'):
         yield 'Mosquitto will run as root, and can read ca.key: `edgelog setup HOST` takes this folder over and ends that'
 
@@ -295,7 +318,7 @@ def main() -> int:
             remove(args.dir, args.remove)
         if args.kind == 'cloud':
             made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names,
-                               args.client_ids == 'own' if args.client_ids else None)
+                               args.client_ids == 'own' if args.client_ids else None, args.password_port, args.password_host)
         else:
             made = write_site(args.dir, args.port, args.host, args.users)
         if size := args.max_packet_size or (int(before[1]) if before else 0):

@@ -158,6 +158,20 @@ class CloudWithTls(Case):
                 self.assertIn('RC:0', self.says('a1', 'edgelog/1/hb/a1', '-i', 'taken').stdout)
                 self.assertNotIn('sending CONNECT', listener.stdout.read())
 
+    def test_a_site_with_a_password_cannot_take_the_client_id_of_another(self):
+        port = free_port()
+        mosquitto.write_cloud(self.dir, self.port, [], password_port=port, own_ids=False)
+        self.passwords = mosquitto.write_cloud(self.dir, self.port, ['a3'])['passwords']  # the listener stays
+        self.assertNotIn(mosquitto.OWN_IDS_WITH_TLS, Path(self.conf).read_text())
+        with Server(self.conf, port) as server:
+            listen = self.command('mosquitto_sub', server, 'a1', '-d', '-i', 'a1', '-t', 'edgelog/1/ack/a1', '-C', '1', '-W', '20')
+            with subprocess.Popen(['stdbuf', '-oL', *listen], stdout=subprocess.PIPE, text=True) as listener:
+                next(line for line in listener.stdout if line.startswith('Subscribed'))
+                subprocess.run(self.command('mosquitto_pub', server, 'a2', '-i', 'a1', '-t', 'edgelog/1/hb/a2', '-n'), check=True)
+                server.port = self.port
+                self.publish(server, 'gateway', 'edgelog/1/ack/a1', 'still here')
+                self.assertIn('still here', listener.stdout.read())
+
     def test_a_folder_that_allows_any_client_id_keeps_that(self):
         for own_ids, expected in ((None, True), (False, False), (None, False), (True, True)):
             mosquitto.write_cloud(self.dir, self.port, [], own_ids=own_ids)
