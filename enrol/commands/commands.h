@@ -33,7 +33,8 @@ Status invite_command(const Arguments& arguments);
 Status revoke_command(const Arguments& arguments);
 Status list_command(const Arguments& arguments);
 
-// Tells the other servers now, and prints which were reached. The rest copy the facts when they are back.
-Status tell_servers(Home& home, const std::vector<Fact>& facts);
+// Tells the other servers now, and prints which were reached. Fails unless all were; `meanwhile` says what the rest
+// do until they have copied the facts.
+Status tell_servers(Home& home, const std::vector<Fact>& facts, const std::string& meanwhile);
 
 }  // namespace edgelog::enrol

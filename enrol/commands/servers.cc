@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 
 #include "common/config/quantity.h"
@@ -233,19 +234,24 @@ Status forget_server_command(const Arguments& arguments) {
     return home.append({fact});
   }));
   fmt::print("Forgot {}. It still has the CA's key: erase its disk.\n", address);
-  return tell_servers(home, {fact});
+  return tell_servers(home, {fact}, "names " + address + " to sites");
 }
 
-Status tell_servers(Home& home, const std::vector<Fact>& facts) {
+Status tell_servers(Home& home, const std::vector<Fact>& facts, const std::string& meanwhile) {
   const auto addresses = Peer::addresses(home);
   TRY(addresses);
+  std::vector<std::string> missed;
   for (const std::string& address : *addresses) {
-    if (const Status told = Peer(home, address).tell(facts))
-      fmt::print("Also on {}\n", address);
-    else
-      fmt::print("Not yet on {}; it catches up when it reaches another server\n", told.error().what);
+    const Status told = Peer(home, address).tell(facts);
+    fmt::print("{} {}\n", told ? "Also on" : "Not yet on", told ? address : told.error().what);
+    if (!told) missed.push_back(address);
   }
-  return Ok{};
+  if (missed.empty()) return Ok{};
+  std::fflush(stdout);
+  return Error{Code::io, fmt::format("not reached: {}. Such a server still {} until its edgelog-enrol runs and reaches "
+                                     "another server; then it catches up by itself. If it is gone for good, run "
+                                     "`edgelog-enrol forget-server HOST`",
+                                     fmt::join(missed, ", "), meanwhile)};
 }
 
 }  // namespace edgelog::enrol

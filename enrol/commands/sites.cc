@@ -82,7 +82,7 @@ Status revoke_command(const Arguments& arguments) {
   });
   TRY(done);
   fmt::print("Revoked {} on {}\n", name, home.address());
-  return tell_servers(home, {fact});
+  return tell_servers(home, {fact}, "accepts " + name);
 }
 
 Status list_command(const Arguments& arguments) {
