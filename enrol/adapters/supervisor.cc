@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include <array>
+#include <cstdlib>
 #include <set>
 
 #include "common/base/log.h"
@@ -16,6 +17,7 @@
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/mqtt/packets.h"
+#include "enrol/adapters/runtime_files.h"
 #include "enrol/adapters/signals.h"
 #include "enrol/core/mosquitto_text.h"
 
@@ -54,7 +56,7 @@ Result<pid_t> start_mosquitto(const std::string& conf, const Signals& signals) {
 class Reloader {
  public:
   // Before Mosquitto reads its files.
-  static Result<Reloader> open(const std::string& folder) {
+  static Result<Reloader> open(const std::string& folder, const RuntimeFiles& files) {
     const auto version = read_file(folder + "/version"), conf = read_file(folder + "/mosquitto.conf");
     const auto password = config::read_secret(folder + "/supervisor.password");
     for (const auto* each : {&conf, &version, &password}) TRY(*each);
@@ -63,7 +65,9 @@ class Reloader {
       return Error{Code::invalid, folder + "/mosquitto.conf: expected a listener without TLS, such as the gateway's"};
     const std::string host = listener->host.empty() ? "127.0.0.1" : listener->host;
     const bool six = host.find(':') != std::string::npos;
-    return Reloader(folder, fmt::format("{}:{}", six ? "[" + host + "]" : host, listener->port), *password, *version);
+    TRY(files.copy());
+    return Reloader(folder, files, fmt::format("{}:{}", six ? "[" + host + "]" : host, listener->port), *password,
+                    *version);
   }
 
   void tend(pid_t mosquitto) {
@@ -73,21 +77,24 @@ class Reloader {
       LOG(warning, "cannot reload Mosquitto: {}; retrying", trouble);
   }
 
+  void reload_soon() { asked_ = true; }
+
  private:
-  Reloader(std::string folder, std::string address, std::string password, std::string version)
+  Reloader(std::string folder, RuntimeFiles files, std::string address, std::string password, std::string version)
       : folder_(std::move(folder)),
         address_(std::move(address)),
         password_(std::move(password)),
-        version_(std::move(version)) {}
+        version_(std::move(version)),
+        files_(std::move(files)) {}
 
   // A reload checks no open TLS connection again, but a client that takes its id ends it. Mosquitto reloads before
   // it reads from a connection that it accepts after the signal, so the site cannot come back.
   Status apply(pid_t mosquitto) {
     const auto version = read_file(folder_ + "/version");
     TRY(version);
-    if (*version == version_) return Ok{};
+    if (*version == version_) return asked_ ? reload(mosquitto) : Ok{};
     TRY(take_id(supervisor_user));  // it has started, and handles signals
-    ::kill(mosquitto, SIGHUP);
+    TRY(reload(mosquitto));
     const std::vector<std::string> before = split(version_, '\n'), now = split(*version, '\n');
     const std::set<std::string> handled(before.begin(), before.end());
     for (const std::string& loss : now) {
@@ -97,6 +104,13 @@ class Reloader {
       LOG(info, "{} was revoked or replaced; its connection is closed", site);
     }
     version_ = *version;
+    return Ok{};
+  }
+
+  Status reload(pid_t mosquitto) {
+    TRY(files_.copy());
+    asked_ = false;
+    ::kill(mosquitto, SIGHUP);
     return Ok{};
   }
 
@@ -120,24 +134,30 @@ class Reloader {
 
   std::string folder_, address_, password_;
   std::string version_;  // that Mosquitto has
+  RuntimeFiles files_;
   std::string trouble_;
+  bool asked_ = false;  // to reload, by the operator
 };
 
 }  // namespace
 
 Status supervise_mosquitto(const std::string& folder, const std::string& user) {
   TRY(leave_root(folder, user));
-  auto reloader = Reloader::open(folder);
+  const char* const runtime = std::getenv("RUNTIME_DIRECTORY");
+  const RuntimeFiles files(folder, runtime != nullptr ? runtime : "");
+  auto reloader = Reloader::open(folder, files);
   TRY(reloader);
+  TRY(files.disable_tickets());
   const Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
-  const auto child = start_mosquitto(folder + "/mosquitto.conf", signals);
+  const auto child = start_mosquitto(files.conf(), signals);
   TRY(child);
   bool stopping = false;
   int status = 0;
   while (::waitpid(*child, &status, WNOHANG) == 0) {
     const int signal = signals.wait(watch_period);
     stopping = stopping || signal == SIGINT || signal == SIGTERM;
-    if (signal > 0 && signal != SIGCHLD) ::kill(*child, signal);
+    if (signal == SIGINT || signal == SIGTERM) ::kill(*child, signal);
+    if (signal == SIGHUP) reloader->reload_soon();
     if (!stopping) reloader->tend(*child);
   }
   if (stopping) return Ok{};

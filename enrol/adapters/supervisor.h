@@ -7,7 +7,8 @@
 
 namespace edgelog::enrol {
 
-// Until SIGINT or SIGTERM, or until Mosquitto ends, which is an error. Root first becomes `user`.
+// Until SIGINT or SIGTERM, or until Mosquitto ends, which is an error. Root first becomes `user`. See
+// runtime_files.h for the folder that systemd names in RUNTIME_DIRECTORY.
 Status supervise_mosquitto(const std::string& folder, const std::string& user);
 
 }  // namespace edgelog::enrol

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "common/enrol/form.h"
 
@@ -89,14 +90,33 @@ std::string imported_conf(std::string_view conf, const std::string& folder, cons
                                                         {"cafile", "ca.pem"},        {"certfile", "server.pem"},
                                                         {"keyfile", "server.key"},   {"crlfile", "crl.pem"}};
   std::string out;
+  std::size_t listeners = 0;
+  bool has_own_ids = false;
   for (const std::string& line : split(conf, '\n')) {
     const std::string option = line.substr(0, line.find(' '));
-    if (option == "user" || option == "use_username_as_clientid") continue;
+    if (option == "listener") {
+      ++listeners;
+      has_own_ids = false;
+    }
+    // The first listener is that of the gateways and the supervisor, who choose their client ids.
+    if (option == "user" || (option == "use_username_as_clientid" && (listeners <= 1 || has_own_ids))) continue;
     const auto file = moved.find(option);
     out += file == moved.end() ? line + "\n" : fmt::format("{} {}/{}\n", option, folder, file->second);
-    if (option == "use_identity_as_username") out += own_id_only;
+    if (option != "use_identity_as_username") continue;
+    out += own_id_only;
+    has_own_ids = true;
   }
   return find_listener(conf, true) ? out : out + listener_for_sites(folder, sites);
+}
+
+std::string conf_for_copies(std::string_view conf, const std::string& folder, const std::string& copies) {
+  std::string out = fmt::format("\n{}\n", conf);
+  for (const auto& [option, file] : {std::pair{"acl_file", "acl"}, std::pair{"password_file", "passwd"}}) {
+    const std::string line = fmt::format("\n{} {}/{}\n", option, folder, file);
+    if (const std::size_t at = out.find(line); at != std::string::npos)
+      out.replace(at, line.size(), fmt::format("\n{} {}/{}\n", option, copies, file));
+  }
+  return out.substr(1);
 }
 
 std::optional<Listener> find_listener(std::string_view conf, bool tls) {

@@ -25,6 +25,8 @@ struct Listeners {
 std::string new_conf(const std::string& folder, const Listeners& listeners);
 // A mosquitto.conf of deploy/mosquitto.py, moved to `folder`: without root, and with the sites' listener as above.
 std::string imported_conf(std::string_view conf, const std::string& folder, const Listener& sites);
+// `conf` with the access list and the passwords of `copies` instead of those of `folder`. Line numbers stay.
+std::string conf_for_copies(std::string_view conf, const std::string& folder, const std::string& copies);
 // The first listener with, or without, TLS.
 std::optional<Listener> find_listener(std::string_view conf, bool tls);
 

@@ -32,10 +32,15 @@ class EnrolledServer:
         self.files.mkdir()
         self.has_users = give_away(self.home, ENROL_USER, ENROL_USER) and give_away(self.files, ENROL_USER, NOBODY)
         self.files.chmod(0o2750)
+        self.runtime = self.folder / 'run'
+        self.runtime.mkdir(0o700)
+        if self.has_users:
+            give_away(self.runtime, NOBODY, NOBODY)
         self.service = Process('edgelog-enrol', [self.program, 'serve', '--dir', self.home, '--listen', '127.0.0.1',
                                                  '--admin', f'127.0.0.1:{port + 3}', *serve_flags], self.folder / 'enrol.log')
         self.mosquitto = Process('mosquitto', [self.program, 'mosquitto', '--mosquitto-dir', self.files, '--user',
-                                               'nobody' if self.has_users else 'root'], self.folder / 'mosquitto.log')
+                                               'nobody' if self.has_users else 'root'], self.folder / 'mosquitto.log',
+                                 {'RUNTIME_DIRECTORY': str(self.runtime)})
         self.gateway = Process('gateway', [
             Path(bin_dir) / 'edgelog-gateway', '--brokers', brokers, '--mqtt', f'127.0.0.1:{self.gateway_port}',
             '--user', 'gateway', '--password-file', self.home / 'gateway.password', '--admin', f'127.0.0.1:{port + 4}',
