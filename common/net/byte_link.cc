@@ -80,7 +80,7 @@ void ByteLink::State::on_readable() {
     if (moved.bytes > 0 && options.quick_ack) stream->acknowledge();
     if (moved.bytes > 0) offer(scratch().first(moved.bytes));
     if (connection != number || !stream) return;
-    if (moved.went == Went::ended) return fail("closed by the other side");
+    if (moved.went == Went::ended) return fail(stream->broken() ? broken_by_network : "closed by the other side");
     if (moved.bytes < chunk_bytes || received.size() >= options.unused_bytes_max) break;
   }
   wait_to_read();

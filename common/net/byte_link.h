@@ -15,6 +15,9 @@
 
 namespace edgelog::io {
 
+// The reason that `closed` gives for Stream::broken().
+inline constexpr const char* broken_by_network = "connection reset";
+
 struct ByteLinkHandlers {
   std::function<void()> opened = {};  // after dial()
   // Gives how many bytes it used. The rest is offered again together with what comes next, or after read_on().

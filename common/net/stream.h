@@ -34,6 +34,8 @@ class Stream {
   virtual void acknowledge() {}
   // Why it ended, where more is known than that.
   virtual std::string trouble() const { return {}; }
+  // A read ended by a reset or another error of the network, and not because the peer closed the connection.
+  virtual bool broken() const { return false; }
   virtual bool encrypted() const { return false; }  // the TLS handshake is complete
   // Of the peer's verified certificate, as RFC 2253 writes it; empty: there is none.
   virtual std::string peer_subject() const { return {}; }

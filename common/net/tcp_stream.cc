@@ -50,7 +50,9 @@ void TcpStream::acknowledge() {
 Moved TcpStream::read(MutableBytes into) {
   error_code error;
   const std::size_t bytes = socket_.read_some(asio::buffer(into.data(), into.size()), error);
-  return outcome(error, bytes);
+  const Moved moved = outcome(error, bytes);
+  if (moved.went == Went::ended && error != asio::error::eof) broken_ = true;
+  return moved;
 }
 
 Moved TcpStream::write(std::span<const Bytes> pieces) {

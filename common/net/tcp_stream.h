@@ -18,10 +18,12 @@ class TcpStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override;
+  bool broken() const override { return broken_; }
   int descriptor() { return socket_.native_handle(); }
 
  private:
   boost::asio::ip::tcp::socket socket_;
+  bool broken_ = false;
 };
 
 // A stream over a connected socket, with TLS unless `tls` is null. The handshake happens within the first reads and

@@ -106,6 +106,15 @@ std::string load_files(SSL_CTX* context, const TlsOptions& options, TlsSide side
   return fmt::format("key_file {} does not belong to certificate_file {}", options.key_file, options.certificate_file);
 }
 
+// OpenSSL completes a lone certificate's chain from the CA file, with the root, which the server has and yet parses.
+void leave_root_out_of_chain(SSL_CTX* context) {
+  STACK_OF(X509)* given = nullptr;
+  if (SSL_CTX_get0_certificate(context) == nullptr) return;
+  if (SSL_CTX_get0_chain_certs(context, &given) != 1 || sk_X509_num(given) > 0) return;
+  SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_NO_ROOT | SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+  ERR_clear_error();
+}
+
 bool expect_host(SSL* session, std::string host) {
   if (is_number(host)) return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host.c_str()) == 1;
   // What the macro SSL_set_tlsext_host_name() does, without its cast.
@@ -136,6 +145,7 @@ const std::string& TlsContext::reload() {
   auto fresh = new_context(TLS1_2_VERSION);
   if (options_.on) trouble_ = load_files(fresh.get(), options_, side_);
   if (!trouble_.empty()) return trouble_;
+  if (side_ == TlsSide::client) leave_root_out_of_chain(fresh.get());
   if (options_.read_ahead) read_ahead(fresh.get());
   context_ = std::move(fresh);
   ++loads_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <csignal>
 #include <utility>
 
@@ -44,6 +45,7 @@ class TlsStream final : public Stream {
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override { tcp_->acknowledge(); }
   std::string trouble() const override { return trouble_; }
+  bool broken() const override { return broken_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
   std::string peer_subject() const override;
 
@@ -62,7 +64,7 @@ class TlsStream final : public Stream {
   // What the socket has to allow before the next try: TLS may have to write before it can read, and the reverse.
   Wants reader_ = Wants::readable, writer_ = Wants::writable;
   bool more_ = false;  // perhaps more was received than was read
-  bool ended_ = false;
+  bool ended_ = false, broken_ = false;
 };
 
 std::string TlsStream::peer_subject() const {
@@ -77,11 +79,13 @@ std::string TlsStream::peer_subject() const {
 }
 
 Went TlsStream::outcome(int result, Wants& wants) {
+  const int system_error = errno;
   const int error = SSL_get_error(session_.get(), result);
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
     wants = error == SSL_ERROR_WANT_READ ? Wants::readable : Wants::writable;
     return Went::would_block;
   }
+  if (error == SSL_ERROR_SYSCALL && &wants == &reader_ && system_error != 0) broken_ = true;
   trouble_ = context_->explain(session_.get(), host_);
   if (trouble_ == client_without_tls) {
     // OpenSSL closes in silence. Kafka sends an alert, by which clients know that the port expects TLS.
@@ -98,6 +102,7 @@ Moved TlsStream::read(MutableBytes into) {
   while (!ended_ && moved.bytes < into.size()) {
     std::size_t bytes = 0;
     if (ERR_peek_error() != 0) ERR_clear_error();  // clearing costs a tenth of a small record
+    errno = 0;
     const int result = SSL_read_ex(session_.get(), into.data() + moved.bytes, into.size() - moved.bytes, &bytes);
     if (result != 1) {
       moved.went = outcome(result, reader_);

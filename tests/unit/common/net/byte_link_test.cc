@@ -89,6 +89,19 @@ TEST(ByteLink, CarriesBytesBothWaysUntilTheOtherSideEnds) {
   peer.hang_up();
   side.run_until([&] { return !side.why.empty(); });
   EXPECT_EQ(side.heard, "world");
+  EXPECT_NE(side.why, broken_by_network);
+}
+
+TEST(ByteLink, TellsAResetFromAClose) {
+  Peer peer;
+  Side side;
+  side.dial(peer);
+  side.link->send(as_bytes("hello"));
+  side.link->flush();
+  peer.hear(1);
+  peer.hang_up();  // with unread bytes
+  side.run_until([&] { return !side.why.empty(); });
+  EXPECT_EQ(side.why, broken_by_network);
 }
 
 // Whoever queues more before all is written never lets the queue be empty.
