@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::size_t packet_overhead_max = 160 << 10;  // header, topic, and properties of a PUBLISH
 constexpr std::size_t in_flight_default = 20;           // what a server of MQTT 3.1.1 takes is not told: Mosquitto's
+constexpr std::size_t kept_bytes_max = 1 << 20;         // of the send buffer, after a large packet
 constexpr std::uint8_t retain_handling_never = 2 << 4;
 constexpr std::uint8_t unacceptable_version_3 = 0x01, unsupported_version_5 = 0x84;
 
@@ -28,6 +29,7 @@ void Session::send(const Packet& packet) {
   encode(packet, version_, out_);
   sent_at_ = now_;
   handlers_.send(out_);
+  if (out_.capacity() > kept_bytes_max) Buffer().swap(out_);
 }
 
 void Session::opened(Instant now) {
@@ -283,6 +285,17 @@ Result<std::uint64_t> Session::publish(std::string_view topic, Bytes payload, bo
   return last_ticket_;
 }
 
+Result<std::uint64_t> Session::publish_unconfirmed(std::string_view topic, Bytes payload, Properties properties) {
+  if (!ready()) return Error{Code::closed, fmt::format("publish {}: not connected", topic)};
+  Publish packet;
+  packet.qos = Qos::at_most_once;
+  packet.topic = topic;
+  packet.payload = payload;
+  packet.properties = std::move(properties);
+  send(packet);
+  return ++last_ticket_;
+}
+
 void Session::say_goodbye() {
   if (phase_ != Phase::closed) send(Disconnect{});
   phase_ = Phase::closed;
@@ -311,7 +324,7 @@ void Session::tick(Instant now) {
 Instant Session::ping_due() const {
   const Duration half{options_.keep_alive.value() / 2};
   if (blocked_) return sent_at_ + half;
-  return awaits_pong_ ? pinged_at_ + options_.answer_timeout : std::min(sent_at_, heard_at_) + half;
+  return awaits_pong_ ? pinged_at_ + options_.pong_timeout : std::min(sent_at_, heard_at_) + half;
 }
 
 Instant Session::deadline() const {

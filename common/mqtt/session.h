@@ -33,7 +33,8 @@ struct SessionOptions {
   std::vector<Filter> filters;
   std::vector<std::string> former_filters;  // of the session at the server, to be taken back
   Duration expiry = seconds(86'400);        // how long the server keeps the session of a client that is away
-  Duration keep_alive = seconds(20), answer_timeout = seconds(10), refused_pause = seconds(30);
+  Duration keep_alive = seconds(20), refused_pause = seconds(30);
+  Duration answer_timeout = seconds(10), pong_timeout = seconds(10);  // until SUBACK; for a ping
   std::size_t payload_bytes_max = 1 << 20;  // of a larger one only the beginning is handed out
   bool refuse_larger = false;               // asks the server not to send those
   bool only_version_5 = false;
@@ -91,6 +92,8 @@ class Session {
   void acknowledge_through(std::uint64_t message);
   // At QoS 1; returns a ticket. Code::full: the server takes no more before it has answered.
   Result<std::uint64_t> publish(std::string_view topic, Bytes payload, bool retain = false, Properties properties = {});
+  // At QoS 0: `published` never names the ticket. It takes no place, so the caller bounds how much it sends this way.
+  Result<std::uint64_t> publish_unconfirmed(std::string_view topic, Bytes payload, Properties properties = {});
   std::size_t places() const { return ready() ? in_flight_max_ - in_flight_.size() : 0; }
   void say_goodbye();  // DISCONNECT; the session stays
   Version version() const { return version_; }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -21,7 +22,8 @@ constexpr Duration test_patience = seconds(10);
 constexpr Duration server_check_period = milliseconds(500);
 
 io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent, const Duration& spread) {
-  options.crowd = [&spread] { return uplink::reconnect_spread(spread); };
+  if (options.tls.on) options.crowd = [&spread] { return uplink::reconnect_spread(spread); };
+  options.pong_timeout = std::max(options.pong_timeout, options.keep_alive);  // a ping cannot overtake a batch
   options.client_id = agent;
   if (options.user.empty()) options.user = agent;
   options.will = io::MqttWill{uplink::state_topic(agent), "offline", true};
@@ -49,6 +51,10 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<Serv
       return_(static_cast<std::uint64_t>(io::boottime_now().value()) ^ static_cast<std::uint64_t>(::getpid()) << 40),
       alarm_(loop, [this] { check_server(); }),
       turn_(loop, [this] { return_begins(); }),
+      hand_over_(loop,
+                 [this] {
+                   if (const auto ticket = std::exchange(unreported_, std::nullopt)) driver_->handed_over(*ticket);
+                 }),
       link_(loop, as_agent(std::move(options), agent, spread_), ring_for(agent, std::move(servers)),
             {std::string(uplink::topics_topic), uplink::ack_topic(agent)}, handlers()) {}
 
@@ -84,11 +90,15 @@ void MqttUplink::session_began() {
   return_.connected(connected_at_);
   watch_.connected(connected_at_);
   silence_ = stall(connected_at_);
-  const auto test = link_.publish(uplink::ack_topic(agent_), as_bytes(test_payload));
-  awaits_test_ = static_cast<bool>(test);
-  test_ticket_ = test ? *test : 0;
+  send_test();
+  awaits_test_ = test_ticket_ != 0;
   alarm_.wake_at(connected_at_ + server_check_period);
   driver_->connected();
+}
+
+void MqttUplink::send_test() {
+  const auto test = link_.publish(uplink::ack_topic(agent_), as_bytes(test_payload));
+  test_ticket_ = test ? *test : 0;
 }
 
 void MqttUplink::session_failed(const std::string& reason) {
@@ -102,6 +112,7 @@ void MqttUplink::session_failed(const std::string& reason) {
   alarm_.wake_at(never);
   turn_.wake_at(never);
   held_list_.reset();
+  unreported_.reset();
   if (!was_connected) return;
   return_.lost(io::boottime_now());
   driver_->disconnected();
@@ -112,7 +123,7 @@ void MqttUplink::published(std::uint64_t ticket, int reason) {
   const bool refused = reason >= mqtt::first_failure_reason;
   if (ticket == state_ticket_) denied_ = refused;
   if (ticket != test_ticket_) return driver_->handed_over(ticket);
-  if (!refused) return;
+  if (!refused || !awaits_test_) return;
   LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
       uplink::ack_topic(agent_));
   awaits_test_ = false;
@@ -182,9 +193,15 @@ std::string MqttUplink::stall(Instant now) const {
 void MqttUplink::check_server() {
   const Instant now = io::boottime_now();
   std::string why = stall(now);
+  if (watch_.needs_probe(now)) {
+    send_test();
+    if (test_ticket_ != 0) watch_.sent(now, test_ticket_, test_payload.size(), "");
+  }
   if (watch_.gives_up(now, link_.servers())) {
     say_goodbye();
-    return link_.move_on(fmt::format("{}: {}", link_.address(), why));
+    const auto found = watch_.stall(now);
+    return link_.move_on(fmt::format("{}: {}", link_.address(), why),
+                         found && found->silent ? io::Culprit::path : io::Culprit::server);
   }
   if (!why.empty() && why != silence_) LOG(warning, "uplink: {}", why);
   silence_ = std::move(why);
@@ -202,12 +219,26 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
                                           std::optional<std::int32_t> partition, bool retain) {
   io::UserProperties properties;
   if (partition) properties.emplace_back("p", fmt::format("{}", *partition));
+  const auto request = uplink::parse_up_topic(topic);
+  if (request && !request->look && watch_.may_skip_puback(payload.size()))
+    if (const auto ticket = publish_unconfirmed(topic, payload, properties)) {
+      watch_.sent_without_puback(io::boottime_now(), *ticket, payload.size(), request->topic);
+      return *ticket;
+    }
   auto ticket = link_.publish(topic, payload, retain, properties);
   if (!ticket) return ticket;
-  const auto request = uplink::parse_up_topic(topic);
   if (!request && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
   watch_.sent(io::boottime_now(), *ticket, payload.size(), request ? request->topic : "");
   return ticket;
+}
+
+// The driver counts hand-overs, and expects each after publish() has returned.
+std::optional<std::uint64_t> MqttUplink::publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                             const io::UserProperties& properties) {
+  if (unreported_) return std::nullopt;
+  unreported_ = link_.publish_unconfirmed(topic, payload, properties);
+  if (unreported_) hand_over_.wake_at(io::boottime_now());
+  return unreported_;
 }
 
 }  // namespace edgelog::agent

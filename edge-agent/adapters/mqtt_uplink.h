@@ -37,6 +37,9 @@ class MqttUplink : public Uplink {
   void published(std::uint64_t ticket, int reason);
   void message(const io::MqttMessage& message);
   void note_answers(Bytes payload);
+  std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                   const io::UserProperties& properties);
+  void send_test();
   void check_server();
   std::string stall(Instant now) const;
   bool is_held(const io::MqttMessage& list);
@@ -57,8 +60,9 @@ class MqttUplink : public Uplink {
   Instant connected_at_{}, list_came_at_{};
   Duration spread_{0};  // of the latest list of topics
   ReturnTurn return_;
-  std::optional<Buffer> held_list_;  // until this agent's turn
-  io::Alarm alarm_, turn_;
+  std::optional<Buffer> held_list_;          // until this agent's turn
+  std::optional<std::uint64_t> unreported_;  // an unconfirmed batch whose hand-over the driver has yet to hear of
+  io::Alarm alarm_, turn_, hand_over_;
   std::uint64_t unknown_messages_ = 0;
   ServerLink link_;
 };

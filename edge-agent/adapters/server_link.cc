@@ -11,6 +11,7 @@ namespace {
 
 constexpr Duration lasting_session = seconds(5);
 constexpr Duration first_lookup_patience = seconds(2);
+constexpr Duration same_server_pause = seconds(2);
 
 }  // namespace
 
@@ -23,7 +24,8 @@ ServerLink::ServerLink(io::Loop& loop, io::MqttOptions options, ServerRing ring,
       handlers_(std::move(handlers)),
       chance_(std::random_device{}()),
       resolver_(loop),
-      next_(loop, [this] { connect_next(); }) {}
+      next_(loop, [this] { connect_next(); }),
+      again_(loop, [this] { connect(); }) {}
 
 // Only the first connection waits for DNS; later ones use the addresses that are known by then.
 void ServerLink::resolve() {
@@ -46,27 +48,40 @@ bool ServerLink::use(ServerRing ring) {
 }
 
 void ServerLink::connect_next() {
-  const ServerAddress server = ring_.next();
+  awaits_turn_ = false;
+  again_.wake_at(never);
+  server_ = ring_.next();
+  connect();
+}
+
+void ServerLink::connect() {
   io::MqttOptions options = options_;
-  options.host = server.address.empty() ? server.name.host : server.address;
-  options.port = server.name.port;
-  options.tls.server_name = server.name.host;
-  client_retries_ = ring_.size() == 1;
+  options.host = server_.address.empty() ? server_.name.host : server_.address;
+  options.port = server_.name.port;
+  options.tls.server_name = server_.name.host;
+  client_retries_ = ring_.size() == 1 && !awaits_turn_;
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
   address_ = io::address_of(options);
   left_ = false;
   // The former client goes last: Paho stops its threads with its last client, and waits for them.
   const Client former = std::exchange(client_, {});
-  if (options.tls.on && !server.address.empty())
+  if (options.tls.on)
     client_ = std::make_unique<io::LoopMqttClient>(loop_, std::move(options), client_handlers());
   else
     client_ = std::make_unique<io::MqttClient>(loop_, std::move(options), client_handlers());
-  std::visit(
-      [this](auto& client) {
-        for (const std::string& filter : filters_) client->subscribe(filter);
-        client->start();
-      },
-      client_);
+  for (const std::string& filter : filters_) {
+    // A session ends with its connection, so QoS 1 would add only a PUBACK.
+    if (auto* const client = loop_client())
+      client->subscribe(filter, mqtt::Qos::at_most_once);
+    else
+      std::get<0>(client_)->subscribe(filter);
+  }
+  std::visit([](auto& client) { client->start(); }, client_);
+}
+
+io::LoopMqttClient* ServerLink::loop_client() const {
+  const auto* const client = std::get_if<std::unique_ptr<io::LoopMqttClient>>(&client_);
+  return client != nullptr ? client->get() : nullptr;
 }
 
 io::MqttHandlers ServerLink::client_handlers() {
@@ -78,38 +93,53 @@ io::MqttHandlers ServerLink::client_handlers() {
   io::MqttHandlers handlers;
   handlers.connected = unless_left([this] {
     connected_ = true;
+    server_failed_ = awaits_turn_ = false;
+    next_.wake_at(never);
     connected_at_ = io::boottime_now();
     handlers_.connected();
   });
-  handlers.disconnected = unless_left([this](const std::string& reason) { failed(reason); });
+  handlers.disconnected = unless_left([this](const std::string& reason) {
+    const auto* const client = loop_client();
+    failed(reason, client != nullptr && !client->server_failed() ? io::Culprit::path : io::Culprit::server);
+  });
   handlers.message = unless_left(handlers_.message);
   handlers.published = unless_left(handlers_.published);
   handlers.refused = unless_left(handlers_.refused);
   return handlers;
 }
 
-void ServerLink::move_on(const std::string& reason) {
+void ServerLink::move_on(const std::string& reason, io::Culprit culprit) {
   client_retries_ = false;
-  failed(reason);
+  failed(reason, culprit);
 }
 
-void ServerLink::failed(const std::string& reason) {
+// A site cannot tell its own dead link from a dead server, whose sites must not reach the next one all at once. So it
+// waits for its turn there, and meanwhile tries the present server again.
+void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
   const Instant now = io::boottime_now();
-  if (std::exchange(connected_, false) && now - connected_at_ >= lasting_session) failures_ = 0;
+  const bool lasted = std::exchange(connected_, false) && now - connected_at_ >= lasting_session;
+  if (lasted) failures_ = 0;
+  server_failed_ = server_failed_ || culprit == io::Culprit::server;
   left_ = !client_retries_ || ring_.size() > 1;
-  if (left_) next_.wake_at(now + next_pause());
+  if (left_ && !awaits_turn_) {
+    const Duration pause = next_pause();
+    next_.wake_at(now + pause);
+    awaits_turn_ = lasted && pause > same_server_pause;
+  }
+  if (awaits_turn_ && !server_failed_) again_.wake_at(now + Duration{chance_.between(0, same_server_pause.value())});
   resolve();
   handlers_.disconnected(reason);
 }
 
-// Short within a round over all servers, and longer from round to round. The first attempt and each new round wait for
-// their turn in the crowd.
+// Short within a round over all servers, and longer from round to round. The first attempt waits for its turn in the
+// crowd. So does each new round, unless no server was reached at all.
 Duration ServerLink::next_pause() {
   ++failures_;
   const std::size_t count = ring_.size();
   const std::size_t doublings = failures_ % count == 0 ? std::min<std::size_t>(failures_ / count, 16) : 0;
   const std::int64_t most = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
-  const std::int64_t crowd = options_.crowd && (failures_ == 1 || doublings > 0) ? options_.crowd().value() : 0;
+  const bool crowded = failures_ == 1 || (doublings > 0 && server_failed_);
+  const std::int64_t crowd = options_.crowd && crowded ? options_.crowd().value() : 0;
   return Duration{chance_.between(most / 2, most) + chance_.between(failures_ == 1 ? 0 : crowd / 2, crowd)};
 }
 
@@ -117,6 +147,14 @@ Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payloa
                                           const io::UserProperties& properties) {
   if (!connected_) return Error{Code::closed, "publish " + topic + ": not connected"};
   return std::visit([&](auto& client) { return client->publish(topic, payload, retain, properties); }, client_);
+}
+
+std::optional<std::uint64_t> ServerLink::publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                             const io::UserProperties& properties) {
+  auto* const client = loop_client();
+  if (!connected_ || client == nullptr) return std::nullopt;
+  const auto ticket = client->publish_unconfirmed(topic, payload, properties);
+  return ticket ? std::optional(*ticket) : std::nullopt;
 }
 
 }  // namespace edgelog::agent

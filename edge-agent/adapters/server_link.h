@@ -1,12 +1,14 @@
 #pragma once
 // An MQTT connection to one of several servers: when it fails, or on move_on(), the next server is tried. Loop thread.
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "common/base/prng.h"
 #include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/mqtt/io/mqtt_retry.h"
 #include "common/net/resolver.h"
 #include "edge-agent/agent/server_ring.h"
 
@@ -19,24 +21,29 @@ class ServerLink {
              io::MqttHandlers handlers);
   void start() { resolve(); }
   // Leaves the present server; `disconnected` is called with the reason.
-  void move_on(const std::string& reason);
+  void move_on(const std::string& reason, io::Culprit culprit);
   // Other servers for the next connection. False during a DNS lookup: call it again later.
   bool use(ServerRing ring);
 
   bool connected() const { return connected_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const io::UserProperties& properties = {});
+  // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
+  std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                   const io::UserProperties& properties);
   std::size_t servers() const { return ring_.size(); }
   const std::string& address() const { return address_; }  // of the present server, for messages
 
  private:
-  // Paho cannot connect to one address of a name and check the certificate against the name.
+  // Ours with TLS: Paho cannot check the certificate against the name of an address, and does not say who failed.
   using Client = std::variant<std::unique_ptr<io::MqttClient>, std::unique_ptr<io::LoopMqttClient>>;
 
   void resolve();
   void connect_next();
+  void connect();
+  io::LoopMqttClient* loop_client() const;
   io::MqttHandlers client_handlers();
-  void failed(const std::string& reason);
+  void failed(const std::string& reason, io::Culprit culprit);
   Duration next_pause();
 
   io::Loop& loop_;
@@ -46,11 +53,14 @@ class ServerLink {
   const io::MqttHandlers handlers_;
   Prng chance_;
   io::Resolver resolver_;
-  io::Alarm next_;
+  io::Alarm next_, again_;  // for the next server, and for the present one
+  ServerAddress server_;
   std::size_t lookups_ = 0;   // under way
   std::size_t failures_ = 0;  // since the last session that lasted
   Instant connected_at_{};
   bool connected_ = false;
+  bool server_failed_ = false;   // since the last session, and not only the path to it
+  bool awaits_turn_ = false;     // next_ is set; until then the present server may be tried again
   bool left_ = false;            // the client's events no longer count
   bool client_retries_ = false;  // there was only one server when it was made
   std::string address_;

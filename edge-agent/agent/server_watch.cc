@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/uplink/names.h"
+#include "common/uplink/unconfirmed.h"
 
 namespace edgelog::agent {
 namespace {
@@ -25,6 +26,8 @@ void ServerWatch::connected(Instant now) {
   publishes_.clear();
   requests_.clear();
   listed_at_.reset();
+  unconfirmed_.reset();
+  was_answered_ = false;
   deaf_until_ = {};
   connected_at_ = heard_at_ = now;
 }
@@ -36,8 +39,30 @@ void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, con
   if (!topic.empty()) requests_.try_emplace(topic);
 }
 
+bool ServerWatch::may_skip_puback(std::size_t bytes) const {
+  return bytes <= uplink::unconfirmed_bytes_max && was_answered_ && requests_.empty() && !unconfirmed_;
+}
+
+void ServerWatch::sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
+  sent(now, ticket, bytes, topic);
+  unconfirmed_ = ticket;
+}
+
+bool ServerWatch::needs_probe(Instant now) const {
+  if (!unconfirmed_ || publishes_.rbegin()->first != *unconfirmed_) return false;
+  return now - publishes_.rbegin()->second.at >= uplink::unconfirmed_patience;
+}
+
+void ServerWatch::take_unconfirmed() {
+  const auto publish = publishes_.extract(std::exchange(unconfirmed_, std::nullopt).value_or(0));
+  if (!publish) return;
+  const auto request = requests_.find(publish.mapped().topic);
+  if (request != requests_.end()) request->second.taken_at = std::min(request->second.taken_at, publish.mapped().at);
+}
+
 void ServerWatch::taken(Instant now, std::uint64_t ticket) {
   heard_at_ = now;
+  if (unconfirmed_ && *unconfirmed_ <= ticket) take_unconfirmed();
   const auto publish = publishes_.extract(ticket);
   if (!publish) return;
   if (publish.mapped().bytes > deafening_publish_bytes) deaf_until_ = now;
@@ -47,6 +72,8 @@ void ServerWatch::taken(Instant now, std::uint64_t ticket) {
 
 void ServerWatch::answered(Instant now, const std::string& topic, std::string passing_error) {
   heard_at_ = now;
+  was_answered_ = true;
+  if (unconfirmed_ && publishes_.at(*unconfirmed_).topic == topic) take_unconfirmed();
   if (passing_error.empty()) {
     requests_.erase(topic);
     if (unresolved_ && unresolved_->topic == topic) resolve();
@@ -74,7 +101,7 @@ std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t p
   if (!publishes_.empty()) {
     const Publish& oldest = publishes_.begin()->second;
     if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? puback_patience : one_list_patience))
-      return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic};
+      return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic, true};
   }
   for (const auto& [topic, request] : requests_) {
     if (!late(request.taken_at, answer_patience)) continue;

@@ -14,13 +14,20 @@ namespace edgelog::agent {
 class ServerWatch {
  public:
   struct Stall {
-    std::string why;    // cause and remedy
-    std::string topic;  // of the stream that waits; empty: all do
+    std::string why;      // cause and remedy
+    std::string topic;    // of the stream that waits; empty: all do
+    bool silent = false;  // nothing comes at all, so the site's own link may be down
   };
 
   void connected(Instant now);
   // `topic`: the stream for which a gateway must answer this publish; empty: none must.
   void sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic);
+  // Whether a batch may go without a PUBACK: it is small, and all earlier requests on this connection were answered.
+  bool may_skip_puback(std::size_t bytes) const;
+  // Such a batch counts as taken once it is answered, or a later publish is taken.
+  void sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic);
+  // Its answer is late, and no PUBACK is expected that would show whether the server lives.
+  bool needs_probe(Instant now) const;
   void taken(Instant now, std::uint64_t ticket);  // by the MQTT server
   // `passing_error`: the name of an error after which the agent only sends the same again; else empty.
   void answered(Instant now, const std::string& topic, std::string passing_error);
@@ -44,9 +51,12 @@ class ServerWatch {
   };
   std::optional<Stall> stall(Instant now, std::int64_t patience) const;
   void resolve();
+  void take_unconfirmed();
 
   std::map<std::uint64_t, Publish> publishes_;  // without PUBACK, by ticket
   std::map<std::string, Request> requests_;     // the oldest without an answer, by topic
+  std::optional<std::uint64_t> unconfirmed_;    // the one among publishes_ that gets no PUBACK
+  bool was_answered_ = false;                   // on this connection
   Instant connected_at_{}, heard_at_{};
   Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier
   std::optional<Instant> listed_at_;

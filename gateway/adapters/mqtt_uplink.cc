@@ -5,6 +5,9 @@
 #include "common/base/assert.h"
 
 namespace edgelog::gateway {
+namespace {
+constexpr std::size_t unconfirmed_in_a_row_max = 31;
+}  // namespace
 
 MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options) : loop_(loop), options_(std::move(options)) {}
 MqttUplink::~MqttUplink() = default;
@@ -24,13 +27,10 @@ void MqttUplink::open() {
   io::MqttHandlers handlers;
   handlers.connected = [this] { events_->connected(); };
   handlers.disconnected = [this](const std::string& reason) {
-    sent_.clear();
+    clear_window();
     events_->disconnected(reason);
   };
-  handlers.published = [this](std::uint64_t ticket, int reason) {
-    if (const auto sent = sent_.extract(ticket)) events_->acknowledged(sent.mapped(), reason);
-    events_->room();
-  };
+  handlers.published = [this](std::uint64_t ticket, int reason) { confirmed(ticket, reason); };
   handlers.refused = [this](const std::string& which, const std::vector<std::string>& filters) {
     events_->filters_refused(which, filters);
   };
@@ -40,11 +40,24 @@ void MqttUplink::open() {
       if (name == "p") out.partition = std::move(value);
     events_->message(std::move(out));
   };
-  sent_.clear();
+  clear_window();
   client_ = std::make_unique<io::LoopMqttClient>(loop_, options_, std::move(handlers));
   client_->hold(held_);
   for (const std::string& filter : filters_) client_->subscribe(filter);
   client_->start();
+}
+
+void MqttUplink::clear_window() {
+  sent_.clear();
+  unconfirmed_ = places_taken_ = 0;
+}
+
+void MqttUplink::confirmed(std::uint64_t ticket, int reason) {
+  if (const auto sent = sent_.extract(ticket)) {
+    places_taken_ -= sent.mapped().places;
+    events_->acknowledged(sent.mapped().topic, reason);
+  }
+  events_->room();
 }
 
 bool MqttUplink::connected() const { return client_ && client_->connected(); }
@@ -61,7 +74,20 @@ bool MqttUplink::publish(const std::string& topic, Bytes payload, bool retain, c
   if (!client_) return false;
   const auto ticket = client_->publish(topic, payload, retain, properties);
   if (!ticket) return false;
-  sent_[*ticket] = topic;
+  sent_[*ticket] = {topic, 1 + std::exchange(unconfirmed_, 0)};
+  ++places_taken_;
+  return true;
+}
+
+// Each PUBACK costs Mosquitto's one thread a system call. It reads in order, so one PUBACK shows that it has read all
+// earlier messages. An idle gateway has every answer confirmed, and so learns of refusals.
+bool MqttUplink::answer(const std::string& topic, Bytes payload) {
+  if (sent_.empty()) return publish(topic, payload, false, {});
+  if (!client_ || places_taken_ >= options_.in_flight_max) return false;
+  if (unconfirmed_ == unconfirmed_in_a_row_max) return publish(topic, payload, false, {});
+  if (!client_->publish_unconfirmed(topic, payload)) return false;
+  ++unconfirmed_;
+  ++places_taken_;
   return true;
 }
 

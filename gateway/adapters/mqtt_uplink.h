@@ -1,5 +1,6 @@
 #pragma once
 // The bridge's MQTT side over common/mqtt/io/loop_mqtt_client.
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -23,18 +24,28 @@ class MqttUplink final : public Uplink {
   void subscribe(const std::string& filter) override;
   void unsubscribe(const std::string& filter) override;
   bool publish(const std::string& topic, Bytes payload, bool retain, const UserProperties& properties) override;
+  bool answer(const std::string& topic, Bytes payload) override;
   void hold(bool held) override;
   void reconnect() override;
 
  private:
+  struct Sent {
+    std::string topic;
+    std::size_t places;  // its own, and those of the unconfirmed answers before it
+  };
+
   void open();
+  void clear_window();
+  void confirmed(std::uint64_t ticket, int reason);
 
   io::Loop& loop_;
   io::MqttOptions options_;
   UplinkEvents* events_ = nullptr;
   bool held_ = false;
   std::set<std::string> filters_;
-  std::map<std::uint64_t, std::string> sent_;  // topics of what is not acknowledged yet, by ticket
+  std::map<std::uint64_t, Sent> sent_;  // without PUBACK so far, by ticket
+  std::size_t unconfirmed_ = 0;         // answers at QoS 0 since the last message at QoS 1
+  std::size_t places_taken_ = 0;        // by both
   std::unique_ptr<io::LoopMqttClient> client_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

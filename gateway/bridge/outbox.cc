@@ -61,7 +61,7 @@ void Outbox::flush(Instant now, WallMillis wall) {
     ASSERT(next != waiting_.end() && !next->second.empty());
     uplink::Answers& message = next->second.front();
     message.gateway_time = wall;
-    if (!uplink_.publish(uplink::ack_topic(next->first), uplink::encode(message), false, {})) {
+    if (!uplink_.answer(uplink::ack_topic(next->first), uplink::encode(message))) {
       retry_at_ = now + no_place_pause;
       return changed();
     }

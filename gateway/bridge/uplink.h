@@ -19,6 +19,8 @@ class Uplink {
   virtual void unsubscribe(const std::string& filter) = 0;
   // False: no connection, or no place in the send window; the caller keeps it until room() or connected().
   virtual bool publish(const std::string& topic, Bytes payload, bool retain, const UserProperties& properties) = 0;
+  // The same for a message whose refusal need not be reported: acknowledged() may not follow.
+  virtual bool answer(const std::string& topic, Bytes payload) { return publish(topic, payload, false, {}); }
   // While held, the server soon sends nothing more.
   virtual void hold(bool held) = 0;
   // Ends the session with all that it may have buffered and begins a new one; connected() follows.

@@ -176,7 +176,7 @@ class Server {
     if (!mqtt::decode(frame, mqtt::Version::v5, packet)) return false;
     mqtt::Puback taken;
     taken.id = packet.id;
-    answer(taken);
+    if (packet.qos != mqtt::Qos::at_most_once) answer(taken);
     constexpr std::string_view answers_to = "edgelog/1/ack/";
     if (packet.topic.starts_with(answers_to)) {
       uplink::Answers answers;

@@ -1,6 +1,6 @@
 // edgelog-sites: thousands of synthetic sites at a real Mosquitto, each with its own TLS connection and certificate.
-// A site has the agent's MQTT client, will, subscriptions, heartbeat and rules for retrying, but no log on disk. It
-// makes one event a second, and sends all that wait as one batch. Used by tests/bench/gateway.py.
+// A site has the agent's MQTT client, will, subscriptions, heartbeat, choice of QoS and rules for retrying, but no log
+// on disk. It makes one event a second, and sends all that wait as one batch. Used by tests/bench/gateway.py.
 //
 //   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
 //   edgelog-sites run FOLDER PORT SITES SECONDS
@@ -25,6 +25,7 @@
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
+#include "common/uplink/unconfirmed.h"
 #include "common/window/window.h"
 
 namespace edgelog::bench {
@@ -52,8 +53,8 @@ class Site {
         window_(window::Backoff{}, seed),
         tally_(tally),
         client_(loop, with_crowd(options), handlers()) {
-    client_.subscribe(std::string(uplink::topics_topic));
-    client_.subscribe(uplink::ack_topic(name_));
+    client_.subscribe(std::string(uplink::topics_topic), mqtt::Qos::at_most_once);
+    client_.subscribe(uplink::ack_topic(name_), mqtt::Qos::at_most_once);
     client_.start();
   }
 
@@ -76,14 +77,28 @@ class Site {
       window_.admit();
       in_batch_ = waiting_.size();
     }
+    if (now >= probe_at_) {
+      probe_at_ = never;
+      std::ignore = client_.publish(uplink::ack_topic(name_), as_bytes("test"));
+    }
     const auto number = window_.due(now);
-    if (!number || !client_.publish(up_topic_, batch(), false, {{"p", std::to_string(*partition_)}})) return;
+    if (!number || !publish_batch(now)) return;
     if (window_.sendings(*number) > 0) ++tally_.sent_again;
     window_.sent(*number, now);
   }
 
  private:
+  bool publish_batch(Instant now) {
+    const Buffer bytes = batch();
+    const io::UserProperties properties{{"p", std::to_string(*partition_)}};
+    const bool unconfirmed = std::exchange(all_answered_, false) && bytes.size() <= uplink::unconfirmed_bytes_max;
+    probe_at_ = unconfirmed ? now + uplink::unconfirmed_patience : never;
+    return static_cast<bool>(unconfirmed ? client_.publish_unconfirmed(up_topic_, bytes, properties)
+                                         : client_.publish(up_topic_, bytes, false, properties));
+  }
+
   io::MqttOptions with_crowd(io::MqttOptions options) {
+    options.pong_timeout = options.keep_alive;
     options.crowd = [this] { return uplink::reconnect_spread(spread_); };
     return options;
   }
@@ -102,6 +117,8 @@ class Site {
 
   void lost() {
     ++tally_.failures;
+    all_answered_ = false;
+    probe_at_ = never;
     if (!std::exchange(partition_, std::nullopt)) return;
     --tally_.listed;
     ++tally_.disconnects;
@@ -129,6 +146,8 @@ class Site {
       if (answer.error != 0) ++tally_.refused;
       if (answer.error != 0 || window_.empty() || answer.batch.first.value() != first_) continue;
       window_.answered(window_.begin(), now);
+      all_answered_ = true;
+      probe_at_ = never;
       for (; in_batch_ > 0; --in_batch_, ++first_, ++tally_.answered, waiting_.pop_front())
         tally_.latencies_us.push_back((now - waiting_.front()).value() / 1000);
     }
@@ -163,6 +182,8 @@ class Site {
   std::size_t in_batch_ = 0;
   std::int32_t first_ = 0;
   Duration spread_{0};
+  bool all_answered_ = false;  // on this connection, and at least one
+  Instant probe_at_ = never;
   Instant back_at_{0};  // 0: it has caught up; never: it is away
   io::LoopMqttClient client_;
 };

@@ -4,15 +4,21 @@
   tests/e2e/enrolment.py --bin DIR [CLASS[.TEST]...]
 """
 import argparse
+import concurrent.futures
+import contextlib
 import json
 import os
+import re
+import select
 import shutil
 import signal
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 import urllib.error
@@ -85,6 +91,40 @@ class Session:
 
     def __del__(self):
         self.socket.close()
+
+
+class Router:
+    """Forwards connections to a port, as the router of a site does."""
+
+    def __init__(self, case, port):
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.port, self.target, self.connections = self.listener.getsockname()[1], port, 0
+        self.forwarding = False
+        self.forgets, self.ends = threading.Event(), threading.Event()
+        thread = threading.Thread(target=self.serve)
+        thread.start()
+        case.addCleanup(thread.join)
+        case.addCleanup(self.ends.set)
+
+    def serve(self):
+        with self.listener:
+            while not self.ends.is_set():
+                if select.select([self.listener], [], [], 0.05)[0]:
+                    self.connections += 1
+                    with self.listener.accept()[0] as site, socket.create_connection(('127.0.0.1', self.target)) as server:
+                        site.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))  # closes with a reset
+                        self.forwarding = True
+                        with contextlib.suppress(ConnectionError):
+                            self.forward(site, server)
+                        self.forwarding = False
+                        self.forgets.clear()
+
+    def forward(self, site, server):
+        while not self.ends.is_set() and not self.forgets.is_set():
+            for source in select.select([site, server], [], [], 0.05)[0]:
+                if not (data := source.recv(65536)):
+                    return
+                (server if source is site else site).sendall(data)
 
 
 class Site:
@@ -264,6 +304,23 @@ class OneServer(Case):
         os.kill(server.mosquitto_pid(), signal.SIGKILL)
         self.assertEqual(server.mosquitto.child.wait(PATIENCE), 1)
 
+    def test_mosquitto_owns_the_files_that_it_reads_and_issues_no_tickets(self):
+        server = self.first_server()
+        session = Session(server, self.site(server, 'a').files)
+        self.assertTrue(session.accepted and session.is_open())
+        self.assertFalse(session.socket.session.has_ticket)
+        process = Path(f'/proc/{server.mosquitto_pid()}')
+        conf = Path((process / 'cmdline').read_text().split('\0')[2])
+        user = int(re.search(r'Uid:\t(\d+)', (process / 'status').read_text())[1])
+        files = re.findall(r'^(?:acl|password)_file (.*)', conf.read_text(), re.M)
+        self.assertEqual([(os.stat(file).st_uid, os.stat(file).st_mode & 0o777) for file in files], [(user, 0o600)] * 2)
+
+        with open(server.files / 'mosquitto.conf', 'a') as original:
+            original.write('log_type information\n')
+        os.kill(server.mosquitto.pid, signal.SIGHUP)
+        wait_until(lambda: 'log_type information' in conf.read_text(), 'a reload takes the change', PATIENCE)
+        self.assertTrue(session.is_open())
+
     def test_only_the_enrolment_service_of_this_ca_gets_the_secret(self):
         server = self.first_server()
         code = server.run('invite', 'a', '--code-only')
@@ -346,7 +403,7 @@ class Time(Case):
         old.stop()
         server.run('revoke', 'a')
         self.site(server, 'a', folder='new')
-        self.assertFalse(Session(server, old.files).accepted)
+        wait_until(lambda: not Session(server, old.files).accepted, 'the old key is refused', PATIENCE)
 
     def test_the_server_renews_its_own_certificate_without_a_restart(self):
         server = self.first_server()
@@ -381,13 +438,19 @@ class ThreeServers(Case):
         sessions = [Session(server, site.files) for site in (early, late) for server in (log1, log2, log3)]
         self.assertTrue(all(session.accepted for session in sessions))
 
-        self.assertIn(f'Not yet on 127.0.0.1:{log3.port}', log1.run('revoke', 'early'))
+        partly = log1.attempt('revoke', 'early')
+        self.assertEqual(partly.returncode, 1)
+        self.assertIn(f'Also on 127.0.0.1:{log2.port}', partly.stdout)
+        self.assertIn(f'not reached: 127.0.0.1:{log3.port}. Such a server still accepts early', partly.stderr)
         wait_until(lambda: not sessions[0].is_open() and not sessions[1].is_open(), 'two servers cut it off', PATIENCE)
+        self.assertTrue(sessions[2].is_open())
         log1.stop()
         log3.service.start()  # it hears of it from log2, which joined before it
         wait_until(lambda: not sessions[2].is_open(), 'the third cuts it off', PATIENCE)
         self.assertFalse(Session(log3, early.files).accepted)
         self.assertTrue(sessions[4].is_open() and sessions[5].is_open())
+        log2.run('forget-server', f'127.0.0.1:{log1.port}')
+        self.assertIn(f'Also on 127.0.0.1:{log3.port}', log2.run('revoke', 'early'))
 
     def test_a_site_learns_new_servers_and_renews_there(self):
         log1 = self.first_server(gateway=True, serve_flags=['--lifetime', '1h'])
@@ -407,16 +470,76 @@ class ThreeServers(Case):
         wait_until(lambda: f':{log1.mqtt_port}' not in settings.read_text(), 'the agent forgets log1', PATIENCE, [site.agent])
 
 
+class Uplink(Case):
+    def as_gateway(self, server, tool, *more):
+        password = (server.home / 'gateway.password').read_text().strip()
+        return [tool, '-h', '127.0.0.1', '-p', str(server.gateway_port), '-u', 'gateway', '-P', password, '-q', '1', *more]
+
+    def grow_fleet(self, server, sites):
+        def packet(kind, *texts, head=b'', tail=b''):
+            body = head + b''.join(bytes([0, len(text)]) + text.encode() for text in texts) + tail
+            return bytes([kind, len(body)]) + body
+        password = (server.home / 'gateway.password').read_text().strip()
+        with socket.create_connection(('127.0.0.1', server.gateway_port)) as link:
+            link.sendall(packet(0x10, 'fleet', 'gateway', password, head=b'\0\4MQTT\4\xc2\1\0'))
+            link.sendall(b''.join(packet(0x30, f'edgelog/1/state/s{n}', tail=b'online') for n in range(sites)))
+            spread = self.as_gateway(server, 'mosquitto_sub', '-V', 'mqttv5', '-t', 'edgelog/1/topics', '-C', '1', '-F', '%P')
+            wait_until(lambda: int(subprocess.check_output(spread).partition(b':')[2]) >= 3 * sites, 'the list says so', PATIENCE)
+
+    def test_small_batches_go_without_a_puback_and_a_silent_gateway_is_still_named(self):
+        server = self.first_server(gateway=True)
+        site = self.site(server, 'a')
+        listen = self.as_gateway(server, 'mosquitto_sub', '-t', 'edgelog/1/up/+/a/doors', '-t', 'edgelog/1/topics', '-F', '%q %t')
+        with subprocess.Popen(['stdbuf', '-oL', *listen, '-W', str(PATIENCE)], stdout=subprocess.PIPE, text=True) as listener:
+            listener.stdout.readline()  # the retained list
+            for _ in range(5):
+                site.send()
+            self.assertIn('0', (line[0] for line in listener.stdout if line.endswith('/doors\n')))
+            listener.kill()
+        os.kill(server.gateway.pid, signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            sent = pool.submit(site.send)
+            try:
+                wait_until(lambda: 'stay unanswered' in get(f'{site.admin}/readyz')[1], 'the agent says why', PATIENCE)
+            finally:
+                os.kill(server.gateway.pid, signal.SIGCONT)
+            sent.result()
+        self.assertNotIn('the server does not respond', site.agent.log.read_text())
+
+    def test_a_site_of_a_large_fleet_whose_link_drops_does_not_wait_for_a_turn(self):
+        server = self.first_server(gateway=True)
+        self.grow_fleet(server, 10_000)
+        for servers in (1, 2):
+            name, routers = f'with-{servers}', [Router(self, server.mqtt_port) for _ in range(servers)]
+            ca, certificate, key = self.site(server, name).files
+            site = Site(self, f'{name}-behind-routers')
+            site.agent.command += ['--id', name, '--uplink-ca-file', str(ca), '--uplink-certificate-file', str(certificate),
+                                   '--uplink-key-file', str(key), '--uplink-servers',
+                                   ','.join(f'127.0.0.1:{router.port}' for router in routers)]
+            site.send()
+            for _ in range(3):  # with a wait of up to a minute, 1 run in 700 would pass
+                site.send()
+                time.sleep(5)  # a shorter session counts as a failed attempt
+                before = sum(router.connections for router in routers)
+                for router in routers:
+                    if router.forwarding:
+                        router.forgets.set()
+                wait_until(lambda all_=routers, before=before: sum(router.connections for router in all_) > before,
+                           'the site is back', 20, [site.agent])
+            site.send()
+
+
 class Import(Case):
     def test_copied_certificates_passwords_and_revocations_stay_valid(self):
         self.start_broker()
         server, old = self.server(), self.dir / 'old'
         mosquitto.write_cloud(old, server.gateway_port, ['kept', 'gone', 'plain'], tls_port=server.mqtt_port,
-                              tls_host='127.0.0.1', names=['old.example.org'])
+                              tls_host='127.0.0.1', names=['old.example.org'], password_port=BASE + 19)
         copies = shutil.copytree(old, self.dir / 'copies')
         kept, gone = ([copies / 'ca.pem', copies / f'{name}.pem', copies / f'{name}.key'] for name in ('kept', 'gone'))
         mosquitto.remove(old, ['gone'])
         server.set_up('init', '127.0.0.1', '--import', old).start()
+        self.assertIn(f'listener {BASE + 19} 127.0.0.1\n{mosquitto.OWN_IDS}', (server.files / 'mosquitto.conf').read_text())
         self.assertFalse(Session(server, gone).accepted)
         self.assertIn(('DNS', 'old.example.org'), Session(server, kept).shown['subjectAltName'])
 

@@ -26,6 +26,12 @@ struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::Stat
     return out;
   }
 
+  static mqtt::Properties encoded(const UserProperties& properties) {
+    mqtt::Properties out;
+    for (const auto& [name, value] : properties) mqtt::add_user_property(out, name, value);
+    return out;
+  }
+
   SessionLinkHandlers link_handlers() {
     SessionLinkHandlers out;
     out.session.message = [this](const mqtt::Publish& packet, std::size_t) { return take(packet); };
@@ -104,12 +110,13 @@ LoopMqttClient::~LoopMqttClient() {
 }
 
 void LoopMqttClient::start() { state_->link.start(); }
-void LoopMqttClient::subscribe(std::string filter) {
-  state_->session.subscribe({.text = std::move(filter), .retained = true});
+void LoopMqttClient::subscribe(std::string filter, mqtt::Qos qos) {
+  state_->session.subscribe({.text = std::move(filter), .qos = qos, .retained = true});
 }
 void LoopMqttClient::unsubscribe(const std::string& filter) { state_->session.unsubscribe(filter); }
 bool LoopMqttClient::connected() const { return state_->session.ready(); }
 std::size_t LoopMqttClient::places() const { return state_->session.places(); }
+bool LoopMqttClient::server_failed() const { return state_->link.server_failed(); }
 const MqttCounters& LoopMqttClient::counters() const { return state_->counters; }
 
 void LoopMqttClient::hold(bool held) {
@@ -119,9 +126,14 @@ void LoopMqttClient::hold(bool held) {
 
 Result<std::uint64_t> LoopMqttClient::publish(const std::string& topic, Bytes payload, bool retain,
                                               const UserProperties& properties) {
-  mqtt::Properties encoded;
-  for (const auto& [name, value] : properties) mqtt::add_user_property(encoded, name, value);
-  auto ticket = state_->session.publish(topic, payload, retain, std::move(encoded));
+  auto ticket = state_->session.publish(topic, payload, retain, State::encoded(properties));
+  if (ticket) state_->counters.published.add();
+  return ticket;
+}
+
+Result<std::uint64_t> LoopMqttClient::publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                          const UserProperties& properties) {
+  auto ticket = state_->session.publish_unconfirmed(topic, payload, State::encoded(properties));
   if (ticket) state_->counters.published.add();
   return ticket;
 }

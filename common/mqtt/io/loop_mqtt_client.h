@@ -1,13 +1,14 @@
 #pragma once
 // What mqtt_client.h does over Paho, without Paho: an MQTT 5 client with a clean session that runs on the owner's Loop.
-// It is for a gateway, which carries thousands of messages a second (docs/decisions/0013-gateway-mqtt-client.md). What
-// comes is acknowledged once its handler has returned, so that a busy owner slows the server down instead of losing
-// messages. `published` also tells 0x10, nobody subscribes.
+// It is for a gateway, which carries thousands of messages a second, and for uplinks with TLS
+// (docs/decisions/0013-gateway-mqtt-client.md). What comes is acknowledged once its handler has returned, so that a
+// busy owner slows the server down instead of losing messages. `published` also tells 0x10, nobody subscribes.
 #include <cstdint>
 #include <memory>
 #include <string>
 
 #include "common/mqtt/io/mqtt_client.h"
+#include "common/mqtt/packets.h"
 
 namespace edgelog::io {
 
@@ -18,8 +19,8 @@ class LoopMqttClient {
   ~LoopMqttClient();  // disconnects without sending the will; no handler runs afterwards
 
   void start();
-  // A filter that every connection subscribes to, from this one on; QoS 1.
-  void subscribe(std::string filter);
+  // A filter that every connection subscribes to, from this one on.
+  void subscribe(std::string filter, mqtt::Qos qos = mqtt::Qos::at_least_once);
   void unsubscribe(const std::string& filter);
 
   // True from `connected` to `disconnected`: subscribed and able to publish.
@@ -31,6 +32,11 @@ class LoopMqttClient {
   // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data.
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const UserProperties& properties = {});
+  // At QoS 0: it takes no place, and `published` never names the ticket.
+  Result<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
+                                            const UserProperties& properties = {});
+  // Whether a failure since the last session was the server's, as opposed to the path's.
+  bool server_failed() const;
   const MqttCounters& counters() const;
 
  private:

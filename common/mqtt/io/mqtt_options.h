@@ -25,10 +25,12 @@ struct MqttOptions {
   TlsOptions tls;
   std::optional<MqttWill> will;
   Duration keep_alive = seconds(20);
+  Duration pong_timeout = seconds(10);  // of our own client; Paho takes keep_alive
   Duration backoff_min = milliseconds(200), backoff_max = seconds(10);
   Duration refused_pause = seconds(30);  // then what the server refused is subscribed to again
   std::size_t in_flight_max = 20;        // QoS 1 messages not yet PUBACKed; never above the server's Receive Maximum
-  // How long the server needs to let all its clients in. Attempts are spread over that time, on top of the backoff.
+  // How long the server needs to let all its clients in. After a failure of the server, attempts are spread over that
+  // time, on top of the backoff.
   std::function<Duration()> crowd = {};
 };
 

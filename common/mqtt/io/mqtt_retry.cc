@@ -20,7 +20,7 @@ MqttRetry::MqttRetry(const MqttOptions& options)
 
 void MqttRetry::ready(Instant now) {
   ready_at_ = now;
-  unexplained_ = false;
+  unexplained_ = server_failed_ = false;
 }
 
 bool MqttRetry::was_short(Instant now) const { return ready_at_ != never && now - ready_at_ < short_session; }
@@ -40,7 +40,8 @@ std::string MqttRetry::failed(const std::string& found) {
       options_, again ? "the server does not answer as an MQTT server: check the port" : "the connection failed");
 }
 
-Instant MqttRetry::over(Instant now) {
+Instant MqttRetry::over(Instant now, Culprit culprit) {
+  server_failed_ = server_failed_ || culprit == Culprit::server;
   if (ready_at_ != never) {
     short_sessions_ = was_short(now) ? short_sessions_ + 1 : 0;
     if (short_sessions_ < short_sessions_max) failures_ = 0;
@@ -48,7 +49,7 @@ Instant MqttRetry::over(Instant now) {
   }
   const auto doublings = std::min<std::uint32_t>(failures_++, 16);
   const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
-  const std::int64_t crowd = options_.crowd ? options_.crowd().value() : 0;
+  const std::int64_t crowd = options_.crowd && server_failed_ ? options_.crowd().value() : 0;
   const std::int64_t turn = chance_.between(doublings == 0 ? 0 : crowd / 2, crowd);
   return now + nanoseconds(chance_.between(ceiling / 2, ceiling) + turn);
 }

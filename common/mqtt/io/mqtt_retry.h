@@ -9,6 +9,10 @@
 
 namespace edgelog::io {
 
+// What a failure points to. A server that closes, refuses or stalls does so to all its clients, which then come back
+// together. Silence or a reset is most likely one client's own link.
+enum class Culprit : std::uint8_t { server, path };
+
 class MqttRetry {
  public:
   explicit MqttRetry(const MqttOptions& options);
@@ -22,7 +26,8 @@ class MqttRetry {
   std::string failed(const std::string& found);
 
   // The session or attempt is over; the next one may begin at the result.
-  Instant over(Instant now);
+  Instant over(Instant now, Culprit culprit = Culprit::server);
+  bool server_failed() const { return server_failed_; }  // since the last session began
 
  private:
   bool was_short(Instant now) const;
@@ -32,6 +37,7 @@ class MqttRetry {
   Instant ready_at_ = never;          // of the present session
   std::uint32_t short_sessions_ = 0;  // in a row
   std::uint32_t failures_ = 0;
+  bool server_failed_ = false;
   bool unexplained_ = false;  // an attempt failed, and nothing was found wrong
 };
 

@@ -13,6 +13,7 @@ mqtt::SessionOptions with_login(mqtt::SessionOptions session, const MqttOptions&
   session.user = server.user;
   session.password = server.password;
   session.keep_alive = server.keep_alive;
+  session.pong_timeout = server.pong_timeout;
   session.refused_pause = server.refused_pause;
   if (const auto& will = server.will)
     session.will = mqtt::Will{will->topic, as_bytes(will->payload), mqtt::Qos::at_least_once, will->retain, {}};
@@ -28,11 +29,12 @@ SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions se
       link_(loop,
             {.opened =
                  [this] {
+                   progress_ = Progress::reached;
                    session_.opened(boottime_now());
                    check_session();
                  },
              .received = [this](Bytes bytes) { return receive(bytes); },
-             .closed = [this](const std::string&) { lost(); }},
+             .closed = [this](const std::string& reason) { lost(reason); }},
             {.unused_bytes_max = session_.packet_bytes_max(), .tls = make_tls(server_.tls)}),
       alarm_(loop, [this] { on_alarm(); }),
       redial_(loop, [this] { dial(); }),
@@ -43,6 +45,7 @@ mqtt::SessionHandlers SessionLink::session_handlers() {
   mqtt::SessionHandlers out = handlers_.session;
   out.send = [this](Bytes packets) { link_.send(packets); };
   out.subscribed = [this](bool kept) {
+    progress_ = Progress::subscribed;
     retry_.ready(boottime_now());
     handlers_.session.subscribed(kept);
   };
@@ -54,7 +57,10 @@ void SessionLink::start() {
   dial();
 }
 
-void SessionLink::dial() { link_.dial({server_.host, server_.port}); }
+void SessionLink::dial() {
+  progress_ = Progress::dialling;
+  link_.dial({server_.host, server_.port});
+}
 
 void SessionLink::close() {
   if (std::exchange(closed_, true)) return;
@@ -89,23 +95,29 @@ void SessionLink::check_session() {
     case Kind::other_version: return dial();
     case Kind::refused: return retry_later(connect_refused(server_, end.code));
     case Kind::ended: return retry_later(session_ended(server_, end.code));
-    default: return retry_later(not_connected(server_, end.why));
+    default:  // a server that accepts a connection and then stalls is busy with other handshakes
+      return retry_later(not_connected(server_, end.why),
+                         progress_ == Progress::subscribed ? Culprit::path : Culprit::server);
   }
 }
 
-void SessionLink::lost() {
+void SessionLink::lost(const std::string& reason) {
   if (closed_) return;
   const bool accepted = session_.accepted();
   session_.closed();
-  if (accepted) return retry_later(retry_.lost(boottime_now()));
-  probe_.start({server_.host, server_.port}, server_.tls, [this](const std::string& why) {
+  if (accepted)
+    return retry_later(retry_.lost(boottime_now()), reason == broken_by_network ? Culprit::path : Culprit::server);
+  // A probe would wait as long again, or add a handshake at a server that is swamped.
+  if (reason == "connect: timed out") return retry_later(retry_.failed(no_answer), Culprit::path);
+  const bool host_answered = progress_ == Progress::reached || reason.ends_with("Connection refused");
+  probe_.start({server_.host, server_.port}, server_.tls, [this, host_answered](const std::string& why) {
     if (!why.empty()) session_.prefer_version_5();  // the version was not the cause
-    retry_later(retry_.failed(why));
+    retry_later(retry_.failed(why), host_answered ? Culprit::server : Culprit::path);
   });
 }
 
-void SessionLink::retry_later(const std::string& why) {
-  redial_.wake_at(retry_.over(boottime_now()));
+void SessionLink::retry_later(const std::string& why, Culprit culprit) {
+  redial_.wake_at(retry_.over(boottime_now(), culprit));
   handlers_.disconnected(why);
 }
 

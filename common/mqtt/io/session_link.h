@@ -1,6 +1,7 @@
 #pragma once
 // Runs an mqtt::Session on a loop: dials, keeps its timers, explains failures and reconnects with backoff. Loop thread
 // only. A handler may call close(), but must not destroy the link.
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -28,14 +29,15 @@ class SessionLink {
   void resume() { link_.read_on(); }  // offers the message again that the owner could not take
   void close();                       // sends DISCONNECT; no handler runs afterwards
   mqtt::Session& session() { return session_; }
+  bool server_failed() const { return retry_.server_failed(); }
 
  private:
   mqtt::SessionHandlers session_handlers();
   void dial();
   std::size_t receive(Bytes bytes);
   void check_session();
-  void lost();
-  void retry_later(const std::string& why);
+  void lost(const std::string& reason);
+  void retry_later(const std::string& why, Culprit culprit = Culprit::server);
   void on_alarm();
 
   const MqttOptions server_;
@@ -46,6 +48,7 @@ class SessionLink {
   ConnectProbe probe_;
   MqttRetry retry_;
   Instant alarm_at_ = never;
+  enum class Progress : std::uint8_t { dialling, reached, subscribed } progress_ = Progress::dialling;
   bool closed_ = false;
 };
 

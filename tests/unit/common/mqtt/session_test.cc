@@ -241,5 +241,16 @@ TEST(Session, AServerIsNotGivenUpWhileItsMessagesWait) {
   EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::none);
 }
 
+TEST(Session, AnUnconfirmedPublishHasQosZeroAndTakesNoPlace) {
+  Server server;
+  EXPECT_FALSE(server.session->publish_unconfirmed("t", as_bytes("early")));
+  server.accept(false);
+  const std::size_t places = server.session->places();
+  const auto first = server.session->publish_unconfirmed("t", as_bytes("x"));
+  EXPECT_EQ(server.next<Publish>().qos, Qos::at_most_once);
+  EXPECT_EQ(server.session->places(), places);
+  EXPECT_LT(*first, *server.session->publish("t", as_bytes("y")));
+}
+
 }  // namespace
 }  // namespace edgelog::mqtt

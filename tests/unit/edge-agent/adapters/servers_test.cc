@@ -93,5 +93,35 @@ TEST_F(ServerWatchTest, LeavesAServerWithoutAGateway) {
   EXPECT_FALSE(watch.unresolved());
 }
 
+TEST_F(ServerWatchTest, OnlyOneSmallBatchSkipsThePubackAndOnlyWhenAllWasAnswered) {
+  connect_and_send(0);
+  EXPECT_FALSE(watch.may_skip_puback(100));
+  watch.taken(at(0), 1);
+  watch.answered(at(0), "doors", "");
+  EXPECT_TRUE(watch.may_skip_puback(100));
+  EXPECT_FALSE(watch.may_skip_puback(100'000));
+  watch.sent_without_puback(at(1), 2, 100, "doors");
+  EXPECT_FALSE(watch.may_skip_puback(100));
+  watch.answered(at(1), "doors", "");
+  EXPECT_TRUE(watch.may_skip_puback(100));
+  EXPECT_FALSE(watch.needs_probe(at(20)) || watch.stall(at(20)));
+  watch.connected(at(21));
+  EXPECT_FALSE(watch.may_skip_puback(100));
+}
+
+TEST_F(ServerWatchTest, AProbeTellsASilentServerFromASilentGateway) {
+  watch.connected(at(0));
+  watch.listed(at(0));
+  watch.sent_without_puback(at(0), 1, 100, "doors");
+  EXPECT_FALSE(watch.needs_probe(at(1)));
+  EXPECT_TRUE(watch.needs_probe(at(2)));
+  watch.sent(at(2), 2, 4, "");
+  EXPECT_FALSE(watch.needs_probe(at(5)));
+  EXPECT_TRUE(watch.stall(at(6)).value().silent);
+  watch.taken(at(6), 2);
+  EXPECT_FALSE(watch.stall(at(7)));
+  EXPECT_TRUE(watch.stall(at(8)).value().why.starts_with("batches for doors stay unanswered"));
+}
+
 }  // namespace
 }  // namespace edgelog::agent

@@ -59,5 +59,45 @@ TEST(MqttUplinkTest, TellsWhatTheServerRefuses) {
   EXPECT_EQ(owner.refused_filters, std::vector<std::string>{"edgelog/1/up/3/#"});
 }
 
+// Sends a thousand answers as fast as the window allows, and then a list.
+struct BusyOwner final : UplinkEvents {
+  BusyOwner(io::Loop& owner, MqttUplink& chosen) : loop(owner), uplink(chosen) {}
+  void connected() override {
+    room();
+    first_burst = sent;
+  }
+  void disconnected(const std::string&) override {}
+  void message(UplinkMessage) override {}
+  void room() override {
+    while (sent < 1000 && uplink.answer("edgelog/1/ack/a", as_bytes("answer"))) ++sent;
+    if (sent == 1000 && !listed) listed = uplink.publish(std::string(uplink::topics_topic), as_bytes("list"), true, {});
+  }
+  void acknowledged(const std::string& topic, int) override {
+    ++pubacks;
+    if (topic == uplink::topics_topic) loop.stop();
+  }
+  void filters_refused(const std::string&, const std::vector<std::string>&) override {}
+
+  io::Loop& loop;
+  MqttUplink& uplink;
+  int sent = 0, first_burst = 0, pubacks = 0;
+  bool listed = false;
+};
+
+TEST(MqttUplinkTest, ABusyGatewayAsksForFewPubacksAndKeepsItsWindow) {
+  const testing::BareMqtt server;
+  io::Loop loop;
+  io::Alarm guard(loop, [&] { loop.stop(); });
+  guard.wake_at(io::boottime_now() + seconds(60));
+  MqttUplink uplink(loop, {.port = server.port(), .client_id = "gateway", .in_flight_max = 256});
+  BusyOwner owner(loop, uplink);
+  uplink.start(owner);
+  loop.run();
+  uplink.stop();
+  EXPECT_EQ(owner.first_burst, 256);
+  EXPECT_TRUE(owner.listed);
+  EXPECT_LT(owner.pubacks, 40);
+}
+
 }  // namespace
 }  // namespace edgelog::gateway

@@ -22,5 +22,19 @@ TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) 
   EXPECT_NEAR(early, 2500, 500);
 }
 
+TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
+  const MqttOptions options{.crowd = [] { return seconds(60); }};
+  MqttRetry retry(options);
+  const Instant began{0}, lost = began + seconds(100);
+  for (int session = 0; session < 100; ++session) {
+    retry.ready(began);
+    ASSERT_LE(retry.over(lost, Culprit::path) - lost, options.backoff_min);
+    for (int attempt = 0; attempt < 10; ++attempt)
+      ASSERT_LE(retry.over(lost, Culprit::path) - lost, options.backoff_max);
+    ASSERT_GE(retry.over(lost, Culprit::server) - lost, seconds(30));
+    ASSERT_GE(retry.over(lost, Culprit::path) - lost, seconds(30));  // a server that reboots is silent for a while
+  }
+}
+
 }  // namespace
 }  // namespace edgelog::io
