@@ -12,6 +12,7 @@ namespace edgelog::io {
 namespace {
 constexpr Duration short_session = seconds(10);
 constexpr std::uint32_t short_sessions_max = 3;
+constexpr Duration large_crowd = seconds(10), patience_out_of_turn = seconds(3);
 }  // namespace
 
 MqttRetry::MqttRetry(const MqttOptions& options)
@@ -40,7 +41,15 @@ std::string MqttRetry::failed(const std::string& found) {
       options_, again ? "the server does not answer as an MQTT server: check the port" : "the connection failed");
 }
 
+// If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
+// half of a handshake that would end too late anyway.
+Instant MqttRetry::give_up_at(Instant now) const {
+  const bool out_of_turn = failures_ > 0 && !server_failed_ && options_.crowd && options_.crowd() > large_crowd;
+  return out_of_turn ? now + patience_out_of_turn : never;
+}
+
 Instant MqttRetry::over(Instant now, Culprit culprit) {
+  const bool first_turn = !server_failed_;
   server_failed_ = server_failed_ || culprit == Culprit::server;
   if (ready_at_ != never) {
     short_sessions_ = was_short(now) ? short_sessions_ + 1 : 0;
@@ -50,7 +59,7 @@ Instant MqttRetry::over(Instant now, Culprit culprit) {
   const auto doublings = std::min<std::uint32_t>(failures_++, 16);
   const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
   const std::int64_t crowd = options_.crowd && server_failed_ ? options_.crowd().value() : 0;
-  const std::int64_t turn = chance_.between(doublings == 0 ? 0 : crowd / 2, crowd);
+  const std::int64_t turn = chance_.between(first_turn ? 0 : crowd / 2, crowd);
   return now + nanoseconds(chance_.between(ceiling / 2, ceiling) + turn);
 }
 

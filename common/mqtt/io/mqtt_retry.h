@@ -27,6 +27,8 @@ class MqttRetry {
 
   // The session or attempt is over; the next one may begin at the result.
   Instant over(Instant now, Culprit culprit = Culprit::server);
+  // When to give up an attempt that reached the server at `now`; never: the usual timeout holds.
+  Instant give_up_at(Instant now) const;
   bool server_failed() const { return server_failed_; }  // since the last session began
 
  private:

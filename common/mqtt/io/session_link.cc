@@ -1,5 +1,6 @@
 #include "common/mqtt/io/session_link.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -30,6 +31,7 @@ SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions se
             {.opened =
                  [this] {
                    progress_ = Progress::reached;
+                   give_up_at_ = retry_.give_up_at(boottime_now());
                    session_.opened(boottime_now());
                    check_session();
                  },
@@ -46,6 +48,7 @@ mqtt::SessionHandlers SessionLink::session_handlers() {
   out.send = [this](Bytes packets) { link_.send(packets); };
   out.subscribed = [this](bool kept) {
     progress_ = Progress::subscribed;
+    give_up_at_ = never;
     retry_.ready(boottime_now());
     handlers_.session.subscribed(kept);
   };
@@ -86,7 +89,7 @@ void SessionLink::check_session() {
   const mqtt::SessionEnd end = session_.end();
   if (end.kind == Kind::none) {
     // The deadline moves with each packet; an early alarm costs less than setting it each time.
-    alarm_at_ = std::min(alarm_at_, session_.deadline());
+    alarm_at_ = std::min({alarm_at_, session_.deadline(), give_up_at_});
     return alarm_.wake_at(alarm_at_);
   }
   link_.close();
@@ -103,6 +106,7 @@ void SessionLink::check_session() {
 
 void SessionLink::lost(const std::string& reason) {
   if (closed_) return;
+  give_up_at_ = never;
   const bool accepted = session_.accepted();
   session_.closed();
   if (accepted)
@@ -117,12 +121,18 @@ void SessionLink::lost(const std::string& reason) {
 }
 
 void SessionLink::retry_later(const std::string& why, Culprit culprit) {
+  give_up_at_ = never;
   redial_.wake_at(retry_.over(boottime_now(), culprit));
   handlers_.disconnected(why);
 }
 
 void SessionLink::on_alarm() {
   alarm_at_ = never;
+  if (boottime_now() >= give_up_at_) {
+    link_.close();
+    session_.closed();
+    return retry_later(not_connected(server_, "the handshake is slow, so the server may be busy with other sites"));
+  }
   session_.tick(boottime_now());
   check_session();
 }

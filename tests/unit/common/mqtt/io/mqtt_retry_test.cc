@@ -31,7 +31,9 @@ TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
     ASSERT_LE(retry.over(lost, Culprit::path) - lost, options.backoff_min);
     for (int attempt = 0; attempt < 10; ++attempt)
       ASSERT_LE(retry.over(lost, Culprit::path) - lost, options.backoff_max);
-    ASSERT_GE(retry.over(lost, Culprit::server) - lost, seconds(30));
+    ASSERT_EQ(retry.give_up_at(lost), lost + seconds(3));
+    retry.over(lost, Culprit::server);
+    ASSERT_EQ(retry.give_up_at(lost), never);                        // a slow link gets its time
     ASSERT_GE(retry.over(lost, Culprit::path) - lost, seconds(30));  // a server that reboots is silent for a while
   }
 }
