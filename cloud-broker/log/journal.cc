@@ -8,6 +8,14 @@
 
 namespace edgelog::broker::disklog {
 
+namespace {
+// A sync that grows a file also writes its inode, which takes two to three times as long. So a new file grows in steps.
+Bytes zeros_ahead(std::uint64_t end, std::uint64_t file_bytes) {
+  static const Buffer zeros(256 << 10);
+  return Bytes(zeros).first(std::min({std::uint64_t{zeros.size()}, file_bytes / 32, file_bytes - end}));
+}
+}  // namespace
+
 Buffer encode(const RoundContents& contents) {
   Buffer out;
   wire::Encoder encoder(out, journal_format, false);
@@ -47,15 +55,18 @@ Result<bool> Journal::make_room(std::uint64_t frame_bytes) {
     new_name_ |= static_cast<bool>(file);  // even if there is no room for it now: next time it exists
   }
   if (!file) return std::move(file).error();
-  if (auto room = disk_.reserve(*file, 0, place_.file_bytes); !room) {
+  const Status room = disk_.reserve(*file, 0, place_.file_bytes);
+  auto size = room ? disk_.size(*file) : room.error();
+  if (!size) {
     disk_.close(*file);
-    return std::move(room).error();
+    return std::move(size).error();
   }
   if (open_) disk_.close(file_);
   file_ = *file;
   open_ = true;
   generation_ = next;
   position_ = 0;
+  size_ = *size;
   return true;
 }
 
@@ -75,8 +86,12 @@ Status Journal::write(Bytes contents, std::span<const Bytes> payload) {
   store_big(head.data() + 4, record::crc32c(Bytes(head).subspan(8), record::crc32c(place_.directory)));
   std::vector<Bytes> pieces{head, contents};
   pieces.insert(pieces.end(), payload.begin(), payload.end());
+  const std::uint64_t end = position_ + frame_head_bytes + contents.size() + payload_bytes;
+  const Bytes zeros = end > size_ ? zeros_ahead(end, place_.file_bytes) : Bytes{};
+  if (!zeros.empty()) pieces.push_back(zeros);
   TRY(disk_.write(file_, position_, pieces));
-  position_ += frame_head_bytes + contents.size() + payload_bytes;
+  position_ = end;
+  size_ = std::max(size_, end + zeros.size());
   ++round_;
   last_rounds_[generation_] = round_;
   return Ok{};

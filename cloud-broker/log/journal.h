@@ -138,6 +138,7 @@ class Journal {
   port::Disk& disk_;
   JournalPlace place_;
   std::uint64_t round_, generation_, position_ = 0, released_ = 0;
+  std::uint64_t size_ = 0;                              // of the open file
   std::map<std::uint64_t, std::uint64_t> last_rounds_;  // by generation still held
   port::FileId file_{};
   bool open_ = false, new_name_ = false;

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <map>
+#include <set>
 
 #include "cloud-broker/log/changes.h"
 #include "cloud-broker/log/journal.h"
@@ -108,7 +109,9 @@ Buffer sample_frame() {
   EXPECT_TRUE(*journal.make_room(4096));
   const Bytes payload = as_bytes("batch");
   EXPECT_TRUE(journal.write(encode(sample_contents()), {&payload, 1}));
-  return *disk.contents(journal_path(1));
+  Buffer file = *disk.contents(journal_path(1));
+  while (file.back() == std::byte{0}) file.pop_back();  // room for later frames
+  return file;
 }
 
 std::map<std::string, Buffer> samples() {
@@ -238,6 +241,22 @@ TEST(Journal, FindsRoundsAndNamesTheMissing) {
   Uuid other{};
   other[5] = std::byte{1};
   EXPECT_TRUE(find_rounds(disk, other, 0)->rounds.empty());
+}
+
+TEST(Journal, SmallRoundsSeldomGrowTheFileAndNeverBeyondItsSize) {
+  testing::SimDisk disk;
+  ASSERT_TRUE(disk.make_directory(journal_directory));
+  constexpr std::size_t file_bytes = 64 << 10;
+  Journal journal(disk, {file_bytes, 2, Uuid{}, LeaderEpoch{1}}, 0, 0);
+  const Buffer contents = encode(RoundContents{});
+  std::set<std::size_t> sizes;
+  while (*journal.make_room(frame_head_bytes + contents.size()) && journal.generation() == 1) {
+    ASSERT_TRUE(journal.write(contents, {}));
+    sizes.insert(disk.contents(journal_path(1))->size());
+  }
+  EXPECT_LE(sizes.size(), 32U);
+  EXPECT_EQ(*sizes.rbegin(), file_bytes);
+  EXPECT_EQ(find_rounds(disk, Uuid{}, 0)->rounds.size(), file_bytes / (frame_head_bytes + contents.size()));
 }
 
 TEST(Journal, AFileIsNotWrittenOverBeforeItIsReleased) {

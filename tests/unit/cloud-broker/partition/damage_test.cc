@@ -191,12 +191,13 @@ TEST(Store, WhatTheJournalHasOfADamagedPartitionOutlivesAPowerCut) {
     world.commit();
     world.idle_checkpoint();
     const std::size_t second_at = world.disk.contents(segment)->size();
-    const std::size_t round_at = world.disk.contents("journal/1.journal")->size();
+    const Buffer before = *world.disk.contents("journal/1.journal");
     for (int i = 0; i < 2; ++i) {
       world.append(p, {.value_bytes = 700});
       world.commit();
     }
-    const Buffer all = *world.disk.contents(segment);
+    const Buffer all = *world.disk.contents(segment), after = *world.disk.contents("journal/1.journal");
+    const auto round_at = static_cast<std::size_t>(std::ranges::mismatch(before, after).in1 - before.begin());
     world.power_cut(Survival::nothing);
     ASSERT_LT(world.disk.contents(segment)->size(), all.size());
     const bool journal = hit.front() == "journal/1.journal";

@@ -207,6 +207,7 @@ TEST(Store, BulkSkipsTheJournal) {
 TEST(Store, BulkIsWrittenWhileTheRoundBeforeIsSynced) {
   StoreWorld world;
   world.config.direct_bytes = 10'000;
+  world.config.journal_file_bytes = 1 << 20;  // so that the journal grows by less than a batch
   world.open();
   Partition& p = world.create(1);
   for (int i = 0; i < 3; ++i) {
