@@ -12,6 +12,7 @@ using wire::ErrorCode;
 
 namespace {
 constexpr std::size_t postponed_max = 1'000;
+constexpr int removals_per_turn = 32;  // a third of a millisecond
 
 // Compacted, so that it holds what is, not what was. But for a year it remembers that a topic was deleted: a broker
 // that is started from an old disk or a backup would bring it back.
@@ -229,12 +230,23 @@ Status MetadataLog::create_partitions(const Topic& topic, std::int32_t from) {
 }
 
 void MetadataLog::remove_partitions(const Topic& topic, std::int32_t from) {
-  for (std::int32_t index = from; index < topic.partitions; ++index) {
-    const PartitionId id{topic.id, PartitionIndex{index}};
-    waits_.removed(id);
-    if (replicas_ && opened_.erase(id) > 0) replicas_->removing(id);
-    store_.remove(id);
+  for (std::int32_t index = from; index < topic.partitions; ++index)
+    remove_partition({topic.id, PartitionIndex{index}});
+}
+
+void MetadataLog::remove_partition(const PartitionId& id) {
+  waits_.removed(id);
+  if (replicas_ && opened_.erase(id) > 0) replicas_->removing(id);
+  store_.remove(id);
+}
+
+bool MetadataLog::remove_some() {
+  for (int count = 0; count < removals_per_turn && !deleted_.empty() && !stopped_; ++count) {
+    auto& [topic, left] = deleted_.front();
+    remove_partition({topic, PartitionIndex{--left}});
+    if (left == 0) deleted_.pop_front();
   }
+  return !deleted_.empty() && !stopped_;
 }
 
 ErrorCode MetadataLog::append(const MetadataRecord& record, WallMillis wall, Offset& commit_at) {
@@ -387,7 +399,7 @@ void MetadataLog::end_of_turn(WallMillis wall) {
   drop_copies();
   for (const Topic& topic : std::exchange(to_remove_, {})) {
     removed_(topic);
-    remove_partitions(topic, 0);
+    if (topic.partitions > 0) deleted_.emplace_back(topic.id, topic.partitions);
     leaving_.erase(topic.name);
   }
   for (Postponed& each : std::exchange(postponed_, {})) {

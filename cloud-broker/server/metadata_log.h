@@ -1,6 +1,7 @@
 #pragma once
 // The controller's driver: its decisions become records of `__cluster_metadata`, partitions in the store, and
 // an answer once all is durable. Shard thread only.
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -77,6 +78,9 @@ class MetadataLog {
   Uuid fresh_id();
   // Removals whose record is committed take place here, outside of the store's own callbacks.
   void end_of_turn(WallMillis wall);
+  // Removes a few partitions of deleted topics. True: more are left. After a stop, the next start finds them again.
+  bool remove_some();
+  void stop() { stopped_ = true; }
   Partition& partition() { return *partition_; }
 
  private:
@@ -86,6 +90,7 @@ class MetadataLog {
   void write(const TopicRecord& record, WallMillis wall, Done done);
   Status create_partitions(const Topic& topic, std::int32_t from);
   void remove_partitions(const Topic& topic, std::int32_t from);
+  void remove_partition(const PartitionId& id);
   Status align_store();
   Status take(Bytes key, std::optional<Bytes> value, std::set<std::string>& changed);
   void catch_up();
@@ -123,6 +128,9 @@ class MetadataLog {
   std::set<std::string> leaving_;              // from the record of a deletion to the end of `removed_`
   std::map<std::string, Offset> uncommitted_;  // the end of the latest record of each topic
   std::vector<Topic> to_remove_;               // of these, whose record is committed
+  // Topics that no client can reach any more, each with the number of partitions that are still to be removed.
+  std::deque<std::pair<Uuid, std::int32_t>> deleted_;
+  bool stopped_ = false;
   std::vector<Postponed> postponed_;
   std::optional<Error> unsupported_;
 };

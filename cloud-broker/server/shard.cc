@@ -354,6 +354,7 @@ void Shard::end_of_turn(At at) {
   serve_held(at);
   if (const auto& unsupported = state.metadata->unsupported()) return state.ports.fatal(*unsupported);
   state.metadata->end_of_turn(at.wall);
+  if (state.metadata->remove_some()) state.store->when_durable(state.ports.turn_soon);
   if (state.groups->load_some(at)) state.ports.turn_soon();
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.access->end_of_turn(at);
@@ -410,6 +411,7 @@ bool Shard::idle() const { return state_->waits.waiting() == 0; }
 void Shard::close(std::function<void(Status)> done) {
   state_->transactions->stop();
   state_->access->stop();
+  state_->metadata->stop();
   if (state_->ports.cluster != nullptr) state_->ports.cluster->stop();
   state_->store->close(std::move(done));
 }

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -32,10 +33,20 @@ bool Trash::take(const fs::path& file) {
 
 void Trash::take_directory(const fs::path& directory) {
   struct stat info{};
-  if (::lstat(directory.c_str(), &info) != 0 || move_in(directory, info.st_ino)) return;
+  const auto began = std::chrono::steady_clock::now();
+  if (::lstat(directory.c_str(), &info) != 0) return;
+  if (move_in(directory, info.st_ino)) return pace(std::chrono::steady_clock::now() - began);
   std::error_code error;
   fs::remove_all(directory, error);
   if (error) LOG(warning, "{}: cannot delete it: {}", directory.string(), error.message());
+}
+
+// Thousands of renames in a row would take a core from the loop. The limit keeps a slow disk from delaying a
+// checkpoint.
+void Trash::pace(std::chrono::steady_clock::duration worked) {
+  filling_ = true;
+  using namespace std::chrono_literals;
+  std::this_thread::sleep_for(std::min<std::chrono::steady_clock::duration>(4 * worked, 500us));
 }
 
 bool Trash::move_in(const fs::path& path, std::uint64_t inode) {
@@ -89,10 +100,11 @@ void Trash::erase(const fs::path& file, const std::stop_token& stop) {
     if (::truncate(file.c_str(), info.st_size - static_cast<off_t>(slice_bytes)) != 0) break;
     rest(Clock::now() - began, stop);
   }
+  if (filling_.exchange(false)) rest(std::chrono::milliseconds(50), stop);  // a checkpoint may wait for the renames
   if (stop.stop_requested()) return;
   const auto began = Clock::now();
   fs::remove(file, error);
-  rest(3 * (Clock::now() - began), stop);
+  rest(5 * (Clock::now() - began), stop);
   if (error) LOG(warning, "{}: {}; trying again with the next deletion", file.string(), error.message());
 }
 

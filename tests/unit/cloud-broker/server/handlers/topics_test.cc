@@ -239,6 +239,24 @@ TEST_F(Topics, ADeletedTopicIsGoneAndItsNameMayComeBackEmpty) {
   EXPECT_EQ(produce("a").base_offset, Offset{0});
 }
 
+TEST_F(Topics, ALargeTopicIsRemovedOverManyTurnsAndAStartFinishesIt) {
+  create_topic("small");
+  const std::size_t others = shard->store().all().size();
+  create_topic("large", 1000);
+  produce("large");
+  EXPECT_EQ(remove("large"), ErrorCode::none);
+  EXPECT_EQ(produce("large").error_code, ErrorCode::unknown_topic_or_partition);
+  EXPECT_EQ(produce("small").error_code, ErrorCode::none);
+  EXPECT_GT(shard->store().all().size(), others);
+  restart();
+  EXPECT_EQ(shard->store().all().size(), others);
+
+  create_topic("large", 1000);
+  EXPECT_EQ(remove("large"), ErrorCode::none);
+  for (int turns = 0; turns < 4; ++turns) settle();
+  EXPECT_EQ(shard->store().all().size(), others);
+}
+
 TEST_F(Topics, AParkedFetchLearnsThatItsTopicIsDeleted) {
   create_topic("a");
   const Ticket waiting = send(fetch_request("a", 0, 60'000), 11);
