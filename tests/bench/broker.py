@@ -8,7 +8,10 @@
 partitions  with 100 and with 10,000 partitions: how long creating them takes, and how long another client had to wait for
             an answer meanwhile and afterwards; processor time while idle; processor time of a batch of one small record
             where each request has a hundred partitions; the start after kill -9, all partitions written
-producer    1 KiB records of librdkafka's producer with acks=all into one partition; the broker syncs before it answers
+producer    1 KiB records with acks=all into one partition; the broker syncs before it answers. One client is librdkafka.
+            The other, `sealed`, sends finished batches as a gateway does, so that the broker is the limit.
+            Before each round, the earlier ones are flushed and leave the page cache. Otherwise the cache grows into memory
+            that was never used, which some virtual machines hand out more slowly than their disk writes
 
 Nothing here asserts: it prints figures.
 """
@@ -30,12 +33,15 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
 from batches import batch  # noqa: E402
+from disk import drop_from_cache  # noqa: E402
 from procs import Process, Trouble, json_line, metrics, port_answers, programs, say, wait_until  # noqa: E402
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
 from rounds import measure  # noqa: E402
+from sealed import sealed_mb_per_s  # noqa: E402
 from secured import SecuredBroker, SecuredKafka  # noqa: E402
 
 PARTS = ('partitions', 'producer')
+CLIENTS = ('librdkafka', 'sealed')
 PARTITIONS = (100, 10_000)
 OF_A_REQUEST = 100  # partitions
 IN_FLIGHT = 5
@@ -134,6 +140,7 @@ class Bench:
     def __init__(self, args):
         self.args, self.figures = args, {}
         self.secured = None  # the log that is measured with --tls
+        self.client = CLIENTS[0]
 
     def note(self, part, **figures):
         self.figures[part] = figures
@@ -168,13 +175,12 @@ class Bench:
                           idle_cpu_ms_per_s=round(idle * 1000 / 20, 2), cpu_us_per_batch=round(used * 1e6 / batches, 1),
                           batches_per_s=round(batches / took), start_after_kill_s=round(start, 2))
 
-    # ---- librdkafka's producer --------------------------------------------------------------------------------------
+    # ---- producers --------------------------------------------------------------------------------------------------
 
-    def produce(self, port, topic, **configs):
-        with self.secured.connect('admin') if self.secured else Connection(port) as client:
-            client.call('CreateTopics', 4, timeout_ms=60_000, topics=[{
-                'name': topic, 'partitions': 1, 'replication': 1,
-                'configs': [{'name': k.replace('_', '.'), 'value': str(v)} for k, v in configs.items()]}])
+    def connect(self, port, user):
+        return self.secured.connect(user) if self.secured else Connection(port)
+
+    def librdkafka(self, port, topic):
         command = [self.args.bin / 'edgelog-load', 'produce', '--topic', topic, '--count', str(self.args.records),
                    '--brokers', self.secured.brokers if self.secured else f'127.0.0.1:{port}']
         if self.secured:
@@ -182,18 +188,30 @@ class Bench:
         run = subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True)
         return json.loads(run.stdout)['mb_per_s']
 
+    def sealed(self, port, topic):
+        with self.connect(port, 'bench') as client:
+            return sealed_mb_per_s(client, topic, self.args.records)
+
+    def produce(self, port, **configs):
+        """One round into a new topic, in MB/s."""
+        topic = f'bench-{time.monotonic_ns()}'
+        if not self.args.keep_cache:
+            drop_from_cache(Path(self.args.dir).rglob('0*.log'))
+        with self.connect(port, 'admin') as client:
+            client.call('CreateTopics', 4, timeout_ms=60_000, topics=[{
+                'name': topic, 'partitions': 1, 'replication': 1,
+                'configs': [{'name': k.replace('_', '.'), 'value': str(v)} for k, v in configs.items()]}])
+        return getattr(self, self.client)(port, topic)
+
     def rates(self, port, **configs):
         """MB/s of each round, once the running broker is warm."""
-        def rate():
-            topic = f'bench-{time.monotonic_ns()}'
-            return self.produce(port, topic, **configs)
-        return measure(rate, 1 if self.args.quick else 3)
+        return measure(lambda: self.produce(port, **configs), 1 if self.args.quick else 3)
 
     def ours(self):
         with Broker(self.args, 'producer') as broker:
             rates = self.rates(broker.port)
             before = broker.cpu()
-            self.produce(broker.port, 'cpu')
+            self.produce(broker.port)
             return rates, (broker.cpu() - before) * 1e6 / self.args.records
 
     def apache(self):
@@ -224,7 +242,7 @@ class Bench:
         with self.with_tls(SecuredBroker) as log:
             rates, pid = self.rates(log.port), log.cluster.processes[0].pid
             before = cpu_seconds(pid)
-            self.produce(log.port, 'bench-cpu')
+            self.produce(log.port)
             return rates, (cpu_seconds(pid) - before) * 1e6 / self.args.records
 
     def apache_with_tls(self):
@@ -234,11 +252,13 @@ class Bench:
     def producer(self):
         say(f'producer: rounds of {self.args.records} records of 1 KiB{", with TLS and ACLs" if self.args.tls else ""}')
         ours, apache = (self.ours_with_tls, self.apache_with_tls) if self.args.tls else (self.ours, self.apache)
-        rates, cpu = ours()
-        found = {'edgelog': rates, **(apache() if self.args.kafka else {})}
-        self.note('producer', cpu_us_per_record=round(cpu, 2),
-                  **{f'{name}_mb_per_s': figure.median for name, figure in found.items()},
-                  all={name: figure.values for name, figure in found.items()})
+        for client in self.args.client or CLIENTS:
+            self.client = client
+            rates, cpu = ours()
+            found = {'edgelog': rates, **(apache() if self.args.kafka else {})}
+            self.note('producer' if client == 'librdkafka' else client, cpu_us_per_record=round(cpu, 2),
+                      **{f'{name}_mb_per_s': figure.median for name, figure in found.items()},
+                      all={name: figure.values for name, figure in found.items()})
 
 
 def main(words):
@@ -250,6 +270,8 @@ def main(words):
     parser.add_argument('--only', choices=PARTS, action='append')
     parser.add_argument('--kafka', action='store_true', help='measure Apache Kafka too')
     parser.add_argument('--tls', action='store_true', help='the producer part with TLS, a login and ACLs')
+    parser.add_argument('--client', choices=CLIENTS, action='append', help='of the producer part (default: both)')
+    parser.add_argument('--keep-cache', action='store_true', help='leave earlier rounds in the page cache')
     parser.add_argument('--partitions', type=int, action='append', help='instead of 100 and 10,000; may be repeated')
     parser.add_argument('--records', type=int, default=500_000, help='of the producer')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')

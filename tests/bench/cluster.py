@@ -1,8 +1,12 @@
 """Three brokers of ours beside three of other logs: throughput, latency and memory, with a client in C or Go.
 
-  ./run bench cluster                    every log, in turn, three rounds: half an hour
-  ./run bench cluster --quick            one round, shorter runs
-  ./run bench cluster --only ours --only kafka-synced --rounds 5
+  ./run bench cluster                    every part and log, in turn, three rounds: an hour
+  ./run bench cluster --quick            loads only: one round, shorter runs
+  ./run bench cluster --part loads --only ours --only kafka-synced --rounds 5
+  ./run bench cluster --part stalls
+
+The parts are `loads`, described below; `transactions` and `stalls`, which also run alone with more options (./run bench
+stalls --help); and `idle`, the processor time of idle brokers with 9,000 partitions.
 
 ours          edgelog-broker, which syncs on a majority before it answers
 kafka         Apache Kafka 4.3.0, three replicas, acks=all, min.insync.replicas=2; it does not sync
@@ -20,7 +24,7 @@ JRE, and mvn once; NATS needs Go once.
 All three replicas share one disk. After each of our loads, three writers append the same amount to plain files and sync every
 4 MiB. That is a baseline for the state of the disk, not its limit.
 
-Nothing here asserts: it prints figures, and the last line as JSON.
+Nothing here asserts: it prints figures, and one line of JSON for each part.
 """
 from __future__ import annotations
 
@@ -38,7 +42,10 @@ from statistics import median
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
+import idle_cluster  # noqa: E402
 import kafka  # noqa: E402
+import stalls  # noqa: E402
+import transactions  # noqa: E402
 from clusters import NODES, Apache, ApacheSynced, Load, Ours, cpu_seconds, idle_seconds, memory_mb  # noqa: E402
 from disk import Activity, activity, await_quiet, bare_mb_per_s  # noqa: E402
 from natscluster import Nats, NatsSynced  # noqa: E402
@@ -46,6 +53,7 @@ from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say
 from rounds import Figure, warm_up  # noqa: E402
 
 LOGS = {'ours': Ours, 'kafka': Apache, 'kafka-synced': ApacheSynced, 'nats': Nats, 'nats-synced': NatsSynced}
+PARTS = ('loads', 'transactions', 'stalls', 'idle')
 LOADS = {
     '1 KiB, 1 partition': Load(1, 1024, 150_000),
     '1 KiB, 100 partitions': Load(100, 1024, 150_000),
@@ -65,6 +73,23 @@ class Bench:
 
     def shorter(self, load: Load) -> Load:
         return replace(load, count=load.count // 5) if self.args.quick else load
+
+    def run_part(self, part: str) -> int:
+        """Returns an exit code."""
+        logs, flags = self.args.only, ['--bin', str(self.args.bin), '--base-port', str(self.args.base_port)]
+        if part == 'loads':
+            for name in logs:
+                LOGS[name].fetch()
+            for name in logs:
+                self.measure(name)
+            self.table()
+        elif part == 'transactions' and (only := [f'--only={name}' for name in logs if name in transactions.LOGS]):
+            return int(transactions.main([*flags, '--dir', str(self.directory), *only]))
+        elif part == 'stalls' and 'ours' in logs:
+            return stalls.main([*flags, '--rounds', str(self.args.rounds)])
+        elif part == 'idle' and 'ours' in logs:
+            json_line(idle_cluster.measure(self.args.bin))
+        return 0
 
     def measure(self, name: str) -> None:
         data = self.directory / name
@@ -154,24 +179,21 @@ def main(words: list[str]) -> int:
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true', help='one round, shorter runs')
+    parser.add_argument('--part', choices=PARTS, action='append', help='may be repeated (default: all)')
     parser.add_argument('--only', choices=LOGS, action='append', help='this log; may be repeated')
     parser.add_argument('--load', action='append', metavar='TEXT', help='only loads whose name has it, as "1 KiB"')
     parser.add_argument('--rounds', type=int, help='default: 3, with --quick 1')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
     args.rounds = args.rounds or (1 if args.quick else 3)
+    args.part = args.part or (['loads'] if args.quick or args.load else PARTS)
     args.only = args.only or list(LOGS)
     args.bin = programs(args.bin, 'edgelog-load')
     directory = Path(args.dir or tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')))
     bench = Bench(args, directory)
     raise_when_stopped()
     try:
-        for name in args.only:
-            LOGS[name].fetch()
-        for name in args.only:
-            bench.measure(name)
-        bench.table()
-        return 0
+        return max(bench.run_part(part) for part in args.part)
     except (Trouble, kafka.Unavailable, subprocess.SubprocessError, RuntimeError, OSError) as trouble:
         say(f'bench: {trouble}')
         return 1

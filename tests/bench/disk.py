@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,6 +28,13 @@ def worst_sync(path: Path, seconds: float) -> float:
             worst = max(worst, time.monotonic() - begin)
             time.sleep(0.001)
     return worst
+
+
+def drop_from_cache(files: Iterable[Path]) -> None:
+    for path in files:
+        with open(path, 'rb') as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def await_quiet(directory: Path) -> None:

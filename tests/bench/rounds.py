@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 IMPROVEMENT = 1.05  # a smaller gain is noise
-FLAT_ROUNDS = 2  # one slow round may be a garbage collection
-WARM_ROUNDS_MAX = 12
+WINDOW = 3  # rounds that are compared with those before: a single one hides a slow gain in its noise
+WARM_ROUNDS_MAX = 18
 
 
 @dataclass(frozen=True)
@@ -23,14 +23,15 @@ class Figure:
         return f'{self.median:{form}} ({min(self.values):{form}} to {max(self.values):{form}})'
 
 
+def improves(rates: Sequence[float]) -> bool:
+    return statistics.median(rates[-WINDOW:]) > IMPROVEMENT * statistics.median(rates[-2 * WINDOW:-WINDOW])
+
+
 def warm_up(rate: Callable[[], float]) -> list[float]:
     """Repeats a round until its rate stops growing, and returns the rates."""
-    rates = [rate()]
-    flat = 0
-    while flat < FLAT_ROUNDS and len(rates) < WARM_ROUNDS_MAX:
-        best = max(rates)
+    rates = [rate() for _ in range(2 * WINDOW)]
+    while len(rates) < WARM_ROUNDS_MAX and improves(rates):
         rates.append(rate())
-        flat = 0 if rates[-1] > best * IMPROVEMENT else flat + 1
     return rates
 
 

@@ -7,6 +7,7 @@
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
   ./run bench transactions         their commits per second beside Apache Kafka: ./run bench transactions --help
+  ./run bench against DIR          the brokers beside those of another build
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench console              the console with 10,000 agents and 1,000 topics
@@ -280,7 +281,7 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
 SCRIPTS = {'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
-           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py'}
+           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py'}
 
 
 def main():

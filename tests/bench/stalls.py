@@ -26,6 +26,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 from batches import batch  # noqa: E402
 from clusters import NODES, Load, Ours  # noqa: E402
+from disk import await_quiet, drop_from_cache  # noqa: E402
 from procs import Trouble, json_line, programs, say, wait_until  # noqa: E402
 from raw import Connection  # noqa: E402
 
@@ -57,7 +58,12 @@ class Stalls:
                 empty.difference_update(each['index'] for each in answer['topics'][0]['partitions'] if not each['error'])
             return not empty
         wait_until(fill, 'a record in each partition', 300)
-        time.sleep(6)  # idle brokers write the partitions' manifests
+
+        def saved() -> bool:
+            time.sleep(1)
+            return len(self.entries('partitions', '*/manifest.1')) >= NODES * self.args.partitions
+        wait_until(saved, 'a checkpoint with each partition', 300)
+        await_quiet(self.log.brokers.directory(0))
 
         def work() -> None:
             with Connection(self.log.port) as broker:
@@ -74,10 +80,7 @@ class Stalls:
             self.cold_records = self.args.megabytes * 10
             self.log.create('cold', NODES)
             self.log.produce('cold', Load(NODES, 100_000, self.cold_records))
-        for path in self.entries('partitions', '*/*.log'):
-            with open(path, 'rb') as file:
-                os.fsync(file.fileno())
-                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        drop_from_cache(self.entries('partitions', '*/*.log'))
         command = ['kcat', '-b', self.log.bootstrap, '-C', '-t', 'cold', '-q', '-f', '.', '-c', str(self.cold_records)]
         return lambda: subprocess.run(command, stdout=subprocess.DEVNULL, check=True, timeout=600)
 

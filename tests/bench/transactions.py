@@ -1,6 +1,6 @@
 """Commits per second of transactions with 100 records of 100 bytes, on three brokers: ours beside a warm Apache Kafka.
 
-  ./run bench transactions                            about three minutes
+  ./run bench transactions                            about four minutes
   ./run bench transactions --only kafka-synced        Kafka with an fsync before each acknowledgement
   ./run bench transactions --producers 8
 
