@@ -20,6 +20,7 @@ namespace {
 constexpr std::array<unsigned char, 7> identity{'e', 'd', 'g', 'e', 'l', 'o', 'g'};
 constexpr std::array<unsigned char, 2> aes_128_gcm_sha256{0x13, 0x01};  // RFC 8446, B.4
 constexpr int key_index = 0;                                            // of a context's data
+constexpr int name_index = 0;                                           // of a session's data
 
 // The shared key in the shape of an earlier session, as TLS 1.3 has it. The caller owns it.
 SSL_SESSION* session_of(SSL* ssl) {
@@ -115,6 +116,17 @@ void leave_root_out_of_chain(SSL_CTX* context) {
   ERR_clear_error();
 }
 
+// Certificates that are made by hand often have an address as their common name. Paho accepts that, so uplinks must.
+int accept_address_as_name(int verified, X509_STORE_CTX* check) {
+  if (verified == 1 || X509_STORE_CTX_get_error(check) != X509_V_ERR_IP_ADDRESS_MISMATCH) return verified;
+  const auto* const session =
+      static_cast<SSL*>(X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto& name = *static_cast<const std::string*>(SSL_get_ex_data(session, name_index));
+  if (X509_check_host(X509_STORE_CTX_get0_cert(check), name.data(), name.size(), 0, nullptr) != 1) return 0;
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
 bool expect_host(SSL* session, std::string host) {
   if (is_number(host)) return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host.c_str()) == 1;
   // What the macro SSL_set_tlsext_host_name() does, without its cast.
@@ -171,6 +183,10 @@ Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string
     return session;
   }
   SSL_set_connect_state(session.get());
+  if (is_number(options_.server_name)) {
+    ASSERT(SSL_set_ex_data(session.get(), name_index, const_cast<std::string*>(&options_.server_name)) == 1);
+    SSL_set_verify(session.get(), SSL_get_verify_mode(session.get()), accept_address_as_name);
+  }
   if (!key_ && !expect_host(session.get(), name_for(host)))
     return Error{Code::invalid, "not a valid host name for TLS: " + host};
   return session;

@@ -123,6 +123,7 @@ void MqttUplink::published(std::uint64_t ticket, int reason) {
   const bool refused = reason >= mqtt::first_failure_reason;
   if (ticket == state_ticket_) denied_ = refused;
   if (ticket != test_ticket_) return driver_->handed_over(ticket);
+  test_ticket_ = 0;
   if (!refused || !awaits_test_) return;
   LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
       uplink::ack_topic(agent_));
@@ -235,7 +236,7 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
 // The driver counts hand-overs, and expects each after publish() has returned.
 std::optional<std::uint64_t> MqttUplink::publish_unconfirmed(const std::string& topic, Bytes payload,
                                                              const io::UserProperties& properties) {
-  if (unreported_) return std::nullopt;
+  if (unreported_ || test_ticket_ != 0) return std::nullopt;
   unreported_ = link_.publish_unconfirmed(topic, payload, properties);
   if (unreported_) hand_over_.wake_at(io::boottime_now());
   return unreported_;

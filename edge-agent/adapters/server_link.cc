@@ -1,6 +1,7 @@
 #include "edge-agent/adapters/server_link.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <random>
 #include <utility>
 
@@ -61,11 +62,13 @@ void ServerLink::connect() {
   options.tls.server_name = server_.name.host;
   client_retries_ = ring_.size() == 1 && !awaits_turn_;
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
+  options.out_of_turn = awaits_turn_;
   address_ = io::address_of(options);
   left_ = false;
   // The former client goes last: Paho stops its threads with its last client, and waits for them.
   const Client former = std::exchange(client_, {});
-  if (options.tls.on)
+  const bool by_proxy = server_.address.empty() && std::getenv("https_proxy") != nullptr;  // only Paho knows how
+  if (options.tls.on && !by_proxy)
     client_ = std::make_unique<io::LoopMqttClient>(loop_, std::move(options), client_handlers());
   else
     client_ = std::make_unique<io::MqttClient>(loop_, std::move(options), client_handlers());

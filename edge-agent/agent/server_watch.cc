@@ -28,6 +28,7 @@ void ServerWatch::connected(Instant now) {
   listed_at_.reset();
   unconfirmed_.reset();
   was_answered_ = false;
+  unanswered_ = 0;
   deaf_until_ = {};
   connected_at_ = heard_at_ = now;
 }
@@ -36,11 +37,14 @@ void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, con
   publishes_[ticket] = {now, bytes, topic};
   if (bytes > deafening_publish_bytes)
     deaf_until_ = now + seconds(static_cast<std::int64_t>(bytes / slow_link_bytes_per_second));
-  if (!topic.empty()) requests_.try_emplace(topic);
+  if (topic.empty()) return;
+  requests_.try_emplace(topic);
+  ++unanswered_;
 }
 
 bool ServerWatch::may_skip_puback(std::size_t bytes) const {
-  return bytes <= uplink::unconfirmed_bytes_max && was_answered_ && requests_.empty() && !unconfirmed_;
+  return bytes <= uplink::unconfirmed_bytes_max && was_answered_ && requests_.empty() && unanswered_ == 0 &&
+         !unconfirmed_;
 }
 
 void ServerWatch::sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
@@ -73,6 +77,7 @@ void ServerWatch::taken(Instant now, std::uint64_t ticket) {
 void ServerWatch::answered(Instant now, const std::string& topic, std::string passing_error) {
   heard_at_ = now;
   was_answered_ = true;
+  if (unanswered_ > 0) --unanswered_;
   if (unconfirmed_ && publishes_.at(*unconfirmed_).topic == topic) take_unconfirmed();
   if (passing_error.empty()) {
     requests_.erase(topic);
@@ -84,6 +89,7 @@ void ServerWatch::answered(Instant now, const std::string& topic, std::string pa
 
 void ServerWatch::listed(Instant now) {
   listed_at_ = heard_at_ = now;
+  if (requests_.empty()) unanswered_ = 0;
   if (!unresolved_) return;
   const bool needs_no_answer = now - connected_at_ > lists_patience && !requests_.contains(unresolved_->topic);
   if (unresolved_->topic.empty() || needs_no_answer) resolve();

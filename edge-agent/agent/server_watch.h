@@ -56,6 +56,7 @@ class ServerWatch {
   std::map<std::uint64_t, Publish> publishes_;  // without PUBACK, by ticket
   std::map<std::string, Request> requests_;     // the oldest without an answer, by topic
   std::optional<std::uint64_t> unconfirmed_;    // the one among publishes_ that gets no PUBACK
+  std::size_t unanswered_ = 0;                  // requests of all topics; too high after a resend, until the next list
   bool was_answered_ = false;                   // on this connection
   Instant connected_at_{}, heard_at_{};
   Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier

@@ -120,6 +120,9 @@ class Router:
                         self.forgets.clear()
 
     def forward(self, site, server):
+        if site.recv(8, socket.MSG_PEEK) == b'CONNECT ':  # as an HTTP proxy
+            site.recv(4096)
+            site.sendall(b'HTTP/1.1 200 OK\r\n\r\n')
         while not self.ends.is_set() and not self.forgets.is_set():
             for source in select.select([site, server], [], [], 0.05)[0]:
                 if not (data := source.recv(65536)):
@@ -527,6 +530,34 @@ class Uplink(Case):
                 wait_until(lambda all_=routers, before=before: sum(router.connections for router in all_) > before,
                            'the site is back', 20, [site.agent])
             site.send()
+
+
+class ReleasedSetups(Case):
+    def agent_of(self, certified, port, environment=None):
+        """Starts Mosquitto on BASE with a certificate that has only a common name, and an agent that dials `port`."""
+        pem, key, conf = (self.dir / name for name in ('server.pem', 'server.key', 'mosquitto.conf'))
+        openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key, '-out', pem,
+                '-subj', f'/CN={certified}')
+        conf.write_text(f'user root\nallow_anonymous true\nlistener {BASE} 127.0.0.1\ncertfile {pem}\nkeyfile {key}\n')
+        server = Process('mosquitto', ['mosquitto', '-c', conf], self.dir / 'mosquitto.log').start()
+        self.addCleanup(server.kill)
+        wait_until(lambda: port_answers(BASE), 'Mosquitto listens', PATIENCE, [server])
+        site = Site(self, 'a', environment)
+        site.agent.command += ['--id', 'a', '--uplink-port', str(port), '--uplink-ca-file', str(pem)]
+        return site.agent.start()
+
+    def await_line(self, agent, text):
+        wait_until(lambda: text in agent.log.read_text(), f'the agent logs "{text}"', PATIENCE, [agent])
+
+    def test_a_certificate_may_have_the_address_as_its_common_name(self):
+        self.await_line(self.agent_of('127.0.0.1', BASE), 'uplink connected')
+
+    def test_another_address_as_the_common_name_is_refused(self):
+        self.await_line(self.agent_of('127.0.0.2', BASE), 'not for 127.0.0.1')
+
+    def test_the_uplink_goes_through_an_https_proxy(self):
+        proxy = {'https_proxy': f'https://127.0.0.1:{Router(self, BASE).port}', 'PAHO_C_CLIENT_USE_HTTP_PROXY': 'TRUE'}
+        self.await_line(self.agent_of('127.0.0.1', BASE + 1, proxy), 'uplink connected')
 
 
 class Import(Case):

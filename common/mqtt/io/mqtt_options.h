@@ -32,6 +32,7 @@ struct MqttOptions {
   // How long the server needs to let all its clients in. After a failure of the server, attempts are spread over that
   // time, on top of the backoff.
   std::function<Duration()> crowd = {};
+  bool out_of_turn = false;  // the first attempt follows a failure, and has not waited for the crowd
 };
 
 }  // namespace edgelog::io

@@ -44,8 +44,8 @@ std::string MqttRetry::failed(const std::string& found) {
 // If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
 // half of a handshake that would end too late anyway.
 Instant MqttRetry::give_up_at(Instant now) const {
-  const bool out_of_turn = failures_ > 0 && !server_failed_ && options_.crowd && options_.crowd() > large_crowd;
-  return out_of_turn ? now + patience_out_of_turn : never;
+  const bool out_of_turn = (failures_ > 0 || options_.out_of_turn) && !server_failed_;
+  return out_of_turn && options_.crowd && options_.crowd() > large_crowd ? now + patience_out_of_turn : never;
 }
 
 Instant MqttRetry::over(Instant now, Culprit culprit) {

@@ -97,6 +97,10 @@ TEST_F(ServerWatchTest, OnlyOneSmallBatchSkipsThePubackAndOnlyWhenAllWasAnswered
   connect_and_send(0);
   EXPECT_FALSE(watch.may_skip_puback(100));
   watch.taken(at(0), 1);
+  watch.sent(at(0), 9, 100, "doors");
+  watch.taken(at(0), 9);
+  watch.answered(at(0), "doors", "");
+  EXPECT_FALSE(watch.may_skip_puback(100));
   watch.answered(at(0), "doors", "");
   EXPECT_TRUE(watch.may_skip_puback(100));
   EXPECT_FALSE(watch.may_skip_puback(100'000));
