@@ -1,5 +1,6 @@
 #include "cloud-broker/server/metadata_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cloud-broker/server/topic_settings.h"
@@ -74,12 +75,14 @@ Status MetadataLog::start(WallMillis) {
   return align_store();
 }
 
-Status MetadataLog::take(Bytes key, std::optional<Bytes> value, std::set<std::string>& changed) {
-  const auto record = decode_metadata(key, value);
+Status MetadataLog::take(const ReplayedRecord& replayed, std::set<std::string>& changed) {
+  const auto record = decode_metadata(replayed.key, replayed.value);
   if (!record) return Error{Code::unsupported, "cluster metadata: a record of an unknown kind or version"};
   if (const auto* topic = std::get_if<TopicRecord>(&*record)) {
     const Topic* const known = controller_.find(topic->name);
-    if (known != nullptr && (!topic->value || topic->value->id != known->id)) to_remove_.push_back(*known);
+    const bool deletes = known != nullptr && (!topic->value || topic->value->id != known->id);
+    if (deletes && replayed.offset >= carried_out_) to_remove_.push_back(*known);
+    carried_out_ = std::max(carried_out_, replayed.offset + 1);
     changed.insert(topic->name);
   }
   controller_.replay(*record);
@@ -91,7 +94,7 @@ void MetadataLog::catch_up() {
   std::set<std::string> changed;
   while (applied_ < partition_->committed()) {
     const auto next = log_.replay_some(*partition_, applied_, partition_->committed(),
-                                       [&](const ReplayedRecord& each) { return take(each.key, each.value, changed); });
+                                       [&](const ReplayedRecord& each) { return take(each, changed); });
     if (!next) {
       if (next.error().code == Code::unsupported) unsupported_ = next.error();
       LOG(error, "{}; changes of topics have no effect on this broker", next.error().what);
@@ -330,6 +333,7 @@ void MetadataLog::write_replicated(const TopicRecord& record, WallMillis wall, D
   waits_.when(*partition_, commit_at, [=, this, done = std::move(done)](CommitResult result) {
     if (result != CommitResult::committed) return done(ErrorCode::not_controller, {});
     std::erase_if(uncommitted_, [&](const auto& each) { return each.second <= commit_at; });
+    carried_out_ = std::max(carried_out_, commit_at);
     if (!record.value) {
       if (before) to_remove_.push_back(*before);
       return done(ErrorCode::none, {});

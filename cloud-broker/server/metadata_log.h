@@ -92,7 +92,7 @@ class MetadataLog {
   void remove_partitions(const Topic& topic, std::int32_t from);
   void remove_partition(const PartitionId& id);
   Status align_store();
-  Status take(Bytes key, std::optional<Bytes> value, std::set<std::string>& changed);
+  Status take(const ReplayedRecord& replayed, std::set<std::string>& changed);
   void catch_up();
   Status carry_out(const std::string& name, const TopicRecord::Value& committed);
   void drop_copies();
@@ -118,6 +118,9 @@ class MetadataLog {
   bool to_place_ = false;          // it began to lead: topics may lack replicas
   Offset applied_{0};              // in a cluster: up to there the controller's state has the log, while others lead
   Offset ids_claimed_at_{0};       // commit_at of the last claim of producer ids
+  // A deposed controller replays the log, but must not repeat the deletions below this offset: groups know topics by
+  // name, so it would erase the offsets of a successor.
+  Offset carried_out_{0};
   struct Postponed {
     TopicRecord record;
     Done done;
