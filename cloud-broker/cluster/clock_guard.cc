@@ -24,7 +24,7 @@ std::string rough_span(std::int64_t ms) {
 
 }  // namespace
 
-ClockGuard::ClockGuard(std::optional<ClockHistory> history)
+ClockGuard::ClockGuard(const std::optional<ClockHistory>& history)
     : history_(history.value_or(ClockHistory{})), has_history_(history.has_value()), believed_(history_.last) {}
 
 WallMillis ClockGuard::read(Instant now, WallMillis wall) {
@@ -60,11 +60,12 @@ bool ClockGuard::bridges(Instant now, WallMillis expected, WallMillis wall) {
     if (since != never) news_ = "The clock has caught up, and the broker follows it again.";
     return false;
   }
-  if (undoes_last_jump(back_ms) || (since != never && now - since >= bridge_max)) {
+  history_.jumps.undone = undoes_last_jump(back_ms);
+  if (history_.jumps.undone || (since != never && now - since >= bridge_max)) {
     news_ = fmt::format(
-        "The clock went back by {}, and the broker follows it. Records that were written at a later time count as "
-        "written now. If the clock is wrong, check NTP.",
-        rough_span(back_ms));
+        "The clock went back by {}, and the broker follows it. Records that were written at a later time {}. If the "
+        "clock is wrong, check NTP.",
+        rough_span(back_ms), history_.jumps.undone ? "count as written now" : "do not expire before that time");
     return false;
   }
   if (since == never)

@@ -26,7 +26,7 @@ class ClockGuard {
   static constexpr std::size_t jumps_max = 256;  // the oldest is forgotten, and counts as time that has passed
 
   // Without a history, the first reading is believed.
-  explicit ClockGuard(std::optional<ClockHistory> history);
+  explicit ClockGuard(const std::optional<ClockHistory>& history);
 
   // The time to work with. Call it with every reading of the clocks.
   WallMillis read(Instant now, WallMillis wall);

@@ -59,8 +59,8 @@ bool PartitionLog::closes_active(WallMillis wall) const {
 // is on its way nothing is decided about the end that it takes: a start would do it after the truncation.
 void PartitionLog::retain(WallMillis wall) {
   if (!why_damaged_.empty() || truncating()) return;
-  // Only where jumps are recorded: if it is `wall` that is wrong, its correction must not make these records old.
-  if (context_.config.clock_jumps != nullptr) {
+  // Not after any step back: if it is `wall` that is wrong, its correction would make these records old.
+  if (context_.config.clock_jumps != nullptr && context_.config.clock_jumps->undone) {
     bool changed = false;
     for (auto& segment : segments_) {
       changed |= pull_back(segment.info.first_append_ms, wall);

@@ -15,6 +15,7 @@ struct ClockJump {
 
 struct ClockJumps {
   std::vector<ClockJump> skipped;  // in order, and disjoint
+  bool undone = false;             // the clock has last gone back by what it had skipped, so later stamps are wrong
 };
 
 // What the clock would show in place of `wall` if it had not jumped since it showed `since`. `jumps` may be null.

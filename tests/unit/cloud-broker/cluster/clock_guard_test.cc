@@ -147,6 +147,19 @@ TEST_F(ClockGuardTest, AClockThatStaysBehindIsFollowedAndMayStillBeCorrected) {
   EXPECT_EQ(kept(), 0);
 }
 
+TEST_F(ClockGuardTest, AClockThatWasBehindLeavesNoOldStampsThatOnlyTheHistoryExplains) {
+  start();
+  write();
+  set_clock(clock + days(-400));
+  pass(hours(2));
+  set_clock(clock + days(400));
+  stop();
+  ASSERT_TRUE(ClockFile::remove(world.disk));  // as when the broker joins a cluster
+  start();
+  pass(days(1));
+  EXPECT_EQ(kept(), 1);
+}
+
 TEST_F(ClockGuardTest, AJumpForgetsNoProducer) {
   const testing::BatchSpec batch{.producer = ProducerId{7}, .epoch = 0, .sequence = 0};
   start();
