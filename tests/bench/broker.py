@@ -9,7 +9,7 @@ partitions  with 100 and with 10,000 partitions: how long creating them takes, a
             an answer meanwhile and afterwards; processor time while idle; processor time of a batch of one small record
             where each request has a hundred partitions; the start after kill -9, all partitions written
 producer    1 KiB records with acks=all into one partition; the broker syncs before it answers. One client is librdkafka.
-            The other, `sealed`, sends finished batches as a gateway does, so that the broker is the limit.
+            The other, `sealed`, sends one finished batch of 1 MB again and again, so that the broker is the limit.
             Before each round, the earlier ones are flushed and leave the page cache. Otherwise the cache grows into memory
             that was never used, which some virtual machines hand out more slowly than their disk writes
 

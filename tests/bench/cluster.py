@@ -86,9 +86,11 @@ class Bench:
         elif part == 'transactions' and (only := [f'--only={name}' for name in logs if name in transactions.LOGS]):
             return int(transactions.main([*flags, '--dir', str(self.directory), *only]))
         elif part == 'stalls' and 'ours' in logs:
-            return stalls.main([*flags, '--rounds', str(self.args.rounds)])
+            return stalls.main([*flags, '--dir', str(self.directory), '--rounds', str(self.args.rounds)])
         elif part == 'idle' and 'ours' in logs:
             json_line(idle_cluster.measure(self.args.bin))
+        else:
+            say(f'{part}: skipped, since it measures none of the logs that --only names')
         return 0
 
     def measure(self, name: str) -> None:
@@ -182,7 +184,7 @@ def main(words: list[str]) -> int:
     parser.add_argument('--part', choices=PARTS, action='append', help='may be repeated (default: all)')
     parser.add_argument('--only', choices=LOGS, action='append', help='this log; may be repeated')
     parser.add_argument('--load', action='append', metavar='TEXT', help='only loads whose name has it, as "1 KiB"')
-    parser.add_argument('--rounds', type=int, help='default: 3, with --quick 1')
+    parser.add_argument('--rounds', type=int, help='of loads and stalls (default: 3, with --quick 1)')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
     args.rounds = args.rounds or (1 if args.quick else 3)

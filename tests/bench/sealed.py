@@ -1,4 +1,4 @@
-"""A producer that sends finished batches, as a gateway does. It leaves the processor to the broker.
+"""A producer that sends one finished batch again and again. It leaves the processor to the broker.
 
 Over TLS, librdkafka writes two TLS records for most messages of 1 KiB, and so fills a core before a broker does."""
 import struct

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What other work costs a producer of 5,000 records/s on three brokers: its latency when quiet, and during each of
 
-delete   a topic of 3,000 partitions with one record each is deleted
+delete   a topic of 3,000 partitions with one record each is deleted, after a checkpoint has saved them
 cold     1 GB is read that is not in the page cache
 large    records of 30 MiB are written
 
@@ -43,6 +43,7 @@ class Stalls:
         return [each for i in range(NODES) for each in (self.log.brokers.directory(i) / folder).glob(pattern)]
 
     def quiet(self) -> Callable[[], object]:
+        await_quiet(self.log.brokers.directory(0))
         return lambda: None
 
     def delete(self) -> Callable[[], object]:
@@ -127,8 +128,9 @@ def main(words: list[str]) -> int:
                                 ('partitions', 3000, 'that are deleted'), ('megabytes', 1000, 'that are read cold'),
                                 ('large', 12, 'records of 30 MiB'), ('base-port', 31092, 'of the first broker')):
         parser.add_argument(f'--{flag}', type=int, default=default, help=f'{what} (default {default})')
+    parser.add_argument('--dir', default=os.environ.get('TMPDIR', '/var/tmp'), help='on the disk that is measured')
     args = parser.parse_args(words)
-    with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')) as data:
+    with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=args.dir) as data:
         log = Ours(programs(args.bin, 'edgelog-load'), args.base_port, Path(data))
         try:
             log.start()
