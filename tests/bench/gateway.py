@@ -5,6 +5,7 @@ edgelog-agents also takes the place of Mosquitto; in `tls`, edgelog-sites connec
 broker are the real programs. A gateway is judged by the processor time that a batch costs it, which other
 processes on the machine do not change.
 """
+import importlib.util
 import json
 import os
 import signal
@@ -150,6 +151,8 @@ def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subproces
 def tls(bench) -> None:
     """Enrolled sites at a real Mosquitto, with one event a second each; then all reconnect at once. Latency is from
     when an event is due until the site has the log's answer."""
+    if not importlib.util.find_spec('confluent_kafka'):
+        raise Trouble(f'{sys.executable} lacks confluent_kafka, which checks the log at the end: use ./run bench')
     count, partitions = bench.args.sites or (1000 if bench.args.quick else 10_000), 12
     say(f'tls: {count} sites, each with its own certificate and connection')
     data, port = bench.dir / 'tls', bench.args.base_port
