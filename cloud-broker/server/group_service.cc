@@ -56,8 +56,10 @@ CoordinatorHost::Events GroupService::host_events() {
 
 void GroupService::start(At at) {
   leading_changed(at);
+  if (leads_) return;  // K26
   while (load_some(at)) {
   }
+  remove_orphans(at);
 }
 
 void GroupService::open(const Topic& topic) {
@@ -100,9 +102,16 @@ void GroupService::loaded(std::size_t index) {
   Shard& shard = shards_[index];
   shard.coordinator = std::move(shard.loading);
   shard.coordinator->loaded(at_);
-  // A topic's deletion is durable before that of its offsets: the process may have ended in between.
-  for (const std::string& name : shard.coordinator->topics())
-    if (controller_.find(name) == nullptr) remove_offsets(at_, shard, name);
+  shard.unchecked = true;
+}
+
+// A topic's deletion is durable before that of its offsets: the process may have ended in between.
+void GroupService::remove_orphans(At at) {
+  for (Shard& shard : shards_) {
+    if (!std::exchange(shard.unchecked, false)) continue;
+    for (const std::string& name : shard.coordinator->topics())
+      if (controller_.find(name) == nullptr) remove_offsets(at, shard, name);
+  }
 }
 
 // Members that wait for a join or a sync ask the next coordinator.

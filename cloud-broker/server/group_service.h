@@ -41,6 +41,8 @@ class GroupService {
   void leading_changed(group::At at);
   // Loads another piece of the groups that this broker took over; true: there is more.
   bool load_some(group::At at);
+  // Erases the offsets of unknown topics from coordinators that have just loaded. The metadata must be current.
+  void remove_orphans(group::At at);
   // Calls `done` with true once the coordinators run, which makes the topic if it is missing; false: it
   // cannot be made now.
   void when_ready(group::At at, std::function<void(bool)> done);
@@ -98,6 +100,7 @@ class GroupService {
     std::deque<group::OffsetRecord> unwritten = {};
     std::map<std::string, Offset> written = {};
     Instant write_again{};
+    bool unchecked = false;  // loaded, but remove_orphans() has not seen it
   };
 
   CoordinatorHost::Events host_events();

@@ -75,6 +75,9 @@ class MetadataLog {
   // Up to where this log must be committed before what it says of a topic may be told to anybody.
   Offset told_from(const std::string& topic) const;
 
+  // Whether the controller's state has all that is committed here, and no deletion that may yet fail.
+  bool current() const { return leaving_.empty() && (!replicas_ || leading_ || applied_ >= partition_->committed()); }
+
   Uuid fresh_id();
   // Removals whose record is committed take place here, outside of the store's own callbacks.
   void end_of_turn(WallMillis wall);

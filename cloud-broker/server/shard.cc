@@ -83,6 +83,14 @@ struct Shard::State {
     return at = own;
   }
 
+  // K26. Groups know topics by name, so outdated metadata would erase offsets that are in use.
+  void load_groups() {
+    const bool current = metadata->current() && (ports.cluster == nullptr || ports.cluster->has_all_metadata());
+    knew_topics = knew_topics || current;
+    if (knew_topics && groups->load_some(at)) ports.turn_soon();
+    if (current) groups->remove_orphans(at);
+  }
+
   const ClusterView& view() {
     if (ports.cluster != nullptr) return *ports.cluster;
     return lone.emplace(settings, *store);
@@ -150,6 +158,7 @@ struct Shard::State {
   };
   std::deque<Held> held;
   Instant held_until = never;
+  bool knew_topics = false;  // the metadata has been current since the start
   bool joined = false;                                                      // the cluster
   std::vector<std::pair<Partition*, Replication::Placement>> to_open = {};  // once it is
 };
@@ -355,7 +364,7 @@ void Shard::end_of_turn(At at) {
   if (const auto& unsupported = state.metadata->unsupported()) return state.ports.fatal(*unsupported);
   state.metadata->end_of_turn(at.wall);
   if (state.metadata->remove_some()) state.store->when_durable(state.ports.turn_soon);
-  if (state.groups->load_some(at)) state.ports.turn_soon();
+  state.load_groups();
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.access->end_of_turn(at);
   if (const auto& failure = state.access->failure()) return state.ports.fatal(*failure);
