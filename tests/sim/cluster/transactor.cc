@@ -154,6 +154,7 @@ void Transactor::write() {
   }
   ask<wire::ProduceResponse>(leaders_[place_], next_write(), 9, [this](const auto&) {
     ++sequences_[place_];
+    if (world_.random.chance(1, 8)) world_.repeat_markers(producer_);
     if (++place_ == ledger_places.size()) step_ = Step::end;
   });
 }

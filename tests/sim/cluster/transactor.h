@@ -18,6 +18,8 @@ struct ClientWorld {
   Checker& checker;
   std::function<void(const std::string&)> say;
   std::function<bool()> quiet;  // nobody is to write now
+  // Delivers the producer's latest markers again, as a deposed coordinator or a retry may.
+  std::function<void(ProducerId)> repeat_markers;
 };
 
 class Transactor {

@@ -2,6 +2,7 @@
 #include "tests/sim/cluster/world.h"
 
 #include "cloud-broker/log/names.h"
+#include "common/record/transaction_marker.h"
 
 namespace edgelog::sim::cluster {
 
@@ -107,7 +108,29 @@ void World::two_of_three() {
 void World::add_transactions() {
   transactions_.emplace(ClientWorld{events_, net_, random_, checker_,
                                     [this](const std::string& text) { say("{}", text); },
-                                    [this] { return events_.now() < std::max(quiet_until_, silent_until_); }});
+                                    [this] { return events_.now() < std::max(quiet_until_, silent_until_); },
+                                    [this](ProducerId producer) { repeat_markers(producer); }});
+}
+
+void World::repeat_markers(ProducerId producer) {
+  Node& from = *nodes_[static_cast<std::size_t>(some_broker())];
+  if (!from.running() || from.stopping()) return;
+  for (edgelog::broker::Partition* const partition : from.shard().store().all()) {
+    const Offset at = partition->producers().transactions().last_marker(producer).offset;
+    const NodeId leader = from.cluster().leader(partition->id()).node;
+    if (at < partition->log_start() || at >= partition->committed() || leader.value() < 0 || leader == from.id())
+      continue;
+    const auto read = partition->read(at, 1, true, at + 1);
+    const auto marker = read.batches.empty() ? std::nullopt : record::parse_marker(read.batches);
+    if (!marker) continue;
+    const edgelog::broker::TransactionCall call{.kind = edgelog::broker::TransactionCall::Kind::marker,
+                                                .partition = partition->id(),
+                                                .producer = {marker->producer, marker->epoch},
+                                                .commit = marker->commit,
+                                                .coordinator_epoch = marker->coordinator_epoch,
+                                                .decision = marker->decision};
+    from.cluster().send(leader, {{call}, {}});
+  }
 }
 
 void World::end_transactions() {

@@ -138,6 +138,7 @@ class World {
   void damage_disk(Fault kind, Node& node);
   void elected(Node& node);
   void restart_later(Node& node);
+  void repeat_markers(ProducerId producer);
   void calm();
   bool may_lose_data() const;
 
