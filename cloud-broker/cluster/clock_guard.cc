@@ -12,6 +12,9 @@ namespace edgelog::broker::cluster {
 
 namespace {
 
+// 2026-01-01. An earlier time is that of a machine that has booted without a clock, even if it undoes a jump.
+constexpr WallMillis earliest_real_time{1'767'225'600'000};
+
 // Milliseconds, because a Duration ends after 292 years and a wrong clock need not.
 std::int64_t ms_between(WallMillis from, WallMillis to) { return to.value() - from.value(); }
 
@@ -60,7 +63,7 @@ bool ClockGuard::bridges(Instant now, WallMillis expected, WallMillis wall) {
     if (since != never) news_ = "The clock has caught up, and the broker follows it again.";
     return false;
   }
-  history_.jumps.undone = undoes_last_jump(back_ms);
+  history_.jumps.undone = wall >= earliest_real_time && undoes_last_jump(back_ms);
   if (history_.jumps.undone || (since != never && now - since >= bridge_max)) {
     news_ = fmt::format(
         "The clock went back by {}, and the broker follows it. Records that were written at a later time {}. If the "

@@ -159,7 +159,7 @@ struct Shard::State {
   std::deque<Held> held;
   Instant held_until = never;
   bool knew_topics = false;  // the metadata has been current since the start
-  bool joined = false;                                                      // the cluster
+  bool joined = false;       // the cluster
   std::vector<std::pair<Partition*, Replication::Placement>> to_open = {};  // once it is
 };
 

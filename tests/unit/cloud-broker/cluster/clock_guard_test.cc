@@ -51,7 +51,7 @@ class ClockGuardTest : public ::testing::Test {
 
   testing::StoreWorld world;
   ClockFile file{world.disk};
-  WallMillis clock = world.wall;
+  WallMillis clock{1'800'000'000'000};  // 2027
   std::optional<ClockGuard> guard;
 };
 
@@ -119,6 +119,16 @@ TEST_F(ClockGuardTest, WhatANewBrokerTookIn1970IsNotOldOnceTheClockIsSet) {
   EXPECT_EQ(kept(), 1);
   pass(days(2));
   EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(ClockGuardTest, ASecondBootIn1970IsNoCorrection) {
+  const WallMillis today = std::exchange(clock, WallMillis{9'000});
+  start();
+  set_clock(today);
+  stop();
+  clock = WallMillis{9'000};
+  start();
+  EXPECT_EQ(world.wall, today);
 }
 
 TEST_F(ClockGuardTest, WhatWasWrittenInTheFutureExpiresAfterTheCorrection) {
