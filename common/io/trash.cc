@@ -46,7 +46,8 @@ void Trash::take_directory(const fs::path& directory) {
 void Trash::pace(std::chrono::steady_clock::duration worked) {
   filling_ = true;
   using namespace std::chrono_literals;
-  std::this_thread::sleep_for(std::min<std::chrono::steady_clock::duration>(4 * worked, 500us));
+  const auto pause = std::min<std::chrono::steady_clock::duration>(4 * worked, 500us);
+  std::this_thread::sleep_for(pause);  // allow: sleep, because this thread only moves directories
 }
 
 bool Trash::move_in(const fs::path& path, std::uint64_t inode) {

@@ -70,7 +70,8 @@ def compare(kind: type[Single] | type[Ours], args: argparse.Namespace) -> dict[s
                 rates.append(told[logs[0]][0] / told[logs[1]][0])
                 times.append(told[logs[0]][1] / told[logs[1]][1])
             found[f'{name}, rate'], found[f'{name}, processor time'] = rates[1:], times[1:]  # the first round warms up
-            say(f'{len(logs[0].ports())} broker(s), {name}: rate x{Figure(rates[1:]):.2f}, processor time x{Figure(times[1:]):.2f}')
+            say(f'{len(logs[0].ports())} broker(s), {name}: rate x{Figure(rates[1:]):.2f}, '
+                f'processor time x{Figure(times[1:]):.2f}')
     return found
 
 
