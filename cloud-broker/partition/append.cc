@@ -13,6 +13,7 @@ namespace {
 constexpr std::int16_t corrupt_message = 2, not_leader = 6, request_timed_out = 7, message_too_large = 10,
                        record_list_too_large = 18, storage_error = 56;
 constexpr std::uint64_t reserve_min = 64 << 10, reserve_max = 4 << 20;
+constexpr std::uint64_t unread_cached_bytes = 32 << 20;  // for a first consumer, and for followers
 constexpr std::size_t piece_bytes = 1 << 20;
 constexpr std::int64_t mark_interval_ms = 3'600'000;
 
@@ -294,13 +295,15 @@ void PartitionLog::flushed_to(Offset end, std::span<const DirectBytes> direct) {
   }
 }
 
-// Only leaders serve reads. A follower's pages would crowd theirs out of the cache, and the kernel hands out pages that
-// were just freed at a fraction of the cost of untouched ones. Compaction reads on every replica.
+// Pages that nobody reads would crowd others out of the cache, and the kernel hands out pages that were just freed at a
+// fraction of the cost of untouched ones. Only leaders serve reads, but compaction reads on every replica.
 void PartitionLog::note_synced(Segment& segment, std::uint64_t bytes) {
   segment.synced = std::max(segment.synced, bytes);
   segment.named = named_ = true;
-  if (leading_ || settings_.cleanup_compact || segment.synced < context_.config.direct_bytes) return;
-  if (const auto opened = file(segment)) context_.disk.evict(*opened, segment.synced);
+  if ((leading_ && consumed_) || settings_.cleanup_compact) return;
+  const std::uint64_t kept = leading_ ? unread_cached_bytes : 0;
+  if (segment.synced < kept + context_.config.direct_bytes) return;
+  if (const auto opened = file(segment)) context_.disk.evict(*opened, segment.synced - kept);
 }
 
 void PartitionLog::begin_log(Offset base) {

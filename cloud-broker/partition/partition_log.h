@@ -309,6 +309,7 @@ class PartitionLog {
   disklog::Twins manifest_twins_;
   bool manifest_dirty_ = false;  // the manifest lacks something that the journal has
   bool segments_dirty_ = false;  // segments hold something that no checkpoint covers
+  bool consumed_ = false;        // somebody has read it since it was opened
   bool touched_ = false;         // since it was opened
   bool named_ = false;           // the directory's own entry is durable
 

@@ -173,6 +173,7 @@ Result<std::optional<Buffer>> PartitionLog::cut(const Spot& spot, std::size_t by
 
 ReadResult PartitionLog::read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {
   if (why_damaged_.empty() && from < log_start_) return {.error = offset_out_of_range};
+  consumed_ = true;
   return read_kept(from, bytes_max, at_least_one, limit);
 }
 
