@@ -10,9 +10,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "common/io/disk_syncs.h"
@@ -27,6 +29,7 @@ using port::OpenMode;
 namespace {
 
 constexpr auto failure = disk_failure;
+constexpr std::chrono::milliseconds load_pause_max{20};
 
 }  // namespace
 
@@ -171,14 +174,21 @@ void PosixDisk::load(FileId id, std::uint64_t at, std::uint64_t size, const std:
   std::function<void()> loaded = [alive = std::weak_ptr(state_->alive), done] {
     if (!alive.expired()) done();
   };
-  state_->loads->run(port::Urgency::round, [&post = state_->post, path = state_->file(id).path, at, size,
-                                            loaded = std::move(loaded)]() mutable {
-    if (const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); fd >= 0) {
-      fill_cache(fd, at, size);
-      ::close(fd);
-    }
-    post(std::move(loaded));
-  });
+  state_->loads->run(
+      port::Urgency::round, [&post = state_->post, &syncs = state_->syncs.times(), path = state_->file(id).path, at,
+                             size, loaded = std::move(loaded)]() mutable {
+        const auto began = std::chrono::steady_clock::now();
+        const std::uint64_t syncs_before = syncs.count();
+        if (const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); fd >= 0) {
+          fill_cache(fd, at, size);
+          ::close(fd);
+        }
+        // Producers wait for syncs, so a reader leaves them half of the disk.
+        const auto pause =
+            std::min<std::chrono::steady_clock::duration>(std::chrono::steady_clock::now() - began, load_pause_max);
+        if (syncs.count() != syncs_before) std::this_thread::sleep_for(pause);  // allow: sleep, because it only loads
+        post(std::move(loaded));
+      });
 }
 
 bool PosixDisk::remove_later(std::string_view directory) {
