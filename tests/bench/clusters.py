@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
+from typing import Any
 
 import kafka
 from brokers import Brokers
@@ -97,7 +98,7 @@ class KafkaCluster:
                     raise Trouble(f'{topic} has partitions without a leader for 60 s')
                 time.sleep(0.1)
 
-    def produce(self, topic: str, load: Load) -> dict[str, float]:
+    def produce(self, topic: str, load: Load) -> dict[str, Any]:
         command = [self.producer, 'produce', '--brokers', self.bootstrap, '--topic', topic, '--count', load.count, '--bytes',
                    load.bytes, '--rate', load.rate, '--settings', 'linger.ms=0' if load.rate else 'linger.ms=5']
         run = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, text=True, timeout=600)

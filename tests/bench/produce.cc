@@ -103,6 +103,13 @@ double age_ms(std::vector<std::int64_t>& ages, double part) {
   return static_cast<double>(*at) / 1e6;
 }
 
+// The slowest fifth in steps of a thousandth, from which the p99 of several runs together follows.
+void print_tail(std::vector<std::int64_t>& ages) {
+  std::printf(", \"tail_ms\": [");
+  for (int step = 1; step <= 200; ++step) std::printf("%s%.2f", step == 1 ? "" : ",", age_ms(ages, 1 - step / 1000.0));
+  std::printf("]");
+}
+
 }  // namespace
 
 int produce(const ProduceLoad& load) {
@@ -124,6 +131,7 @@ int produce(const ProduceLoad& load) {
   if (load.rate > 0)
     std::printf(", \"p50_ms\": %.2f, \"p99_ms\": %.2f, \"max_ms\": %.2f", age_ms(delivered.ages, 0.5),
                 age_ms(delivered.ages, 0.99), age_ms(delivered.ages, 1));
+  if (load.rate > 0) print_tail(delivered.ages);
   std::printf("}\n");
   return flushed && delivered.failed == 0 && delivered.records == load.count ? 0 : 1;
 }

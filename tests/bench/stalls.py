@@ -6,7 +6,8 @@ cold     1 GB is read that is not in the page cache
 large    records of 30 MiB are written
 
 The goal for `delete` and `cold` is a p99 of at most three times the quiet one. The producer runs in windows of --seconds
-until the work is done (`work_s`), and the worst window counts. Nothing here asserts; the last line is JSON.
+until the work is done (`work_s`). The p99 is that of all its records; that of the worst window is printed too.
+Nothing here asserts; the last line is JSON.
 """
 from __future__ import annotations
 
@@ -101,8 +102,10 @@ class Stalls:
             working, windows = threads.submit(timed), []
             while not windows or not working.done():
                 windows.append(self.log.produce('steady', Load(NODES, 1024, RATE * self.args.seconds, RATE)))
-        worst = {key: max(window[key] for window in windows) for key in ('p50_ms', 'p99_ms', 'max_ms')}
-        return {'work_s': working.result(), **worst}
+        tail = sorted((age for window in windows for age in window['tail_ms']), reverse=True)  # each a thousandth of a window
+        return {'work_s': working.result(), 'p99_ms': tail[10 * len(windows) - 1],
+                'worst_window_p99_ms': max(window['p99_ms'] for window in windows),
+                'max_ms': max(window['max_ms'] for window in windows)}
 
 
 def measure(log: Ours, args: argparse.Namespace) -> dict[str, list[dict[str, float]]]:
