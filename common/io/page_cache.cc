@@ -22,13 +22,15 @@ bool is_cached(int fd, std::uint64_t at, std::uint64_t size) {
 }
 
 // Unlike a plain read, WILLNEED leaves no readahead mark that would make the loop's read start more I/O.
-void fill_cache(int fd, std::uint64_t at, std::uint64_t size) {
+void fill_cache(int fd, std::uint64_t at, std::uint64_t size, std::uint64_t ahead) {
   constexpr std::uint64_t step = 128 << 10;  // the kernel cuts larger advice to the disk's readahead
-  for (std::uint64_t done = 0; done < 2 * size; done += step)
-    ::posix_fadvise(fd, static_cast<off_t>(at + done), step, POSIX_FADV_WILLNEED);
+  ::posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
   std::vector<char> ignored(step);
-  for (std::uint64_t done = 0; done < size; done += step)
+  for (std::uint64_t done = 0, asked = 0; done < size; done += step) {
+    for (; asked <= done + ahead; asked += step)
+      ::posix_fadvise(fd, static_cast<off_t>(at + asked), step, POSIX_FADV_WILLNEED);
     if (::pread(fd, ignored.data(), std::min(step, size - done), static_cast<off_t>(at + done)) <= 0) return;
+  }
 }
 
 }  // namespace edgelog::io

@@ -10,11 +10,9 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <filesystem>
 #include <map>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "common/io/disk_syncs.h"
@@ -29,7 +27,6 @@ using port::OpenMode;
 namespace {
 
 constexpr auto failure = disk_failure;
-constexpr std::chrono::milliseconds load_pause_max{20};
 
 }  // namespace
 
@@ -66,6 +63,7 @@ struct PosixDisk::State {
   std::map<std::uint32_t, DescriptorPtr> files;
   DescriptorPtr lock;
   std::uint32_t next = 1;
+  std::uint64_t syncs_at_load = 0;  // how many there had been at the latest load
   DiskSyncs syncs;
   std::optional<Trash> trash;  // once the directory is locked
   // Started on first use. A pool of two runs its background work in order.
@@ -174,21 +172,17 @@ void PosixDisk::load(FileId id, std::uint64_t at, std::uint64_t size, const std:
   std::function<void()> loaded = [alive = std::weak_ptr(state_->alive), done] {
     if (!alive.expired()) done();
   };
-  state_->loads->run(
-      port::Urgency::round, [&post = state_->post, &syncs = state_->syncs.times(), path = state_->file(id).path, at,
-                             size, loaded = std::move(loaded)]() mutable {
-        const auto began = std::chrono::steady_clock::now();
-        const std::uint64_t syncs_before = syncs.count();
-        if (const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); fd >= 0) {
-          fill_cache(fd, at, size);
-          ::close(fd);
-        }
-        // Producers wait for syncs, so a reader leaves them half of the disk.
-        const auto pause =
-            std::min<std::chrono::steady_clock::duration>(std::chrono::steady_clock::now() - began, load_pause_max);
-        if (syncs.count() != syncs_before) std::this_thread::sleep_for(pause);  // allow: sleep, because it only loads
-        post(std::move(loaded));
-      });
+  // A sync waits for every read in the disk's queue, so there is no readahead while others write.
+  const std::uint64_t syncs = state_->syncs.times().count();
+  const std::uint64_t ahead = std::exchange(state_->syncs_at_load, syncs) == syncs ? size : 0;
+  state_->loads->run(port::Urgency::round, [&post = state_->post, path = state_->file(id).path, at, size, ahead,
+                                            loaded = std::move(loaded)]() mutable {
+    if (const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); fd >= 0) {
+      fill_cache(fd, at, size, ahead);
+      ::close(fd);
+    }
+    post(std::move(loaded));
+  });
 }
 
 bool PosixDisk::remove_later(std::string_view directory) {
