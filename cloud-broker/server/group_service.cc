@@ -56,10 +56,9 @@ CoordinatorHost::Events GroupService::host_events() {
 
 void GroupService::start(At at) {
   leading_changed(at);
-  if (leads_) return;  // K26
-  while (load_some(at)) {
+  while (load_some(at)) {  // a broker in a cluster leads nothing yet
   }
-  remove_orphans(at);
+  if (!leads_) remove_orphans(at);  // K26
 }
 
 void GroupService::open(const Topic& topic) {
