@@ -62,7 +62,8 @@ std::optional<std::uint64_t> Scrubber::check(Replica& replica) {
   // An only replica cannot be repaired. Marking it would take its whole records away too.
   if (replica.core.voters().size() < 2 || replica.truncating() || !log.damage().empty()) return 0;
   cursor_.until = std::min(cursor_.until, log.settled());
-  const Offset from = std::max(cursor_.next, log.log_start());
+  // Also below log start: a start and a slow follower still read those segments.
+  const Offset from = std::max(cursor_.next, log.segments().front().info.base);
   if (from >= cursor_.until) return 0;
   for (const Segment& segment : log.segments())
     if (segment.info.end > from && log.disk_bytes(segment) > 0) return check(log, segment);
