@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Starts the Mosquittos that deploy/mosquitto.py configures and tries what each user may and may not do.
-Exit code 77 (skipped) without mosquitto."""
+Exit code 77 (skipped) without mosquitto-clients."""
 import shutil
 import socket
 import subprocess
@@ -12,6 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'deploy'))
 import mosquitto  # noqa: E402
+from procs import find_mosquitto  # noqa: E402
 
 
 def free_port():
@@ -23,7 +24,7 @@ def free_port():
 class Server:
     def __init__(self, conf, port):
         self.port = port
-        self.process = subprocess.Popen(['mosquitto', '-c', conf], stderr=subprocess.PIPE)
+        self.process = subprocess.Popen([find_mosquitto(), '-c', conf], stderr=subprocess.PIPE)
         while True:  # until it accepts; a mosquitto that ended is an error at once
             if self.process.poll() is not None:
                 raise RuntimeError(self.process.stderr.read().decode())
@@ -283,7 +284,7 @@ class Site(Case):
 
 
 if __name__ == '__main__':
-    if not shutil.which('mosquitto') or not shutil.which('mosquitto_sub'):
-        print('SKIPPED: mosquitto and mosquitto-clients are not installed')
+    if not shutil.which('mosquitto_sub'):
+        print('SKIPPED: mosquitto-clients is not installed')
         sys.exit(77)
     unittest.main()

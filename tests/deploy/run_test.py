@@ -105,6 +105,8 @@ class Faked(unittest.TestCase):
     def test_a_stage_without_tests_is_a_failure(self):
         self.fake('ninja', 'exit 0')
         self.fake('ctest', 'for word in "$@"; do [ "$word" != --no-tests=error ] || exit 8; done')
+        self.fake('id', 'echo 0')  # --full needs packages that may be missing here
+        self.fake('apt-get', 'exit 0')
         for flags in ([], ['--full']):
             tested = run('test', *flags, script=self.script, **self.environment())
             self.assertEqual(tested.returncode, 1)

@@ -36,7 +36,11 @@ def children(pid):
     """All descendants that run."""
     found = []
     for task in Path(f'/proc/{pid}/task').glob('*/children'):
-        for child in task.read_text().split():
+        try:
+            listed = task.read_text()
+        except (FileNotFoundError, ProcessLookupError):  # the thread has ended
+            continue
+        for child in listed.split():
             found += [int(child), *children(int(child))]
     return found
 

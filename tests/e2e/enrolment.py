@@ -29,7 +29,7 @@ from pathlib import Path
 from enrolled_server import NOBODY, EnrolledServer  # also puts deploy/ on the path
 
 import mosquitto  # isort: skip
-from procs import Process, get, metrics, port_answers, ready, wait_until  # isort: skip
+from procs import Process, find_mosquitto, get, metrics, port_answers, ready, wait_until  # isort: skip
 
 BIN = Path()
 BASE = 27400
@@ -539,7 +539,7 @@ class ReleasedSetups(Case):
         openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key, '-out', pem,
                 '-subj', f'/CN={certified}')
         conf.write_text(f'user root\nallow_anonymous true\nlistener {BASE} 127.0.0.1\ncertfile {pem}\nkeyfile {key}\n')
-        server = Process('mosquitto', ['mosquitto', '-c', conf], self.dir / 'mosquitto.log').start()
+        server = Process('mosquitto', [find_mosquitto(), '-c', conf], self.dir / 'mosquitto.log').start()
         self.addCleanup(server.kill)
         wait_until(lambda: port_answers(BASE), 'Mosquitto listens', PATIENCE, [server])
         site = Site(self, 'a', environment)

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 
 #include "tests/compat/gateway/probe.h"
@@ -61,7 +62,9 @@ class GatewayTest : public ::testing::Test {
     std::ofstream(name + ".conf") << "listener " << port << " 127.0.0.1\nallow_anonymous true\npersistence false\n"
                                   << "max_inflight_messages 1000\nset_tcp_nodelay true\nlog_dest stderr\n"
                                   << more;
-    return std::make_unique<Process>(std::vector<std::string>{"mosquitto", "-c", name + ".conf"}, name + ".log");
+    // Debian installs it outside an ordinary user's PATH.
+    const char* const program = std::filesystem::exists("/usr/sbin/mosquitto") ? "/usr/sbin/mosquitto" : "mosquitto";
+    return std::make_unique<Process>(std::vector<std::string>{program, "-c", name + ".conf"}, name + ".log");
   }
   static void TearDownTestSuite() { mosquitto_.reset(); }
 
