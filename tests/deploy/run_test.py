@@ -102,6 +102,96 @@ class Faked(unittest.TestCase):
         self.assertEqual(built.returncode, 1)
         self.assertIn('expected bread', built.stderr)
 
+    def machine(self, files, cores=64):
+        """Shows ./run these files in the place of /proc and /sys."""
+        root = self.folder / 'machine'
+        shutil.rmtree(root, ignore_errors=True)
+        for name, text in files.items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(f'{text}\n')
+        self.fake('cat', f'case $1 in /proc/* | /sys/*) exec /bin/cat "{root}$1" ;; esac; exec /bin/cat "$@"')
+        self.fake('nproc', f'echo {cores}')
+
+    def build(self, **environment):
+        return run('build', script=self.script, **{**self.environment(), 'EDGELOG_JOBS': '', **environment})
+
+    def calls(self, name):
+        """The lines that a fake has written to "$0.calls" since the last time."""
+        path = self.folder / 'bin' / f'{name}.calls'
+        lines = path.read_text().splitlines()
+        path.unlink()
+        return lines
+
+    def test_jobs_fit_the_memory_and_the_limits_of_a_container(self):
+        self.fake('ninja', 'echo "$4" >> "$0.calls"')
+        roomy = {'proc/meminfo': 'MemAvailable: 536870912 kB', 'proc/self/cgroup': '4:memory:/a/b\n0::/a/b'}
+        for files, jobs in (({}, 64), ({'proc/meminfo': 'MemAvailable: 8388608 kB'}, 5),
+                            ({'proc/meminfo': 'MemAvailable: 500000 kB'}, 1),
+                            ({'sys/fs/cgroup/memory.max': 3 << 30}, 2),
+                            ({'sys/fs/cgroup/a/b/memory.max': 'max', 'sys/fs/cgroup/a/memory.max': 6 << 30}, 4),
+                            ({'sys/fs/cgroup/memory/a/b/memory.limit_in_bytes': 5 << 30}, 3),
+                            ({'sys/fs/cgroup/memory/memory.limit_in_bytes': 9223372036854771712}, 64),
+                            ({'sys/fs/cgroup/cpu.max': '150000 100000'}, 2), ({'sys/fs/cgroup/cpu.max': 'max 100000'}, 64)):
+            with self.subTest(files):
+                self.machine({**roomy, **files})
+                self.assertEqual(self.build().returncode, 0)
+                self.assertEqual(self.calls('ninja'), [str(jobs)])
+        self.machine({})
+        self.build()
+        self.build(EDGELOG_JOBS='100')
+        self.assertEqual(self.calls('ninja'), ['64', '100'])
+        refused = self.build(EDGELOG_JOBS='all')
+        self.assertEqual(refused.returncode, 2)
+        self.assertIn('EDGELOG_JOBS is "all"', refused.stderr)
+
+    def test_a_build_that_runs_out_of_memory_continues_with_fewer_jobs(self):
+        self.machine({'proc/vmstat': 'oom_kill 0'}, cores=4)
+        for fitting, tried, code, said in ((2, ['4', '2'], 0, 'continuing with EDGELOG_JOBS=2'),
+                                           (0, ['4', '2', '1'], 1, 'add memory or swap')):
+            self.fake('ninja', f'echo "$4" >> "$0.calls"; [ "$4" -gt {fitting} ] || exit 0\n'
+                               'echo "oom_kill $$" > machine/proc/vmstat; exit 1')
+            built = self.build()
+            self.assertEqual((built.returncode, self.calls('ninja')), (code, tried))
+            self.assertIn(said, built.stderr)
+
+    def test_a_failed_build_names_a_full_disk(self):
+        self.machine({})
+        self.fake('ninja', 'exit 1')
+        for free_mib in (3, 9000):
+            self.fake('df', f'echo heading; echo /dev/disk 9999 999 {free_mib} 99% /')
+            self.assertEqual('MiB are free in' in self.build().stderr, free_mib == 3)
+
+    def test_a_build_folder_that_cannot_be_written_is_named(self):
+        (self.folder / 'build').touch()  # permissions would not stop root
+        built = self.build()
+        self.assertEqual(built.returncode, 1)
+        self.assertRegex(built.stderr, 'cannot write .*/build/release')
+
+    def test_ccache_works_without_a_home(self):
+        self.fake('ninja', 'echo "$CCACHE_DIR" >> "$0.calls"')
+        for folder, chosen in (('/dev/null/ccache', self.folder.resolve() / 'build' / 'ccache'), (self.folder / 'home', '')):
+            self.fake('ccache', f'echo "{folder}"')
+            self.build(CCACHE_DIR='')
+            self.assertEqual(self.calls('ninja'), [str(chosen)])
+
+    def test_a_copied_checkout_is_configured_afresh(self):
+        self.fake('ninja', 'exit 0')
+        self.fake('cmake', 'echo "$*" >> "$0.calls"; touch "build/$2/build.ninja"\n'
+                           'echo "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" > "build/$2/CMakeCache.txt"')
+        self.build(CI='')
+        self.build(CI='true')
+        copy = self.folder / 'a copy'
+        shutil.copytree(self.folder / 'build', copy / 'build')
+        self.script = shutil.copy(self.script, copy)
+        self.build(CI='true')
+        self.assertEqual(['--fresh' in call for call in self.calls('cmake')], [True, False, True])
+
+    def test_loopback_is_exempt_from_a_proxy(self):
+        self.fake('ninja', 'echo "$no_proxy" >> "$0.calls"')
+        for before in ('.example', '*'):
+            self.build(http_proxy='http://127.0.0.1:1', no_proxy=before)
+        self.assertEqual(self.calls('ninja'), ['.example,127.0.0.1,localhost,::1', '*'])
+
     def test_a_stage_without_tests_is_a_failure(self):
         self.fake('ninja', 'exit 0')
         self.fake('ctest', 'for word in "$@"; do [ "$word" != --no-tests=error ] || exit 8; done')
