@@ -15,6 +15,7 @@ import urllib.request
 from pathlib import Path
 
 SECONDS = 3
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # Docker may set http_proxy in every container
 
 
 def group_trouble(brokers, name):
@@ -39,7 +40,7 @@ def trouble(url):
         if parts.scheme == 'tcp':
             socket.create_connection((parts.hostname, parts.port), SECONDS).close()
         else:
-            urllib.request.urlopen(url, timeout=SECONDS).read()
+            DIRECT.open(url, timeout=SECONDS).read()
         return None
     except urllib.error.HTTPError as error:
         return f'{error} {error.read().decode(errors="replace").strip()}'

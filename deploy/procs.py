@@ -24,6 +24,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 ROOT = Path(__file__).resolve().parent.parent
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # a proxy cannot reach our loopback
 
 
 def say(text: str) -> None:
@@ -100,10 +101,12 @@ class Process:
     def start(self):
         assert not self.running(), f'{self.name} runs already'
         self.log.parent.mkdir(parents=True, exist_ok=True)
+        # Paho up to 1.3.13 would ask these proxies even for loopback, whatever no_proxy says.
+        inherited = {name: value for name, value in os.environ.items() if name not in ('http_proxy', 'https_proxy')}
         with open(self.log, 'ab') as log:
             self.child = subprocess.Popen(self.command, stdin=self.stdin or subprocess.DEVNULL, stdout=log, stderr=log,
                                           preexec_fn=dies_with(os.getpid()), start_new_session=True,
-                                          env={**os.environ, **(self.environment or {})})
+                                          env={**inherited, **(self.environment or {})})
         self.starts += 1
         return self
 
@@ -186,7 +189,7 @@ def check_free(ports):
 def get(url, seconds=2):
     """(status, text) of a GET; (0, reason) where nobody answers."""
     try:
-        with urllib.request.urlopen(url, timeout=seconds) as reply:
+        with DIRECT.open(url, timeout=seconds) as reply:
             return reply.status, reply.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode(errors='replace')

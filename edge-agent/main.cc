@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/http/message.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
@@ -48,6 +49,13 @@ void keep_memory_small() {
   mallopt(M_ARENA_MAX, 2);
   mallopt(M_MMAP_THRESHOLD, 128 << 10);
   mallopt(M_TRIM_THRESHOLD, 128 << 10);
+}
+
+// Paho up to 1.3.13 takes every connection without TLS through $http_proxy, whatever $no_proxy says, even those to the
+// site's own server. Only an uplink without TLS to another host can need the proxy. Call this before a thread starts.
+void drop_unneeded_proxy(const AgentConfig& config) {
+  const auto is_local = [](const auto& server) { return http::is_loopback(server.host); };
+  if (config.uplink_tls.on || std::ranges::all_of(config.servers, is_local)) ::unsetenv("http_proxy");
 }
 
 class AgentProcess {
@@ -275,6 +283,7 @@ int main(int argc, char** argv) {
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
+  agent::drop_unneeded_proxy(config);
   const int code = agent::AgentProcess(std::move(config)).run();
   if (agent::Renewal::has_thread()) std::_Exit(code);  // exit() would take OpenSSL away from it
   return code;

@@ -15,6 +15,7 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'deploy'))
@@ -114,6 +115,20 @@ class Up(unittest.TestCase):
         self.assertEqual(two.end(signal.SIGINT), 0)
         self.assertEqual(two.left_behind(), [])
         self.assertEqual(one.out.read_text().count('\n'), 1)
+
+    def test_a_proxy_in_the_environment_is_not_asked(self):
+        base = base_port()
+        with mock.patch.dict(os.environ, http_proxy=f'http://127.0.0.1:{base + 1}', no_proxy=''):
+            up = self.up(base)
+            endpoints = up.endpoints()
+            healthy = subprocess.run([sys.executable, ROOT / 'deploy' / 'healthy.py', f'{endpoints["admin"][0]}/readyz'])
+            agent = subprocess.run(
+                [BIN / 'edgelog-agent', '--id', 'site-1', '--data', up.folder / 'site-1', '--stdin', 'json',
+                 '--drain', f'{SECONDS}s', '--uplink-port', str(base + 100),
+                 '--uplink-password-file', f'{endpoints["passwords"]}/site-1.password'],
+                input='{"stream":"events","device":"front-door","open":true}\n', capture_output=True, text=True)
+        self.assertEqual(healthy.returncode, 0)
+        self.assertEqual(agent.returncode, 0, agent.stderr)
 
     def test_secure_serves_the_administrator_and_nobody_else(self):
         up = self.up(base_port(), '--secure')
