@@ -16,12 +16,9 @@ namespace {
 // on it (https://sqlite.org/howtocorrupt.html).
 bool is_sqlite_file(const std::string& path, std::int64_t size) {
   constexpr std::int64_t page_bytes_min = 512;
-  sqlite3* file = nullptr;
-  const bool found = size >= page_bytes_min &&
-                     sqlite3_open_v2(path.c_str(), &file, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK &&
-                     sqlite3_exec(file, "PRAGMA schema_version", nullptr, nullptr, nullptr) != SQLITE_NOTADB;
-  sqlite3_close(file);
-  return found;
+  if (size < page_bytes_min) return false;
+  const auto file = sqlite::Database::open(path, {.access = sqlite::Access::read});
+  return file && sqlite3_exec(file->handle(), "PRAGMA schema_version", nullptr, nullptr, nullptr) != SQLITE_NOTADB;
 }
 
 // The copy must compare as the original does. An application's own collations are not available here.
