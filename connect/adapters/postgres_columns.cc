@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <span>
 #include <utility>
@@ -29,6 +30,9 @@ constexpr std::array types{TypeName{"bool", Type::boolean},
                            TypeName{"timestamp", Type::timestamp},
                            TypeName{"date", Type::date},
                            TypeName{"time", Type::time},
+                           TypeName{"timetz", Type::timetz},
+                           TypeName{"interval", Type::interval},
+                           TypeName{"money", Type::money},
                            TypeName{"name", Type::text},
                            TypeName{"char", Type::text},
                            TypeName{"uuid", Type::uuid}};
@@ -39,19 +43,35 @@ Type type_named(std::string_view name) {
   return Type::other;
 }
 
+// The upper half of an interval's modifier has a bit for each field: src/include/utils/datetime.h.
+IntervalField last_interval_field(int modifier) {
+  constexpr std::array bits{std::pair{12, IntervalField::second}, std::pair{11, IntervalField::minute},
+                            std::pair{10, IntervalField::hour}, std::pair{3, IntervalField::day},
+                            std::pair{1, IntervalField::month}};
+  for (const auto& [bit, field] : bits)
+    if (((modifier >> (16 + bit)) & 1) != 0) return field;
+  return IntervalField::year;
+}
+
 // `modifier` is pg_attribute.atttypmod; the layout of numeric's is in src/backend/utils/adt/numeric.c.
 void set_limits(Column& column, std::string_view type_name, int modifier) {
   constexpr int header = 4;
   if (column.type == Type::text && modifier > header) column.characters_max = modifier - header;
   if (column.type == Type::text && type_name == "name") column.characters_max = 63;
   if (column.type == Type::text && type_name == "char") column.characters_max = 1;
+  column.counts_bytes = type_name == "name" || type_name == "char";
   if (column.type == Type::numeric && modifier >= header) {
     column.precision = (modifier - header) >> 16;
     column.scale = (((modifier - header) & 0x7ff) ^ 0x400) - 0x400;
   }
-  if (column.type == Type::timestamptz || column.type == Type::timestamp || column.type == Type::time)
+  if (column.type == Type::timestamptz || column.type == Type::timestamp || column.type == Type::time ||
+      column.type == Type::timetz)
     column.scale = modifier >= 0 ? modifier : 6;
-  if (type_name == "money") column.scale = 2;
+  if (column.type == Type::interval) {
+    column.scale = std::min(modifier & 0xffff, 6);
+    column.last_field = last_interval_field(modifier);
+  }
+  if (column.type == Type::money) column.scale = modifier;
 }
 
 // A sequence of a bigint column does not run out.
@@ -65,15 +85,18 @@ constexpr const char* next_number_sql = R"(CASE
       SELECT format('nextval(%L)', name) FROM pg_get_serial_sequence(a.attrelid::regclass::text, a.attname) name
       WHERE has_sequence_privilege(name, 'USAGE, UPDATE')) END)";
 
-// What typed_column() needs to know of `base`, whose row in pg_type is `t`.
-constexpr const char* type_sql = R"(t.typname, format_type(base.oid, -1), base.modifier, t.typcategory,
+// What typed_column() needs to know of `base`, whose row in pg_type is `t`. The locale gives money its scale.
+constexpr const char* type_sql = R"(t.typname, format_type(base.oid, -1),
+    CASE WHEN t.oid = 'money'::regtype THEN scale(0::money::numeric) ELSE base.modifier END, t.typcategory,
     t.typnamespace = 'pg_catalog'::regnamespace, base.oid)";
 constexpr std::size_t type_fields = 6;
 
-// An array's modifier is that of its elements.
+// An array's modifier is that of its elements. pg_range has the column rngmultitypid since PostgreSQL 14.
 Result<TextRows> read_parts(Postgres& database, const std::string& type, const std::string& modifier) {
   return database.rows(fmt::format(R"(SELECT {}, part.name FROM (
       SELECT '' AS name, typelem AS type, $2::int AS modifier, 0 AS place FROM pg_type WHERE oid = $1 AND typelem <> 0
+      UNION ALL SELECT '', rngsubtype, -1, 0 FROM pg_range r
+      WHERE $1 IN (rngtypid, (to_jsonb(r) ->> 'rngmultitypid')::oid)
       UNION ALL SELECT attname, atttypid, atttypmod, attnum FROM pg_type JOIN pg_attribute ON attrelid = typrelid
       WHERE pg_type.oid = $1 AND attnum > 0 AND NOT attisdropped) part,
       {} JOIN pg_type t ON t.oid = base.oid ORDER BY part.place)",
@@ -86,7 +109,7 @@ Result<Column> typed_column(Postgres& database, const std::vector<std::string>& 
   const std::string &type_name = row[0], &modifier = row[2], &category = row[3];
   Column column{row[type_fields], row[4] == "t" ? type_named(type_name) : Type::other, row[1]};
   set_limits(column, type_name, number_in<int>(modifier));
-  if (category != "A" && category != "C") return column;
+  if (category != "A" && category != "C" && category != "R") return column;
   const auto parts = read_parts(database, row[5], modifier);
   if (!parts) return parts.error();
   for (const auto& each : *parts) {
@@ -94,7 +117,8 @@ Result<Column> typed_column(Postgres& database, const std::vector<std::string>& 
     if (!part) return part;
     column.parts.push_back(std::move(*part));
   }
-  if (!column.parts.empty()) column.type = category == "A" ? Type::array : Type::composite;
+  if (!column.parts.empty())
+    column.type = category == "A" ? Type::array : category == "R" ? Type::range : Type::composite;
   return column;
 }
 

@@ -8,6 +8,8 @@
 #include <string>
 
 #include "common/text/iso8601.h"
+#include "common/text/utf8.h"
+#include "connect/core/interval.h"
 
 namespace edgelog::connect {
 namespace {
@@ -163,15 +165,11 @@ std::optional<std::string_view> fit_boolean(const Value& value) {
   return std::nullopt;
 }
 
-std::size_t characters(std::string_view utf8) {
-  return static_cast<std::size_t>(std::count_if(utf8.begin(), utf8.end(), [](char c) { return (c & 0xc0) != 0x80; }));
-}
-
-// The digits of a time's fraction of a second, without trailing zeros.
-std::int64_t second_places(std::string_view time) {
-  const std::size_t point = time.find('.');
+// The digits after the point in a time or an amount of money, without trailing zeros.
+std::int64_t fraction_places(std::string_view text) {
+  const std::size_t point = text.find('.');
   if (point == std::string_view::npos) return 0;
-  const std::string_view fraction = time.substr(point + 1, time.find_first_not_of("0123456789", point + 1) - point - 1);
+  const std::string_view fraction = text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
   return static_cast<std::int64_t>(fraction.find_last_not_of('0') + 1);
 }
 
@@ -181,13 +179,26 @@ std::optional<std::string_view> fit_time_of_day(const Value& value) {
   return plain ? std::optional(value.text) : std::nullopt;
 }
 
+// The database would drop a date, and replace "now".
+std::optional<std::string_view> fit_time_with_zone(const Value& value) {
+  const std::string_view text = value.text;
+  const bool has_date = std::ranges::count(text, '-') > 1 || text.find('/') != std::string_view::npos;
+  return has_date || std::ranges::none_of(text, is_digit) ? std::nullopt : std::optional(text);
+}
+
+std::optional<std::string_view> fit_text(const Column& column, const Value& value) {
+  if (column.characters_max == 0) return value.text;
+  const std::size_t length = column.counts_bytes ? value.text.size() : text::count_characters(value.text);
+  return length > static_cast<std::size_t>(column.characters_max) ? std::nullopt : std::optional(value.text);
+}
+
 std::optional<std::string_view> fit_time(Type type, const Value& value) {
   if (value.kind != Json::string) return std::nullopt;
   const auto parts = text::parse_iso8601(value.text);
   if (!parts) return std::nullopt;
   // The database would round, shift or refuse these.
   const std::int64_t offset_hours = parts->offset_minutes.value_or(0) / 60;
-  if (parts->date.year < 1 || parts->hour > 23 || parts->second > 59 || second_places(value.text) > 6 ||
+  if (parts->date.year < 1 || parts->hour > 23 || parts->second > 59 || fraction_places(value.text) > 6 ||
       offset_hours < -14 || offset_hours > 14 || value.text.find(',') != std::string_view::npos)
     return std::nullopt;
   // A column without a zone would drop the one that is written; a date would drop the time.
@@ -213,8 +224,8 @@ bool double_keeps(std::string_view number) { return keeps_digits<double>(number)
 bool is_rounded(const Column& column, const Value& value) {
   if (column.type == Type::float32) return !keeps_digits<float>(value.text);
   if (!column.scale) return false;
-  if (column.type == Type::timestamptz || column.type == Type::timestamp || column.type == Type::time)
-    return second_places(value.text) > *column.scale;
+  if (column.type == Type::interval) return !interval_keeps(column, value.text);
+  if (column.type != Type::numeric) return fraction_places(value.text) > *column.scale;
   if (!is_number(value.text)) return false;
   const Decimal number = decimal_of(value.text);
   return !number.digits.empty() && number.places() > *column.scale;
@@ -241,10 +252,7 @@ Type type_of(Json kind) {
 std::optional<std::string_view> fit(const Column& column, const Value& value) {
   switch (column.type) {
     case Type::boolean: return fit_boolean(value);
-    case Type::text:
-      if (column.characters_max > 0 && characters(value.text) > static_cast<std::size_t>(column.characters_max))
-        return std::nullopt;
-      return value.text;
+    case Type::text: return fit_text(column, value);
     case Type::json: return value.raw;
     case Type::timestamptz:
     case Type::timestamp:
@@ -252,7 +260,11 @@ std::optional<std::string_view> fit(const Column& column, const Value& value) {
     case Type::uuid:
       return value.kind == Json::string && is_uuid(value.text) ? std::optional(value.text) : std::nullopt;
     case Type::time: return fit_time_of_day(value);
+    case Type::timetz: return fit_time_with_zone(value);
     case Type::number_or_text: return fit_number_or_text(value);
+    case Type::interval:
+    case Type::money:
+    case Type::range:
     case Type::any:
     case Type::other: return value.text;
     default: return fit_number(column, value);

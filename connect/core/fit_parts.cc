@@ -42,6 +42,29 @@ std::vector<std::optional<std::string>> literal_items(std::string_view text, boo
   return items;
 }
 
+// Without their quotes. https://www.postgresql.org/docs/current/rangetypes.html#RANGETYPES-IO
+std::vector<std::string> range_bounds(std::string_view text) {
+  std::vector<std::string> bounds;
+  bool in_range = false, in_quotes = false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (!in_range) {
+      in_range = c == '[' || c == '(';
+      if (in_range) bounds.emplace_back();
+    } else if (at + 1 < text.size() && (c == '\\' || (in_quotes && text.substr(at, 2) == "\"\""))) {
+      bounds.back() += text[++at];
+    } else if (c == '"') {
+      in_quotes = !in_quotes;
+    } else if (in_quotes || (c != ',' && c != ']' && c != ')')) {
+      bounds.back() += c;
+    } else {
+      in_range = c == ',';
+      if (in_range) bounds.emplace_back();
+    }
+  }
+  return bounds;
+}
+
 // The database takes more spellings of these than fit() does, and changes none.
 bool is_exact(Type type) {
   return type == Type::boolean || type == Type::int16 || type == Type::int32 || type == Type::int64 ||
@@ -57,6 +80,7 @@ Fits PartFitter::judge(const Column& column, const Value& value, bool special_va
 
 Fits PartFitter::part(const Column& column, const Value& value, bool special_values) {
   if (value.kind == Json::null) return Fits::yes;
+  if (column.type == Type::range) return bounds(column.parts.front(), value.text);
   if (!column.structured()) {
     if (fit(column, value)) return is_rounded(column, value) ? Fits::rounded : Fits::yes;
     return special_values && is_special_value(column.type, value.text) ? Fits::yes : Fits::no;
@@ -89,6 +113,18 @@ Fits PartFitter::attributes(const Column& composite, std::string_view object, bo
       worst = std::min(worst, part(*attribute, field.value, special_values));
     else if (field.value.kind != Json::null)
       return Fits::no;
+  }
+  return worst;
+}
+
+// Of a range, [1.5,2), or a multirange, {[1.5,2),(3,)}. The database judges the syntax.
+Fits PartFitter::bounds(const Column& subtype, std::string_view ranges) {
+  if (is_exact(subtype.type)) return Fits::yes;
+  Fits worst = Fits::yes;
+  for (std::string& bound : range_bounds(ranges)) {
+    bound.erase(bound.find_last_not_of(literal_space) + 1);
+    bound.erase(0, bound.find_first_not_of(literal_space));
+    if (!bound.empty()) worst = std::min(worst, part(subtype, {Json::string, bound, bound}, true));
   }
   return worst;
 }

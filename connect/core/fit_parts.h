@@ -1,5 +1,5 @@
 #pragma once
-// Whether a value fits a column of an array or composite type. Each element and attribute is held to the rules of a
+// Whether a value fits a column of an array, composite or range type. Each part is held to the rules of a
 // column of its own type, because PostgreSQL would round, cut or drop it without an error. One thread.
 #include <string_view>
 
@@ -18,6 +18,7 @@ class PartFitter {
   Fits part(const Column& column, const Value& value, bool special_values);
   Fits elements(const Column& element, std::string_view array, bool special_values, int dimensions);
   Fits attributes(const Column& composite, std::string_view object, bool special_values);
+  Fits bounds(const Column& subtype, std::string_view ranges);
   Fits literal(const Column& column, std::string_view text);
 
   json::Reader reader_;

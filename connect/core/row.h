@@ -49,14 +49,20 @@ enum class Type : unsigned char {
   timestamp,
   date,
   time,  // of day, without a zone
+  timetz,
+  interval,
+  money,
   uuid,
   array,
   composite,
+  range,           // or multirange
   number,          // SQLite: an int64 or a float64
   number_or_text,  // SQLite: turns text that looks like a number into one
   any,             // SQLite: keeps the type of each value
   other
 };
+
+enum class IntervalField : unsigned char { year, month, day, hour, minute, second };
 
 struct Column {
   std::string name;
@@ -68,7 +74,9 @@ struct Column {
   int precision = 0;                // of numeric(p, s); 0: no limit
   std::optional<int> scale = {};    // the database rounds a number or a second to this many decimal places
   std::string next_number = {};     // SQL of a default that draws from a sequence which can run out
-  std::vector<Column> parts = {};   // of an array its element, of a composite type its attributes
+  std::vector<Column> parts = {};   // an array's element, a composite type's attributes, a range's subtype
+  bool counts_bytes = false;        // characters_max is in bytes
+  IntervalField last_field = IntervalField::second;  // an interval drops what is finer
 
   bool structured() const { return type == Type::array || type == Type::composite; }
   bool operator==(const Column&) const = default;

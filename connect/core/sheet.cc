@@ -149,13 +149,14 @@ class Layout {
   Fits put_parts(std::size_t place, const Value& value, const Row& row, Cell* cells) {
     if (!parts_) parts_.emplace();
     const Fits fits = parts_->judge(table_[place], value, row.from_table);
-    cells[slots_[place]] = fits == Fits::no ? Cell{} : Cell{value.raw.data(), value.raw.size(), value.kind};
+    const std::string_view text = table_[place].structured() ? value.raw : value.text;
+    cells[slots_[place]] = fits == Fits::no ? Cell{} : Cell{text.empty() ? "" : text.data(), text.size(), value.kind};
     return fits;
   }
 
   Fits put(std::size_t place, const Value& value, const Row& row, Cell* cells) {
     const Column& column = table_[place];
-    if (column.structured()) return put_parts(place, value, row, cells);
+    if (!column.parts.empty()) return put_parts(place, value, row, cells);
     auto text = fit(column, value);
     const bool rounded = text && is_rounded(column, value);
     if (!text && row.from_table && rules_.special_values && is_special_value(column.type, value.text))

@@ -54,6 +54,36 @@ def the_parts_of_arrays_and_composite_types_are_kept_too(world: World, postgres:
     assert postgres.sql("SELECT misfits, (spots[1]).y FROM kept WHERE key = '5'") == [['', '2']]
 
 
+def intervals_ranges_and_other_types_change_nothing_unnoticed(world: World, postgres: Postgres) -> None:
+    postgres.sql("""CREATE DOMAIN pause AS interval(1); CREATE DOMAIN short_pause AS pause;
+        CREATE DOMAIN tenths AS numeric(4,1); CREATE TYPE band AS RANGE (subtype = tenths);
+        CREATE TABLE climate (key int, misfits jsonb, span interval, whole interval(0), spans interval(0)[], pause short_pause,
+            years interval year, months interval year to month, days interval day, hours interval day to hour,
+            minutes interval minute, laps interval minute to second(2), clock timetz(0), clocks timetz(1)[], cash money,
+            letter "char", label name, stay tsrange, nights daterange, stays tstzrange[], band band)""")
+    exact = {'span': ['1 year 2 mons -3 days 04:05:06.123456', 'P1Y2M3DT4H5M6.5S', '@ 1.5 days ago', '1-2 3 4:05:06', 0.25],
+             'whole': ['1.5 min', '2000 ms', 90, 'PT0.5H'], 'spans': [['1 s'], '{00:00:01}'], 'pause': ['1.50 s'],
+             'years': ['24 months', 'P1Y'], 'months': ['1.5 years', '1-6', 'P3M'], 'days': ['2 weeks', '1 day 00:00:00'],
+             'hours': ['1.5 days', '3 04:00'], 'minutes': ['120 s', '1:30'], 'laps': ['1:02.25'],
+             'clock': ['12:00:01.000-02:00', '4:05 PM PST'], 'clocks': [['12:00:00.5+02']], 'cash': ['$1,000.50', 1.25],
+             'letter': ['a'], 'label': ['a' * 63], 'stay': ['["2024-01-01 10:00", 2024-01-02T10:00)', 'empty', '(,infinity)'],
+             'nights': ['[2024-01-01,2024-01-03)'], 'stays': [['["2024-01-01 10:00:00+02",)']], 'band': ['[1.5,2)']}
+    rounded = {'span': ['0.0000004 s', '1.55 years'], 'whole': ['00:00:01.5', '1500 ms', 0.7, 'PT0.5S', '1:02.5'],
+               'spans': [['1 s', '1.5 s'], '{1.5s}'], 'pause': ['1.55 s'], 'years': ['18 months'], 'months': ['1 mon 1 day'],
+               'days': ['48 hours', '1.5 days'], 'hours': ['90 min', '3 04:05'], 'minutes': ['PT90S'], 'laps': ['1:02.255'],
+               'clock': ['12:00:00.7+02'], 'clocks': [['12:00:00.55+02'], '{12:00:00.55+02}'], 'cash': ['$1.255', 1.255],
+               'band': ['[1,1.55]']}
+    unfit = {'clock': ['2024-01-01 12:00+02', 'now'], 'letter': ['ä'], 'label': ['ä' * 32],
+             'stay': ['[2024-01-01T10:00+02:00,)'], 'nights': ['[2024-01-01,"2024-01-03 12:00")'],
+             'stays': [['[2024-01-01T10:00:00.1234567Z,)']]}
+    cases = [({column: value}, kind) for kind in (exact, rounded, unfit) for column, values in kind.items() for value in values]
+    fill(world, climate=[(str(n), record) for n, (record, _) in enumerate(cases)])
+    written(world, world.worker(sink(postgres)).start(), climate=len(cases))
+    rows = postgres.sql("SELECT misfits, jsonb_strip_nulls(to_jsonb(c)) - 'key' - 'misfits' <> '{}' FROM climate c ORDER BY key")
+    for (record, kind), (misfits, stored) in zip(cases, rows, strict=True):
+        assert (json.loads(misfits or '{}'), stored) == ({} if kind is exact else record, 'f' if kind is unfit else 't'), record
+
+
 def sqlite_keeps_the_type_of_each_value(world: World, _: Postgres) -> None:
     in_file(world, 'CREATE TABLE sites (id INTEGER PRIMARY KEY)')
     in_file(world, """CREATE TABLE climate (key STRING PRIMARY KEY, misfits, loose, code STRING, exact DECIMAL, raw BLOB,
@@ -85,4 +115,5 @@ def a_long_batch_is_written_once_whatever_its_end_holds(world: World, postgres: 
 
 
 ALL = [a_long_batch_is_written_once_whatever_its_end_holds, what_postgres_would_round_or_cut_is_kept,
-       sqlite_keeps_the_type_of_each_value, the_parts_of_arrays_and_composite_types_are_kept_too]
+       sqlite_keeps_the_type_of_each_value, the_parts_of_arrays_and_composite_types_are_kept_too,
+       intervals_ranges_and_other_types_change_nothing_unnoticed]
