@@ -273,7 +273,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   broker::BrokerSettings settings = broker_settings(config, where, cluster);
   if (peers) settings.controller.reachable = [&peers](NodeId id) { return peers->cluster().member(id).has_value(); };
   if (clock) {
-    store.clock_jumps = settings.groups.clock_jumps = &clock->jumps();
+    store.clock_jumps = settings.groups.clock_jumps = settings.transactions.clock_jumps = &clock->jumps();
     node.guard_clock(std::bind_front(&broker::ClockWatch::read, &*clock));
   }
   const Status recovered = node.recover(**disk, std::move(settings), store, broker::handler_table(), random_seed(),

@@ -11,9 +11,9 @@ std::size_t memory_of(const std::string& id, const State& state) {
 }
 
 // `since` may come from another broker's clock. If that clock is ahead, the period still ends.
-Duration rest_of(Duration period, WallMillis since, WallMillis wall) {
-  const std::int64_t whole = to_millis(period);
-  return milliseconds(whole - std::clamp<std::int64_t>(wall.value() - since.value(), 0, whole));
+Duration rest_of(Duration period, WallMillis since, WallMillis wall, const ClockJumps* jumps) {
+  const std::int64_t whole = to_millis(period), age = without_jumps(jumps, since, wall).value() - since.value();
+  return milliseconds(whole - std::clamp<std::int64_t>(age, 0, whole));
 }
 
 }  // namespace
@@ -25,9 +25,9 @@ void Coordinator::replay(Record record, Offset offset, Instant now, WallMillis w
   if (!record.state) return void(entries_.erase(place));
   State& next = *record.state;
   if (next.phase != Phase::ongoing)
-    entry.deadline = now + rest_of(settings_.id_retention, next.updated, wall);
+    entry.deadline = now + rest_of(settings_.id_retention, next.updated, wall, settings_.clock_jumps);
   else if (entry.state.phase != Phase::ongoing || entry.state.started != next.started)
-    entry.deadline = now + rest_of(milliseconds(next.timeout_ms), next.started, wall);
+    entry.deadline = now + rest_of(milliseconds(next.timeout_ms), next.started, wall, settings_.clock_jumps);
   entry.state = std::move(next);
   entry.offset = offset;
   index(id, entry);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A single broker whose wall clock jumps a year ahead keeps its records, and says so.
+"""A single broker whose wall clock jumps a year ahead keeps its records and open transactions, and says so.
 
   tests/e2e/clock_jump.py --bin build/quick/bin
 """
@@ -26,6 +26,7 @@ int clock_gettime(clockid_t id, struct timespec *at) {
 
 
 def check(broker: CloudBroker, jumped: Path) -> None:
+    from confluent_kafka import Producer
     from confluent_kafka.admin import AdminClient, NewTopic
 
     def kcat(topic: str, *arguments: str) -> str:
@@ -39,6 +40,12 @@ def check(broker: CloudBroker, jumped: Path) -> None:
     admin = AdminClient({'bootstrap.servers': broker.brokers, 'log_level': 0})
     admin.create_topics([NewTopic('brief', 1, 1, config={'retention.ms': '1'})])['brief'].result(30)
     kcat('week', '-P')
+    producer = Producer({'bootstrap.servers': broker.brokers, 'transactional.id': 'open', 'transaction.timeout.ms': 900_000,
+                         'reconnect.backoff.max.ms': 100, 'log_level': 0})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce('transacted', 'event')
+    assert producer.flush(60) == 0
     jumped.touch()
     await_retention()
     assert kcat('week', '-C', '-e') == 'event\n', 'the jump has deleted a record'
@@ -50,6 +57,8 @@ def check(broker: CloudBroker, jumped: Path) -> None:
     broker.start()
     await_retention()
     assert kcat('week', '-C', '-e') == 'event\n', 'the restart has forgotten the jump'
+    producer.commit_transaction(60)
+    assert kcat('transacted', '-C', '-c1') == 'event\n'
 
     broker.stop()
     (broker.data / 'clock').unlink()  # the remedy that the broker names

@@ -61,6 +61,19 @@ TEST(TransactionCoordinator, ATimeoutContinuesAfterLoadingWhateverTheClocksSay) 
   }
 }
 
+// The time before and after the jump counts, so restarts do not keep the transaction open.
+TEST(TransactionCoordinator, AJumpOfTheClockNeitherAbortsATransactionNorExpiresAnId) {
+  const WallMillis ahead = noon + seconds(30 * 86'400);
+  const ClockJumps jumps{{{noon + seconds(3), ahead}}};
+  for (const auto& [since_jump, left] : {std::pair{0, 7}, {4, 3}, {8, 0}}) {
+    Coordinator coordinator({.clock_jumps = &jumps});
+    coordinator.replay({"idle", completed(fenced(ongoing()))}, Offset{0}, boot, ahead + seconds(since_jump));
+    EXPECT_FALSE(coordinator.due(boot + seconds(86'400)));
+    coordinator.replay({"open", ongoing()}, Offset{1}, boot, ahead + seconds(since_jump));
+    EXPECT_EQ(coordinator.deadline(), boot + seconds(left));
+  }
+}
+
 TEST(TransactionCoordinator, APreparedTransactionNeitherTimesOutNorExpires) {
   Coordinator coordinator({.bytes_max = 1});
   coordinator.replay({"id", fenced(ongoing())}, Offset{0}, boot, noon);
