@@ -48,9 +48,11 @@ class Coordinator {
   std::vector<ErrorCode> remove_offsets(At at, const std::string& group,
                                         const std::vector<std::pair<std::string, PartitionIndex>>& partitions,
                                         Effects& effects);
-  std::set<std::string> topics() const;  // for which something is committed
-  // A topic is gone: so are all offsets committed for it.
-  void topic_removed(const std::string& topic, Effects& effects);
+  // Name and id of each topic for which something is committed.
+  std::set<std::pair<std::string, Uuid>> topics() const;
+  // Erases the offsets that were committed for this name with this id, unless a transaction has written one for another
+  // id since: the tombstone would erase that too.
+  void topic_removed(const std::string& topic, const Uuid& topic_id, Effects& effects);
 
   // Only these two change what outlives a restart. The offsets of a `producer` are pending until its marker.
   void replay(const Record& record, ProducerId producer = no_producer);

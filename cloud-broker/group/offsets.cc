@@ -112,20 +112,22 @@ std::vector<ErrorCode> Coordinator::remove_offsets(
   return errors;
 }
 
-std::set<std::string> Coordinator::topics() const {
-  std::set<std::string> out;
+std::set<std::pair<std::string, Uuid>> Coordinator::topics() const {
+  std::set<std::pair<std::string, Uuid>> out;
   for (const auto& [id, group] : groups_)
-    for (const auto& [key, offset] : group.offsets) out.insert(key.first);
-  for (const OffsetKey& key : pending_.keys()) out.insert(key.topic);
+    for (const auto& [key, offset] : group.offsets) out.insert({key.first, offset.topic_id});
+  for (const OffsetKey& key : pending_.keys()) out.insert({key.topic, pending_.latest(key).topic_id});
   return out;
 }
 
-void Coordinator::topic_removed(const std::string& topic, Effects& effects) {
+void Coordinator::topic_removed(const std::string& topic, const Uuid& topic_id, Effects& effects) {
   for (const OffsetKey& key : pending_.keys())
-    if (key.topic == topic) effects.records.push_back(OffsetRecord{key, std::nullopt});
+    if (key.topic == topic && pending_.latest(key).topic_id == topic_id)
+      effects.records.push_back(OffsetRecord{key, std::nullopt});
   for (const auto& [id, group] : groups_) {
     for (auto at = group.offsets.lower_bound({topic, PartitionIndex{INT32_MIN}});
          at != group.offsets.end() && at->first.first == topic; ++at) {
+      if (at->second.topic_id != topic_id || pending({id, topic, at->first.second})) continue;
       effects.records.push_back(OffsetRecord{{id, topic, at->first.second}, std::nullopt});
     }
   }

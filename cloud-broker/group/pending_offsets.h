@@ -20,6 +20,8 @@ class PendingOffsets {
   std::vector<std::pair<OffsetKey, CommittedOffset>> end(ProducerId producer, bool commit);
 
   bool contains(const OffsetKey& key) const { return writes_.contains(key); }
+  // The last one in the log. `key` must be pending.
+  const CommittedOffset& latest(const OffsetKey& key) const { return writes_.at(key).back().offset; }
   std::vector<OffsetKey> keys() const;
   std::vector<OffsetKey> keys_of(const std::string& group) const;
   std::size_t size() const { return size_; }

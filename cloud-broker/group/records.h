@@ -28,6 +28,7 @@ struct CommittedOffset {
   std::string metadata;
   WallMillis committed_at;
   std::optional<WallMillis> expires_at;  // OffsetCommit v2-4 with a retention time
+  Uuid topic_id = {};  // zero: an earlier release wrote it. Stored beside the value, in a record header
   bool operator==(const CommittedOffset&) const = default;
 };
 
@@ -64,7 +65,7 @@ struct GroupRecord {
 // Bytes that the record of an offset takes in the log, at most.
 constexpr std::size_t offset_record_bytes(std::string_view group, std::string_view topic,
                                           std::string_view metadata = {}) {
-  constexpr std::size_t fixed = 80;  // all fields of key and value, and what a batch puts around them
+  constexpr std::size_t fixed = 80;  // all fields of key, value and header, and what a batch puts around them
   return fixed + group.size() + topic.size() + metadata.size();
 }
 

@@ -14,6 +14,9 @@ using wire::ErrorCode;
 namespace {
 constexpr std::size_t tombstones_bytes = 1 << 20;  // of one batch
 constexpr std::size_t record_overhead_bytes = 100;
+// K27. A broker that is cut off from the controller takes its metadata for current until its pings time out.
+constexpr Duration unnoticed_lag_max = seconds(5);
+constexpr Duration orphan_check_pause = seconds(1);
 
 ErrorCode coordinator_error(CommitResult result) {
   switch (result) {
@@ -90,10 +93,14 @@ Status GroupService::replay(std::size_t index, const ReplayedRecord& replayed) {
   }
   const char* why = "";
   // Like Kafka, skip records that only a newer coordinator understands.
-  if (const auto record = group::decode(replayed.key, replayed.value, why))
-    shards_[index].loading->replay(*record, replayed.producer);
-  else
+  auto record = group::decode(replayed.key, replayed.value, why);
+  if (!record) {
     LOG(warning, "{}-{}: skipping a record: {}", offsets_topic, index, why);
+    return Ok{};
+  }
+  if (auto* const offset = std::get_if<group::OffsetRecord>(&*record); offset != nullptr && offset->value)
+    offset->value->topic_id = replayed.topic_id;
+  shards_[index].loading->replay(*record, replayed.producer);
   return Ok{};
 }
 
@@ -101,15 +108,40 @@ void GroupService::loaded(std::size_t index) {
   Shard& shard = shards_[index];
   shard.coordinator = std::move(shard.loading);
   shard.coordinator->loaded(at_);
-  shard.unchecked = true;
+  shard.check_at = at_.now;
+  shard.informed_at = leads_ ? at_.now + unnoticed_lag_max : at_.now;
 }
 
-// A topic's deletion is durable before that of its offsets: the process may have ended in between.
+bool GroupService::orphaned(const std::string& topic, const Uuid& topic_id) const {
+  const Topic* const known = controller_.find(topic);
+  return known == nullptr || (topic_id != Uuid{} && topic_id != known->id);
+}
+
+// A topic's deletion is durable before that of its offsets: the coordinator may have ended in between, or there was
+// none. Offsets without an id cannot wait, because they would pass to the next topic of that name.
 void GroupService::remove_orphans(At at) {
   for (Shard& shard : shards_) {
-    if (!std::exchange(shard.unchecked, false)) continue;
-    for (const std::string& name : shard.coordinator->topics())
-      if (controller_.find(name) == nullptr) remove_offsets(at, shard, name);
+    if (at.now < shard.check_at) continue;
+    shard.check_at = never;
+    for (const auto& [name, id] : shard.coordinator->topics()) {
+      if (!orphaned(name, id)) continue;
+      if (id == Uuid{} || at.now >= shard.informed_at) remove_offsets(at, shard, name, id);
+      shard.check_at = at.now + orphan_check_pause;  // an open transaction may keep some
+    }
+  }
+}
+
+bool GroupService::in_doubt(const std::string& group, const std::string& topic, const group::CommittedOffset& offset) {
+  if (controller_.find(topic) == nullptr || !orphaned(topic, offset.topic_id)) return false;
+  if (Shard& shard = shard_of(group); shard.check_at == never) shard.check_at = Instant{};
+  return true;
+}
+
+void GroupService::add_topic_ids(group::Effects& effects) const {
+  for (group::Record& record : effects.records) {
+    auto* const offset = std::get_if<group::OffsetRecord>(&record);
+    if (offset == nullptr || !offset->value) continue;
+    if (const Topic* const topic = controller_.find(offset->key.topic)) offset->value->topic_id = topic->id;
   }
 }
 
@@ -183,6 +215,7 @@ void GroupService::carry_out(At at, Shard& shard, group::Effects effects, std::f
   metrics_.group_steps.add();
   Offset commit_at = shard.partition->end();
   ErrorCode error = ErrorCode::none;
+  add_topic_ids(effects);
   if (!effects.records.empty()) error = append(at, shard, effects, commit_at);
   for (const group::Record& record : effects.records) {
     // What could not be written is not so: no offset, no group is gone, and no share, which the leader then hands in
@@ -207,6 +240,8 @@ ErrorCode GroupService::append(At at, Shard& shard, const group::Effects& effect
   for (const group::Record& record : effects.records) {
     group::EncodedRecord encoded = group::encode(record);
     records.push_back({std::move(encoded.key), std::move(encoded.value)});
+    if (const auto* const offset = std::get_if<group::OffsetRecord>(&record); offset != nullptr && offset->value)
+      records.back().topic_id = offset->value->topic_id;
   }
   const AppendResult result = log_.append(*shard.partition, records, at.wall, effects.producer, effects.producer_epoch);
   commit_at = result.commit_at;
@@ -255,14 +290,17 @@ std::vector<const Partition*> GroupService::partitions() const {
   return all;
 }
 
-void GroupService::topic_removed(At at, const std::string& topic) {
-  for (Shard& shard : shards_)
-    if (shard.coordinator) remove_offsets(at, shard, topic);
+void GroupService::topic_removed(At at, const Topic& topic) {
+  for (Shard& shard : shards_) {
+    if (!shard.coordinator) continue;
+    remove_offsets(at, shard, topic.name, topic.id);
+    remove_offsets(at, shard, topic.name, Uuid{});  // written by an earlier release
+  }
 }
 
-void GroupService::remove_offsets(At at, Shard& shard, const std::string& topic) {
+void GroupService::remove_offsets(At at, Shard& shard, const std::string& topic, const Uuid& topic_id) {
   group::Effects effects;
-  shard.coordinator->topic_removed(topic, effects);
+  shard.coordinator->topic_removed(topic, topic_id, effects);
   for (const group::Record& record : effects.records) {
     shard.coordinator->replay(record);
     shard.unwritten.push_back(std::get<group::OffsetRecord>(record));

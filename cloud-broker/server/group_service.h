@@ -41,7 +41,7 @@ class GroupService {
   void leading_changed(group::At at);
   // Loads another piece of the groups that this broker took over; true: there is more.
   bool load_some(group::At at);
-  // Erases the offsets of unknown topics from coordinators that have just loaded. The metadata must be current.
+  // Erases the offsets of topics whose deletion a coordinator has missed. The metadata must be current.
   void remove_orphans(group::At at);
   // Calls `done` with true once the coordinators run, which makes the topic if it is missing; false: it
   // cannot be made now.
@@ -74,7 +74,10 @@ class GroupService {
   std::vector<const group::Coordinator*> coordinators() const;
   std::vector<const Partition*> partitions() const;  // theirs
 
-  void topic_removed(group::At at, const std::string& topic);
+  void topic_removed(group::At at, const Topic& topic);
+  // Whether the group's offset was committed for another topic of this name: an earlier one, or a later one that this
+  // broker does not know yet. Clients must wait until that is settled, which this call sets off.
+  bool in_doubt(const std::string& group, const std::string& topic, const group::CommittedOffset& offset);
   // Offsets that were committed for a removed topic of this name: what a start now would bring back of them.
   Remains remains_of(const std::string& topic) const;
   void tick(group::At at);
@@ -100,7 +103,8 @@ class GroupService {
     std::deque<group::OffsetRecord> unwritten = {};
     std::map<std::string, Offset> written = {};
     Instant write_again{};
-    bool unchecked = false;  // loaded, but remove_orphans() has not seen it
+    Instant check_at = never;  // for orphans
+    Instant informed_at{};     // from then on, current metadata has all topics that the loaded offsets name
   };
 
   CoordinatorHost::Events host_events();
@@ -114,7 +118,9 @@ class GroupService {
   wire::ErrorCode append(group::At at, Shard& shard, const group::Effects& effects, Offset& commit_at);
   void deliver(std::vector<group::Answer> answers, wire::ErrorCode error);
   void write_tombstones(group::At at, Shard& shard);
-  void remove_offsets(group::At at, Shard& shard, const std::string& topic);
+  void remove_offsets(group::At at, Shard& shard, const std::string& topic, const Uuid& topic_id);
+  bool orphaned(const std::string& topic, const Uuid& topic_id) const;
+  void add_topic_ids(group::Effects& effects) const;
 
   Store& store_;
   CommitWaits& waits_;

@@ -1,5 +1,8 @@
 #include "cloud-broker/server/internal_log.h"
 
+#include <cstring>
+#include <string_view>
+
 #include "common/base/assert.h"
 #include "common/record/check.h"
 
@@ -9,6 +12,20 @@ namespace {
 constexpr std::size_t read_bytes = 1 << 20;
 constexpr std::size_t plain_bytes_max = 256 << 20;
 constexpr std::int16_t record_list_too_large = 18;  // as the partition answers a batch above its segment.bytes
+constexpr std::string_view topic_id_header = "topic.id";
+
+// `header` is the storage of the result.
+std::span<const record::HeaderView> headers_of(const LogRecord& logged, record::HeaderView& header) {
+  header = {topic_id_header, std::as_bytes(std::span(logged.topic_id))};
+  return {&header, logged.topic_id == Uuid{} ? 0U : 1U};
+}
+
+Uuid topic_id_of(const record::RecordView& logged) {
+  Uuid id{};
+  const auto header = record::find_header(logged, topic_id_header);
+  if (header && header->size() == id.size()) std::memcpy(id.data(), header->data(), id.size());
+  return id;
+}
 
 std::optional<Bytes> view(const std::optional<Buffer>& value) {
   return value ? std::optional<Bytes>(*value) : std::nullopt;
@@ -20,10 +37,13 @@ AppendResult InternalLog::append(Partition& partition, std::span<const LogRecord
   ASSERT(!records.empty());
   // Asked before the batch is there: it may be more than a batch can be at all.
   std::size_t bytes = record::header_bytes;
-  for (const LogRecord& each : records) bytes += record::BatchBuilder::record_bytes(Bytes(each.key), view(each.value));
+  record::HeaderView header;
+  for (const LogRecord& each : records)
+    bytes += record::BatchBuilder::record_bytes(Bytes(each.key), view(each.value), headers_of(each, header));
   if (bytes > static_cast<std::size_t>(partition.settings().segment_bytes)) return {.error = record_list_too_large};
   builder_.reset();
-  for (const LogRecord& each : records) builder_.append(wall.value(), Bytes(each.key), view(each.value));
+  for (const LogRecord& each : records)
+    builder_.append(wall.value(), Bytes(each.key), view(each.value), headers_of(each, header));
   Buffer batch = builder_.finish(
       {.producer_id = producer, .producer_epoch = epoch, .transactional = producer != no_producer}, compressor_);
   return partition.append(batch, Appender::coordinator, wall);
@@ -57,7 +77,9 @@ Status InternalLog::replay_batches(Bytes run, const Take& take) {
     if (!reader) return std::move(reader).error();
     record::RecordView each;
     while (reader->next(each)) {
-      if (each.key) TRY(take({*each.key, each.value, header->base_offset + each.offset_delta, header->producer_id}));
+      if (!each.key) continue;
+      const Offset offset = header->base_offset + each.offset_delta;
+      TRY(take({*each.key, each.value, offset, header->producer_id, {}, topic_id_of(each)}));
     }
     if (!reader->ok()) return Error{Code::corrupt, "internal log: malformed records"};
   }

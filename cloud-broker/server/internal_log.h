@@ -14,6 +14,7 @@ namespace edgelog::broker {
 struct LogRecord {
   Buffer key;
   std::optional<Buffer> value;  // none: a tombstone
+  Uuid topic_id = {};           // of the topic that it is about; unless zero, it is written as a header
 };
 
 struct ReplayedRecord {
@@ -22,6 +23,7 @@ struct ReplayedRecord {
   Offset offset;
   ProducerId producer{no_producer};                      // set inside a transaction
   std::optional<record::TransactionMarker> marker = {};  // instead of key and value
+  Uuid topic_id = {};
 };
 
 class InternalLog {

@@ -121,8 +121,8 @@ class MetadataLog {
   bool to_place_ = false;          // it began to lead: topics may lack replicas
   Offset applied_{0};              // in a cluster: up to there the controller's state has the log, while others lead
   Offset ids_claimed_at_{0};       // commit_at of the last claim of producer ids
-  // A deposed controller replays the log, but must not repeat the deletions below this offset: groups know topics by
-  // name, so it would erase the offsets of a successor.
+  // A deposed controller replays the log, but must not repeat the deletions below this offset: it would erase those
+  // offsets of a successor that have no topic id.
   Offset carried_out_{0};
   struct Postponed {
     TopicRecord record;

@@ -64,7 +64,7 @@ struct Shard::State {
         [this](const Topic& topic) {
           for (std::int32_t index = 0; index < topic.partitions; ++index)
             fetches.removed({topic.id, PartitionIndex{index}});
-          groups->topic_removed(at, topic.name);
+          groups->topic_removed(at, topic);
         },
         [this](const std::string& name) { return groups->remains_of(name); });
     if (ports.cluster != nullptr) metadata->join(replica_hooks());
@@ -83,7 +83,7 @@ struct Shard::State {
     return at = own;
   }
 
-  // K26. Groups know topics by name, so outdated metadata would erase offsets that are in use.
+  // K26. Outdated metadata would erase offsets that are in use.
   void load_groups() {
     const bool current = metadata->current() && (ports.cluster == nullptr || ports.cluster->has_all_metadata());
     knew_topics = knew_topics || current;

@@ -2,7 +2,7 @@
 // never committed is offset -1 without an error, for unknown groups and partitions too. An answer waits until
 // what it shows is durable. With require_stable, an offset that an open transaction may change gets 88.
 // Refuses: 30, 16 (no coordinator here: "no offset" would make the consumer start over), 15 for what would make the
-// answer too large; per partition 29.
+// answer too large, 14 while an offset may be that of a deleted topic of the same name; per partition 29.
 #include "common/wire/offset_fetch.h"
 
 #include "cloud-broker/server/handlers/collect.h"
@@ -109,6 +109,17 @@ void hide_unstable(const group::Coordinator& coordinator, wire::OffsetFetchRespo
   }
 }
 
+bool shows_offset_in_doubt(GroupService& groups, const group::Coordinator& coordinator,
+                           const wire::OffsetFetchResponse::Group& group) {
+  for (const auto& topic : group.topics) {
+    for (const auto& each : topic.partitions) {
+      const auto* const offset = coordinator.committed(group.group_id, topic.name, each.partition_index);
+      if (offset != nullptr && groups.in_doubt(group.group_id, topic.name, *offset)) return true;
+    }
+  }
+  return false;
+}
+
 // Before 8 there is one group, and its shape is its own.
 std::vector<Request::Group> wanted_groups(const Request& request, wire::Version version) {
   if (version >= 8) return request.groups;
@@ -147,7 +158,10 @@ void handle_offset_fetch(World& world, const Context& context, const wire::Offse
     Response::Group& out = collected->response.groups[i];
     const auto look = [&](const group::Coordinator* coordinator) {
       out = answer_group(collected->context(), wanted[i], coordinator, room);
-      if (request.require_stable && coordinator != nullptr) hide_unstable(*coordinator, out);
+      if (coordinator == nullptr) return;
+      if (shows_offset_in_doubt(world.groups, *coordinator, out))
+        refuse(out, ErrorCode::coordinator_load_in_progress, context.version);
+      if (request.require_stable) hide_unstable(*coordinator, out);
     };
     if (const ErrorCode refusal = world.groups.refusal(wanted[i].group_id); refusal != ErrorCode::none) {
       look(nullptr);

@@ -144,10 +144,35 @@ TEST_F(OffsetsTest, ADeletedTopicTakesItsOffsetsAlong) {
   commit({"", {}, -1}, 5, "gone");
   commit({"", {}, -1}, 6, "stays");
   Effects effects;
-  coordinator->topic_removed("gone", effects);
+  coordinator->topic_removed("gone", {}, effects);
   take(effects);
   EXPECT_EQ(committed("gone"), -1);
   EXPECT_EQ(committed("stays"), 6);
+}
+
+TEST_F(OffsetsTest, ADeletedTopicLeavesTheOffsetsOfItsSuccessor) {
+  Uuid deleted{}, successor{};
+  deleted.back() = Uuid::value_type{1};
+  successor.back() = Uuid::value_type{2};
+  const auto write = [&](const Uuid& topic_id, std::int64_t offset, ProducerId producer) {
+    const CommittedOffset value{Offset{offset}, LeaderEpoch{-1}, "", at.wall, {}, topic_id};
+    coordinator->replay(OffsetRecord{{group, "t", PartitionIndex{0}}, value}, producer);
+  };
+  const auto remove = [&](const Uuid& topic_id) {
+    Effects effects;
+    coordinator->topic_removed("t", topic_id, effects);
+    take(effects);
+  };
+  write(deleted, 7, no_producer);
+  write(successor, 3, ProducerId{1});
+  remove(deleted);
+  coordinator->end_transaction(ProducerId{1}, true);
+  remove(deleted);
+  EXPECT_EQ(committed("t"), 3);
+  write(successor, 4, ProducerId{1});
+  remove(successor);
+  coordinator->end_transaction(ProducerId{1}, true);
+  EXPECT_EQ(committed("t"), -1);
 }
 
 TEST_F(OffsetsTest, OffsetsOfASubscribedTopicAreNotDeleted) {
