@@ -1,8 +1,9 @@
 #pragma once
 // What an operation gives that the world may refuse. A broken belief is not an Error; it is an ASSERT.
+#include <new>
 #include <string>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "common/base/assert.h"
 
@@ -17,33 +18,67 @@ struct [[nodiscard]] Error {
   std::string what;
 };
 
+// A T or an Error. It is a union because std::variant costs the compiler about a hundred functions for each T.
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : value_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : value_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(Error error) : error_(std::move(error)), ok_(false) {}
+  Result(Result&& other) noexcept : ok_(other.ok_) { take(other); }
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : ok_(other.ok_) {
+    if (ok_)
+      new (&value_) T(other.value_);
+    else
+      new (&error_) Error(other.error_);
+  }
+  Result& operator=(Result other) noexcept {
+    destroy();
+    ok_ = other.ok_;
+    take(other);
+    return *this;
+  }
+  ~Result() { destroy(); }
 
-  explicit operator bool() const { return value_.index() == 0; }
+  explicit operator bool() const { return ok_; }
   T& operator*() & { return get(); }
   const T& operator*() const& { return const_cast<Result*>(this)->get(); }
   T&& operator*() && { return std::move(get()); }
   T* operator->() { return &get(); }
   const T* operator->() const { return &const_cast<Result*>(this)->get(); }
   const Error& error() const& {
-    ASSERT(value_.index() == 1);
-    return *std::get_if<1>(&value_);
+    ASSERT(!ok_);
+    return error_;
   }
   Error&& error() && {
-    ASSERT(value_.index() == 1);
-    return std::move(*std::get_if<1>(&value_));
+    ASSERT(!ok_);
+    return std::move(error_);
   }
 
  private:
   T& get() {
-    ASSERT(value_.index() == 0);
-    return *std::get_if<0>(&value_);
+    ASSERT(ok_);
+    return value_;
   }
-  std::variant<T, Error> value_;
+  void take(Result& other) {
+    if (ok_)
+      new (&value_) T(std::move(other.value_));
+    else
+      new (&error_) Error(std::move(other.error_));
+  }
+  void destroy() {
+    if (ok_)
+      value_.~T();
+    else
+      error_.~Error();
+  }
+
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 struct Ok {};
