@@ -1,4 +1,6 @@
 # Every package we use, as Debian 12 and 13 name it. One place for each difference between the two.
+# CMake would search beside each folder of the PATH, and mix conda's fmt or spdlog with Debian's libraries.
+set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
@@ -26,3 +28,4 @@ find_path(CLI11_INCLUDE CLI/CLI.hpp REQUIRED)
 find_package(GTest)
 find_package(benchmark QUIET)
 pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib)
+unset(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH)

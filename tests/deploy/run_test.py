@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """./run itself: its help, its refusals, what it says where it may not install packages, and that it ends when told."""
+import fcntl
 import os
 import re
 import shutil
@@ -95,6 +96,21 @@ class Faked(unittest.TestCase):
     def test_a_build_shows_progress_in_a_pipe(self):
         self.fake('ninja', 'echo "[1/9] Building CXX object units/common_base.cc.o"')
         self.assertIn('[1/9]', run('build', script=self.script, **self.environment()).stderr)
+
+    def test_a_build_waits_for_another_in_the_same_folder(self):
+        self.fake('ninja', 'echo built >> "$0.calls"')
+        (self.folder / 'build/release').mkdir(parents=True)
+        other = os.open(self.folder / 'build/release', os.O_RDONLY)
+        self.addCleanup(os.close, other)
+        fcntl.flock(other, fcntl.LOCK_EX)
+        with subprocess.Popen([self.script, 'build'], env={**os.environ, **self.environment()}, text=True,
+                              stderr=subprocess.PIPE) as waiting:
+            waited = any('waiting for another ./run' in line for line in waiting.stderr)
+            built_meanwhile = (self.folder / 'bin/ninja.calls').exists()
+            fcntl.flock(other, fcntl.LOCK_UN)
+            waiting.communicate()
+        self.assertEqual((waited, built_meanwhile, waiting.returncode), (True, False, 0))
+        self.assertEqual(self.calls('ninja'), ['built'])
 
     def test_a_build_that_fails_fails(self):
         self.fake('ninja', 'echo "a.cc:1: error: expected bread"; exit 1')
