@@ -1,15 +1,18 @@
 """This build's brokers beside those of another build, such as the last release.
 
   ./run bench against OTHER/build/release/bin
+  ./run bench against OTHER/build/release/bin --rounds 200 --megabytes 25     tells a few percent apart; writes 60 GB
 
 Both run at the same time, as one broker and then as three. They take each load in turn, round by round, so that a machine
-that changes its speed slows both. A ratio is this build's figure divided by the other's in the same round. The last line is JSON.
+that changes its speed slows both. A ratio is this build's figure divided by the other's in the same round; the
+median is printed with its 95 % confidence interval. Processor time is that of all rounds together. The last line is JSON.
 """
 import argparse
 import sys
 import tempfile
 from contextlib import ExitStack
 from pathlib import Path
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
@@ -20,7 +23,8 @@ from procs import Trouble, json_line, programs, raise_when_stopped, say  # noqa:
 from raw import Connection  # noqa: E402
 from rounds import Figure  # noqa: E402
 
-LOADS = {'1 KiB': Load(1, 1024, 100_000), '100 B': Load(1, 100, 1_000_000)}
+RECORD_BYTES = {'1 KiB': 1024, '100 B': 100}
+MEGABYTES_OF_A_LIFE = 1000  # then both start again, empty, since a process may be lucky in where its memory lies
 
 
 class Single(KafkaCluster):
@@ -45,16 +49,20 @@ class Single(KafkaCluster):
             client.call('CreateTopics', 4, topics=[{'name': topic, 'partitions': partitions, 'replication': 1}])
 
 
-def one_round(log: KafkaCluster, load: Load, data: Path) -> tuple[float, float]:
-    """MB/s, and the brokers' processor seconds."""
+class Round(NamedTuple):
+    rate: float  # MB/s
+    seconds: float  # of the brokers' processor time
+
+
+def one_round(log: KafkaCluster, load: Load, data: Path) -> Round:
     drop_from_cache(data.rglob('0*.log'))
     before = sum(map(cpu_seconds, log.pids()))
     rate = log.produce('against', load)['mb_per_s']
-    return rate, sum(map(cpu_seconds, log.pids())) - before
+    return Round(rate, sum(map(cpu_seconds, log.pids())) - before)
 
 
-def compare(kind: type[Single] | type[Ours], args: argparse.Namespace) -> dict[str, list[float]]:
-    found: dict[str, list[float]] = {}
+def one_life(kind: type[Single] | type[Ours], load: Load, rounds: int, args: argparse.Namespace) -> list[list[Round]]:
+    """Starts both builds and warms them up. Returns the rounds, each with this build first."""
     with ExitStack() as stack:
         data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=args.dir)))
         logs = [kind(bin_dir, args.base_port + 500 * i, data / str(i)) for i, bin_dir in enumerate((args.bin, args.other))]
@@ -63,15 +71,26 @@ def compare(kind: type[Single] | type[Ours], args: argparse.Namespace) -> dict[s
             stack.callback(log.stop)
             log.start()
             log.create('against', 1)
-        for name, load in LOADS.items():
-            rates, times = [], []
-            for number in range(1 + args.rounds):
-                told = {log: one_round(log, load, data) for log in (logs if number % 2 else logs[::-1])}
-                rates.append(told[logs[0]][0] / told[logs[1]][0])
-                times.append(told[logs[0]][1] / told[logs[1]][1])
-            found[f'{name}, rate'], found[f'{name}, processor time'] = rates[1:], times[1:]  # the first round warms up
-            say(f'{len(logs[0].ports())} broker(s), {name}: rate x{Figure(rates[1:]):.2f}, '
-                f'processor time x{Figure(times[1:]):.2f}')
+        found = []
+        for number in range(1 + rounds):
+            told = {log: one_round(log, load, data) for log in (logs if number % 2 else logs[::-1])}
+            found.append([told[log] for log in logs])
+        return found[1:]
+
+
+def compare(kind: type[Single] | type[Ours], args: argparse.Namespace) -> dict[str, float | list[float]]:
+    found: dict[str, float | list[float]] = {}
+    for name, size in RECORD_BYTES.items():
+        load = Load(1, size, args.megabytes * 1_000_000 // size)
+        rounds: list[list[Round]] = []
+        while left := args.rounds - len(rounds):
+            rounds += one_life(kind, load, min(left, max(1, MEGABYTES_OF_A_LIFE // args.megabytes)), args)
+        rate = Figure([ours.rate / other.rate for ours, other in rounds])
+        processor = sum(ours.seconds for ours, _ in rounds) / sum(other.seconds for _, other in rounds)
+        found[f'{name}, rate'], found[f'{name}, processor time'] = list(rate.values), processor
+        low, high = rate.likely
+        say(f'{"one broker" if kind is Single else "three brokers"}, {name}: rate x{rate.median:.3f} '
+            f'({low:.3f} to {high:.3f}), processor time x{processor:.3f}')
     return found
 
 
@@ -82,10 +101,13 @@ def main(words: list[str]) -> int:
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--rounds', type=int, default=15)
+    parser.add_argument('--megabytes', type=int, default=100, help='of one round')
     parser.add_argument('--dir', default='/var/tmp', help='on the disk that is measured')
     args = parser.parse_args(words)
     if not (args.other / 'edgelog-broker').is_file():
         parser.error(f'{args.other} has no edgelog-broker: name the directory build/release/bin of the other checkout')
+    if args.rounds < 6 or args.megabytes < 10:
+        parser.error('a confidence interval needs --rounds 6 or more, and a rate --megabytes 10 or more')
     args.bin = programs(args.bin, 'edgelog-load')
     raise_when_stopped()
     try:

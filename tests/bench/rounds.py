@@ -1,6 +1,7 @@
 """How every comparison is measured: warm up until rounds stop improving, then take the median and range.
 
 A JVM needs several rounds to compile its hot code, so one cold round would flatter us."""
+import math
 import statistics
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -18,6 +19,15 @@ class Figure:
     @property
     def median(self) -> float:
         return statistics.median(self.values)
+
+    @property
+    def likely(self) -> tuple[float, float]:
+        """Where the median of endless rounds lies, with 95 % confidence. By the sign test, which needs six rounds."""
+        ordered, count = sorted(self.values), len(self.values)
+        left_out = 0
+        while sum(math.comb(count, below) for below in range(left_out + 2)) / 2 ** count <= 0.025:
+            left_out += 1
+        return ordered[left_out], ordered[-1 - left_out]
 
     def __format__(self, form: str) -> str:
         return f'{self.median:{form}} ({min(self.values):{form}} to {max(self.values):{form}})'

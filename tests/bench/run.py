@@ -4,6 +4,7 @@
   ./run bench edge                 all of it; a backlog taken at 1,000/s takes 17 minutes
   ./run bench edge --quick         the backlog taken faster, shorter runs
   ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
+  ./run bench peers                every comparison with Apache Kafka and the other peers, in one run
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
   ./run bench transactions         their commits per second beside Apache Kafka: ./run bench transactions --help
@@ -280,7 +281,8 @@ PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'in
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
-SCRIPTS = {'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
+SCRIPTS = {'peers': 'bench/peers.py',
+           'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
            'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py'}
 
 

@@ -1,0 +1,48 @@
+"""Every comparison with a peer that docs/benchmarks.md lists, one after the other: about half an hour.
+
+  ./run bench peers
+
+Leave the machine idle meanwhile. Each part prints its figures as it does alone. Needs a JRE, and Maven once.
+Exit code 1 if a part failed; the others still run.
+"""
+import argparse
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / 'deploy'))
+from procs import dies_with, programs, say  # noqa: E402
+
+PARTS = (
+    'broker --only producer --kafka --records 300000',
+    'broker --only producer --kafka --records 300000 --tls',
+    'cluster --part loads --only ours --only kafka --load KiB',
+    'cluster --part transactions --only ours --only kafka',
+    'connect',
+    'streams --only average --only filter --only join',
+    'edge --only puback',
+)
+
+
+def succeeds(part: str, bin_dir: Path) -> bool:
+    say(f'== ./run bench {part}')
+    command = [sys.executable, str(Path(__file__).with_name('run.py')), *part.split(), '--bin', str(bin_dir)]
+    return subprocess.run(command, preexec_fn=dies_with(os.getpid(), signal.SIGTERM)).returncode == 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog='./run bench peers', description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    bin_dir = programs(parser.parse_args().bin, 'benchmarks')
+    failed = [part for part in PARTS if not succeeds(part, bin_dir)]
+    for part in failed:
+        say(f'failed: ./run bench {part}')
+    return 1 if failed else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())
