@@ -18,7 +18,7 @@
 Full disks are loop-mounted and need root: without it they are skipped. Exit code 0: all held; 1: not; 77: skipped.
 """
 import argparse
-import os
+import random
 import shutil
 import socket
 import struct
@@ -93,7 +93,8 @@ class Faults:
     def garbage(self):
         process, brokers, admin = self.broker(self.dir / 'log')
         port = self.args.base_port
-        frames = {'garbage': os.urandom(64 * 1024), 'too large': struct.pack('>i', 0x7fffffff) + b'x' * 1000,
+        noise = random.Random(1).randbytes(64 * 1024)  # a random length might be valid, and make the broker wait for more
+        frames = {'garbage': struct.pack('>i', len(noise)) + noise, 'too large': struct.pack('>i', 0x7fffffff) + b'x' * 1000,
                   'negative length': struct.pack('>i', -5) + b'x' * 100, 'zero length': struct.pack('>i', 0),
                   'http': b'GET / HTTP/1.1\r\nHost: x\r\n\r\n' * 10,
                   'unknown api': struct.pack('>ihhih', 10, 999, 0, 1, -1),
