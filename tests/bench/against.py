@@ -1,7 +1,7 @@
 """This build's brokers beside those of another build, such as the last release.
 
   ./run bench against OTHER/build/release/bin
-  ./run bench against OTHER/build/release/bin --rounds 200 --megabytes 25     tells a few percent apart; writes 60 GB
+  ./run bench against OTHER/build/release/bin --rounds 120 --megabytes 25     to about 4 %; writes 50 GB, 6 at a time
 
 Both run at the same time, as one broker and then as three. They take each load in turn, round by round, so that a machine
 that changes its speed slows both. A ratio is this build's figure divided by the other's in the same round; the
