@@ -34,7 +34,8 @@ sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
 from batches import batch  # noqa: E402
 from disk import drop_from_cache  # noqa: E402
-from procs import Process, Trouble, json_line, metrics, port_answers, programs, say, wait_until  # noqa: E402
+from procs import (Process, Stopped, Trouble, json_line, metrics, port_answers, programs, raise_when_stopped,  # noqa: E402
+                   say, wait_until)
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
 from rounds import measure  # noqa: E402
 from sealed import sealed_mb_per_s  # noqa: E402
@@ -277,6 +278,7 @@ def main(words):
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
     args.bin = programs(args.bin, 'edgelog-load')
+    raise_when_stopped()
     made = None if args.dir else tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp'))
     args.dir = args.dir or made
     bench = Bench(args)
@@ -288,6 +290,9 @@ def main(words):
     except (Trouble, kafka.Unavailable, subprocess.CalledProcessError, OSError) as trouble:
         say(f'bench: {trouble}')
         return 1
+    except Stopped as stopped:
+        say(f'bench: stopped by {stopped}')
+        return 130
     finally:
         if made:
             shutil.rmtree(made, ignore_errors=True)

@@ -1,8 +1,9 @@
-"""Every comparison with a peer that docs/benchmarks.md lists, one after the other: about half an hour.
+"""Every comparison with a peer that docs/benchmarks.md lists, one after the other.
 
   ./run bench peers
 
-Leave the machine idle meanwhile. Each part prints its figures as it does alone. Needs a JRE, and Maven once.
+Each part takes minutes; leave the machine idle meanwhile.
+Each part prints its figures as it does alone. Needs a JRE, and Maven once.
 Exit code 1 if a part failed; the others still run.
 """
 import argparse
