@@ -34,8 +34,18 @@ sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
 from batches import batch  # noqa: E402
 from disk import drop_from_cache  # noqa: E402
-from procs import (Process, Stopped, Trouble, json_line, metrics, port_answers, programs, raise_when_stopped,  # noqa: E402
-                   say, wait_until)
+from procs import (  # noqa: E402
+    Process,
+    Stopped,
+    Trouble,
+    json_line,
+    metrics,
+    port_answers,
+    programs,
+    raise_when_stopped,
+    say,
+    wait_until,
+)
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
 from rounds import measure  # noqa: E402
 from sealed import sealed_mb_per_s  # noqa: E402
