@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <functional>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -22,6 +21,7 @@
 #include "common/config/settings.h"
 #include "common/http/admin.h"
 #include "common/io/posix_disk.h"
+#include "common/io/process.h"
 
 using namespace edgelog;
 
@@ -220,11 +220,6 @@ io::TcpServerOptions server_options(const Config& config, const broker::Listener
   return options;
 }
 
-std::uint64_t random_seed() {
-  std::random_device device;
-  return static_cast<std::uint64_t>(device()) << 32 | device();
-}
-
 // Frames and responses of a few megabytes come and go. Memory that went back to the kernel would be zeroed each time.
 void reuse_large_buffers() {
   mallopt(M_MMAP_THRESHOLD, 8 << 20);
@@ -276,7 +271,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
     store.clock_jumps = settings.groups.clock_jumps = settings.transactions.clock_jumps = &clock->jumps();
     node.guard_clock(std::bind_front(&broker::ClockWatch::read, &*clock));
   }
-  const Status recovered = node.recover(**disk, std::move(settings), store, broker::handler_table(), random_seed(),
+  const Status recovered = node.recover(**disk, std::move(settings), store, broker::handler_table(), io::random_seed(),
                                         stop_at_once, peers ? &peers->cluster() : nullptr);
   if (!recovered) {
     const int code = fail("start", recovered.error());

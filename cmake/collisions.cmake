@@ -26,7 +26,6 @@ set(EDGELOG_COLLISIONS
   list_offsets.cc:Answer
   log_store.cc:page_bytes
   looks_test.cc:topic
-  mapping_value.cc:listed
   metadata.cc:Response
   mqtt_proxy_test.cc:NoUplink
   mqtt_uplink.cc:test_patience
@@ -37,7 +36,6 @@ set(EDGELOG_COLLISIONS
   produce.cc:Answer produce.cc:wait_min
   read.cc:plain_bytes_max read.cc:storage_error
   replicas.cc:items_max
-  republished.cc:listed
   restorer.cc:answer_timeout
   shard.cc:held_max
   socket_test.cc:NoLog socket_test.cc:NoUplink

@@ -21,7 +21,7 @@ target_compile_definitions(common_config PRIVATE EDGELOG_VERSION="${PROJECT_VERS
 set_source_files_properties(config/flags.cc PROPERTIES COMPILE_OPTIONS "-O0;-fno-sanitize=all" SKIP_PRECOMPILE_HEADERS ON)
 edgelog_library(common/io DEPENDS common_port Boost::headers)
 edgelog_library(common/http DEPENDS common_json common_net PkgConfig::HTTPLIB ZLIB::ZLIB prometheus-cpp::core)
-edgelog_library(common/net DEPENDS common_io OpenSSL::SSL)
+edgelog_library(common/net DEPENDS common_io common_text OpenSSL::SSL)
 edgelog_library(common/mqtt/io DEPENDS common_mqtt common_net ${PAHO_CPP_LIBRARY} ${PAHO_C_LIBRARY})
 edgelog_library(common/sasl DEPENDS common_text OpenSSL::Crypto)
 edgelog_library(common/client DEPENDS common_sasl common_wire common_record common_port)

@@ -6,11 +6,12 @@
 #include <cstdlib>
 #include <deque>
 #include <memory>
-#include <random>
 #include <utility>
 
 #include "common/base/log.h"
 #include "common/http/message.h"
+#include "common/io/process.h"
+#include "common/text/host.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
@@ -39,11 +40,6 @@ constexpr Duration refresh_period = seconds(1), heartbeat_period = seconds(10), 
 
 Moment moment_now() { return {io::boottime_now(), io::wall_now()}; }
 
-std::uint64_t system_seed() {
-  std::random_device device;
-  return static_cast<std::uint64_t>(device()) << 32 | device();
-}
-
 // Rounds of half a megabyte come and go: what is freed goes back at once, and threads share their heaps.
 void keep_memory_small() {
   mallopt(M_ARENA_MAX, 2);
@@ -54,7 +50,7 @@ void keep_memory_small() {
 // Paho up to 1.3.13 takes every connection without TLS through $http_proxy, whatever $no_proxy says, even those to the
 // site's own server. Only an uplink without TLS to another host can need the proxy. Call this before a thread starts.
 void drop_unneeded_proxy(const AgentConfig& config) {
-  const auto is_local = [](const auto& server) { return http::is_loopback(server.host); };
+  const auto is_local = [](const auto& server) { return text::is_loopback(server.host); };
   if (config.uplink_tls.on || std::ranges::all_of(config.servers, is_local)) ::unsetenv("http_proxy");
 }
 
@@ -126,11 +122,11 @@ class AgentProcess {
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     if (!config_.uplink_enrol.empty())
       renewal_ = std::make_unique<Renewal>(
-          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers}, system_seed());
+          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers}, io::random_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const std::vector<BirthRow> births = std::move(opened->persisted.births);
     driver_ =
-        std::make_unique<Driver>(config_.core, std::move(opened->persisted), system_seed(), opened->lost, version,
+        std::make_unique<Driver>(config_.core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
     for (InputConfig& input : config_.inputs) open_input(input);
@@ -139,6 +135,15 @@ class AgentProcess {
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
     return Ok{};
+  }
+
+  io::MqttOptions server_of(const InputConfig& input) const {
+    return {.host = input.host,
+            .port = input.port,
+            .client_id = config_.id + "-" + input.name,
+            .user = input.user,
+            .password = input.password,
+            .tls = input.server_tls};
   }
 
   void open_input(InputConfig& input) {
@@ -153,13 +158,7 @@ class AgentProcess {
                          *http_inputs_.emplace_back(std::make_unique<HttpInput>(loop_, input.http, intake, *driver_)));
     const MqttInput* mqtt = nullptr;
     if (input.kind == "mqtt") {
-      MqttInputOptions options{{}, input.filters, input.session_expiry};
-      options.server.host = input.host;
-      options.server.port = input.port;
-      options.server.user = input.user;
-      options.server.password = input.password;
-      options.server.tls = input.server_tls;
-      options.server.client_id = config_.id + "-" + input.name;
+      const MqttInputOptions options{server_of(input), input.filters, input.session_expiry};
       topic_probes_.push_back(std::make_unique<TopicProbe>(loop_, options.server, intake));
       mqtt = mqtt_inputs_.emplace_back(std::make_unique<MqttInput>(loop_, options, session_notes_, intake, *driver_))
                  .get();
@@ -183,12 +182,7 @@ class AgentProcess {
     options.tls = input.listen_tls;
     options.check_access = input.check_access;
     options.store.bridged_path = config_.data + "/bridged-" + input.name + ".txt";
-    options.server.host = input.host;
-    options.server.port = input.port;
-    options.server.user = input.user;
-    options.server.password = input.password;
-    options.server.tls = input.server_tls;
-    options.server.client_id = config_.id + "-" + input.name;
+    options.server = server_of(input);
     const std::uint64_t files = io::raise_open_files_limit();
     options.connections_max =
         std::min(options.connections_max, (std::max(files, 2 * other_files) - other_files) / files_per_device);

@@ -4,11 +4,11 @@
 #include <cstdlib>
 #include <functional>
 #include <optional>
-#include <random>
 #include <utility>
 
 #include "common/base/log.h"
 #include "common/http/admin.h"
+#include "common/io/process.h"
 #include "common/net/tcp_client.h"
 #include "gateway/adapters/metrics.h"
 #include "gateway/adapters/mqtt_uplink.h"
@@ -18,19 +18,9 @@ using namespace edgelog;
 
 namespace {
 
-std::uint64_t fresh_seed() {
-  std::random_device device;
-  return static_cast<std::uint64_t>(device()) << 32 | device();
-}
-
 gateway::Bridge::Events to_readiness(http::Readiness& readiness) {
   gateway::Bridge::Events events;
-  events.state = [&readiness](const std::string& subject, const std::string& reason) {
-    if (reason.empty())
-      readiness.clear(subject);
-    else
-      readiness.set(subject, reason);
-  };
+  events.state = std::bind_front(&http::Readiness::report, &readiness);
   events.findings = [&readiness](const std::vector<std::string>& findings) {
     readiness.note("settings", findings);
     for (const std::string& finding : findings) LOG(warning, "{}", finding);
@@ -46,7 +36,7 @@ class LogClient {
             std::function<void(const std::string&)> access)
       : links_(loop, {.tls = io::make_tls(security.tls)}),
         timer_(loop, [this] { client_.on_alarm(); }),
-        client_(options(brokers, security, std::move(access)), links_, timer_, fresh_seed()) {}
+        client_(options(brokers, security, std::move(access)), links_, timer_, io::random_seed()) {}
   client::Client& client() { return client_; }
 
  private:
@@ -73,7 +63,7 @@ class LogClient {
 int main(int argc, char** argv) {
   gateway::GatewayConfig config;
   if (const auto code = gateway::read_config(argc, argv, config)) return *code;
-  const std::uint64_t seed = fresh_seed();
+  const std::uint64_t seed = io::random_seed();
   config.mqtt_options.client_id = fmt::format("gateway-{:016x}", seed);
 
   config.bridge.name = config.mqtt_options.client_id;

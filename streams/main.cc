@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 #include <malloc.h>
 #include <sys/file.h>
-#include <sys/resource.h>
 
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
 
 #include "common/base/log.h"
+#include "common/io/process.h"
 #include "streams/runtime/routes.h"
 #include "streams/runtime/settings.h"
 #include "streams/trial/command.h"
@@ -33,33 +33,15 @@ Status claim_directory(const std::string& path) {
   return Ok{};
 }
 
-// Each task has several clients, and each client three descriptors for each broker.
-void allow_many_descriptors() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 // librdkafka allocates and frees megabytes for each fetch. By default, glibc returns them to the kernel each time.
 void keep_freed_memory() {
   ::mallopt(M_TRIM_THRESHOLD, 8 << 20);
   ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
 }
 
-// Before any thread starts, so that only sigwait() receives them.
-sigset_t block_signals() {
-  std::signal(SIGPIPE, SIG_IGN);
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int number : {SIGHUP, SIGINT, SIGTERM}) sigaddset(&signals, number);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  return signals;
-}
-
 Status serve(const streams::StreamsConfig& config) {
-  const sigset_t signals = block_signals();
-  allow_many_descriptors();
+  const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
+  io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
   keep_freed_memory();
   TRY(streams::query_files(config.queries));
   TRY(claim_directory(config.environment.data));
@@ -71,7 +53,8 @@ Status serve(const streams::StreamsConfig& config) {
   streams::serve_queries(server, config.environment, catalog, config.token);
   TRY(server.start(config.admin.host, config.admin.port));
   LOG(info, "queries from {}; status: http://{}:{}/queries", config.queries, config.admin.host, server.port());
-  for (int number = SIGHUP; number == SIGHUP; sigwait(&signals, &number)) {
+  for (int number = SIGHUP; number != SIGINT && number != SIGTERM; number = signals.wait(seconds(3600))) {
+    if (number != SIGHUP) continue;
     if (const Status status = catalog.reload(); !status) LOG(error, "{}", status.error().what);
     readiness.clear("queries");
   }

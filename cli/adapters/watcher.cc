@@ -42,10 +42,7 @@ void Watcher::run() {
     next->alerts = alerts_of(*next);
     std::unique_lock lock(mutex_);
     snapshot_ = next;
-    if (next->log_error.empty())
-      readiness_.clear("log");
-    else
-      readiness_.set("log", next->log_error);
+    readiness_.report("log", next->log_error);
     woken_.wait_for(lock, std::chrono::nanoseconds(options_.refresh.value()), [this] { return stopping_.load(); });
   }
 }

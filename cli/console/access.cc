@@ -1,11 +1,12 @@
 #include "cli/console/access.h"
+#include "common/text/host.h"
 
 namespace edgelog::cli {
 
 std::optional<http::Answer> Access::refusal(const http::Request& request, Right needed) const {
   if (state_token.empty() && events_token.empty()) {
     // Any web page can point a name of its own at 127.0.0.1 (DNS rebinding), but it cannot change the Host header.
-    if (http::is_loopback(request.header("host"))) return std::nullopt;
+    if (text::is_loopback(request.header("host"))) return std::nullopt;
     return http::error(403, "Without a token, the console answers only as localhost. Give it --token-file.");
   }
   const auto has = [&](const std::string& token) {

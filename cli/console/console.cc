@@ -7,6 +7,7 @@
 #include "cli/model/format.h"
 #include "common/base/log.h"
 #include "common/config/settings.h"
+#include "common/text/host.h"
 
 namespace edgelog::cli {
 namespace {
@@ -75,7 +76,7 @@ Status resolve_access(ConsoleConfig& c) {
                  "token_file and events_token_file: expected different tokens; for one, give only the second"};
   if (tls == c.server.key_file.empty())
     return Error{Code::invalid, "expected both certificate_file and key_file, or neither"};
-  if (http::is_loopback(c.address.host) || (tls && tokens)) return Ok{};
+  if (text::is_loopback(c.address.host) || (tls && tokens)) return Ok{};
   return Error{Code::invalid,
                fmt::format("listen: other machines can reach {}, so the console needs --certificate-file, "
                            "--key-file and --token-file; or keep it on loopback and use ssh -L",

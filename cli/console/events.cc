@@ -6,6 +6,7 @@
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
 #include "cli/model/series.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -29,8 +30,7 @@ std::string cursor_of(const std::vector<Range>& ranges, RangeSide side) {
 // Only narrows the ranges.
 Status apply_cursor(std::string_view cursor, std::vector<Range>& ranges, RangeSide side) {
   for (auto range = ranges.begin(); range != ranges.end() && !cursor.empty(); ++range) {
-    const std::string_view digits = cursor.substr(0, cursor.find('.'));
-    cursor.remove_prefix(std::min(cursor.size(), digits.size() + 1));
+    const std::string_view digits = text::take_until(cursor, '.');
     std::int64_t offset = unknown;
     const char* end = digits.data() + digits.size();
     if (std::from_chars(digits.data(), end, offset, cursor_base).ptr != end || offset < 0)

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "common/client/metadata.h"
+#include "common/text/host.h"
 #include "common/wire/metadata.h"
 
 namespace edgelog::cli {
@@ -26,10 +27,7 @@ bool is_denial(wire::ErrorCode code) {
 
 }  // namespace
 
-std::string address_text(const Address& address) {
-  const bool v6 = address.host.find(':') != std::string::npos;
-  return fmt::format("{}:{}", v6 ? "[" + address.host + "]" : address.host, address.port);
-}
+std::string address_text(const Address& address) { return text::host_and_port(address.host, address.port); }
 
 Status check(wire::ErrorCode code, std::string_view subject, const std::optional<std::string>& message) {
   if (code == wire::ErrorCode::none) return Ok{};

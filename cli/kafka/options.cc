@@ -8,6 +8,7 @@
 
 #include "common/config/kafka.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::cli {
@@ -40,8 +41,7 @@ std::string brokers_in(const std::string& file) {
 Result<std::vector<Address>> parse_addresses(std::string_view setting, std::string_view list) {
   std::vector<Address> addresses;
   while (!list.empty()) {
-    const std::string_view first = list.substr(0, list.find(','));
-    list.remove_prefix(std::min(list.size(), first.size() + 1));
+    const std::string_view first = text::take_until(list, ',');
     const auto endpoint = config::parse_endpoint(text::trim(first));
     if (!endpoint)
       return Error{Code::invalid, fmt::format("{}: expected {}, got \"{}\"", setting, endpoint.error().what, first)};

@@ -1,8 +1,7 @@
 #include "cli/model/object.h"
 
-#include <charconv>
-
 #include "cli/model/log.h"
+#include "common/text/numbers.h"
 
 namespace edgelog::cli {
 
@@ -27,9 +26,7 @@ std::string Object::text(std::string_view name, std::size_t bytes_max) const {
 }
 
 std::int64_t Object::count(std::string_view name) const {
-  const std::string_view digits = value(name).raw;
-  std::int64_t number = unknown;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  const auto number = text::number_in<std::int64_t>(value(name).raw, unknown);
   return number >= 0 && number <= std::int64_t{1} << 47 ? number : unknown;
 }
 

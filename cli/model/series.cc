@@ -1,6 +1,6 @@
 #include "cli/model/series.h"
 
-#include <charconv>
+#include "common/text/numbers.h"
 
 namespace edgelog::cli {
 namespace {
@@ -9,10 +9,7 @@ constexpr std::size_t buckets_max = 500, fields_max = 200, field_name_max = 200;
 
 std::optional<double> number_of(const json::Value& value) {
   if (value.kind == json::Kind::boolean) return value.raw == "true" ? 1 : 0;
-  double number = 0;
-  const auto parsed = std::from_chars(value.raw.data(), value.raw.data() + value.raw.size(), number);
-  if (value.kind != json::Kind::number || parsed.ec != std::errc{}) return std::nullopt;
-  return number;
+  return value.kind == json::Kind::number ? text::to_number<double>(value.raw) : std::nullopt;
 }
 
 }  // namespace

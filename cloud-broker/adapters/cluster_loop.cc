@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/config/quantity.h"
 #include "common/net/tls_context.h"
+#include "common/text/host.h"
 
 namespace edgelog::broker {
 
@@ -98,7 +99,7 @@ Result<ClusterConfig> read_cluster_config(std::int64_t node, const std::vector<s
     if (!broker) return std::move(broker).error();
     if (!nodes.insert(broker->first).second)
       return Error{Code::invalid, "cluster: two brokers have the number " + std::to_string(broker->first.value())};
-    local = local && is_loopback(broker->second.host);
+    local = local && text::is_loopback(broker->second.host);
     out.brokers.push_back(std::move(*broker));
   }
   std::sort(out.brokers.begin(), out.brokers.end());
@@ -129,10 +130,7 @@ std::vector<NodeId> ClusterConfig::nodes() const {
 void ClusterLoop::report(http::Readiness& readiness) {
   if (timer_.now() < report_at_) return;
   report_at_ = timer_.now() + report_interval;
-  if (const std::string trouble = cluster_.trouble(); !trouble.empty())
-    readiness.set("cluster", trouble);
-  else
-    readiness.clear("cluster");
+  readiness.report("cluster", cluster_.trouble());
   readiness.note("cluster", cluster_.notes());
 }
 

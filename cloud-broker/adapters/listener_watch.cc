@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/net/tls_context.h"
+#include "common/text/host.h"
 #include "common/text/iso8601.h"
 
 namespace edgelog::broker {
@@ -54,7 +55,7 @@ void ListenerWatch::start() {
           node_.port(index));
   }
   std::vector<std::string> notes;
-  if (const auto* const open = listeners_.open(); open != nullptr && !is_loopback(open->entrance.host)) {
+  if (const auto* const open = listeners_.open(); open != nullptr && !text::is_loopback(open->entrance.host)) {
     exposed_.set(1);
     notes.push_back(fmt::format(
         "Whoever reaches {}:{} (`listen`) can read and delete everything, without a login. Add `listeners`, move the "
@@ -106,10 +107,7 @@ void ListenerWatch::check_certificates() {
   if (left_ms < std::min(expiry_warning_ms, (first.until.value() - first.from.value()) / 3))
     notes.push_back(fmt::format("The TLS certificate {} at {}. Replace its files; no restart is needed.",
                                 left_ms < 0 ? "expired" : "expires", until));
-  if (left_ms < 0)
-    readiness_.set("tls", notes.back());
-  else
-    readiness_.clear("tls");
+  readiness_.report("tls", left_ms < 0 ? notes.back() : "");
   report("tls", notes);
 }
 

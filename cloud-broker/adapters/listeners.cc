@@ -6,6 +6,7 @@
 
 #include "common/config/quantity.h"
 #include "common/net/tls_context.h"
+#include "common/text/strings.h"
 
 namespace edgelog::broker {
 
@@ -53,8 +54,7 @@ Result<Listeners::Port> read_guarded_port(std::string_view text) {
   if (slashes == std::string_view::npos || equals > slashes) return expected;
   const auto where = config::parse_endpoint(text.substr(slashes + 3));
   if (!where || !is_listener_name(text.substr(0, equals))) return expected;
-  std::string protocol(text.substr(equals + 1, slashes - equals - 1));
-  for (char& c : protocol) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  const std::string protocol = text::upper_case(text.substr(equals + 1, slashes - equals - 1));
   Listeners::Port port = port_at(*where);
   port.settings.address.listener = text.substr(0, equals);
   port.settings.sasl = protocol.starts_with("SASL_");
@@ -152,7 +152,5 @@ std::vector<io::Entrance> Listeners::entrances() const {
   for (const Port& port : ports) all.push_back(port.entrance);
   return all;
 }
-
-bool is_loopback(const std::string& host) { return host == "localhost" || host == "::1" || host.starts_with("127."); }
 
 }  // namespace edgelog::broker

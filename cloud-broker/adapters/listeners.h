@@ -34,6 +34,4 @@ struct Listeners {
 // Reads the files too. The errors name the setting and the remedy.
 Result<Listeners> read_listeners(const ListenerConfig& config);
 
-bool is_loopback(const std::string& host);
-
 }  // namespace edgelog::broker

@@ -107,17 +107,9 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 
 void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
-  const StoreMetrics& metrics = shard.store().metrics();
-  if (shard.store().full()) {
-    readiness.set("disk", "full: appends are refused until space returns");
-  } else {
-    readiness.clear("disk");
-  }
-  if (const auto damaged = metrics.damaged_partitions.value(); damaged > 0) {
-    readiness.set("partitions", std::to_string(damaged) + " damaged; the log names them");
-  } else {
-    readiness.clear("partitions");
-  }
+  readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns" : "");
+  const auto damaged = shard.store().metrics().damaged_partitions.value();
+  readiness.report("partitions", damaged > 0 ? std::to_string(damaged) + " damaged; the log names them" : "");
 }
 
 }  // namespace edgelog::broker

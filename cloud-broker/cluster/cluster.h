@@ -52,7 +52,6 @@ class Cluster final : public Replication, public Service {
   WallMillis agreed_time(Instant now, WallMillis own) const override;
   void on_alarm();
   // Where clients reach this broker, once its port is known.
-  void advertise(std::int32_t port) { self_.client_port = port; }
   const std::string& id() const { return self_.cluster_id; }
   // Some of its replicas lost data and do not vote, or it has not joined yet.
   bool observes() const;

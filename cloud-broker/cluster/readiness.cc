@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "cloud-broker/cluster/state.h"
+#include "common/text/host.h"
 
 namespace edgelog::broker::cluster {
 
@@ -22,10 +23,6 @@ std::string partitions_text(const std::vector<PartitionId>& partitions, const Sa
   std::string out;
   for (std::size_t i = 0; i < named; ++i) out += (i > 0 ? ", " : "") + name(partitions[i]);
   return named < partitions.size() ? fmt::format("{} and {} more", out, partitions.size() - named) : out;
-}
-
-bool names_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
 }
 
 std::string refusal_text(const Peers::Peer& peer) {
@@ -69,8 +66,8 @@ std::string Cluster::wrong_address() const {
           "to "
           "its own address.",
           self_.node.value(), node.value(), self_.client_host, self_.client_port);
-    if (names_loopback(self_.client_host) && !names_loopback(other.client_host) &&
-        !names_loopback(self_.peers.at(node).host))
+    if (text::is_loopback(self_.client_host) && !text::is_loopback(other.client_host) &&
+        !text::is_loopback(self_.peers.at(node).host))
       return fmt::format(
           "This broker advertises {}, which clients on other machines cannot reach. Set `listen` and `advertised` as "
           "on "

@@ -6,6 +6,8 @@
 #include <limits>
 
 #include "common/base/assert.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::broker {
 
@@ -63,11 +65,8 @@ std::string_view trimmed(std::string_view text) {
 }
 
 bool holds(std::string_view list, std::string_view item) {
-  while (!list.empty()) {
-    const std::size_t comma = std::min(list.find(','), list.size());
-    if (trimmed(list.substr(0, comma)) == item) return true;
-    list.remove_prefix(std::min(comma + 1, list.size()));
-  }
+  while (!list.empty())
+    if (trimmed(text::take_until(list, ',')) == item) return true;
   return false;
 }
 
@@ -75,10 +74,7 @@ bool holds(std::string_view list, std::string_view item) {
 std::optional<std::int64_t> number(std::string_view text) {
   text = trimmed(text);
   if (text.size() > 1 && text.front() == '+' && text[1] != '-') text.remove_prefix(1);
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  return text::to_number<std::int64_t>(text);
 }
 
 // A ratio in thousandths, "0.5" or "1": no floating point, and nothing that std::from_chars of GCC 12 lacks.
@@ -93,11 +89,6 @@ std::optional<std::int64_t> thousandths(std::string_view text) {
     unit /= 10;
   }
   return value;
-}
-
-bool same_but_for_case(std::string_view text, std::string_view lower) {
-  return std::equal(text.begin(), text.end(), lower.begin(), lower.end(),
-                    [](char x, char y) { return (x >= 'A' && x <= 'Z' ? static_cast<char>(x - 'A' + 'a') : x) == y; });
 }
 
 std::optional<std::string> bad(std::string_view name, std::string_view value, const std::string& expected) {
@@ -142,7 +133,8 @@ std::optional<std::string> refuse_config(std::string_view name, std::string_view
   if (row == nullptr) return "Unknown topic config name: " + std::string(name);
   switch (row->type) {
     case ConfigType::boolean:
-      if (same_but_for_case(trimmed(value), "true") || same_but_for_case(trimmed(value), "false")) return std::nullopt;
+      if (text::lower_case(trimmed(value)) == "true" || text::lower_case(trimmed(value)) == "false")
+        return std::nullopt;
       return bad(name, value, "true or false");
     case ConfigType::int16:
     case ConfigType::int32:

@@ -25,14 +25,13 @@ struct Member {
   std::vector<Protocol> protocols;
   Buffer assignment;
 
-  std::uint64_t order = 0;        // of arrival: the oldest becomes leader
-  bool is_new = false;            // has not completed a join yet
-  std::optional<Token> joining;   // its JoinGroup that waits for the rebalance
-  bool skips_assignment = false;  // of that JoinGroup
-  std::optional<Token> syncing;   // its SyncGroup that waits for the leader's
-  bool must_sync = false;         // was told to sync in this generation and has not
-  Instant expires_at = never;     // session, or the join time-out of a new member
-  Timers::Handle timer;           // looks not after that, and waits again if it is early
+  std::uint64_t order = 0;       // of arrival: the oldest becomes leader
+  bool is_new = false;           // has not completed a join yet
+  std::optional<Token> joining;  // its JoinGroup that waits for the rebalance
+  std::optional<Token> syncing;  // its SyncGroup that waits for the leader's
+  bool must_sync = false;        // was told to sync in this generation and has not
+  Instant expires_at = never;    // session, or the join time-out of a new member
+  Timers::Handle timer;          // looks not after that, and waits again if it is early
 
   const Buffer* metadata_for(const std::string& protocol) const;
   std::size_t metadata_bytes() const { return group::metadata_bytes(client_id, client_host, instance_id, protocols); }

@@ -129,7 +129,6 @@ void Coordinator::add_member(At at, Group& group, Token token, const JoinRequest
   member.order = group.next_order++;
   member.is_new = true;
   member.joining = token;
-  member.skips_assignment = request.knows_skip_assignment;
   take_over(member, request);
   group.pending.erase(id);
   if (member.instance_id) group.instances[*member.instance_id] = id;
@@ -149,7 +148,6 @@ void Coordinator::rejoin(At at, Group& group, Member& member, Token token, const
   // A second JoinGroup takes the place of the first; who still reads the first may only join again.
   if (member.joining) refuse(effects, *member.joining, member.id, ErrorCode::rebalance_in_progress);
   member.joining = token;
-  member.skips_assignment = request.knows_skip_assignment;
   if (group.is<PreparingRebalance>()) {
     try_complete_join(at, group, effects);
   } else {

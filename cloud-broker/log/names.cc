@@ -2,31 +2,20 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
+#include <algorithm>
+#include "common/base/bytes.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::broker::disklog {
 
-std::string hex(const Uuid& id) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  out.reserve(id.size() * 2);
-  for (const auto byte : id) {
-    out += digits[std::to_integer<unsigned>(byte) >> 4];
-    out += digits[std::to_integer<unsigned>(byte) & 15];
-  }
-  return out;
-}
+std::string hex(const Uuid& id) { return text::hex(as_text(id)); }
 
 std::optional<Uuid> parse_hex(std::string_view text) {
   Uuid id{};
-  if (text.size() != id.size() * 2) return std::nullopt;
-  for (std::size_t i = 0; i < id.size(); ++i) {
-    unsigned byte = 0;
-    const char* const end = text.data() + i * 2 + 2;
-    const auto parsed = std::from_chars(text.data() + i * 2, end, byte, 16);
-    if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-    id[i] = static_cast<std::byte>(byte);
-  }
+  const auto bytes = text::from_hex(text);
+  if (!bytes || bytes->size() != id.size()) return std::nullopt;
+  std::ranges::copy(as_bytes(*bytes), id.begin());
   return id;
 }
 
@@ -35,10 +24,8 @@ std::string partition_name(const PartitionId& id) { return fmt::format("{}-{}", 
 std::optional<PartitionId> parse_partition_name(std::string_view name) {
   if (name.size() < 34 || name[32] != '-') return std::nullopt;
   const auto topic = parse_hex(name.substr(0, 32));
-  std::int32_t index = 0;
-  const char* const end = name.data() + name.size();
-  const auto parsed = std::from_chars(name.data() + 33, end, index);
-  if (!topic || parsed.ec != std::errc{} || parsed.ptr != end || index < 0) return std::nullopt;
+  const std::int32_t index = text::to_number<std::int32_t>(name.substr(33)).value_or(-1);
+  if (!topic || index < 0) return std::nullopt;
   return PartitionId{*topic, PartitionIndex{index}};
 }
 
@@ -53,10 +40,7 @@ std::string index_name(Offset base, std::uint32_t version) {
 }
 std::uint32_t version_in(std::string_view name) {
   constexpr std::size_t digits = 20;
-  std::uint32_t version = 0;
-  if (name.size() > digits && name[digits] == '.')
-    std::from_chars(name.data() + digits + 1, name.data() + name.size(), version);
-  return version;
+  return name.size() > digits && name[digits] == '.' ? text::number_in<std::uint32_t>(name.substr(digits + 1)) : 0;
 }
 std::string snapshot_name(Offset end) { return fmt::format("{:020}.producers", end.value()); }
 std::string journal_path(std::uint32_t slot) { return fmt::format("{}/{}.journal", journal_directory, slot); }

@@ -27,7 +27,6 @@ class SegmentIndex {
   Place find_time(std::int64_t timestamp) const;  // no batch before it has a timestamp that large
 
   std::int64_t max_timestamp() const { return max_timestamp_; }
-  std::size_t memory_bytes() const { return entries_.capacity() * sizeof(Entry); }
 
   // `size`: of the segment that it describes; decode refuses any other.
   Buffer encode(const SegmentInfo& segment) const;

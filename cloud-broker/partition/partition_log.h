@@ -108,7 +108,6 @@ class PartitionLog {
   // ---- Life (store.cc).
   void create(const TopicSettings& settings);
   // Before its first batch a partition has neither directory nor files: thousands that nobody writes cost nothing.
-  bool bare() const { return bare_; }
   Status make_files();
   void remove();  // lets go of what waits for the disk and of descriptors
   Partition* facade = nullptr;

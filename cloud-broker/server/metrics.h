@@ -10,10 +10,10 @@ namespace edgelog::broker {
 struct BrokerMetrics {
   static constexpr std::size_t api_keys = 96;  // above the largest key that is offered
   std::array<Counter, api_keys> requests;
-  Counter malformed, unsupported, error_responses;
+  Counter malformed, unsupported;
   Counter produced_batches, produced_records, produced_bytes, produce_errors, fetched_bytes, fetch_errors;
   Counter logins, failed_logins, denials;
-  Counter group_steps, offset_commits, rebalances;
+  Counter group_steps, offset_commits;
   Gauge topics, groups, members, parked_fetches, waiting_produces;
   Counter transactions_committed, transactions_aborted, transactions_timed_out;
   Gauge transactional_ids, open_transactions;

@@ -7,7 +7,6 @@
 #include "common/base/log.h"
 #include "common/wire/fetch.h"
 #include "common/wire/list_offsets.h"
-#include "common/wire/offset_for_leader_epoch.h"
 
 namespace edgelog::client {
 using wire::ErrorCode;
@@ -181,7 +180,6 @@ void Client::took_metadata(ErrorCode error, const wire::MetadataResponse& respon
     doubts_until_ = never;
     metadata_failures_ = 0;
     metadata_next_ = now + options_.metadata_pause_min;
-    metrics_.metadata_answers.add();
     // A broker that is cut off from the others knows no controller: ask another one next time.
     if (response.controller_id.value() < 0 && options_.bootstrap.size() > response.brokers.size()) ++any_turn_;
     move_links();
@@ -321,30 +319,6 @@ void Client::list_offsets(const std::vector<TopicPartitionName>& partitions, std
                                      if (--gathered->open == 0) gathered->done(std::move(gathered->offsets));
                                    });
   }
-}
-
-void Client::offset_for_leader_epoch(const TopicPartitionName& of, LeaderEpoch epoch,
-                                     std::function<void(const EpochEndResult&)> done) {
-  const auto leader = leader_of(of);
-  if (!leader) {
-    refresh_metadata();
-    return later([done = std::move(done), error = without_leader(of)] { done({error}); });
-  }
-  wire::OffsetForLeaderEpochRequest request;
-  request.topics.push_back({of.topic, {{of.partition, leader->epoch, epoch}}});
-  ask<wire::OffsetForLeaderEpochResponse>(
-      leader->node, Way::control, std::move(request), options_.request_timeout,
-      [this, done = std::move(done)](ErrorCode error, wire::OffsetForLeaderEpochResponse& response) {
-        EpochEndResult result{error};
-        if (error == ErrorCode::none && response.topics.size() == 1 && response.topics[0].partitions.size() == 1) {
-          const auto& got = response.topics[0].partitions[0];
-          result = {got.error_code, got.leader_epoch, got.end_offset};
-        } else if (error == ErrorCode::none) {
-          result.error = ErrorCode::unknown_server_error;
-        }
-        note_error(result.error);
-        done(result);
-      });
 }
 
 }  // namespace edgelog::client

@@ -57,11 +57,6 @@ struct OffsetResult {
   LeaderEpoch leader_epoch{-1};
   std::int64_t timestamp = -1;
 };
-struct EpochEndResult {
-  wire::ErrorCode error = wire::ErrorCode::none;
-  LeaderEpoch leader_epoch{-1};
-  Offset end{-1};
-};
 inline constexpr std::int64_t latest_offset = -1, earliest_offset = -2;  // ListOffsets' marks
 
 struct TopicPartitionName {
@@ -98,8 +93,6 @@ class Client final : public LinkOwner {
   using Offsets = std::map<TopicPartitionName, OffsetResult>;
   void list_offsets(const std::vector<TopicPartitionName>& partitions, std::int64_t at,
                     std::function<void(Offsets)> done);
-  void offset_for_leader_epoch(const TopicPartitionName& of, LeaderEpoch epoch,
-                               std::function<void(const EpochEndResult&)> done);
 
   // Any request to a broker of the caller's choice; nothing: any broker. Bytes within `request` stay valid
   // until the answer. The response is valid in the callback.
@@ -108,7 +101,7 @@ class Client final : public LinkOwner {
            std::function<void(wire::ErrorCode, Response&)> done, wire::Version version_max = INT16_MAX);
 
   struct Metrics {
-    Counter requests, metadata_answers, links_lost;
+    Counter requests, links_lost;
   };
   const Metrics& metrics() const { return metrics_; }
 

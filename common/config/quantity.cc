@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/text/lines.h"
+#include "common/text/numbers.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::config {
@@ -78,17 +79,13 @@ Result<ByteSize> parse_bytes(std::string_view text) {
 }
 
 Result<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return expected("an integer");
-  return value;
+  if (const auto value = text::to_number<std::int64_t>(text)) return *value;
+  return expected("an integer");
 }
 
 Result<double> parse_number(std::string_view text) {
-  double value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return expected("a number");
-  return value;
+  if (const auto value = text::to_number<double>(text)) return *value;
+  return expected("a number");
 }
 
 Result<bool> parse_boolean(std::string_view text) {
@@ -99,6 +96,22 @@ Result<bool> parse_boolean(std::string_view text) {
 
 std::string write_duration(Duration value) { return write(value.value(), duration_units); }
 std::string write_bytes(ByteSize value) { return write(value.value(), byte_units); }
+
+std::string write_text(std::string_view value) {
+  std::string out = "\"";
+  for (const char c : value) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\') out += '\\';
+    out += byte < ' ' || byte == 0x7f ? fmt::format("\\u{:04x}", byte) : std::string(1, c);
+  }
+  return out + '"';
+}
+
+std::string write_texts(const std::vector<std::string>& values) {
+  std::string out;
+  for (const std::string& value : values) out += (out.empty() ? "" : ", ") + write_text(value);
+  return "[" + out + "]";
+}
 
 Result<Endpoint> parse_endpoint(std::string_view text) {
   const auto colon = text.rfind(':');

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/base/strong.h"
@@ -24,6 +25,9 @@ Result<bool> parse_boolean(std::string_view text);
 // The shortest exact way to write it; what the parsers above read back to the same value.
 std::string write_duration(Duration value);
 std::string write_bytes(ByteSize value);
+// As a string, and an array of strings, in TOML.
+std::string write_text(std::string_view value);
+std::string write_texts(const std::vector<std::string>& values);
 
 // host:port, or [v6]:port; port 0 is allowed (the system chooses).
 struct Endpoint {

@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/config/flags.h"
+#include "common/text/strings.h"
 
 #ifndef EDGELOG_VERSION
 #error "EDGELOG_VERSION comes from CMake's project()"
@@ -22,28 +23,15 @@ struct Overloaded : F... {
 template <class... F>
 Overloaded(F...) -> Overloaded<F...>;
 
-std::string quoted(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') out += '\\';
-    out += c;
-  }
-  return out + '"';
-}
-
 // The target's present value as TOML.
 std::string as_toml(const Target& target) {
-  return std::visit(Overloaded{[](const std::string* value) { return config::quoted(*value); },
+  return std::visit(Overloaded{[](const std::string* value) { return write_text(*value); },
                                [](const std::int64_t* value) { return fmt::format("{}", *value); },
                                [](const double* value) { return fmt::format("{}", *value); },
                                [](const bool* value) { return std::string(*value ? "true" : "false"); },
-                               [](const Duration* value) { return config::quoted(write_duration(*value)); },
-                               [](const ByteSize* value) { return config::quoted(write_bytes(*value)); },
-                               [](const std::vector<std::string>* value) {
-                                 std::vector<std::string> items;
-                                 for (const auto& item : *value) items.push_back(config::quoted(item));
-                                 return fmt::format("[{}]", fmt::join(items, ", "));
-                               }},
+                               [](const Duration* value) { return write_text(write_duration(*value)); },
+                               [](const ByteSize* value) { return write_text(write_bytes(*value)); },
+                               [](const std::vector<std::string>* value) { return write_texts(*value); }},
                     target);
 }
 
@@ -63,12 +51,8 @@ std::pair<std::string, std::string> split_key(const std::string& key) {
   return {key.substr(0, dot), key.substr(dot + 1)};
 }
 
-Table table_for(Table at, const std::string& path) {
-  for (std::size_t begin = 0; begin < path.size();) {
-    const auto end = std::min(path.find('.', begin), path.size());
-    at = at.table(std::string_view(path).substr(begin, end - begin));
-    begin = end + 1;
-  }
+Table table_for(Table at, std::string_view path) {
+  while (!path.empty()) at = at.table(text::take_until(path, '.'));
   return at;
 }
 
@@ -131,16 +115,6 @@ Status keep_within(Result<std::int64_t> value, const Setting& row, const std::st
   return Ok{};
 }
 
-std::vector<std::string> split_commas(const std::string& text) {
-  std::vector<std::string> items;
-  for (std::size_t begin = 0; begin < text.size();) {
-    const auto end = std::min(text.find(',', begin), text.size());
-    if (end > begin) items.push_back(text.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return items;
-}
-
 Status parse_row(const Setting& row, const std::string& text) {
   if (auto* to = std::get_if<std::string*>(&row.target)) {
     if (!row.choices.empty() && std::find(row.choices.begin(), row.choices.end(), text) == row.choices.end())
@@ -167,7 +141,7 @@ Status parse_row(const Setting& row, const std::string& text) {
     **to = *value;
     return Ok{};
   }
-  **std::get_if<std::vector<std::string>*>(&row.target) = split_commas(text);
+  **std::get_if<std::vector<std::string>*>(&row.target) = text::split(text, ',');
   return Ok{};
 }
 
@@ -177,13 +151,9 @@ bool is_empty(const Setting& row) {
   return false;
 }
 
-std::string with_prefix(const std::string& prefix, const std::string& lines) {
+std::string with_prefix(std::string_view prefix, std::string_view lines) {
   std::string out;
-  for (std::size_t begin = 0; begin < lines.size();) {
-    const auto end = std::min(lines.find('\n', begin), lines.size());
-    out += prefix + lines.substr(begin, end - begin) + "\n";
-    begin = end + 1;
-  }
+  while (!lines.empty()) out += fmt::format("{}{}\n", prefix, text::take_until(lines, '\n'));
   return out;
 }
 

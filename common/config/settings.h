@@ -86,7 +86,6 @@ class Settings {
   std::string sample(const Document* document = nullptr) const;
   std::string markdown() const;
   const std::vector<Setting>& rows() const { return rows_; }
-  const std::string& log_level() const { return log_level_; }
 
  private:
   Status set_flag(const std::string& key, const std::string& text);

@@ -200,18 +200,6 @@ std::vector<std::string> Table::texts(std::string_view key, std::vector<std::str
   return fallback;
 }
 
-std::vector<double> Table::numbers(std::string_view key, std::vector<double> fallback) const {
-  const void* node = find(key);
-  if (!node) return fallback;
-  const auto* array = node_of(node).as_array();
-  std::vector<double> values;
-  for (std::size_t i = 0; array && i < array->size(); ++i)
-    if (array->get(i)->is_number()) values.push_back(*array->get(i)->value<double>());
-  if (array && values.size() == array->size()) return values;
-  wrong(key, node, "an array of numbers");
-  return fallback;
-}
-
 std::string Table::choice(std::string_view key, std::string fallback, const std::vector<std::string>& allowed) const {
   const void* node = find(key);
   if (!node) return fallback;
@@ -247,11 +235,6 @@ std::string Table::required_text(std::string_view key) const {
 std::int64_t Table::required_integer(std::string_view key, Range range) const {
   if (!has(key)) missing(key, "an integer");
   return integer(key, 0, range);
-}
-
-double Table::required_number(std::string_view key) const {
-  if (!has(key)) missing(key, "a number");
-  return number(key, 0);
 }
 
 Table Table::table(std::string_view key) const {

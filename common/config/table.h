@@ -51,7 +51,6 @@ class Table {
   Duration duration(std::string_view key, Duration fallback) const;  // "20ms"
   ByteSize bytes(std::string_view key, ByteSize fallback) const;     // 65536 or "64KiB"
   std::vector<std::string> texts(std::string_view key, std::vector<std::string> fallback) const;
-  std::vector<double> numbers(std::string_view key, std::vector<double> fallback) const;
   // One of `allowed`; messages list them.
   std::string choice(std::string_view key, std::string fallback, const std::vector<std::string>& allowed) const;
   std::optional<Scalar> scalar(std::string_view key) const;  // whatever simple value stands there
@@ -66,7 +65,6 @@ class Table {
   std::string required_text(std::string_view key) const;
   std::string required_file(std::string_view key) const { return locate(required_text(key)); }
   std::int64_t required_integer(std::string_view key, Range range = {}) const;
-  double required_number(std::string_view key) const;
 
   Table table(std::string_view key) const;                // [key]; absent: present() is false
   std::vector<Table> tables(std::string_view key) const;  // [[key]], in order; absent: none

@@ -4,6 +4,8 @@
 #include <array>
 #include <cstddef>
 #include <utility>
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::csv {
 namespace {
@@ -27,7 +29,8 @@ struct Number {
   std::string exponent;  // "e-3"
 };
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
+using text::is_digit;
+
 bool all_digits(std::string_view text) { return std::all_of(text.begin(), text.end(), is_digit); }
 
 // Signs and digits of other scripts and typography as ASCII; empty: something else is there.
@@ -82,9 +85,7 @@ bool take_exponent(std::string_view& text, std::string& exponent) {
 bool is_missing(std::string_view cell) {
   constexpr std::array<std::string_view, 8> marks{"nan", "inf", "infinity", "n/a", "#n/a", "null", "-", "--"};
   if (cell.starts_with('#') && (cell.ends_with('!') || cell.ends_with('?'))) return true;
-  std::string lower(cell.substr(0, 16));
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 0x20) : c; });
+  const std::string lower = text::lower_case(cell.substr(0, 16));
   std::string_view mark = lower;
   if (mark.size() > 2 && (mark[0] == '-' || mark[0] == '+')) mark.remove_prefix(1);
   return std::find(marks.begin(), marks.end(), mark) != marks.end();
@@ -159,34 +160,11 @@ std::string to_json(const Number& number, Decimal decimal) {
   return (number.negative ? "-" : "") + digits + number.exponent;
 }
 
-// RFC 8259's grammar of a number, for the usual case.
-bool is_json(std::string_view t) {
-  std::size_t at = 0;
-  const auto digits = [&] {
-    const std::size_t begin = at;
-    while (at < t.size() && is_digit(t[at])) ++at;
-    return at - begin;
-  };
-  if (at < t.size() && t[at] == '-') ++at;
-  const std::size_t whole = at;
-  if (digits() == 0 || (t[whole] == '0' && at - whole > 1)) return false;
-  if (at < t.size() && t[at] == '.') {
-    ++at;
-    if (digits() == 0) return false;
-  }
-  if (at < t.size() && (t[at] == 'e' || t[at] == 'E')) {
-    ++at;
-    if (at < t.size() && (t[at] == '+' || t[at] == '-')) ++at;
-    if (digits() == 0) return false;
-  }
-  return at == t.size();
-}
-
 }  // namespace
 
 Reading NumberColumn::read(std::string_view cell, std::string& json) {
   if (cell.empty()) return Reading::blank;
-  const bool as_it_stands = is_json(cell);
+  const bool as_it_stands = text::is_json_number(cell);
   if (as_it_stands && (decimal_ == Decimal::point || cell.find('.') == std::string_view::npos)) {
     json = cell;
     return Reading::good;

@@ -1,11 +1,9 @@
 #pragma once
 // Calls an enrolment service over HTTPS, and blocks meanwhile. Any thread.
-#include <functional>
 #include <string>
 #include <string_view>
 
 #include "common/base/result.h"
-#include "common/enrol/descriptor.h"
 #include "common/enrol/form.h"
 #include "common/enrol/invitation.h"
 
@@ -21,8 +19,5 @@ inline constexpr int status_misdirected = 421;
 // that the CA signed; dates are not checked, so the clock may be wrong. Code::invalid: the service refuses, and `what`
 // is its reason. Code::not_found: so it does, but another server may not. After Code::io, a later call may succeed.
 Result<Form> call(const Service& service, std::string_view path, const Form& request, const std::string& token = {});
-
-// Connects to each address of HOST:PORT until `use` returns true. Reads and writes on the socket time out.
-Status connect_to_each(const std::string& address, const std::function<bool(Descriptor)>& use);
 
 }  // namespace edgelog::enrol

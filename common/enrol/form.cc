@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -13,38 +14,13 @@ bool needs_no_escape(char c) {
          std::string_view("-._:/").find(c) != std::string_view::npos;
 }
 
-std::string unescape(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    const char* const digits = text.data() + i + 1;
-    if (text[i] == '%' && i + 2 < text.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
-      out += static_cast<char>(byte);
-      i += 2;
-    } else {
-      out += text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return out;
-}
-
 }  // namespace
-
-std::vector<std::string> split(std::string_view text, char separator) {
-  std::vector<std::string> pieces;
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = std::min(text.find(separator, begin), text.size());
-    if (end > begin) pieces.emplace_back(text.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return pieces;
-}
 
 Form Form::parse(std::string_view text) {
   Form form;
-  for (const std::string& field : split(text, '&'))
+  for (const std::string& field : text::split(text, '&'))
     if (const std::size_t mark = field.find('='); mark != std::string::npos)
-      form.add(field.substr(0, mark), unescape(std::string_view(field).substr(mark + 1)));
+      form.add(field.substr(0, mark), text::percent_decoded(std::string_view(field).substr(mark + 1)));
   return form;
 }
 
@@ -72,12 +48,7 @@ std::string Form::text(std::string_view name) const {
   return {};
 }
 
-std::int64_t Form::number(std::string_view name) const {
-  const std::string digits = text(name);
-  std::int64_t value = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  return value;
-}
+std::int64_t Form::number(std::string_view name) const { return text::number_in<std::int64_t>(text(name)); }
 
 std::vector<std::string> Form::texts(std::string_view name) const {
   std::vector<std::string> values;

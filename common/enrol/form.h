@@ -31,7 +31,4 @@ class Form {
   std::vector<Field> fields_;
 };
 
-// The pieces that are not empty.
-std::vector<std::string> split(std::string_view text, char separator);
-
 }  // namespace edgelog::enrol

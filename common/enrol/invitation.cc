@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/enrol/pki.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -64,6 +65,6 @@ Result<Invitation> Invitation::from_code(std::string_view code, Guest expected) 
 }
 
 // The first byte makes it positive and gives all the same length.
-std::string serial_of(std::string_view secret) { return "01" + hex(sha256(secret).substr(0, secret_bytes)); }
+std::string serial_of(std::string_view secret) { return "01" + text::hex(sha256(secret).substr(0, secret_bytes)); }
 
 }  // namespace edgelog::enrol

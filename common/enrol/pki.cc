@@ -1,15 +1,15 @@
 #include "common/enrol/pki.h"
 
 #include <arpa/inet.h>
-#include <fmt/format.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include <array>
-#include <cctype>
 
 #include "common/base/assert.h"
+#include "common/net/certificate.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -36,12 +36,6 @@ std::string_view bytes_of(const ASN1_STRING* value) {
           static_cast<std::size_t>(ASN1_STRING_length(value))};
 }
 
-std::string address_text(int family, const void* address) {
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  ::inet_ntop(family, address, text.data(), text.size());
-  return text.data();
-}
-
 }  // namespace
 
 std::string random_bytes(std::size_t count) {
@@ -55,12 +49,6 @@ std::string sha256(std::string_view bytes) {
   auto* const out = reinterpret_cast<unsigned char*>(digest.data());
   ASSERT(EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_sha256(), nullptr) == 1);
   return digest;
-}
-
-std::string hex(std::string_view bytes) {
-  std::string out;
-  for (const char byte : bytes) out += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return out;
 }
 
 Key::Key(evp_pkey_st* key) : key_(key, EVP_PKEY_free) { ASSERT(key != nullptr); }
@@ -111,36 +99,13 @@ std::string Certificate::pem() const {
   return written_by([this](BIO* to) { return PEM_write_bio_X509(to, get()); });
 }
 
-std::string Certificate::name() const {
-  const X509_NAME* const subject = X509_get_subject_name(get());
-  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  return index < 0 ? "" : std::string(bytes_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))));
-}
+std::string Certificate::name() const { return io::common_name_of(get()); }
 
-std::string Certificate::serial() const { return hex(bytes_of(X509_get0_serialNumber(get()))); }
+std::string Certificate::serial() const { return text::hex(bytes_of(X509_get0_serialNumber(get()))); }
 
-std::vector<std::string> Certificate::hosts() const {
-  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(get(), NID_subject_alt_name, nullptr, nullptr)), GENERAL_NAMES_free);
-  std::vector<std::string> hosts;
-  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
-    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type == GEN_DNS) hosts.emplace_back(bytes_of(name->d.dNSName));
-    if (name->type != GEN_IPADD) continue;
-    const std::string_view address = bytes_of(name->d.iPAddress);
-    if (address.size() == sizeof(in_addr)) hosts.push_back(address_text(AF_INET, address.data()));
-    if (address.size() == sizeof(in6_addr)) hosts.push_back(address_text(AF_INET6, address.data()));
-  }
-  return hosts;
-}
+std::vector<std::string> Certificate::hosts() const { return io::hosts_of(get()); }
 
-WallMillis Certificate::expires() const {
-  // Without time_t, which ends in 2038 on some small machines.
-  const std::unique_ptr<ASN1_TIME, decltype(&ASN1_TIME_free)> epoch(ASN1_TIME_set(nullptr, 0), ASN1_TIME_free);
-  int days = 0, rest_seconds = 0;
-  ASN1_TIME_diff(&days, &rest_seconds, epoch.get(), X509_get0_notAfter(get()));
-  return WallMillis{(std::int64_t{days} * 86'400 + rest_seconds) * 1000};
-}
+WallMillis Certificate::expires() const { return io::wall_time_of(X509_get0_notAfter(get())); }
 
 Key Certificate::key() const { return Key(X509_get_pubkey(get())); }
 
@@ -155,8 +120,8 @@ std::optional<std::string> canonical_host(std::string host) {
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   in6_addr address{};
   for (const int family : {AF_INET, AF_INET6})
-    if (::inet_pton(family, host.c_str(), &address) == 1) return address_text(family, &address);
-  for (char& c : host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    if (::inet_pton(family, host.c_str(), &address) == 1) return io::ip_address_text(family, &address);
+  host = text::lower_case(host);
   const std::string_view labels = std::string_view(host).substr(host.starts_with("*.") ? 2 : 0);
   if (labels.empty() || host.size() > 253 || labels.front() == '.' || labels.front() == '-' ||
       labels.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string_view::npos)

@@ -18,7 +18,6 @@ inline constexpr std::size_t fingerprint_bytes = 16;
 
 std::string random_bytes(std::size_t count);
 std::string sha256(std::string_view bytes);
-std::string hex(std::string_view bytes);
 
 class Key {
  public:

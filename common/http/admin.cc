@@ -40,6 +40,10 @@ void Readiness::clear(const std::string& subject) {
   reasons_.erase(subject);
 }
 
+void Readiness::report(const std::string& subject, const std::string& trouble) {
+  trouble.empty() ? clear(subject) : set(subject, trouble);
+}
+
 std::vector<std::pair<std::string, std::string>> Readiness::reasons() const {
   const std::lock_guard lock(mutex_);
   return {reasons_.begin(), reasons_.end()};

@@ -1,6 +1,7 @@
 #include "common/http/head.h"
 
 #include <algorithm>
+#include "common/text/strings.h"
 
 namespace edgelog::http {
 namespace {
@@ -41,20 +42,13 @@ Status add_header(std::string_view line, Request::Fields& headers) {
     return Error{Code::invalid, "expected each header as Name: value, without a space before the colon"};
   const std::string_view value = line.substr(std::min(line.find_first_not_of(head_space, colon + 1), line.size()));
   if (value.empty()) return Ok{};
-  const auto& [name, first] = *headers.emplace(lower_case(line.substr(0, colon)), value).first;
+  const auto& [name, first] = *headers.emplace(text::lower_case(line.substr(0, colon)), value).first;
   if (first != value && (name == "content-length" || name == "transfer-encoding"))
     return Error{Code::invalid, "the request has two different values of " + name};
   return Ok{};
 }
 
 }  // namespace
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
 
 Result<std::string> read_head(Connection& connection, Request::Fields& headers) {
   std::string first, line;

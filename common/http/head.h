@@ -14,6 +14,4 @@ namespace edgelog::http {
 // alone (RFC 9112, 2.2). Code::invalid: the head is incomplete, or leaves open where the body ends.
 Result<std::string> read_head(Connection& connection, Request::Fields& headers);
 
-std::string lower_case(std::string_view text);
-
 }  // namespace edgelog::http

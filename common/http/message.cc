@@ -1,7 +1,5 @@
 #include "common/http/message.h"
 
-#include <arpa/inet.h>
-
 #include "common/json/writer.h"
 
 namespace edgelog::http {
@@ -10,11 +8,6 @@ namespace {
 std::string_view field_or_empty(const Request::Fields& fields, std::string_view name) {
   const auto found = fields.find(name);
   return found == fields.end() ? std::string_view() : found->second;
-}
-
-std::string_view without_port(std::string_view host) {
-  if (host.starts_with('[')) return host.substr(1, host.find(']') - 1);
-  return host.find(':') == host.rfind(':') ? host.substr(0, host.find(':')) : host;
 }
 
 }  // namespace
@@ -48,13 +41,6 @@ std::string escape_html(std::string_view text) {
       out += c;
   }
   return out;
-}
-
-bool is_loopback(std::string_view host) {
-  const std::string name(without_port(host));
-  if (unsigned char v4[4]; ::inet_pton(AF_INET, name.c_str(), v4) == 1) return v4[0] == 127;
-  if (in6_addr v6{}; ::inet_pton(AF_INET6, name.c_str(), &v6) == 1) return IN6_IS_ADDR_LOOPBACK(&v6);
-  return name == "localhost";
 }
 
 }  // namespace edgelog::http

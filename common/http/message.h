@@ -44,7 +44,4 @@ Answer unavailable(std::string_view message);
 // Safe as the text of an element and inside a quoted attribute.
 std::string escape_html(std::string_view text);
 
-// Whether `host` is localhost, in 127.0.0.0/8 or ::1. It may have a port, as in a Host header.
-bool is_loopback(std::string_view host);
-
 }  // namespace edgelog::http

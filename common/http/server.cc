@@ -13,6 +13,8 @@
 #include "common/http/connection.h"
 #include "common/http/head.h"
 #include "common/http/pool.h"
+#include "common/text/host.h"
+#include "common/text/strings.h"
 
 namespace edgelog::http {
 namespace {
@@ -94,7 +96,7 @@ std::string path_of_target(const std::string& target) {
 void begin_exchange(Exchange& exchange) {
   const auto line = read_head(exchange.connection, exchange.request.headers);
   if (!line) exchange.fault = line.error().what;
-  const std::string wish = lower_case(exchange.request.header("connection"));
+  const std::string wish = text::lower_case(exchange.request.header("connection"));
   exchange.last = wish.find("close") != std::string::npos;
   exchange.head = line ? *line : "GET / HTTP/1.1";
   exchange.head += wish == "keep-alive" ? "\r\nConnection: Keep-Alive\r\n\r\n" : "\r\n\r\n";
@@ -111,7 +113,7 @@ void take_head(httplib::Request& parsed) {
     request.raw_query = parsed.target.substr(mark + 1);
   const std::string_view length = request.header("content-length");
   current_exchange->read_whole = (length.empty() || length == "0") && request.header("transfer-encoding").empty();
-  if (lower_case(request.header("expect")) == "100-continue") parsed.set_header("Expect", "100-continue");
+  if (text::lower_case(request.header("expect")) == "100-continue") parsed.set_header("Expect", "100-continue");
 }
 
 // Without a length the body counts as empty, so a handler would acknowledge what it never saw.
@@ -131,8 +133,8 @@ Answer run_handler(Exchange& exchange, const Route& route) {
 std::optional<Answer> find_body_format(const Request& request, BodyFormat& format) {
   const std::string length(request.header("content-length"));
   if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
-  const std::string transfer = lower_case(request.header("transfer-encoding"));
-  const std::string coding = lower_case(request.header("content-encoding"));
+  const std::string transfer = text::lower_case(request.header("transfer-encoding"));
+  const std::string coding = text::lower_case(request.header("content-encoding"));
   format.length = std::strtoul(length.c_str(), nullptr, 10);
   format.chunked = transfer == "chunked";
   format.compressed = coding == "gzip" || coding == "x-gzip" || coding == "deflate";
@@ -158,7 +160,7 @@ bool Login::admits(const Request& request) const {
   const bool basic = !user.empty() || !password.empty();
   if (!basic && token.empty()) return true;
   const std::string_view header = request.header("authorization");
-  const std::string scheme = lower_case(header.substr(0, header.find(' ')));
+  const std::string scheme = text::lower_case(header.substr(0, header.find(' ')));
   const std::string_view given = header.substr(std::min(header.find_first_not_of(' ', scheme.size()), header.size()));
   if (scheme == "bearer") return !token.empty() && same_secret(given, token);
   return basic && scheme == "basic" &&
@@ -360,8 +362,8 @@ Status Server::Engine::start(const std::string& host, std::uint16_t wanted_port)
   const int bound = wanted_port == 0 ? bind_to_any_port(host) : (bind_to_port(host, wanted_port) ? wanted_port : -1);
   if (bound <= 0) {
     const char* reason = errno == 0 ? "unknown host" : std::strerror(errno);
-    const std::string shown = host.find(':') == std::string::npos ? host : "[" + host + "]";
-    return Error{Code::exists, fmt::format("listen on {}:{} ({}): {}", shown, wanted_port, options_.purpose, reason)};
+    return Error{Code::exists, fmt::format("listen on {} ({}): {}", text::host_and_port(host, wanted_port),
+                                           options_.purpose, reason)};
   }
   ::listen(svr_sock_, SOMAXCONN);  // cpp-httplib's backlog is 5
   port = static_cast<std::uint16_t>(bound);

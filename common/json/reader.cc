@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include "common/text/numbers.h"
 
 namespace edgelog::json {
 namespace {
@@ -19,25 +20,6 @@ std::string_view trimmed(std::string_view token) {
 }
 
 bool is_literal(std::string_view token) { return token == "true" || token == "false" || token == "null"; }
-
-bool is_number(std::string_view text) {
-  std::size_t at = !text.empty() && text[0] == '-' ? 1 : 0;
-  const auto digits = [&] {
-    const std::size_t begin = at;
-    while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
-    return at - begin;
-  };
-  const bool zero = at < text.size() && text[at] == '0';
-  const std::size_t whole = digits();
-  if (whole == 0 || (zero && whole > 1)) return false;
-  if (at < text.size() && text[at] == '.' && (++at, digits() == 0)) return false;
-  if (at < text.size() && (text[at] | 0x20) == 'e') {
-    ++at;
-    if (at < text.size() && (text[at] == '-' || text[at] == '+')) ++at;
-    if (digits() == 0) return false;
-  }
-  return at == text.size();
-}
 
 // On-demand parsing validates only what is read, and does not limit the depth.
 simdjson::error_code walk(od::value value, int depth) {
@@ -62,7 +44,7 @@ simdjson::error_code walk(od::value value, int depth) {
       return simdjson::SUCCESS;
     case od::json_type::string: return value.get_string().error();
     case od::json_type::number:  // a number beyond a double is still JSON
-      return is_number(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
+      return text::is_json_number(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
     default: return is_literal(trimmed(value.raw_json_token())) ? simdjson::SUCCESS : simdjson::T_ATOM_ERROR;
   }
 }
@@ -105,7 +87,7 @@ struct Reader::Parsers {
                                           Value& to) {
     const std::string_view token = trimmed(value.raw_json_token());
     to = {Kind::number, token, token};
-    if (type == od::json_type::number) return is_number(token) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
+    if (type == od::json_type::number) return text::is_json_number(token) ? simdjson::SUCCESS : simdjson::NUMBER_ERROR;
     if (type != od::json_type::string) {
       to.kind = token == "null" ? Kind::null : Kind::boolean;
       return is_literal(token) ? simdjson::SUCCESS : simdjson::T_ATOM_ERROR;

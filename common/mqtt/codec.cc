@@ -4,6 +4,7 @@
 
 #include <array>
 #include <optional>
+#include "common/base/hash.h"
 
 namespace edgelog::mqtt {
 
@@ -32,14 +33,7 @@ void insert_varint(Buffer& out, std::size_t at, std::size_t value) {
 }  // namespace
 
 std::uint64_t digest_of(std::string_view topic, Bytes payload) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  const auto add = [&hash](Bytes bytes) {
-    for (const std::byte b : bytes) hash = (hash ^ std::to_integer<std::uint64_t>(b)) * 0x100000001b3;
-  };
-  add(as_bytes(topic));
-  add(as_bytes(std::string_view("\0", 1)));
-  add(payload);
-  return hash;
+  return fnv1a(as_text(payload), fnv1a({"\0", 1}, fnv1a(topic)));
 }
 
 void add_user_property(Properties& properties, std::string_view name, std::string_view value) {

@@ -21,7 +21,10 @@ MutableBytes scratch() {
 
 struct ByteLink::State : std::enable_shared_from_this<ByteLink::State> {
   State(Loop& owner, ByteLinkHandlers given, ByteLinkOptions limits)
-      : loop(owner), handlers(std::move(given)), options(std::move(limits)), dialer(owner, {.tls = options.tls}) {}
+      : loop(owner),
+        handlers(std::move(given)),
+        options(std::move(limits)),
+        dialer(owner, {.tls = options.tls, .address_timeout = options.address_timeout}) {}
 
   void opened(std::unique_ptr<Stream> connected);
   void wait_to_read();

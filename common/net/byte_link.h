@@ -30,6 +30,7 @@ struct ByteLinkHandlers {
 struct ByteLinkOptions {
   std::size_t unused_bytes_max = 1 << 20;  // received and not used: more is not read
   std::shared_ptr<TlsContext> tls = {};    // for dial(); null: plain TCP
+  Duration address_timeout = seconds(3);   // for dial(), to connect to one address
   bool reads_to_end = false;               // after a failed write, the peer's last bytes are still offered
   bool quick_ack = false;                  // Stream::acknowledge() after each read
 };

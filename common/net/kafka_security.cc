@@ -3,8 +3,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
+#include "common/text/strings.h"
 
 namespace edgelog::io {
 namespace {
@@ -16,11 +16,6 @@ std::string take_property(UnreadProperties& unread, const std::string& key, cons
   return entry ? entry.mapped() : otherwise;
 }
 
-std::string upper_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return text;
-}
-
 Error bad_property(std::string_view key, std::string_view why) {
   return {Code::invalid, fmt::format("kafka.{}: {}", key, why)};
 }
@@ -30,7 +25,7 @@ Status read_kafka_tls(UnreadProperties& unread, TlsOptions& tls) {
          take_property(unread, "ssl.key.location")};
   for (const auto& [key, only] : {std::pair("ssl.endpoint.identification.algorithm", "https"),
                                   std::pair("enable.ssl.certificate.verification", "true")})
-    if (upper_case(take_property(unread, key, only)) != upper_case(only))
+    if (text::upper_case(take_property(unread, key, only)) != text::upper_case(only))
       return bad_property(key, fmt::format("expected {}: this program always checks certificate and host name", only));
   std::string trouble = check_tls_files(tls);
   if (trouble.empty()) return Ok{};
@@ -43,7 +38,7 @@ Status read_kafka_tls(UnreadProperties& unread, TlsOptions& tls) {
 }
 
 Status read_kafka_login(UnreadProperties& unread, sasl::Credentials& login) {
-  login = {upper_case(take_property(unread, "sasl.mechanism")), take_property(unread, "sasl.username"),
+  login = {text::upper_case(take_property(unread, "sasl.mechanism")), take_property(unread, "sasl.username"),
            take_property(unread, "sasl.password")};
   if (std::find(sasl::mechanisms.begin(), sasl::mechanisms.end(), login.mechanism) == sasl::mechanisms.end())
     return bad_property("sasl.mechanism", fmt::format("expected one of {}, got '{}'", fmt::join(sasl::mechanisms, ", "),
@@ -58,7 +53,7 @@ Status read_kafka_login(UnreadProperties& unread, sasl::Credentials& login) {
 Result<KafkaSecurity> read_kafka_security(const std::vector<std::pair<std::string, std::string>>& properties) {
   UnreadProperties unread;
   for (const auto& [key, value] : properties) unread[key == "sasl.mechanisms" ? "sasl.mechanism" : key] = value;
-  const std::string given = take_property(unread, "security.protocol", "plaintext"), protocol = upper_case(given);
+  const std::string given = take_property(unread, "security.protocol", "plaintext"), protocol = text::upper_case(given);
   if (protocol != "PLAINTEXT" && protocol != "SSL" && protocol != "SASL_PLAINTEXT" && protocol != "SASL_SSL")
     return bad_property("security.protocol",
                         fmt::format("expected plaintext, ssl, sasl_plaintext or sasl_ssl, got '{}'", given));

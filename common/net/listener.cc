@@ -1,7 +1,5 @@
 #include "common/net/listener.h"
 
-#include <sys/resource.h>
-
 #include <boost/asio/ip/v6_only.hpp>
 #include <set>
 #include <utility>
@@ -99,13 +97,6 @@ Status Listener::start(const std::string& host, std::uint16_t port) {
   ports_ = std::move(ports);
   port_ = port;
   return Ok{};
-}
-
-std::uint64_t raise_open_files_limit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
-  const rlimit raised{limit.rlim_max, limit.rlim_max};
-  return setrlimit(RLIMIT_NOFILE, &raised) == 0 ? raised.rlim_cur : limit.rlim_cur;
 }
 
 }  // namespace edgelog::io

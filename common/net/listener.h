@@ -39,7 +39,4 @@ class Listener {
   std::uint16_t port_ = 0;
 };
 
-// Lets this process open as many files and connections as its user may, and gives how many.
-std::uint64_t raise_open_files_limit();
-
 }  // namespace edgelog::io

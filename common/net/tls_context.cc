@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <ctime>
 #include <span>
 
 #include "common/base/assert.h"
+#include "common/net/certificate.h"
 #include "common/net/tls_trouble.h"
 
 namespace edgelog::io {
@@ -64,11 +64,6 @@ std::unique_ptr<SSL_CTX, FreeTls> new_context(int version_min) {
 
 // Into the default buffer of 16 KiB. A larger one is slower: OpenSSL moves all that is left in it after each record.
 void read_ahead(SSL_CTX* context) { SSL_CTX_set_read_ahead(context, 1); }
-
-WallMillis wall_time_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  return WallMillis{ASN1_TIME_to_tm(time, &parts) == 1 ? std::int64_t{::timegm(&parts)} * 1000 : 0};
-}
 
 std::vector<std::int64_t> file_versions(const TlsOptions& options) {
   std::vector<std::int64_t> versions;
@@ -149,8 +144,18 @@ TlsContext::TlsContext(const SharedKey& key)
   read_ahead(context);
 }
 
+TlsContext::TlsContext(Trust trust)
+    : trust_(std::make_unique<Trust>(std::move(trust))), context_(new_context(TLS1_3_VERSION)) {
+  const auto verify = [](X509_STORE_CTX* chain, void* trusts) {
+    if ((*static_cast<const Trust*>(trusts))(chain)) return 1;
+    X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_UNTRUSTED);
+    return 0;
+  };
+  SSL_CTX_set_cert_verify_callback(context_.get(), verify, trust_.get());
+}
+
 const std::string& TlsContext::reload() {
-  if (key_) return trouble_;
+  if (!uses_files()) return trouble_;
   auto versions = file_versions(options_);
   if (versions == versions_ && trouble_.empty()) return trouble_;
   versions_ = std::move(versions);
@@ -187,15 +192,15 @@ Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string
     ASSERT(SSL_set_ex_data(session.get(), name_index, const_cast<std::string*>(&options_.server_name)) == 1);
     SSL_set_verify(session.get(), SSL_get_verify_mode(session.get()), accept_address_as_name);
   }
-  if (!key_ && !expect_host(session.get(), name_for(host)))
+  if (uses_files() && !expect_host(session.get(), name_for(host)))
     return Error{Code::invalid, "not a valid host name for TLS: " + host};
   return session;
 }
 
 std::string TlsContext::explain(const ssl_st* session, const std::string& host) const {
-  if (!key_ && side_ == TlsSide::client)
+  if (uses_files() && side_ == TlsSide::client)
     if (auto trouble = handshake_trouble(session, name_for(host), options_); !trouble.empty()) return trouble;
-  if (!key_ && side_ == TlsSide::server)
+  if (uses_files() && side_ == TlsSide::server)
     if (auto trouble = client_trouble(session, options_); !trouble.empty()) return trouble;
   const unsigned long error = ERR_peek_last_error();
   const bool closed =

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 
 struct ssl_st;
 struct ssl_ctx_st;
+struct x509_store_ctx_st;
 
 namespace edgelog::io {
 
@@ -41,6 +43,9 @@ class TlsContext {
   TlsContext(TlsOptions options, TlsSide side) : options_(std::move(options)), side_(side) {}
   // TLS 1.3 without certificates, for both sides. A key that leaks later does not reveal recorded traffic.
   explicit TlsContext(const SharedKey& key);
+  // TLS 1.3 for a client that judges the server's chain itself. Nothing else is checked, not even dates and host name.
+  using Trust = std::function<bool(x509_store_ctx_st* chain)>;
+  explicit TlsContext(Trust trust);
 
   // Loads the files if they have changed. Returns what is wrong with them, or nothing.
   const std::string& reload();
@@ -58,6 +63,7 @@ class TlsContext {
   std::string explain(const ssl_st* session, const std::string& host) const;
 
  private:
+  bool uses_files() const { return !key_ && !trust_; }
   std::string name_for(const std::string& host) const {
     return options_.server_name.empty() ? host : options_.server_name;
   }
@@ -65,6 +71,7 @@ class TlsContext {
   TlsOptions options_;
   TlsSide side_ = TlsSide::client;
   std::unique_ptr<SharedKey> key_;
+  std::unique_ptr<Trust> trust_;
   std::unique_ptr<ssl_ctx_st, FreeTls> context_;
   std::vector<std::int64_t> versions_;  // of the files, when they were last read
   std::string trouble_;

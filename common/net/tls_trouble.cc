@@ -1,52 +1,25 @@
 #include "common/net/tls_trouble.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include <array>
 #include <cstring>
-#include <ctime>
+#include "common/net/certificate.h"
+#include "common/text/iso8601.h"
 
 namespace edgelog::io {
 namespace {
 
-template <auto free>
-struct Free {
-  template <class T>
-  void operator()(T* object) const {
-    free(object);
-  }
-};
-using Names = std::unique_ptr<GENERAL_NAMES, Free<GENERAL_NAMES_free>>;
-
-std::string date_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  if (ASN1_TIME_to_tm(time, &parts) != 1) return "an unknown date";
-  return fmt::format("{:04}-{:02}-{:02}", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday);
-}
+std::string date_of(const ASN1_TIME* time) { return text::format_iso8601(wall_time_of(time)).substr(0, 10); }
 
 // The names that a certificate is for, as `a, b`.
 std::string names_of(const X509* certificate) {
-  const Names names(static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
-  std::string out;
-  for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()) && i < 8; ++i) {
-    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), i);
-    std::string text;
-    if (name->type == GEN_DNS) {
-      text.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName)),
-                  static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName)));
-    } else if (name->type == GEN_IPADD) {
-      std::array<char, INET6_ADDRSTRLEN> number{};
-      const int family = ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
-      text = ::inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), number.data(), number.size()) ? number.data()
-                                                                                                         : "?";
-    }
-    if (!text.empty()) out += (out.empty() ? "" : ", ") + text;
-  }
-  return out.empty() ? "no host name" : out;
+  std::vector<std::string> hosts = hosts_of(certificate);
+  if (hosts.size() > 8) hosts.resize(8);
+  return hosts.empty() ? "no host name" : fmt::format("{}", fmt::join(hosts, ", "));
 }
 
 std::string certificate_trouble(long result, const X509* certificate, const std::string& host,

@@ -41,8 +41,6 @@ class KafkaReader : public LogReader {
   Result<Positions> high_watermarks() override;
   Status usable() const override;
 
-  // False during a rebalance, when an empty assigned() does not yet mean that other members have the partitions.
-  bool has_assignment() const { return has_assignment_; }
   std::vector<Header> headers(const Record& record) const;
   // For each partition, the first offset at or after a time in milliseconds, or -1 if there is none. The times
   // RD_KAFKA_OFFSET_BEGINNING and RD_KAFKA_OFFSET_END ask for its ends. One request per broker.

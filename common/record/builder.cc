@@ -157,17 +157,4 @@ Buffer BatchBuilder::finish(const Finish& how, Compressor& compressor) const {
   return out;
 }
 
-Buffer control_batch(ControlType type, std::int32_t coordinator_epoch, std::int64_t timestamp_ms, ProducerId id,
-                     ProducerEpoch epoch, Compressor& compressor) {
-  std::byte key[4], value[6];
-  store_big(key, std::int16_t{0});
-  store_big(key + 2, static_cast<std::int16_t>(type));
-  store_big(value, std::int16_t{0});
-  store_big(value + 2, coordinator_epoch);
-  BatchBuilder builder;
-  builder.append(timestamp_ms, Bytes(key), Bytes(value));
-  return builder.finish({.producer_id = id, .producer_epoch = epoch, .transactional = true, .control = true},
-                        compressor);
-}
-
 }  // namespace edgelog::record

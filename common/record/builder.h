@@ -62,8 +62,5 @@ class BatchBuilder {
 
 // The key of a control record: version 0 and what it marks (KIP-98).
 enum class ControlType : std::int16_t { abort = 0, commit = 1, leader_change = 2 };
-// A control batch of one end-of-transaction marker; value: version 0, coordinator epoch.
-Buffer control_batch(ControlType type, std::int32_t coordinator_epoch, std::int64_t timestamp_ms, ProducerId id,
-                     ProducerEpoch epoch, Compressor& compressor);
 
 }  // namespace edgelog::record

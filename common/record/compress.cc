@@ -16,7 +16,6 @@
 namespace edgelog::record {
 namespace {
 
-constexpr std::array<std::string_view, codec_count> names{"none", "gzip", "snappy", "lz4", "zstd"};
 constexpr int gzip_window = 15 + 16;     // 32 KiB, with gzip's header rather than zlib's
 constexpr int zstd_window_log_max = 27;  // zstd's own default bound: 128 MiB
 
@@ -54,15 +53,6 @@ class Room {
 };
 
 }  // namespace
-
-std::string_view codec_name(Codec codec) { return names[static_cast<std::size_t>(codec)]; }
-
-std::optional<Codec> codec_of_name(std::string_view name) {
-  if (name == "uncompressed") return Codec::none;
-  const auto found = std::find(names.begin(), names.end(), name);
-  if (found == names.end()) return {};
-  return static_cast<Codec>(found - names.begin());
-}
 
 std::optional<Codec> codec_of_attributes(std::int16_t attributes) {
   const int number = attributes & 7;

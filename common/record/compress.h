@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string_view>
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
@@ -15,8 +14,6 @@ namespace edgelog::record {
 enum class Codec : std::uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 };
 inline constexpr int codec_count = 5;
 
-std::string_view codec_name(Codec);                         // as in Kafka's compression.type, "none" for none
-std::optional<Codec> codec_of_name(std::string_view name);  // also knows "uncompressed"
 std::optional<Codec> codec_of_attributes(std::int16_t attributes);
 
 inline constexpr int level_default = -1000;  // the codec's own: gzip 6, lz4 fast, zstd 3

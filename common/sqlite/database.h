@@ -42,7 +42,6 @@ class Statement {
   void reset();
 
   std::int64_t integer(int column) const;
-  double real(int column) const;
   Bytes blob(int column) const;
   std::string_view text(int column) const;
   bool is_null(int column) const;

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "common/base/assert.h"
+#include "common/base/bytes.h"
 
 namespace edgelog::uplink {
 namespace {
@@ -19,19 +20,7 @@ bool lower_or_sign(char c) {
 }
 
 std::uint32_t agent_bits(std::string_view agent) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  // OpenSSL's one-shot calls bring its providers up, which costs an agent 1.7 MB for one digest; these do not.
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-  SHA256_CTX context;
-  SHA256_Init(&context);
-  SHA256_Update(&context, agent.data(), agent.size());
-  SHA256_Final(digest.data(), &context);
-#pragma GCC diagnostic pop
-  const std::uint32_t first = static_cast<std::uint32_t>(digest[0]) << 24 |
-                              static_cast<std::uint32_t>(digest[1]) << 16 | static_cast<std::uint32_t>(digest[2]) << 8 |
-                              digest[3];
-  return first >> 2;  // 30 bits
+  return static_cast<std::uint32_t>(sha256_prefix(agent) >> 34);  // 30 bits
 }
 
 std::string joined(std::string_view kind, std::string_view agent, std::string_view topic) {
@@ -47,6 +36,19 @@ std::string joined(std::string_view kind, std::string_view agent, std::string_vi
 }
 
 }  // namespace
+
+// OpenSSL's one-shot calls load its providers, which costs an agent 1.7 MB; these calls do not.
+std::uint64_t sha256_prefix(std::string_view bytes) {
+  std::array<std::byte, SHA256_DIGEST_LENGTH> digest{};
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  SHA256_CTX context;
+  SHA256_Init(&context);
+  SHA256_Update(&context, bytes.data(), bytes.size());
+  SHA256_Final(reinterpret_cast<unsigned char*>(digest.data()), &context);
+#pragma GCC diagnostic pop
+  return load_big<std::uint64_t>(digest.data());
+}
 
 bool valid_agent_id(std::string_view agent) { return word_of(agent, 64, lower_or_sign); }
 

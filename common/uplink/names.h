@@ -37,6 +37,8 @@ bool valid_event_topic(std::string_view topic);
 
 // Kafka's murmur2 (the Java client's default partitioner), as a non-negative number.
 std::uint32_t murmur2(std::string_view key);
+// The first eight bytes of the SHA-256, in big-endian order.
+std::uint64_t sha256_prefix(std::string_view bytes);
 std::uint32_t shard_of(std::string_view agent);
 PartitionIndex partition_of(std::string_view agent, std::int32_t partition_count);
 

@@ -6,18 +6,17 @@
 #include <unistd.h>
 
 #include <fstream>
-
-#include "connect/core/hash.h"
+#include "common/base/hash.h"
 
 namespace edgelog::connect {
 
 InstanceId::InstanceId(std::string_view role) : socket_(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
   constexpr int workers_max = 64;
-  std::uint64_t hash = hash_of(role);
+  std::uint64_t hash = fnv1a(role);
   for (const char* path : {"/proc/sys/kernel/hostname", "/proc/sys/kernel/random/boot_id"}) {
     std::string line;
     std::getline(std::ifstream(path), line);
-    hash = hash_of(line, hash);
+    hash = fnv1a(line, hash);
   }
   for (int number = 0; number < workers_max && socket_ >= 0 && text_.empty(); ++number) {
     const std::string name = fmt::format("edgelog-connect-{:016x}-{}", hash, number);

@@ -16,6 +16,12 @@ std::string one_line(std::string text) {
   return text;
 }
 
+std::string enclosed(std::string_view text, char quote) {
+  std::string out(1, quote);
+  for (const char c : text) out.append(c == quote ? 2 : 1, c);
+  return out + quote;
+}
+
 std::vector<const char*> pointers_to(const std::vector<std::string>& texts) {
   std::vector<const char*> pointers;
   for (const std::string& text : texts) pointers.push_back(text.c_str());
@@ -221,14 +227,7 @@ Outcome Postgres::classify(const PGresult* result) const {
   return {Verdict::failed, reason};
 }
 
-std::string Postgres::quoted(std::string_view name) const {
-  std::string out = "\"";
-  for (const char c : name) {
-    if (c == '"') out += '"';
-    out += c;
-  }
-  return out + '"';
-}
+std::string Postgres::quoted(std::string_view name) const { return enclosed(name, '"'); }
 
 std::string Postgres::quoted_table(std::string_view name) const {
   const std::size_t point = name.find('.');
@@ -236,14 +235,7 @@ std::string Postgres::quoted_table(std::string_view name) const {
   return quoted(name.substr(0, point)) + "." + quoted(name.substr(point + 1));
 }
 
-std::string Postgres::literal(std::string_view text) const {
-  // connect() sets standard_conforming_strings: a backslash is a character.
-  std::string out = "'";
-  for (const char c : text) {
-    if (c == '\'') out += '\'';
-    out += c;
-  }
-  return out + '\'';
-}
+// connect() sets standard_conforming_strings: a backslash is a character.
+std::string Postgres::literal(std::string_view text) const { return enclosed(text, '\''); }
 
 }  // namespace edgelog::connect

@@ -7,10 +7,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 
 #include "common/base/log.h"
+#include "common/text/strings.h"
 #include "connect/core/fit.h"
 #include "connect/core/violation.h"
 
@@ -40,15 +40,8 @@ const char* sqlite_declaration(Type type) {
 }
 
 // "\x00ff", as a source writes a blob.
-std::optional<Buffer> blob_in(std::string_view text) {
-  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
-  Buffer bytes;
-  for (const char* at = text.data() + 2; at != text.data() + text.size(); at += 2) {
-    unsigned char byte = 0;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    bytes.push_back(std::byte{byte});
-  }
-  return bytes;
+std::optional<std::string> blob_in(std::string_view text) {
+  return text.starts_with("\\x") ? text::from_hex(text.substr(2)) : std::nullopt;
 }
 
 // How a value is stored in a column that has no single type. A number that a double would change stays text.

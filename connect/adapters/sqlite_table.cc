@@ -8,6 +8,7 @@
 #include <cmath>
 
 #include "common/json/writer.h"
+#include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "connect/core/key_format.h"
 
@@ -36,7 +37,7 @@ void append_value(std::string& to, const sqlite::Statement& row, int column) {
     }
     case SQLITE_BLOB: {
       to += "\"\\\\x";
-      for (const char c : row.text(column)) to += fmt::format("{:02x}", static_cast<unsigned char>(c));
+      to += text::hex(row.text(column));
       to += '"';
       return;
     }

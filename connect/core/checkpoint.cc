@@ -5,8 +5,7 @@
 
 #include <algorithm>
 #include <sstream>
-
-#include "connect/core/hash.h"
+#include "common/base/hash.h"
 
 namespace edgelog::connect {
 
@@ -25,12 +24,12 @@ bool Snapshot::sees(std::uint32_t xid) const {
 
 bool UnsureKeys::add(std::string_view key) {
   constexpr std::size_t keys_max = 1'000;
-  if (all || !hashes.insert(hash_of(key)).second) return false;
+  if (all || !hashes.insert(fnv1a(key)).second) return false;
   if (hashes.size() > keys_max) *this = {true, {}};
   return true;
 }
 
-bool UnsureKeys::contains(std::string_view key) const { return all || hashes.contains(hash_of(key)); }
+bool UnsureKeys::contains(std::string_view key) const { return all || hashes.contains(fnv1a(key)); }
 
 std::string encode(const Checkpoint& checkpoint) {
   const auto word = [](const std::string& text) { return text.empty() ? "-" : text; };

@@ -8,32 +8,17 @@
 #include <string>
 
 #include "common/text/iso8601.h"
+#include "common/text/numbers.h"
 #include "common/text/utf8.h"
 #include "connect/core/interval.h"
 
 namespace edgelog::connect {
 namespace {
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
+using text::is_digit;
 
 // The grammar of JSON's numbers, which strings must follow too before they go to a numeric column.
-bool is_number(std::string_view text) {
-  std::size_t at = 0;
-  const auto digits = [&] {
-    const std::size_t begin = at;
-    while (at < text.size() && is_digit(text[at])) ++at;
-    return at > begin;
-  };
-  if (at < text.size() && text[at] == '-') ++at;
-  if (!digits()) return false;
-  if (at < text.size() && text[at] == '.' && (++at, !digits())) return false;
-  if (at < text.size() && (text[at] == 'e' || text[at] == 'E')) {
-    ++at;
-    if (at < text.size() && (text[at] == '-' || text[at] == '+')) ++at;
-    if (!digits()) return false;
-  }
-  return at == text.size();
-}
+bool is_number(std::string_view text) { return text::is_json_number(text, /*leading_zeros=*/true); }
 
 // The digits between leading and trailing zeros, without the point: what a double has to keep.
 struct Digits {
@@ -105,13 +90,6 @@ bool overflows(const Column& column, std::string_view number) {
 }
 
 template <class T>
-bool integer_fits(std::string_view text) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc{} && end == text.data() + text.size();
-}
-
-template <class T>
 bool in_range(std::string_view text) {
   T value{};
   return std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc{};
@@ -129,15 +107,15 @@ std::optional<std::string_view> fit_number(const Column& column, const Value& va
   if (value.kind != Json::number && (value.kind != Json::string || !is_number(value.text))) return std::nullopt;
   const std::string_view whole = without_zero_fraction(value.text);
   switch (column.type) {
-    case Type::int16: return integer_fits<std::int16_t>(whole) ? std::optional(whole) : std::nullopt;
-    case Type::int32: return integer_fits<std::int32_t>(whole) ? std::optional(whole) : std::nullopt;
-    case Type::int64: return integer_fits<std::int64_t>(whole) ? std::optional(whole) : std::nullopt;
+    case Type::int16: return text::to_number<std::int16_t>(whole) ? std::optional(whole) : std::nullopt;
+    case Type::int32: return text::to_number<std::int32_t>(whole) ? std::optional(whole) : std::nullopt;
+    case Type::int64: return text::to_number<std::int64_t>(whole) ? std::optional(whole) : std::nullopt;
     case Type::float32: return in_range<float>(value.text) ? std::optional(value.text) : std::nullopt;
     case Type::float64: return double_keeps(value.text) ? std::optional(value.text) : std::nullopt;
     case Type::number:
-      return integer_fits<std::int64_t>(whole) ? std::optional(whole)
-             : double_keeps(value.text)        ? std::optional(value.text)
-                                               : std::nullopt;
+      return text::to_number<std::int64_t>(whole) ? std::optional(whole)
+             : double_keeps(value.text)           ? std::optional(value.text)
+                                                  : std::nullopt;
     default: return overflows(column, value.text) ? std::nullopt : std::optional(value.text);
   }
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/text/strings.h"
 #include "connect/core/row.h"
 
 namespace edgelog::connect {
@@ -92,8 +93,7 @@ std::string_view take_run(std::string_view& text, std::string_view characters) {
 
 bool interval_keeps(const Column& column, std::string_view text) {
   constexpr std::string_view digits = "0123456789.", letters = "abcdefghijklmnopqrstuvwxyz";
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  const std::string lower = text::lower_case(text);
   // In ISO 8601, M before the T is a month.
   const std::size_t iso_date_size = lower.starts_with('p') ? std::min(lower.find('t'), lower.size()) : 0;
   std::string_view rest = lower;

@@ -1,11 +1,10 @@
 #include "connect/core/mirror.h"
-
-#include "connect/core/hash.h"
+#include "common/base/hash.h"
 
 namespace edgelog::connect {
 
 bool Mirror::covers(std::string_view key) const {
-  const std::uint64_t hash = hash_of(key) * 0x9e3779b97f4a7c15;  // FNV's high bits are poor for short keys
+  const std::uint64_t hash = fnv1a(key) * 0x9e3779b97f4a7c15;  // FNV's high bits are poor for short keys
   return hash >= first_ && hash <= last_;
 }
 
@@ -33,7 +32,7 @@ void Mirror::learn(std::string_view key, std::optional<std::string_view> value, 
     return;
   }
   Entry& entry = found == entries_.end() ? entries_.emplace(key, Entry{}).first->second : found->second;
-  entry.hash = hash_of(*value);
+  entry.hash = fnv1a(*value);
   entry.ours = ours;
   entry.holds = true;
   shrink();
@@ -44,7 +43,7 @@ Mirror::Row Mirror::see(std::string_view key, std::string_view value) {
   Entry& entry = found == entries_.end() ? entries_.emplace(key, Entry{}).first->second : found->second;
   if (entry.seen == pass_) return Row::twice;
   entry.seen = pass_;
-  const bool same = entry.holds && entry.hash == hash_of(value);
+  const bool same = entry.holds && entry.hash == fnv1a(value);
   shrink();
   return same ? Row::same : Row::differs;
 }

@@ -1,6 +1,5 @@
 #pragma once
 // A record's JSON object as rows of a table see it: names and values as text, views into memory that the batch owns.
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,20 +7,14 @@
 #include <vector>
 
 #include "common/json/reader.h"
+#include "common/text/numbers.h"
 
 namespace edgelog::connect {
 
 using Json = json::Kind;
 using json::Field;
 using json::Value;
-
-// 0 if `text` is no number.
-template <class T>
-T number_in(std::string_view text) {
-  T value{};
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
+using text::number_in;
 
 struct Row {
   std::optional<std::string_view> key;

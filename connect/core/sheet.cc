@@ -4,12 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 #include <set>
 
 #include "common/json/writer.h"
 #include "common/text/iso8601.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "connect/core/fit.h"
 #include "connect/core/fit_parts.h"
 
@@ -247,11 +248,7 @@ class Layout {
 }  // namespace
 
 std::string folded(std::string_view name, bool ignores_case) {
-  std::string out(name);
-  if (ignores_case)
-    for (char& c : out)
-      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
+  return ignores_case ? text::lower_case(name) : std::string(name);
 }
 
 std::vector<Sheet> split(const Sheet& sheet) {
@@ -277,11 +274,8 @@ Sheet lay_out(std::span<const Row> rows, const std::vector<Column>& table, const
 }
 
 std::optional<std::int64_t> time_in(std::string_view text) {
-  std::int64_t ms = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
-  if (error != std::errc{} || end != text.data() + text.size() || ms < time_ms_min || ms > time_ms_max)
-    return std::nullopt;
-  return ms;
+  const auto ms = text::to_number<std::int64_t>(text);
+  return ms && *ms >= time_ms_min && *ms <= time_ms_max ? ms : std::nullopt;
 }
 
 std::string write_time(std::int64_t milliseconds, bool zone) {

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/text/numbers.h"
 #include "connect/core/start.h"
 
 namespace edgelog::connect {
@@ -16,11 +16,7 @@ namespace {
 constexpr Duration sink_turn = milliseconds(200), commit_every = seconds(1), look_every = seconds(2);
 
 // -1 if there is none.
-std::int64_t offset_in(const std::string& last_record) {
-  std::int64_t offset = -1;
-  std::from_chars(last_record.data(), last_record.data() + last_record.size(), offset);
-  return offset;
-}
+std::int64_t offset_in(const std::string& last_record) { return text::number_in<std::int64_t>(last_record, -1); }
 
 }  // namespace
 

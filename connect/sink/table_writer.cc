@@ -6,8 +6,8 @@
 #include <functional>
 #include <map>
 
+#include "common/base/hash.h"
 #include "common/base/log.h"
-#include "connect/core/hash.h"
 #include "connect/core/violation.h"
 
 namespace edgelog::connect {
@@ -15,14 +15,13 @@ namespace {
 
 constexpr std::size_t refusals_in_a_row = 20, probes_max = 32;
 
-std::string accepting_mark(const Description& table) { return fmt::format(" {:x}", hash_of(table.version)); }
+std::string accepting_mark(const Description& table) { return fmt::format(" {:x}", fnv1a(table.version)); }
 
 }  // namespace
 
 std::string signature_of(const Record& record) {
   const auto seed = static_cast<std::uint64_t>(record.at_ms);
-  return fmt::format("{}:{:x}", record.offset,
-                     hash_of(record.value.value_or(""), hash_of(record.key.value_or(""), seed)));
+  return fmt::format("{}:{:x}", record.offset, fnv1a(record.value.value_or(""), fnv1a(record.key.value_or(""), seed)));
 }
 
 TableWriter::TableWriter(const SinkSettings& settings, const LogReader& reader, DeadLetters& dead_letters,

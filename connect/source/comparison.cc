@@ -3,14 +3,13 @@
 #include <fmt/format.h>
 
 #include <utility>
-
-#include "connect/core/hash.h"
+#include "common/base/hash.h"
 
 namespace edgelog::connect {
 namespace {
 
 std::uint64_t row_hash(std::optional<std::string_view> key, std::optional<std::string_view> json) {
-  return hash_of(json.value_or(""), hash_of(key.value_or("")));
+  return fnv1a(json.value_or(""), fnv1a(key.value_or("")));
 }
 
 }  // namespace

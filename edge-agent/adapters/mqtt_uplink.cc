@@ -8,7 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/mqtt/subscriptions.h"
-#include "common/net/certificate_name.h"
+#include "common/net/certificate.h"
 #include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
@@ -140,7 +140,7 @@ void MqttUplink::message(const io::MqttMessage& message) {
     watch_.listed(io::boottime_now());
     if (is_held(message)) return;
   }
-  if (!driver_->uplink_message(message.topic, message.payload, message.retained)) ++unknown_messages_;
+  driver_->uplink_message(message.topic, message.payload, message.retained);
 }
 
 void MqttUplink::note_answers(Bytes payload) {
@@ -172,7 +172,7 @@ void MqttUplink::return_begins() {
   uplink::TopicList list;
   if (!held || !uplink::decode(*held, list)) return;
   list.gateway_time = WallMillis{list.gateway_time.value() + to_millis(io::boottime_now() - list_came_at_)};
-  if (!driver_->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false)) ++unknown_messages_;
+  driver_->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false);
 }
 
 // Why events do not flow although there is a connection.

@@ -28,7 +28,6 @@ class MqttUplink : public Uplink {
   void say_goodbye();  // the state topic says offline: a will is for those who could not
   // Why there is no connection, which subscriptions are refused, or that nothing comes; empty: all is well.
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
-  std::uint64_t unknown_messages() const { return unknown_messages_; }
 
  private:
   io::MqttHandlers handlers();
@@ -63,7 +62,6 @@ class MqttUplink : public Uplink {
   std::optional<Buffer> held_list_;          // until this agent's turn
   std::optional<std::uint64_t> unreported_;  // an unconfirmed batch whose hand-over the driver has yet to hear of
   io::Alarm alarm_, turn_, hand_over_;
-  std::uint64_t unknown_messages_ = 0;
   ServerLink link_;
 };
 

@@ -151,34 +151,25 @@ void StatusBoard::refresh() {
 
 void StatusBoard::show_renewal(const std::string& trouble) {
   const bool blocks = !trouble.empty() && !uplink_.connected();
-  if (blocks)
-    ready_.set("certificate", trouble);
-  else
-    ready_.clear("certificate");
+  ready_.report("certificate", blocks ? trouble : "");
   ready_.note("certificate", trouble.empty() || blocks ? std::vector<std::string>{} : std::vector{trouble});
 }
 
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
-  const auto say = [this](const std::string& subject, const std::string& reason) {
-    if (reason.empty())
-      ready_.clear(subject);
-    else
-      ready_.set(subject, reason);
-  };
-  say("uplink", uplink_.trouble());
+  ready_.report("uplink", uplink_.trouble());
   const Moment now = driver_.now();
   const std::string clock = clock_note(now.wall, driver_.core().best_time(now));
   ready_.note("clock", clock.empty() ? std::vector<std::string>{} : std::vector{clock});
   if (clock_note_.empty() && !clock.empty()) LOG(warning, "{}", clock);
   clock_note_ = clock;
-  say("disk", driver_.disk_full() ? "disk full: inputs wait until there is space" : "");
+  ready_.report("disk", driver_.disk_full() ? "disk full: inputs wait until there is space" : "");
   for (auto& input : inputs_) {
     const std::string trouble = input.intake->trouble(), name = input.intake->options().input;
-    if (input.trouble != nullptr) say("input " + name, *input.trouble);
+    if (input.trouble != nullptr) ready_.report("input " + name, *input.trouble);
     if (input.mapping_trouble.empty() && !trouble.empty()) LOG(warning, "input {}: {}", name, trouble);
-    say("mapping of input " + name, input.mapping_trouble = trouble);
+    ready_.report("mapping of input " + name, input.mapping_trouble = trouble);
   }
-  for (const auto& stream : streams) say("stream " + stream.state.topic, stream.waits_for);
+  for (const auto& stream : streams) ready_.report("stream " + stream.state.topic, stream.waits_for);
 }
 
 std::string StatusBoard::page(const std::vector<StreamStatus>& streams) const {

@@ -4,12 +4,12 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <cstdio>
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/text/lines.h"
+#include "common/text/strings.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/agent/event_headers.h"
@@ -37,16 +37,6 @@ std::size_t topic_length(std::string_view line, const Mapping& mapping) {
     if (line.find('/', space) == std::string_view::npos && mapping.match(line.substr(0, space), captures, true))
       return space;
   return std::min(line.find(' '), line.size());
-}
-
-std::optional<std::string> from_hex(std::string_view digits) {
-  std::string bytes;
-  for (; digits.size() >= 2; digits.remove_prefix(2)) {
-    std::uint8_t byte = 0;
-    if (std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr != digits.data() + 2) break;
-    bytes += static_cast<char>(byte);
-  }
-  return digits.empty() ? std::optional(bytes) : std::nullopt;
 }
 
 class Trial {
@@ -110,7 +100,7 @@ class Trial {
 
   void show_message() {
     if (topic_.empty()) return;
-    if (const auto bytes = hex_ ? from_hex(payload_) : payload_) {
+    if (const auto bytes = hex_ ? text::from_hex(payload_) : payload_) {
       const Payload payloads[] = {{as_bytes(*bytes)}};
       for (const Translated& message : translator_.translate(topic_, payloads, false, io::wall_now())) show(message);
       translator_.sparkplug().births().take_changes();  // there is no log to keep them

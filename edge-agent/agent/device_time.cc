@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 
 namespace edgelog::agent {
 namespace {
@@ -14,11 +15,7 @@ constexpr Duration ahead_tolerance = seconds(300);
 // Years 0001 to 9999 in milliseconds: what is beyond is no time that anybody means.
 constexpr std::int64_t least_ms = -62'135'596'800'000, most_ms = 253'402'300'799'999;
 
-bool skip(std::string_view& text, char c) {
-  if (text.empty() || text.front() != c) return false;
-  text.remove_prefix(1);
-  return true;
-}
+using text::skip;
 
 bool iso8601(std::string_view written, std::int64_t& ms, bool& local) {
   const auto at = text::parse_iso8601(written);

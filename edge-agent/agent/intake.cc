@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/hash.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/gap_record.h"
-#include "edge-agent/agent/payload_hash.h"
 
 namespace edgelog::agent {
 namespace {
@@ -225,7 +225,7 @@ Outcome Intake::offer(const Translated& message, std::span<const Content> conten
   taken_.number = message.numbered ? mark.number : 0;
   taken_.restarts = message.restarts;
   taken_.modulus = mapping().source.modulus;
-  taken_.payload_hash = message.numbered && mark.incarnation.empty() ? hash_payload(message.source_bytes()) : 0;
+  taken_.payload_hash = message.numbered && mark.incarnation.empty() ? fnv1a(as_text(message.source_bytes())) : 0;
   const Taking taking = driver_.take(taken_, contents);
   if (taking.outcome == Outcome::refused) offer_refusal_ = taking.reason;
   return taking.outcome;

@@ -2,49 +2,21 @@
 
 #include <algorithm>
 
+#include "common/text/strings.h"
 #include "edge-agent/agent/json_text.h"
 
 namespace edgelog::agent {
 namespace {
 
-bool digit(char c) { return c >= '0' && c <= '9'; }
-
-// Skips digits from `at`; false if there is none.
-bool digits(std::string_view text, std::size_t& at) {
-  const std::size_t from = at;
-  while (at < text.size() && digit(text[at])) ++at;
-  return at > from;
-}
-
 // "nan", "-inf", "Infinity", "nan(ind)", "1.#QNAN": what C libraries print for what is no number.
 bool is_no_number(std::string_view token) {
   if (!token.empty() && (token.front() == '-' || token.front() == '+')) token.remove_prefix(1);
-  std::string lower(token.substr(0, 16));
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
+  const std::string lower = text::lower_case(token.substr(0, 16));
   return lower == "nan" || lower.starts_with("nan(") || lower == "inf" || lower == "infinity" ||
          lower.starts_with("1.#");
 }
 
 }  // namespace
-
-bool is_json_number(std::string_view text) {
-  std::size_t at = 0;
-  if (at < text.size() && text[at] == '-') ++at;
-  const std::size_t whole = at;
-  if (!digits(text, at)) return false;
-  if (text[whole] == '0' && at > whole + 1) return false;
-  if (at < text.size() && text[at] == '.') {
-    ++at;
-    if (!digits(text, at)) return false;
-  }
-  if (at < text.size() && (text[at] == 'e' || text[at] == 'E')) {
-    ++at;
-    if (at < text.size() && (text[at] == '+' || text[at] == '-')) ++at;
-    if (!digits(text, at)) return false;
-  }
-  return at == text.size();
-}
 
 const JsonField* JsonObject::find(std::string_view name) const {
   for (const JsonField& field : fields)

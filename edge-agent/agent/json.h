@@ -10,6 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/json/writer.h"
 #include "common/text/base64.h"
+#include "common/text/numbers.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::agent {
@@ -36,14 +37,13 @@ struct JsonObject {
   const JsonField* find(std::string_view name) const;
 };
 
-// Whether `text` is a number as RFC 8259 writes it.
-bool is_json_number(std::string_view text);
 // What a payload has where a value should be, and is none: nan, Infinity, or nothing at all, as printf and sketches
 // write what a sensor could not measure. True if there was any; `out` is then the payload with null in their places.
 bool replace_missing_values(std::string_view json, std::string& out);
 
 inline constexpr auto& append_json_string = json::append_string;
 using text::base64;
+using text::is_json_number;
 using text::is_utf8;
 
 }  // namespace edgelog::agent

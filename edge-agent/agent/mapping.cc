@@ -23,10 +23,6 @@ bool read_count(const JsonField& field, std::int64_t& out) {
   return error == std::errc{} && at == text.data() + text.size() && out >= 0;
 }
 
-bool listed(const std::vector<std::string>& names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 bool present(const JsonObject& payload, const std::string& name) {
   const JsonField* field = payload.find(name);
   return field != nullptr && field->kind != JsonKind::null;

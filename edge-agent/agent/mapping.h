@@ -2,6 +2,7 @@
 // Rules that make events of what devices say: which MQTT topics and payload fields become which Kafka
 // topic, key, JSON value, headers and source. A mapping is read from TOML (mapping_file.h) and is immutable
 // afterwards; apply() is pure. docs/formats.md, "Mapping" and "Events", describes file and result.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -171,5 +172,9 @@ class Mapping {
 
 // Longest names that become part of a record: a device's, and so a source's.
 inline constexpr std::size_t device_name_max = 256;
+
+inline bool listed(const std::vector<std::string>& names, std::string_view name) {
+  return std::find(names.begin(), names.end(), name) != names.end();
+}
 
 }  // namespace edgelog::agent

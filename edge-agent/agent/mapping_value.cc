@@ -8,10 +8,6 @@
 namespace edgelog::agent {
 namespace {
 
-bool listed(const std::vector<std::string>& names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 class ValueWriter {
  public:
   ValueWriter(const EventRule& rule, const Template::Inputs& inputs, std::string& value)

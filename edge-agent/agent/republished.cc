@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/hash.h"
 #include "edge-agent/agent/device_time.h"
 
 namespace edgelog::agent {
@@ -12,18 +13,9 @@ constexpr std::size_t devices_max = 10'000;
 constexpr Duration states_come_within = seconds(300);
 constexpr Duration clocks_apart_max = seconds(10);  // the bridge's and the agent's
 
-bool listed(const std::vector<std::string>& names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 // FNV-1a over both, with a byte between them that neither has.
 std::uint64_t hash_of(std::string_view name, std::string_view value) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  const auto add = [&](char c) { hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3; };
-  std::for_each(name.begin(), name.end(), add);
-  add('\xff');
-  std::for_each(value.begin(), value.end(), add);
-  return hash;
+  return fnv1a(value, fnv1a("\xff", fnv1a(name)));
 }
 
 std::optional<WallMillis> time_of(std::string_view text) {

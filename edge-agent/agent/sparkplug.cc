@@ -1,7 +1,8 @@
 #include "edge-agent/agent/sparkplug.h"
 
+#include "common/base/hash.h"
+#include "common/text/strings.h"
 #include "edge-agent/agent/json.h"
-#include "edge-agent/agent/payload_hash.h"
 #include "edge-agent/agent/protobuf.h"
 #include "edge-agent/agent/sparkplug_value.h"
 
@@ -29,11 +30,7 @@ struct Address {
 // spBv1.0/GROUP/TYPE/NODE[/DEVICE]
 Address address_of(std::string_view topic) {
   std::array<std::string_view, 4> levels;
-  for (std::string_view& level : levels) {
-    const std::size_t slash = topic.find('/');
-    level = topic.substr(0, slash);
-    topic = slash == std::string_view::npos ? std::string_view{} : topic.substr(slash + 1);
-  }
+  for (std::string_view& level : levels) level = text::take_until(topic, '/');
   return {levels[2], {std::string(levels[1]) + "/" + std::string(levels[3]), std::string(topic)}};
 }
 
@@ -98,7 +95,7 @@ std::string_view Sparkplug::decode(std::string_view topic, Bytes payload, std::s
   if (known != nullptr && known->restored) out.flag("birthRestored");
 
   const std::string& node = address.owner.first;
-  const auto hash = static_cast<std::uint32_t>((hash_payload(payload) ^ hash_payload(as_bytes(topic))) >> 16) | 1;
+  const auto hash = static_cast<std::uint32_t>((fnv1a(as_text(payload)) ^ fnv1a(topic)) >> 16) | 1;
   if (address.type == "NBIRTH") counts_.erase(node);
   if (address.type == "NBIRTH" && head.seq) restart_count(node, head.timestamp.value_or(0), *head.seq, hash);
   // NDEATH is the node's will: it was written before the birth, so a `seq` in it means nothing.

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <vector>
 
+#include "common/text/strings.h"
 #include "edge-agent/agent/json.h"
 #include "edge-agent/agent/protobuf.h"
 
@@ -104,10 +105,8 @@ void flags(std::string& out, Bytes bytes) {
 
 void strings(std::string& out, std::string_view bytes) {
   for (bool first = true; !bytes.empty(); first = false) {
-    const std::size_t end = bytes.find('\0');
     out += first ? "" : ",";
-    text(out, bytes.substr(0, end));
-    bytes = end == std::string_view::npos ? std::string_view{} : bytes.substr(end + 1);
+    text(out, text::take_until(bytes, '\0'));
   }
 }
 

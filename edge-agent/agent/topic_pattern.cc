@@ -3,19 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include "common/text/strings.h"
 
 namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t levels_max = 32;
-
-// The level at the front of `rest`, which is cut off with its slash.
-std::string_view next_level(std::string_view& rest) {
-  const std::size_t slash = rest.find('/');
-  const std::string_view level = rest.substr(0, slash);
-  rest = slash == std::string_view::npos ? std::string_view{} : rest.substr(slash + 1);
-  return level;
-}
 
 }  // namespace
 
@@ -25,7 +18,7 @@ Result<TopicPattern> TopicPattern::parse(std::string_view text) {
   bool many = false;
   std::string_view rest = text;
   do {
-    const std::string_view level = next_level(rest);
+    const std::string_view level = text::take_until(rest, '/');
     Level parsed{Level::Kind::literal, std::string(level)};
     if (level.size() >= 2 && level.front() == '{' && level.back() == '}') {
       parsed.text = level.substr(1, level.size() - 2);
@@ -58,7 +51,7 @@ bool TopicPattern::match(std::string_view topic, Captures& captures) const {
   std::string_view rest = topic;
   for (const Level& level : levels_) {
     const std::string_view before = rest;
-    std::string_view value = next_level(rest);
+    std::string_view value = text::take_until(rest, '/');
     if (level.kind == Level::Kind::literal) {
       if (value != level.text) return false;
       continue;
@@ -66,7 +59,7 @@ bool TopicPattern::match(std::string_view topic, Captures& captures) const {
     if (level.kind == Level::Kind::many) {
       // It takes what the levels after it leave over.
       for (std::size_t extra = count - levels_.size(); extra > 0; --extra) {
-        const std::string_view more = next_level(rest);
+        const std::string_view more = text::take_until(rest, '/');
         value = before.substr(0, static_cast<std::size_t>(more.data() + more.size() - before.data()));
       }
     } else if (value.empty()) {
@@ -92,7 +85,7 @@ std::string TopicPattern::filter() const {
 bool filters_meet(std::string_view one, std::string_view other) {
   while (true) {
     const bool one_ends = one.empty(), other_ends = other.empty();
-    const std::string_view a = next_level(one), b = next_level(other);
+    const std::string_view a = text::take_until(one, '/'), b = text::take_until(other, '/');
     if (a == "#" || b == "#") return true;
     if (one_ends || other_ends) return one_ends && other_ends;
     if (a != b && a != "+" && b != "+") return false;

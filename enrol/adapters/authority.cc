@@ -5,6 +5,7 @@
 #include <openssl/x509v3.h>
 
 #include "common/text/base64.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -49,7 +50,7 @@ void add_extension(X509* certificate, X509* issuer, int kind, const std::string&
 Certificate unsigned_certificate(const Subject& subject) {
   Certificate made(X509_new());
   X509* const draft = made.get();
-  const auto serial = asn1_serial(subject.serial.empty() ? "02" + hex(random_bytes(16)) : subject.serial);
+  const auto serial = asn1_serial(subject.serial.empty() ? "02" + text::hex(random_bytes(16)) : subject.serial);
   ASSERT(X509_set_version(draft, X509_VERSION_3) == 1 && serial && X509_set_serialNumber(draft, serial.get()) == 1);
   ASSERT(X509_NAME_add_entry_by_NID(X509_get_subject_name(draft), NID_commonName, MBSTRING_UTF8,
                                     reinterpret_cast<const unsigned char*>(subject.name.c_str()), -1, -1, 0) == 1);

@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -36,7 +37,8 @@ Result<Form> Desk::enrol(const Form& request) {
     return Error{Code::invalid, "key: expected a public key on the curve P-256, in PEM format"};
   const auto now = trusted_now();
   TRY(now);
-  const Claim claim{serial_of(request.text("secret")), hex(key->fingerprint()), home_.address(), request.text("name")};
+  const Claim claim{serial_of(request.text("secret")), text::hex(key->fingerprint()), home_.address(),
+                    request.text("name")};
   std::string name, site;
   std::vector<Server> servers;
   const Status done = home_.locked([&](const Register& known) -> Status {
@@ -69,7 +71,8 @@ Result<Form> Desk::renew(const Form& request) {
   const Status done = home_.locked([&](const Register& known) -> Status {
     servers = known.servers();
     TRY(known.may_renew(old->name(), old->serial()));
-    const auto missing = known.missing_enrolment(old->name(), {old->serial(), hex(old->key().fingerprint())}, *now);
+    const auto missing =
+        known.missing_enrolment(old->name(), {old->serial(), text::hex(old->key().fingerprint())}, *now);
     return missing ? home_.append({*missing}) : Ok{};
   });
   TRY(done);
@@ -80,7 +83,7 @@ Result<Form> Desk::renew(const Form& request) {
 
 // The first claim is stored, so that only the same machine can ask again after a lost answer.
 Result<Form> Desk::join(const Form& request) {
-  const std::string path = bundle_path(home_, request.text("secret")), claim = hex(sha256(request.text("claim")));
+  const std::string path = bundle_path(home_, request.text("secret")), claim = text::hex(sha256(request.text("claim")));
   Form answer;
   const Status done = home_.locked([&](const Register&) -> Status {
     if (!file_exists(path)) return Error{Code::not_found, "unknown code: this server has no such invitation"};

@@ -2,6 +2,7 @@
 // The answers of the enrolment service; ../README.md lists the requests. Any thread.
 #include <string>
 
+#include "common/text/strings.h"
 #include "enrol/adapters/home.h"
 
 namespace edgelog::enrol {
@@ -24,7 +25,7 @@ class Desk {
   Home& home_;
   const Duration lifetime_;
   // Positions in the register count within one run: the file may be restored between two.
-  const std::string run_ = hex(random_bytes(8));
+  const std::string run_ = text::hex(random_bytes(8));
 };
 
 // Stores what one joining server receives besides the shared files, and returns its invitation.

@@ -8,6 +8,7 @@
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
+#include "common/text/strings.h"
 #include "enrol/core/mosquitto_text.h"
 
 namespace edgelog::enrol {
@@ -37,7 +38,7 @@ Status make_service_certificate(const std::string& folder) {
 }
 
 Status make_supervisor_login(const std::string& folder, const std::string& mosquitto_folder) {
-  const std::string password = hex(random_bytes(16));
+  const std::string password = text::hex(random_bytes(16));
   TRY(replace_file(folder + "/supervisor.passwd", password_line(supervisor_user, password)));
   return replace_file(mosquitto_folder + "/supervisor.password", password + "\n", for_mosquitto);
 }
@@ -57,7 +58,7 @@ Home::Home(std::string folder, const Form& own, Authority authority, const std::
       mosquitto_folder_(own.text("mosquitto")),
       authority_(std::move(authority)),
       ca_fingerprint_(authority_.key().fingerprint()),
-      server_token_(hex(sha256("edgelog server token\n" + key_text))),
+      server_token_(text::hex(sha256("edgelog server token\n" + key_text))),
       register_(path("register")) {}
 
 Result<std::unique_ptr<Home>> Home::open(const std::string& folder) {
@@ -123,7 +124,7 @@ Status Home::publish(const Register& known) const {
     everything += text;
   }
   // The supervisor reloads Mosquitto when `version` changes, so that file comes last.
-  const std::string version = fmt::format("{}\n{}", hex(sha256(everything)), losses(known));
+  const std::string version = fmt::format("{}\n{}", text::hex(sha256(everything)), losses(known));
   const std::string version_path = mosquitto_folder_ + "/version", list_path = mosquitto_folder_ + "/crl.pem";
   if (text_or_nothing(version_path) == version && file_exists(list_path)) return Ok{};
   TRY(replace_file(list_path, authority_.revocation_list(serials), for_mosquitto));

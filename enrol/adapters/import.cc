@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/enrol/files.h"
+#include "common/text/strings.h"
 #include "enrol/adapters/authority.h"
 #include "enrol/core/mosquitto_text.h"
 
@@ -39,7 +40,7 @@ Result<Authority> import_authority(const std::string& folder) {
 }
 
 Status import_sites(const std::string& folder, const std::string& passwd, std::vector<Fact>& facts) {
-  for (const std::string& line : split(passwd, '\n')) {
+  for (const std::string& line : text::split(passwd, '\n')) {
     const std::string name = line.substr(0, line.find(':'));
     if (!check_site_name(name)) continue;
     const auto certificate = certificate_in(fmt::format("{}/{}.pem", folder, name));
@@ -54,11 +55,10 @@ Status import_revocations(const std::string& path, std::vector<Fact>& facts) {
   if (!file_exists(path)) return Ok{};
   const auto text = read_file(path);
   TRY(text);
-  for (const std::string& line : split(*text, '\n')) {
-    std::vector<std::string> columns = split(line, '\t');
+  for (const std::string& line : text::split(*text, '\n')) {
+    const std::vector<std::string> columns = text::split(line, '\t');
     if (columns.size() < 4 || columns[0] != "R") continue;
-    for (char& digit : columns[3]) digit = static_cast<char>(digit | 0x20);  // to lower case
-    facts.push_back(Register::blocked(columns[3]));
+    facts.push_back(Register::blocked(text::lower_case(columns[3])));
   }
   return Ok{};
 }
@@ -71,7 +71,7 @@ Origin new_origin() {
   origin.files.add("acl", new_rules());
   std::string passwd;
   for (const std::string user : {"gateway", "monitor"}) {
-    const std::string password = hex(random_bytes(16));
+    const std::string password = text::hex(random_bytes(16));
     origin.files.add(user + ".password", password + "\n");
     passwd += password_line(user, password);
   }

@@ -7,6 +7,7 @@
 
 #include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -15,7 +16,7 @@ constexpr std::string_view register_header = "edgelog register 1";
 constexpr std::size_t checksum_bytes = 4, fact_at = 2 * checksum_bytes + 1;
 
 std::string line_of(std::string_view fact) {
-  return fmt::format("{} {}", hex(sha256(fact).substr(0, checksum_bytes)), fact);
+  return fmt::format("{} {}", text::hex(sha256(fact).substr(0, checksum_bytes)), fact);
 }
 
 }  // namespace

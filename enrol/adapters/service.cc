@@ -8,9 +8,9 @@
 #include "common/enrol/client.h"
 #include "common/http/admin.h"
 #include "common/io/loop.h"
+#include "common/io/process.h"
 #include "enrol/adapters/desk.h"
 #include "enrol/adapters/peer.h"
-#include "enrol/adapters/signals.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -52,10 +52,7 @@ class RunningService {
 
   void upkeep() {
     const Status files = tend_files();
-    if (files)
-      readiness_.clear("files");
-    else
-      readiness_.set("files", files.error().what);
+    readiness_.report("files", files ? "" : files.error().what);
     log_change(files_trouble_, files, "files");
     tend_peers();
   }
@@ -135,7 +132,7 @@ class RunningService {
 }  // namespace
 
 Status run_service(Home& home, const ServiceOptions& options) {
-  const Signals stop{SIGINT, SIGTERM};
+  const io::Signals stop{SIGINT, SIGTERM};
   RunningService service(home, options);
   TRY(service.start(options));
   do service.upkeep();

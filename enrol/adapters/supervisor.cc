@@ -4,21 +4,21 @@
 #include <pwd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include <array>
 #include <cstdlib>
 #include <set>
 
 #include "common/base/log.h"
 #include "common/config/quantity.h"
-#include "common/enrol/client.h"
 #include "common/enrol/files.h"
+#include "common/io/process.h"
 #include "common/mqtt/packets.h"
+#include "common/net/exchange.h"
+#include "common/text/host.h"
+#include "common/text/strings.h"
 #include "enrol/adapters/runtime_files.h"
-#include "enrol/adapters/signals.h"
 #include "enrol/core/mosquitto_text.h"
 
 namespace edgelog::enrol {
@@ -36,7 +36,7 @@ Status leave_root(const std::string& folder, const std::string& user) {
   return become(account->pw_uid, found.st_gid);
 }
 
-Result<pid_t> start_mosquitto(const std::string& conf, const Signals& signals) {
+Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signals) {
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
@@ -64,10 +64,8 @@ class Reloader {
     if (!listener)
       return Error{Code::invalid, folder + "/mosquitto.conf: expected a listener without TLS, such as the gateway's"};
     const std::string host = listener->host.empty() ? "127.0.0.1" : listener->host;
-    const bool six = host.find(':') != std::string::npos;
     TRY(files.copy());
-    return Reloader(folder, files, fmt::format("{}:{}", six ? "[" + host + "]" : host, listener->port), *password,
-                    *version);
+    return Reloader(folder, files, {host, listener->port}, *password, *version);
   }
 
   void tend(pid_t mosquitto) {
@@ -80,7 +78,7 @@ class Reloader {
   void reload_soon() { asked_ = true; }
 
  private:
-  Reloader(std::string folder, RuntimeFiles files, std::string address, std::string password, std::string version)
+  Reloader(std::string folder, RuntimeFiles files, Address address, std::string password, std::string version)
       : folder_(std::move(folder)),
         address_(std::move(address)),
         password_(std::move(password)),
@@ -95,7 +93,7 @@ class Reloader {
     if (*version == version_) return asked_ ? reload(mosquitto) : Ok{};
     TRY(take_id(supervisor_user));  // it has started, and handles signals
     TRY(reload(mosquitto));
-    const std::vector<std::string> before = split(version_, '\n'), now = split(*version, '\n');
+    const std::vector<std::string> before = text::split(version_, '\n'), now = text::split(*version, '\n');
     const std::set<std::string> handled(before.begin(), before.end());
     for (const std::string& loss : now) {
       if (handled.contains(loss) || loss.find(' ') == std::string::npos) continue;
@@ -122,17 +120,18 @@ class Reloader {
     connect.password = as_bytes(password_);
     Buffer packet;
     mqtt::encode(connect, mqtt::Version::v311, packet);
-    constexpr std::array<char, 4> accepted{0x20, 2, 0, 0};  // CONNACK
-    std::array<char, 4> answer{};
-    TRY(connect_to_each(address_, [&](Descriptor socket) {
-      return ::send(socket.get(), packet.data(), packet.size(), MSG_NOSIGNAL) == std::ssize(packet) &&
-             ::recv(socket.get(), answer.data(), answer.size(), MSG_WAITALL) == std::ssize(answer);
-    }));
-    if (answer == accepted) return Ok{};
-    return Error{Code::io, fmt::format("{} does not let {} log in", address_, supervisor_user)};
+    constexpr std::string_view accepted{"\x20\2\0\0", 4};  // CONNACK
+    const auto is_complete = [&](std::string_view answer) { return answer.size() >= accepted.size(); };
+    const auto answer = io::exchange(address_, {as_text(packet), is_complete, seconds(5)});
+    if (answer && answer->starts_with(accepted)) return Ok{};
+    const std::string server = text::host_and_port(address_.host, address_.port);
+    if (!answer) return Error{Code::io, fmt::format("{}: {}", server, answer.error().what)};
+    return Error{Code::io, fmt::format("{} does not let {} log in", server, supervisor_user)};
   }
 
-  std::string folder_, address_, password_;
+  std::string folder_;
+  Address address_;
+  std::string password_;
   std::string version_;  // that Mosquitto has
   RuntimeFiles files_;
   std::string trouble_;
@@ -148,7 +147,7 @@ Status supervise_mosquitto(const std::string& folder, const std::string& user) {
   auto reloader = Reloader::open(folder, files);
   TRY(reloader);
   TRY(files.disable_tickets());
-  const Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
+  const io::Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
   const auto child = start_mosquitto(files.conf(), signals);
   TRY(child);
   bool stopping = false;

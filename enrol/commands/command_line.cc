@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/config/flags.h"
 #include "common/enrol/files.h"
+#include "common/text/strings.h"
 #include "enrol/adapters/service.h"
 #include "enrol/adapters/supervisor.h"
 #include "enrol/commands/commands.h"
@@ -95,7 +96,9 @@ const Flag& flag_named(std::string_view name) {
   return *found;
 }
 
-std::vector<std::string> flags_of(const Command& command) { return split(std::string(command.flags) + " dir", ' '); }
+std::vector<std::string> flags_of(const Command& command) {
+  return text::split(std::string(command.flags) + " dir", ' ');
+}
 
 void print_overview(std::FILE* to) {
   fmt::print(to, "edgelog-enrol: gives sites their certificates, and takes them away.\n\nCommands:\n");

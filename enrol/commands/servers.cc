@@ -9,6 +9,8 @@
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
+#include "common/text/host.h"
+#include "common/text/strings.h"
 #include "enrol/adapters/desk.h"
 #include "enrol/adapters/import.h"
 #include "enrol/adapters/peer.h"
@@ -29,10 +31,6 @@ struct Plan {
   bool mqtt_port_given = false;
 };
 
-std::string address_of(const std::string& host, std::uint16_t port) {
-  return fmt::format("{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]", port);
-}
-
 Result<config::Endpoint> endpoint_flag(const Arguments& arguments, const std::string& flag) {
   const bool only_port = flag.ends_with("port");
   auto endpoint = config::parse_endpoint((only_port ? "host:" : "") + arguments.text(flag));
@@ -44,7 +42,7 @@ Result<config::Endpoint> endpoint_flag(const Arguments& arguments, const std::st
 // What no flag names stays as an earlier run left it.
 Result<Plan> read_plan(const Arguments& arguments, const std::string& host) {
   Plan plan{.folder = arguments.text("dir"), .mqtt_port_given = arguments.has("mqtt-port")};
-  std::vector<std::string> names = split(arguments.text("names"), ',');
+  std::vector<std::string> names = text::split(arguments.text("names"), ',');
   names.insert(names.begin(), host);
   for (const std::string& name : names) {
     const auto canonical = canonical_host(name);
@@ -64,7 +62,7 @@ Result<Plan> read_plan(const Arguments& arguments, const std::string& host) {
     TRY(service);
   }
   plan.host = plan.hosts[0];
-  plan.address = address_of(plan.host, service->port);
+  plan.address = text::host_and_port(plan.host, service->port);
   plan.listeners = {{gateways->host, gateways->port}, {"", sites->port}};
   return plan;
 }
@@ -106,7 +104,7 @@ Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& orig
   const Status done = (*home)->locked([&](const Register& known) -> Status {
     std::set<std::string> hosts(plan.hosts.begin(), plan.hosts.end());
     hosts.insert(origin.hosts.begin(), origin.hosts.end());
-    const Server own{plan.address, address_of(plan.host, *mqtt_port), {hosts.begin(), hosts.end()}};
+    const Server own{plan.address, text::host_and_port(plan.host, *mqtt_port), {hosts.begin(), hosts.end()}};
     std::vector<Fact> facts{known.announce(own, io::wall_now())};
     if (old_address != plan.address) facts.push_back(known.forget(old_address, io::wall_now()));
     TRY((*home)->append(facts));
@@ -134,7 +132,7 @@ Error other_authority(const std::string& folder) {
 // The claim is on disk before it is sent, so that this machine can ask again.
 Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
   const std::string path = folder + "/claim";
-  if (!file_exists(path)) TRY(replace_file(path, hex(random_bytes(16))));
+  if (!file_exists(path)) TRY(replace_file(path, text::hex(random_bytes(16))));
   const auto claim = read_file(path);
   TRY(claim);
   return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});

@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "common/enrol/form.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -92,7 +93,7 @@ std::string imported_conf(std::string_view conf, const std::string& folder, cons
   std::string out;
   std::size_t listeners = 0;
   bool has_own_ids = false;
-  for (const std::string& line : split(conf, '\n')) {
+  for (const std::string& line : text::split(conf, '\n')) {
     const std::string option = line.substr(0, line.find(' '));
     if (option == "listener") {
       ++listeners;
@@ -121,14 +122,12 @@ std::string conf_for_copies(std::string_view conf, const std::string& folder, co
 
 std::optional<Listener> find_listener(std::string_view conf, bool tls) {
   std::vector<std::pair<Listener, bool>> listeners;
-  for (const std::string& line : split(conf, '\n')) {
-    const std::vector<std::string> words = split(line, ' ');
+  for (const std::string& line : text::split(conf, '\n')) {
+    const std::vector<std::string> words = text::split(line, ' ');
     if (words.size() < 2) continue;
     if (words[0] == "certfile" && !listeners.empty()) listeners.back().second = true;
     if (words[0] != "listener") continue;
-    Listener listener{words.size() > 2 ? words[2] : "", 0};
-    std::from_chars(words[1].data(), words[1].data() + words[1].size(), listener.port);
-    listeners.emplace_back(listener, false);
+    listeners.emplace_back(Listener{words.size() > 2 ? words[2] : "", text::number_in<std::uint16_t>(words[1])}, false);
   }
   for (const auto& [listener, has_tls] : listeners)
     if (has_tls == tls) return listener;
@@ -139,7 +138,7 @@ std::string new_rules() { return fmt::format("{}{}{}", site_rules, topics_rule, 
 
 std::string imported_rules(std::string_view acl) {
   std::string out, user;
-  for (const std::string& line : split(acl, '\n')) {
+  for (const std::string& line : text::split(acl, '\n')) {
     if (line.starts_with("user "))
       user = "\n" + line + "\n";
     else if (!line.ends_with(" read edgelog/1/topics"))
@@ -157,7 +156,7 @@ std::string access_list(std::string_view rules, const Register& known) {
 
 std::string valid_passwords(std::string_view passwd, const Register& known) {
   std::string out;
-  for (const std::string& line : split(passwd, '\n')) {
+  for (const std::string& line : text::split(passwd, '\n')) {
     const auto site = known.sites().find(line.substr(0, line.find(':')));
     if (site == known.sites().end() || (!site->second.revoked && count_ended(site->second) == 0)) out += line + "\n";
   }

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "common/base/hash.h"
 #include "firmware-sim/core/text.h"
 
 namespace edgelog::firmware {
@@ -83,12 +84,6 @@ void Bus::start() {
   wake();
 }
 
-std::uint64_t Bus::connections_ready() const {
-  std::uint64_t ready = 0;
-  for (const auto& line : lines_) ready += line->mqtt->connected() ? 1 : 0;
-  return ready;
-}
-
 Instant Bus::now() const { return Instant{} + (io::boottime_now() - begin_); }
 
 void Bus::on_alarm() {
@@ -129,7 +124,7 @@ Bus::Device& Bus::device_of(const Made& made) {
                                                    made.notice,
                                                    &line,
                                                    config_.boot,
-                                                   Outbox(config_.outbox, config_.seed ^ name_hash(made.device)),
+                                                   Outbox(config_.outbox, config_.seed ^ fnv1a(made.device)),
                                                    {},
                                                    {},
                                                    {never, 0}});
@@ -172,7 +167,7 @@ void Bus::reboot(Device& device) {
   device.stutters.clear();
   std::erase_if(device.line->in_flight, [&](const auto& entry) { return entry.second.first == &device; });
   ++device.boot;
-  device.outbox = Outbox(config_.outbox, config_.seed ^ name_hash(device.name) ^ device.boot);
+  device.outbox = Outbox(config_.outbox, config_.seed ^ fnv1a(device.name) ^ device.boot);
   schedule(device);
 }
 

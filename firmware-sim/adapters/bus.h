@@ -45,7 +45,6 @@ class Bus {
   ~Bus();
   void start();
   const BusCounters& counters() const { return counters_; }
-  std::uint64_t connections_ready() const;
 
  private:
   struct Device;

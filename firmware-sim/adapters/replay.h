@@ -36,8 +36,7 @@ class Replay : public EventSource {
   void pop() override;
   // What ended it before its end.
   const std::optional<Error>& failure() const { return failure_; }
-  std::uint64_t rows() const { return rows_; }        // read so far, of all parts
-  std::uint64_t skipped() const { return skipped_; }  // bad rows
+  std::uint64_t rows() const { return rows_; }  // read so far, of all parts
 
  private:
   using Head = std::pair<std::int64_t, std::size_t>;  // time, series

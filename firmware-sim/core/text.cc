@@ -1,5 +1,6 @@
 #include "firmware-sim/core/text.h"
 
+#include "common/base/hash.h"
 #include "common/json/writer.h"
 #include "common/text/utf8.h"
 
@@ -40,12 +41,6 @@ std::string topic_level(std::string_view name) {
   return level;
 }
 
-std::uint64_t name_hash(std::string_view name) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return hash;
-}
-
-std::uint64_t name_part(std::string_view name, std::uint64_t parts) { return (name_hash(name) >> 24) % parts; }
+std::uint64_t name_part(std::string_view name, std::uint64_t parts) { return (fnv1a(name) >> 24) % parts; }
 
 }  // namespace edgelog::firmware

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 
 namespace edgelog::firmware {
 namespace {
@@ -17,11 +18,7 @@ using text::Date;
 
 bool is_date(Date date) { return date.year >= 1 && text::exists(date); }
 
-bool skip(std::string_view& text, char c) {
-  if (!text.starts_with(c)) return false;
-  text.remove_prefix(1);
-  return true;
-}
+using text::skip;
 
 // One to `most` digits; gives how many there were.
 std::size_t take_number(std::string_view& text, std::size_t most, std::int64_t& value) {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "common/base/assert.h"
 #include "common/base/log.h"
+#include "common/text/numbers.h"
 #include "common/uplink/spread.h"
 #include "gateway/bridge/batch_facts.h"
 #include "gateway/core/errors.h"
@@ -24,10 +24,8 @@ constexpr const char* token_topic = "edgelog/1/gateways";
 constexpr Duration token_period = seconds(10);
 
 std::optional<PartitionIndex> parse_partition(std::string_view text) {
-  std::int32_t value = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size()) return std::nullopt;
-  return PartitionIndex{value};
+  const auto value = text::to_number<std::int32_t>(text);
+  return value ? std::optional(PartitionIndex{*value}) : std::nullopt;
 }
 
 // An agent gathers 192 KiB, or seals one event alone; JSON of the size of a batch that compressed to a fourth.

@@ -1,8 +1,8 @@
 #include "gateway/bridge/topic_rules.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "common/text/numbers.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {
@@ -15,10 +15,8 @@ Result<TopicRule> parse_topic_rule(std::string_view text) {
   std::replace(plain.begin(), plain.end(), '*', 'x');
   if (!uplink::valid_topic(plain)) return Error{Code::invalid, "expected a topic's name, with * for any characters"};
   if (colon == std::string_view::npos) return rule;
-  const std::string_view count = text.substr(colon + 1);
-  const auto parsed = std::from_chars(count.data(), count.data() + count.size(), rule.partitions);
-  if (parsed.ec != std::errc{} || parsed.ptr != count.data() + count.size() || rule.partitions < 1 ||
-      rule.partitions > 10'000)
+  rule.partitions = text::to_number<std::int32_t>(text.substr(colon + 1)).value_or(0);
+  if (rule.partitions < 1 || rule.partitions > 10'000)
     return Error{Code::invalid, "expected a number of partitions, 1 to 10000, after the colon"};
   if (plain != rule.pattern) return Error{Code::invalid, "expected one topic's name before a number of partitions"};
   return rule;

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
+#include "common/text/numbers.h"
 
 namespace edgelog::gateway {
 namespace {
@@ -22,11 +22,7 @@ const std::string* find(const SettingsMap& settings, const std::string& name) {
 
 std::optional<std::int64_t> number_of(const SettingsMap& settings, const std::string& name) {
   const std::string* const text = find(settings, name);
-  if (!text) return std::nullopt;
-  std::int64_t value = 0;
-  const auto parsed = std::from_chars(text->data(), text->data() + text->size(), value);
-  if (parsed.ec != std::errc{} || parsed.ptr != text->data() + text->size()) return std::nullopt;
-  return value;
+  return text ? text::to_number<std::int64_t>(*text) : std::nullopt;
 }
 
 const std::vector<std::string>& judged_topic_settings() {

@@ -1,8 +1,8 @@
 #include "streams/engine/evaluator.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
+#include "common/text/numbers.h"
 
 namespace edgelog::streams {
 namespace {
@@ -13,9 +13,8 @@ constexpr std::size_t bad_rows_max = 100;
 }  // namespace
 
 void Event::use_device_time(std::string_view clock, std::string_view device_time) {
-  Millis parsed = -1;
-  const char* const end = device_time.data() + device_time.size();
-  if (clock == "ok" && std::from_chars(device_time.data(), end, parsed).ptr == end && parsed >= 0) time = parsed;
+  const Millis parsed = text::to_number<Millis>(device_time).value_or(-1);
+  if (clock == "ok" && parsed >= 0) time = parsed;
 }
 
 Result<Row> Evaluator::decode(const Event& event) {

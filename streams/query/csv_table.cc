@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 #include <algorithm>
-#include <cctype>
 
 #include <optional>
 
 #include "common/csv/number.h"
 #include "common/csv/table_file.h"
+#include "common/text/strings.h"
 #include "streams/query/cells.h"
 #include "streams/query/decoder.h"
 
@@ -16,11 +16,9 @@ namespace {
 
 // As text, TRUE would be false to SQLite.
 Status add_csv_boolean(std::string_view cell, const Field& field, std::string& row) {
-  const auto is = [&](std::string_view word) {
-    return std::ranges::equal(cell, word, [](unsigned char a, char b) { return std::tolower(a) == b; });
-  };
-  const bool yes = is("true") || is("yes") || is("1");
-  if (!yes && !is("false") && !is("no") && !is("0"))
+  const std::string word = text::lower_case(cell);
+  const bool yes = word == "true" || word == "yes" || word == "1";
+  if (!yes && word != "false" && word != "no" && word != "0")
     return Error{
         Code::invalid,
         fmt::format(

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 
+#include "common/text/numbers.h"
 #include "common/text/utf8.h"
 #include "streams/query/cells.h"
 
@@ -13,25 +13,18 @@ namespace edgelog::streams {
 namespace {
 
 template <class T>
-bool parse_all(std::string_view text, T& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-template <class T>
 bool add_parsed(std::string& row, std::string_view text) {
-  T number{};
-  if (!parse_all(text, number)) return false;
-  add_cell(row, number);
-  return true;
+  const auto number = text::to_number<T>(text);
+  if (number) add_cell(row, *number);
+  return number.has_value();
 }
 
 // Some devices write every number with a fraction, such as 3.0.
 bool add_integer(std::string& row, std::string_view text) {
   if (add_parsed<std::int64_t>(row, text)) return true;
-  double real = 0;
-  if (!parse_all(text, real) || real != std::trunc(real) || std::abs(real) >= 0x1p53) return false;
-  add_cell(row, static_cast<std::int64_t>(real));
+  const auto real = text::to_number<double>(text);
+  if (!real || *real != std::trunc(*real) || std::abs(*real) >= 0x1p53) return false;
+  add_cell(row, static_cast<std::int64_t>(*real));
   return true;
 }
 

@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "common/json/writer.h"
+#include "common/text/numbers.h"
 
 namespace edgelog::streams {
 
@@ -17,8 +16,7 @@ bool is_retraction(std::string_view value) { return value.ends_with(R"(,"retract
 
 std::optional<Millis> window_of(std::string_view value) {
   if (!value.starts_with(window_member)) return std::nullopt;
-  Millis start = no_time;
-  std::from_chars(value.data() + window_member.size(), value.data() + value.size(), start);
+  const Millis start = text::number_in(value.substr(window_member.size()), no_time);
   return start > no_time && start < end_of_time ? std::optional(start) : std::nullopt;
 }
 

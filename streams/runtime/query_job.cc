@@ -1,7 +1,5 @@
 #include "streams/runtime/query_job.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
@@ -86,7 +84,7 @@ Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
   for (Instant looked = io::boottime_now(); !stop;) {
     member.poll(1, 1, milliseconds(100), none);
     TRY(member.usable());
-    confirmed_ = member.has_assignment();
+    confirmed_ = member.joined();
     if (confirmed_) run_tasks(member.assigned());
     if (!topics)
       job_.set_state("waiting", topics.error().what);

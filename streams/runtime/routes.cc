@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "common/io/loop.h"
+#include "common/text/host.h"
 #include "streams/runtime/kept_results.h"
 #include "streams/runtime/summary.h"
 
@@ -71,7 +72,7 @@ http::Answer answer_metrics(const Catalog& catalog) {
 
 // The Host header keeps out a web page that has pointed its own name at 127.0.0.1.
 bool is_local(const http::Request& request) {
-  return http::is_loopback(request.peer) && http::is_loopback(request.header("host"));
+  return text::is_loopback(request.peer) && text::is_loopback(request.header("host"));
 }
 
 }  // namespace

@@ -2,17 +2,12 @@
 
 #include <algorithm>
 #include <cctype>
+#include "common/text/strings.h"
 
 namespace edgelog::streams {
 namespace {
 
 bool is_word_byte(unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '$' || c >= 0x80; }
-
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
 
 std::size_t position_after(std::string_view sql, std::string_view mark, std::size_t from) {
   const std::size_t found = sql.find(mark, from);
@@ -42,10 +37,10 @@ std::vector<Token> tokens_of(std::string_view sql) {
       tokens.push_back({"'", at});
     } else if (first == '"' || first == '`' || first == '[') {
       end = end_of_quoted(sql, at);
-      tokens.push_back({in_lower_case(rest.substr(1, end - at - 2)), at, true, true});
+      tokens.push_back({text::lower_case(rest.substr(1, end - at - 2)), at, true, true});
     } else if (is_word_byte(first)) {
       end = at + static_cast<std::size_t>(std::ranges::find_if_not(rest, is_word_byte) - rest.begin());
-      tokens.push_back({in_lower_case(rest.substr(0, end - at)), at, std::isdigit(first) == 0});
+      tokens.push_back({text::lower_case(rest.substr(0, end - at)), at, std::isdigit(first) == 0});
     } else if (std::isspace(first) == 0) {
       tokens.push_back({std::string(1, rest[0]), at});
     }

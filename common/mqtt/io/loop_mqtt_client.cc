@@ -41,12 +41,10 @@ struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::Stat
       if (handlers.refused) handlers.refused(news.sentence, news.filters);
     };
     out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) {
-      counters.acknowledged.add();
       if (handlers.published) handlers.published(ticket, reason);
     };
     out.disconnected = [this](const std::string& why) {
       early.clear();
-      counters.disconnects.add();
       if (handlers.disconnected) handlers.disconnected(why);
     };
     out.received = [this] { end_turn(); };
@@ -55,7 +53,6 @@ struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::Stat
 
   bool take(const mqtt::Publish& packet) {
     if (in_turn++ == messages_per_turn) return false;
-    counters.received.add();
     MqttMessage message{std::string(packet.topic),
                         Buffer(packet.payload.begin(), packet.payload.end()),
                         {},
@@ -84,7 +81,6 @@ struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::Stat
   }
 
   void subscribed() {
-    counters.connects.add();
     if (handlers.connected) handlers.connected();
     for (auto& message : std::exchange(early, {}))
       if (session.ready() && handlers.message) handlers.message(std::move(message));
@@ -93,7 +89,6 @@ struct LoopMqttClient::State : std::enable_shared_from_this<LoopMqttClient::Stat
   Loop& loop;
   const std::string client_id;
   const MqttHandlers handlers;
-  MqttCounters counters;
   SessionLink link;
   mqtt::Session& session = link.session();
   std::vector<MqttMessage> early;  // Mosquitto sends retained messages before its SUBACK
@@ -117,7 +112,6 @@ void LoopMqttClient::unsubscribe(const std::string& filter) { state_->session.un
 bool LoopMqttClient::connected() const { return state_->session.ready(); }
 std::size_t LoopMqttClient::places() const { return state_->session.places(); }
 bool LoopMqttClient::server_failed() const { return state_->link.server_failed(); }
-const MqttCounters& LoopMqttClient::counters() const { return state_->counters; }
 
 void LoopMqttClient::hold(bool held) {
   state_->held = held;
@@ -126,16 +120,12 @@ void LoopMqttClient::hold(bool held) {
 
 Result<std::uint64_t> LoopMqttClient::publish(const std::string& topic, Bytes payload, bool retain,
                                               const UserProperties& properties) {
-  auto ticket = state_->session.publish(topic, payload, retain, State::encoded(properties));
-  if (ticket) state_->counters.published.add();
-  return ticket;
+  return state_->session.publish(topic, payload, retain, State::encoded(properties));
 }
 
 Result<std::uint64_t> LoopMqttClient::publish_unconfirmed(const std::string& topic, Bytes payload,
                                                           const UserProperties& properties) {
-  auto ticket = state_->session.publish_unconfirmed(topic, payload, State::encoded(properties));
-  if (ticket) state_->counters.published.add();
-  return ticket;
+  return state_->session.publish_unconfirmed(topic, payload, State::encoded(properties));
 }
 
 }  // namespace edgelog::io

@@ -37,7 +37,6 @@ class LoopMqttClient {
                                             const UserProperties& properties = {});
   // Whether a failure since the last session was the server's, as opposed to the path's.
   bool server_failed() const;
-  const MqttCounters& counters() const;
 
  private:
   struct State;

@@ -17,6 +17,7 @@
 #include "common/mqtt/io/no_delay.h"
 #include "common/mqtt/subscriptions.h"
 #include "common/net/connect_probe.h"
+#include "common/text/host.h"
 
 namespace edgelog::io {
 namespace {
@@ -223,7 +224,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
       if (!inbox.empty()) post_drain();
       std::swap(dropped, dropped_in_inbox);
     }
-    counters.dropped.add(dropped);
     if (dropped > 0)
       LOG(error, "mqtt {}: dropped {} messages: this process cannot keep up", options.client_id, dropped);
     const auto keep = shared_from_this();  // a handler may destroy the client
@@ -235,7 +235,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void handle(MqttMessage& message) {
-    counters.received.add();
     if (phase == Phase::subscribing) return early.push_back(std::move(message));
     if (handlers.message) handlers.message(std::move(message));
   }
@@ -244,7 +243,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (answer.ticket < first_ticket || phase == Phase::idle) return;  // of a connection that is gone
     if (in_flight > 0) --in_flight;
     if (answer.reason < 0) return;  // the connection breaks, and `disconnected` says so
-    counters.acknowledged.add();
     if (handlers.published) handlers.published(answer.ticket, answer.reason);
   }
 
@@ -319,7 +317,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     in_flight = 0;
     first_ticket = next_ticket;
     alarm.wake_at(never);
-    counters.connects.add();
     if (handlers.connected) handlers.connected();
     // Mosquitto sends what is retained before its SUBACK.
     for (auto& message : std::exchange(early, {}))
@@ -331,7 +328,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     probe.cancel();
     in_flight = 0;
     early.clear();
-    counters.disconnects.add();
     drop_connection();
     alarm.wake_at(retry.over(boottime_now()));
     if (handlers.disconnected) handlers.disconnected(why);
@@ -397,9 +393,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   std::string paho_address() const {
-    const bool six = options.host.find(':') != std::string::npos;
-    return fmt::format("{}://{}{}{}:{}", options.tls.on ? "ssl" : "tcp", six ? "[" : "", options.host, six ? "]" : "",
-                       options.port);
+    return fmt::format("{}://{}", options.tls.on ? "ssl" : "tcp", text::host_and_port(options.host, options.port));
   }
 
   void use_tls() {
@@ -425,7 +419,6 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   Loop& loop;
   const MqttOptions options;
   MqttHandlers handlers;
-  MqttCounters counters;
   std::unique_ptr<::mqtt::async_client> paho;
   ::mqtt::connect_options connect_options;
   ConnectListener connecting;
@@ -513,10 +506,7 @@ Result<std::uint64_t> MqttClient::publish(const std::string& topic, Bytes payloa
     --s.in_flight;
     return Error{Code::closed, "publish " + topic + ": " + error.what()};
   }
-  s.counters.published.add();
   return ticket;
 }
-
-const MqttCounters& MqttClient::counters() const { return state_->counters; }
 
 }  // namespace edgelog::io

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "common/base/metrics.h"
 #include "common/base/result.h"
 #include "common/io/loop.h"
 #include "common/mqtt/io/mqtt_options.h"
@@ -47,15 +46,9 @@ struct MqttHandlers {
   std::function<void(const std::string& which, const std::vector<std::string>& filters)> refused;
 };
 
-struct MqttCounters {
-  Counter received, published, acknowledged;
-  // Messages that came while the owner's loop was inbox_bytes_max behind. Paho acknowledges whatever its
-  // callback does, so that these are gone, as they are when Mosquitto's own queue overflows.
-  Counter dropped;
-  Counter connects, disconnects;  // sessions that were ready; sessions and attempts that ended
-};
-
-inline constexpr std::size_t inbox_bytes_max = 64u << 20;  // between Paho's thread and the loop
+// Between Paho's thread and the loop. Paho acknowledges whatever its callback does, so messages beyond this are gone,
+// as they are when Mosquitto's own queue overflows.
+inline constexpr std::size_t inbox_bytes_max = 64u << 20;
 
 // Owned and called by the loop's thread; an object may be destroyed in one of its own handlers.
 class MqttClient {
@@ -75,7 +68,6 @@ class MqttClient {
   // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data.
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const UserProperties& properties = {}, int qos = 1);
-  const MqttCounters& counters() const;
 
  private:
   struct State;

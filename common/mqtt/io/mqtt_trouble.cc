@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include "common/text/host.h"
 
 namespace edgelog::io {
 namespace {
@@ -56,9 +57,7 @@ bool is_login(int code) { return code == 0x04 || code == 0x05 || code == 0x86 ||
 }  // namespace
 
 std::string address_of(const MqttOptions& options) {
-  const bool six = options.host.find(':') != std::string::npos;
-  return fmt::format("{}://{}{}{}:{}", options.tls.on ? "mqtts" : "mqtt", six ? "[" : "", options.host, six ? "]" : "",
-                     options.port);
+  return fmt::format("{}://{}", options.tls.on ? "mqtts" : "mqtt", text::host_and_port(options.host, options.port));
 }
 
 std::string connect_refused(const MqttOptions& options, int code) {
@@ -81,8 +80,7 @@ std::string same_id(const MqttOptions& options) {
 }
 
 std::string clear_text_password(const MqttOptions& options) {
-  const bool own = options.host == "localhost" || options.host == "::1" || options.host.starts_with("127.");
-  if (options.tls.on || options.password.empty() || own) return {};
+  if (options.tls.on || options.password.empty() || text::is_loopback(options.host)) return {};
   return fmt::format(
       "{}: the password of user \"{}\" crosses the network unencrypted: use TLS, beginning with a CA file",
       address_of(options), options.user);

@@ -4,10 +4,10 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <charconv>
 #include <filesystem>
 #include <string>
 #include <system_error>
+#include "common/text/numbers.h"
 
 namespace edgelog::io {
 namespace {
@@ -28,10 +28,8 @@ int no_delay(std::uint16_t port) {
   std::error_code failed;
   for (std::filesystem::directory_iterator at("/proc/self/fd", failed), end; !failed && at != end;
        at.increment(failed)) {
-    const std::string name = at->path().filename().string();
-    int fd = -1;
-    const auto [stop, error] = std::from_chars(name.data(), name.data() + name.size(), fd);
-    if (error != std::errc{} || stop != name.data() + name.size() || peer_port(fd) != port) continue;
+    const int fd = text::number_in(at->path().filename().string(), -1);
+    if (fd < 0 || peer_port(fd) != port) continue;
     const int on = 1;
     if (::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0) ++set;
   }

@@ -5,28 +5,11 @@
 
 #include <cerrno>
 
+#include "common/config/quantity.h"
 #include "common/config/table.h"
 #include "common/enrol/files.h"
 
 namespace edgelog::agent {
-namespace {
-
-std::string toml_text(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    out += byte < ' ' || byte == 0x7f || c == '"' || c == '\\' ? fmt::format("\\u{:04x}", byte) : std::string(1, c);
-  }
-  return out + '"';
-}
-
-std::string toml_list(const std::vector<std::string>& texts) {
-  std::string out;
-  for (const std::string& text : texts) out += (out.empty() ? "" : ", ") + toml_text(text);
-  return "[" + out + "]";
-}
-
-}  // namespace
 
 bool EnrolmentFiles::may_exist() const {
   return ::access(settings.c_str(), F_OK) == 0 || (errno == EACCES && enrol::file_exists(folder));
@@ -49,8 +32,8 @@ Status Enrolment::write(const std::string& path) const {
       path,
       fmt::format("# Written by `edgelog-agent enrol` and by renewal. It beats the agent's own file; flags beat both.\n"
                   "id = {}\n{}\n[uplink]\nservers = {}\nenrol = {}\n",
-                  toml_text(id), site.empty() ? "" : "site = " + toml_text(site) + "\n", toml_list(servers),
-                  toml_list(services)));
+                  config::write_text(id), site.empty() ? "" : "site = " + config::write_text(site) + "\n",
+                  config::write_texts(servers), config::write_texts(services)));
 }
 
 }  // namespace edgelog::agent

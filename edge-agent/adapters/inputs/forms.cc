@@ -1,8 +1,8 @@
 #include "edge-agent/adapters/inputs/forms.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "common/text/strings.h"
 #include "edge-agent/agent/json_text.h"
 
 namespace edgelog::agent {
@@ -10,31 +10,9 @@ namespace {
 
 constexpr std::size_t boundary_bytes_max = 200;
 
-// Removes the text up to `separator`, and the separator, from `rest`.
-std::string_view take_until(std::string_view& rest, char separator) {
-  const std::string_view taken = rest.substr(0, rest.find(separator));
-  rest.remove_prefix(std::min(taken.size() + 1, rest.size()));
-  return taken;
-}
+using text::take_until;
 
-std::string normal_token(std::string_view text) {
-  std::string token(trim_payload(text));
-  for (char& c : token)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return token;
-}
-
-std::string percent_decoded(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    unsigned char byte = 0;
-    const bool escape = text.size() >= 3 && text.front() == '%' &&
-                        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
-    decoded += escape ? static_cast<char>(byte) : text.front() == '+' ? ' ' : text.front();
-    text.remove_prefix(escape ? 3 : 1);
-  }
-  return decoded;
-}
+std::string normal_token(std::string_view text) { return text::lower_case(trim_payload(text)); }
 
 // The next line that is `delimiter`, possibly with the closing dashes.
 std::size_t find_delimiter(std::string_view body, std::string_view delimiter) {
@@ -87,7 +65,7 @@ std::optional<FormFields> read_form(std::string_view body) {
     if (field.empty()) continue;
     if (fields.size() == form_fields_max) return std::nullopt;
     const std::string_view name = take_until(field, '=');
-    fields.emplace_back(percent_decoded(name), percent_decoded(field));
+    fields.emplace_back(text::percent_decoded(name), text::percent_decoded(field));
   }
   return fields;
 }

@@ -1,13 +1,14 @@
 #include "edge-agent/adapters/inputs/http_input.h"
 
 #include <fmt/format.h>
-#include <openssl/sha.h>
 
 #include <future>
 
+#include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/text/host.h"
+#include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/posted_body.h"
-#include "edge-agent/agent/payload_hash.h"
 
 namespace edgelog::agent {
 namespace {
@@ -25,26 +26,14 @@ std::string_view topic_of_path(std::string_view path) {
   return path.empty() ? line_topic : path;
 }
 
-// OpenSSL's current interface would load its providers, which take 1.7 MB.
-std::uint64_t hash_key(std::string_view key) {
-  std::byte digest[SHA256_DIGEST_LENGTH];
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-  SHA256_CTX context;
-  SHA256_Init(&context);
-  SHA256_Update(&context, key.data(), key.size());
-  SHA256_Final(reinterpret_cast<unsigned char*>(digest), &context);
-#pragma GCC diagnostic pop
-  return load_big<std::uint64_t>(digest);
-}
-
 // The content is hashed after decoding, since a retry may use another multipart boundary.
 Receipt receipt_for(std::string_view input, std::string_view topic, std::string_view key,
                     std::span<const Payload> payloads) {
   if (key.size() > 2 && key.starts_with('"') && key.ends_with('"')) key = key.substr(1, key.size() - 2);
   std::uint64_t content = 0;
-  for (const Payload& payload : payloads) content = 31 * content + hash_payload(payload.bytes);
-  return {hash_key(fmt::format("{}\n{}\n{}", input, topic, key)), static_cast<std::uint32_t>(content ^ content >> 32)};
+  for (const Payload& payload : payloads) content = 31 * content + fnv1a(as_text(payload.bytes));
+  return {uplink::sha256_prefix(fmt::format("{}\n{}\n{}", input, topic, key)),
+          static_cast<std::uint32_t>(content ^ content >> 32)};
 }
 
 http::Answer answer_for(const Tally& tally, std::string_view refusal, std::size_t files_skipped) {
@@ -105,7 +94,7 @@ Status HttpInput::start() {
   const std::string& name = intake_.options().input;
   const bool tls = !options_.certificate_file.empty();
   LOG(info, "input {}: listening for {} on {}:{}", name, tls ? "HTTPS" : "HTTP", options_.host, server_.port());
-  if (http::is_loopback(options_.host)) return Ok{};
+  if (text::is_loopback(options_.host)) return Ok{};
   if (options_.login.password.empty() && options_.login.token.empty())
     LOG(warning, "input {}: anyone who reaches the port can post events; set token_file, or user and password_file",
         name);

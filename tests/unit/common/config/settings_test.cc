@@ -370,5 +370,12 @@ TEST(Quantity, RefusesWhatIsNone) {
   EXPECT_EQ(parse_endpoint("localhost:0")->port, 0);
 }
 
+TEST(Quantity, WrittenTextIsReadBack) {
+  const std::vector<std::string> texts{"", "a \"b\" c:\\d", "two\nlines\x7f"};
+  const auto document = Document::from_text("texts = " + write_texts(texts), "written");
+  ASSERT_TRUE(document);
+  EXPECT_EQ(document->root().texts("texts", {}), texts);
+}
+
 }  // namespace
 }  // namespace edgelog::config

@@ -245,11 +245,7 @@ TEST(HttpServer, AMissingCertificateIsNamed) {
   EXPECT_THAT(started.error().what, HasSubstr("absent.pem"));
 }
 
-TEST(HttpMessage, KnowsLoopbackAndEscapesHtml) {
-  for (const char* host : {"localhost:80", "127.1.2.3", "::1", "[::1]:8090"}) EXPECT_TRUE(is_loopback(host)) << host;
-  for (const char* host : {"", "0.0.0.0", "::", "127.0.0.1.example.org"}) EXPECT_FALSE(is_loopback(host)) << host;
-  EXPECT_EQ(escape_html("<a b='\"'>&"), "&lt;a b=&#39;&quot;&#39;&gt;&amp;");
-}
+TEST(HttpMessage, EscapesHtml) { EXPECT_EQ(escape_html("<a b='\"'>&"), "&lt;a b=&#39;&quot;&#39;&gt;&amp;"); }
 
 }  // namespace
 }  // namespace edgelog::http

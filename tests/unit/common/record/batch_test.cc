@@ -2,6 +2,7 @@
 
 #include "common/record/builder.h"
 #include "common/record/check.h"
+#include "common/record/transaction_marker.h"
 
 namespace edgelog::record {
 namespace {
@@ -14,7 +15,9 @@ struct Codecs : ::testing::TestWithParam<Codec> {
 };
 INSTANTIATE_TEST_SUITE_P(All, Codecs,
                          ::testing::Values(Codec::none, Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd),
-                         [](const auto& codec) { return std::string(codec_name(codec.param)); });
+                         [](const auto& codec) {
+                           return (std::array{"none", "gzip", "snappy", "lz4", "zstd"}).at(codec.index);
+                         });
 
 TEST_P(Codecs, WhatGoesInComesOut) {
   BatchBuilder builder;
@@ -117,7 +120,7 @@ TEST(Batch, HolesAreForCompactionOnly) {
 
 TEST(Batch, ControlBatchesAreNotForClients) {
   Compressor compressor;
-  const Buffer batch = control_batch(ControlType::commit, 4, 1000, ProducerId{9}, ProducerEpoch{1}, compressor);
+  const Buffer batch = marker_batch({ProducerId{9}, ProducerEpoch{1}, true}, 1000, compressor);
   EXPECT_EQ(check(batch, {}).fault, Fault::invalid_record);
   EXPECT_TRUE(check(batch, {.from_client = false}));
 }

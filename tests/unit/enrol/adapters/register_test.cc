@@ -9,6 +9,7 @@
 
 #include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/text/strings.h"
 #include "enrol/adapters/register_file.h"
 #include "enrol/core/mosquitto_text.h"
 
@@ -155,7 +156,7 @@ struct RegisterOnDisk : testing::Test {
     });
     return status ? out : status.error().what;
   }
-  const std::string path = testing::TempDir() + "register-" + hex(random_bytes(8));
+  const std::string path = testing::TempDir() + "register-" + text::hex(random_bytes(8));
   const std::string version_1 =
       "edgelog register 1\n"
       "65438e9d import name=a&serial=ff\n"

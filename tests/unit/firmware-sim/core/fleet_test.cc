@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/hash.h"
 #include "firmware-sim/core/text.h"
 
 namespace edgelog::firmware {
@@ -128,7 +129,7 @@ TEST(Text, EscapesAndNamesTopics) {
   EXPECT_EQ(fields, R"("a":"x\"\\\u000a","b":1.50)");
   EXPECT_EQ(topic_level("a/b+c#"), "a_b_c_");
   EXPECT_EQ(topic_level("Büro\n1\xc2\x85\xef\xbf\xbf"), "Büro_1__");
-  EXPECT_EQ(name_hash(""), 0xcbf29ce484222325u);
+  EXPECT_EQ(fnv1a(""), 0xcbf29ce484222325u);
 }
 
 }  // namespace

@@ -241,7 +241,7 @@ TYPED_TEST(MqttClientTest, ComesBackAfterTheServerWasKilledAndSubscribesAgain) {
   handlers.disconnected = nullptr;
   this->run();
   EXPECT_EQ(got, (std::vector<std::string>{"1", "2", "3"}));
-  EXPECT_EQ(client->counters().connects.value(), 3u);
+  EXPECT_EQ(connects, 3);
 }
 
 TYPED_TEST(MqttClientTest, TheWillIsSentForAKilledProcessAndNotForAnOrderlyEnd) {

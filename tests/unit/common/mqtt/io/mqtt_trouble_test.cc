@@ -51,6 +51,8 @@ TEST(MqttTroubleTest, WarnsOfPasswordsThatOthersCanRead) {
             "beginning with a CA file");
   options.host = "127.0.0.1";
   EXPECT_EQ(clear_text_password(options), "");
+  options.host = "127.example.com";
+  EXPECT_NE(clear_text_password(options), "");
 }
 
 class ReasonTest : public ::testing::Test {

@@ -1,13 +1,19 @@
 #pragma once
-// Signals as values, for a main thread that otherwise only waits.
+// What a program asks of the system when it starts.
 #include <csignal>
+#include <cstdint>
 #include <initializer_list>
 
 #include "common/base/time.h"
 
-namespace edgelog::enrol {
+namespace edgelog::io {
 
-// Create it before any thread: it blocks the signals, and threads inherit that.
+std::uint64_t random_seed();
+// Lets this process open as many files and connections as its user may, and returns how many.
+std::uint64_t raise_open_files_limit();
+
+// Signals as values, for a main thread that otherwise only waits. Create it before any thread: it blocks the signals,
+// and threads inherit that.
 class Signals {
  public:
   Signals(std::initializer_list<int> numbers) {
@@ -27,4 +33,4 @@ class Signals {
   sigset_t set_{};
 };
 
-}  // namespace edgelog::enrol
+}  // namespace edgelog::io

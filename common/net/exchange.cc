@@ -1,0 +1,41 @@
+#include "common/net/exchange.h"
+
+#include <optional>
+
+#include "common/io/loop.h"
+#include "common/net/byte_link.h"
+#include "common/net/resolver.h"
+
+namespace edgelog::io {
+
+Result<std::string> exchange(const Address& server, const Exchange& what) {
+  Loop loop;
+  bool connected = false;
+  std::optional<Result<std::string>> outcome;
+  const auto fail = [&](const std::string& reason) {
+    if (!outcome) outcome = Error{connected ? Code::closed : Code::io, reason};
+  };
+  const auto receive = [&](Bytes answer) {
+    if (what.is_complete(as_text(answer))) outcome = std::string(as_text(answer));
+    return std::size_t{0};
+  };
+  ByteLink link(loop, {.opened = [&] { connected = true; }, .received = receive, .closed = fail},
+                {.unused_bytes_max = 16 << 20, .tls = what.tls, .address_timeout = seconds(5)});
+  Alarm timeout(loop, [&] { fail("timed out"); });
+  timeout.wake_at(boottime_now() + what.timeout);
+  link.dial(server);
+  link.send(as_bytes(what.request));
+  while (!outcome) loop.run_one();
+  return std::move(*outcome);
+}
+
+std::vector<std::string> addresses_of(const std::string& host) {
+  Loop loop;
+  Resolver resolver(loop);
+  std::optional<std::vector<std::string>> found;
+  resolver.resolve(host, [&](std::vector<std::string> addresses) { found = std::move(addresses); });
+  while (!found) loop.run_one();
+  return std::move(*found);
+}
+
+}  // namespace edgelog::io

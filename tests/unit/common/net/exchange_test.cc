@@ -1,0 +1,55 @@
+#include "common/net/exchange.h"
+
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "common/io/loop.h"
+#include "common/net/byte_link.h"
+#include "common/net/listener.h"
+
+namespace edgelog::io {
+namespace {
+
+// Against a server that echoes, and then closes the connection if `closes`. A complete answer ends with a full stop.
+Result<std::string> exchange_with_echo(std::string_view request, bool closes, Duration timeout) {
+  Loop loop;
+  std::unique_ptr<ByteLink> link;
+  link = std::make_unique<ByteLink>(loop, ByteLinkHandlers{.received = [&](Bytes bytes) {
+                                      link->send(bytes);
+                                      link->flush();
+                                      if (closes) link->close();
+                                      return bytes.size();
+                                    }});
+  Listener listener(loop,
+                    [&](std::unique_ptr<Stream> stream, const Listener::Hosts&) { link->adopt(std::move(stream)); });
+  TRY(listener.start("127.0.0.1", 0));
+  const Address address{"127.0.0.1", listener.port()};
+  std::thread server([&] { loop.run(); });
+  auto answer = exchange(address, {request, [](std::string_view text) { return text.ends_with('.'); }, timeout});
+  loop.stop();
+  server.join();
+  return answer;
+}
+
+TEST(Exchange, CollectsAnAnswerThatArrivesInPieces) {
+  const std::string request = std::string(300'000, 'x') + '.';
+  const auto answer = exchange_with_echo(request, false, seconds(60));
+  ASSERT_TRUE(answer);
+  EXPECT_TRUE(*answer == request);
+}
+
+TEST(Exchange, AnAnswerThatIsCutShortIsNone) {
+  const auto answer = exchange_with_echo("half", true, seconds(60));
+  ASSERT_FALSE(answer);
+  EXPECT_EQ(answer.error().code, Code::closed);
+}
+
+TEST(Exchange, GivesUpOnAServerThatStalls) {
+  const auto answer = exchange_with_echo("half", false, milliseconds(50));
+  ASSERT_FALSE(answer);
+  EXPECT_EQ(answer.error().what, "timed out");
+}
+
+}  // namespace
+}  // namespace edgelog::io
