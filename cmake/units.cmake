@@ -42,7 +42,7 @@ function(edgelog_sources target)
   endif()
 endfunction()
 
-# A precompiled header serves either optimised or unoptimised code: one for the product, one for its tests.
+# One precompiled header for each optimisation level: GCC 12 crashes on one that was made at another level.
 function(edgelog_header_set name)
   cmake_parse_arguments(ARG "" "" "OPTIONS;HEADERS" ${ARGN})
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/units/empty.cc CONTENT "")
@@ -54,14 +54,17 @@ function(edgelog_header_set name)
     ${ARG_HEADERS})
 endfunction()
 edgelog_header_set(optimised)
+edgelog_header_set(hot OPTIONS ${EDGELOG_HOT_FLAGS})
 edgelog_header_set(tests OPTIONS -O0 -DGTEST_HAS_PTHREAD=1 HEADERS <filesystem> <fstream> <gtest/gtest.h> <gmock/gmock.h>)
 
-# edgelog_compile(TARGET optimised|tests FILE...): the target's sources and its precompiled header. Tests are not
+# edgelog_compile(TARGET optimised|hot|tests FILE...): the target's sources and its precompiled header. Tests are not
 # optimised, which halves their compile time.
 function(edgelog_compile target headers)
   edgelog_sources(${target} ${ARGN})
   target_precompile_headers(${target} REUSE_FROM headers_${headers})
   if(headers STREQUAL tests)
     target_compile_options(${target} PRIVATE -O0)
+  elseif(headers STREQUAL hot)
+    target_compile_options(${target} PRIVATE ${EDGELOG_HOT_FLAGS})
   endif()
 endfunction()
