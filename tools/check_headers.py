@@ -2,10 +2,12 @@
 """Each header of ours compiles alone, which a unity build does not show.
 
 Most of that time would go to the standard library. So a few sets of its headers are precompiled, and each of our headers
-gets the largest set that it includes anyway, directly or not. A missing include still fails. A header is skipped if it
-has passed before with the same text, and the same text of everything of ours that it includes."""
+gets the largest set that it includes anyway, directly or not. Headers also share a run of the compiler, in a chain where
+each includes the one before it anyway. A missing include still fails. A header is skipped if it has passed before with
+the same text, and the same text of everything of ours that it includes."""
 import functools
 import hashlib
+import itertools
 import re
 import subprocess
 import tempfile
@@ -29,6 +31,24 @@ def system_includes(root: Path, header: Path) -> Includes:
         elif (root / name).exists():
             found |= system_includes(root, Path(name))
     return frozenset(found)
+
+
+@functools.cache
+def our_includes(root: Path, header: Path) -> frozenset[Path]:
+    direct = [Path(name) for mark, name in INCLUDE.findall((root / header).read_text()) if mark == '"' and (root / name).exists()]
+    return frozenset(direct).union(*(our_includes(root, each) for each in direct))
+
+
+def chains_of(root: Path, headers: list[Path]) -> list[list[Path]]:
+    """Every header once, after a header that it includes if one is free. The largest pairs are made first."""
+    chains: list[list[Path]] = []
+    for header in sorted(headers, key=lambda each: -len(our_includes(root, each))):
+        includers = [chain for chain in chains if header in our_includes(root, chain[0])]
+        if includers:
+            min(includers, key=lambda chain: len(our_includes(root, chain[0]))).insert(0, header)
+        else:
+            chains.append([header])
+    return chains
 
 
 @functools.cache
@@ -66,21 +86,28 @@ def check(root: Path) -> list[str]:
         text.write_text(''.join(f'#include <{name}>\n' for name in sorted(sets[number])))
         subprocess.run([*compiler, '-fpch-instantiate-templates', text, '-o', text.with_suffix('.pch')], check=True)
 
-    def complaint(header: Path) -> str | None:
-        if '#pragma once' not in (root / header).read_text():
-            return f'{header}:1: #pragma once is missing'
-        number = sets.index(largest_within(system_includes(root, header), sets))
-        run = subprocess.run([*compiler, '-fsyntax-only', '-include-pch', f'{folder}/{number}.pch', header], cwd=root,
-                             capture_output=True, text=True)
-        if run.returncode == 0:
-            marks[header].touch()
-            return None
-        lines = run.stderr.splitlines()
-        return f'{header}:1: does not compile alone: ' + next((line for line in lines if 'error' in line), run.stderr[:200])
+    def set_of(header: Path) -> int:
+        return sets.index(largest_within(system_includes(root, header), sets))
 
+    def complaints(chain: list[Path]) -> list[str]:
+        run = subprocess.run([*compiler, '-fsyntax-only', '-include-pch', f'{folder}/{set_of(chain[0])}.pch', '-'], cwd=root,
+                             input=''.join(f'#include "{header}"\n' for header in chain), capture_output=True, text=True)
+        if run.returncode == 0:
+            for header in set(chain) - unguarded:
+                marks[header].touch()
+            return []
+        if len(chain) > 1:
+            return [line for header in chain for line in complaints([header])]
+        error = next((line for line in run.stderr.splitlines() if 'error' in line), run.stderr[:200])
+        return [f'{chain[0]}:1: does not compile alone: {error}']
+
+    unguarded = {header for header in headers if '#pragma once' not in (root / header).read_text()}
+    by_set = itertools.groupby(sorted(headers, key=set_of), key=set_of)
+    chains = [chain for _, group in by_set for chain in chains_of(root, list(group))]
     with tempfile.TemporaryDirectory() as folder:
         sources.parallel(precompile, range(len(sets)))
-        return [bad for bad in sources.parallel(complaint, headers) if bad]
+        broken = [line for lines in sources.parallel(complaints, chains) for line in lines]
+    return [f'{header}:1: #pragma once is missing' for header in sorted(unguarded)] + broken
 
 
 GOOD = '#pragma once\n#include <string>\nstruct A { std::string s; };\n'
@@ -88,6 +115,9 @@ BAD = '#pragma once\nstruct A { std::string s; };\n'
 EXAMPLES = [
     ({'common/base/a.h': GOOD}, None),
     ({'common/base/a.h': GOOD, 'common/base/b.h': BAD}, 'b.h:1: does not compile alone'),
+    ({'common/base/a.h': GOOD, 'common/base/b.h': '#pragma once\nstruct B { A a; };\n',
+      'common/base/c.h': '#pragma once\n#include "common/base/a.h"\n#include "common/base/b.h"\n'},
+     'b.h:1: does not compile alone'),
     ({'common/base/a.h': 'struct A {};\n'}, '#pragma once is missing'),
 ]
 

@@ -37,8 +37,9 @@ def check(root: Path) -> list[str]:
     if files is None:
         print('SKIPPED: needs git and the history since the release')
         sys.exit(sources.SKIPPED)
-    tidy, clang = sources.tool('clang-tidy-19', 'clang-tidy'), sources.tool('clang++-19', 'clang++')
-    rules = (root / '.clang-tidy').read_bytes()
+    tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
+    clang = sources.tool('clang++-19', 'clang++')
+    rules = tidy.encode() + (root / '.clang-tidy').read_bytes()
 
     def look(path: Path) -> list[str]:
         text = subprocess.run([clang, *FLAGS, '-E', str(path)], cwd=root, capture_output=True, check=False)
