@@ -1,13 +1,16 @@
-"""This build's brokers beside those of another build, such as the last release.
+"""This build's brokers and agent beside those of another build, such as the last release.
 
   ./run bench against OTHER/build/release/bin
   ./run bench against OTHER/build/release/bin --rounds 120 --megabytes 25     to about 4 %; writes 50 GB, 6 at a time
+  ./run bench against OTHER/build/release/bin --only agent
 
-Both run at the same time, as one broker and then as three. They take each load in turn, round by round, so that a machine
-that changes its speed slows both. A ratio is this build's figure divided by the other's in the same round; the
-median is printed with its 95 % confidence interval. Processor time is that of all rounds together. The last line is JSON.
+The brokers of both run at the same time, as one and then as three; the agents start anew for each round.
+The builds take each load in turn, round by round, so that a machine that changes its speed slows both.
+A ratio is this build's figure divided by the other's in the same round; the median is printed with its 95 % confidence
+interval. Processor time is that of all rounds together. The last line is JSON.
 """
 import argparse
+import subprocess
 import sys
 import tempfile
 from contextlib import ExitStack
@@ -15,11 +18,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
+sys.path[1:1] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]  # after this folder: both have a run.py
+from against_agent import agent_round  # noqa: E402
 from broker import Broker  # noqa: E402
 from clusters import KafkaCluster, Load, Ours, cpu_seconds  # noqa: E402
 from disk import drop_from_cache  # noqa: E402
-from procs import Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
+from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say  # noqa: E402
 from raw import Connection  # noqa: E402
 from rounds import Figure  # noqa: E402
 
@@ -94,27 +98,51 @@ def compare(kind: type[Single] | type[Ours], args: argparse.Namespace) -> dict[s
     return found
 
 
+def compare_agents(args: argparse.Namespace) -> dict[str, float | list[float]]:
+    rounds = []
+    for number in range(1 + args.rounds):
+        order = (0, 1) if number % 2 else (1, 0)
+        told = {build: agent_round((args.bin, args.other)[build], args) for build in order}
+        rounds.append({name: rate / told[1][name] for name, rate in told[0].items()})
+    found: dict[str, float | list[float]] = {}
+    for name in rounds[0]:
+        rate = Figure([ratios[name] for ratios in rounds[1:]])
+        found[f'{name}, rate'] = list(rate.values)
+        low, high = rate.likely
+        say(f'agent, {name}: rate x{rate.median:.3f} ({low:.3f} to {high:.3f})')
+    return found
+
+
 def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog='./run bench against', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('other', type=Path, help='directory of the other build\'s programs')
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
+    parser.add_argument('--only', choices=('brokers', 'agent'))
     parser.add_argument('--rounds', type=int, default=15)
-    parser.add_argument('--megabytes', type=int, default=100, help='of one round')
+    parser.add_argument('--megabytes', type=int, default=100, help='of one round of the brokers')
     parser.add_argument('--dir', default='/var/tmp', help='on the disk that is measured')
     args = parser.parse_args(words)
-    if not (args.other / 'edgelog-broker').is_file():
-        parser.error(f'{args.other} has no edgelog-broker: name the directory build/release/bin of the other checkout')
+    for program in ('edgelog-broker', 'edgelog-agent'):
+        if not (args.other / program).is_file():
+            parser.error(f'{args.other} has no {program}: name the directory build/release/bin of the other checkout')
     if args.rounds < 6 or args.megabytes < 10:
         parser.error('a confidence interval needs --rounds 6 or more, and a rate --megabytes 10 or more')
     args.bin = programs(args.bin, 'edgelog-load')
     raise_when_stopped()
     try:
-        json_line({'one broker': compare(Single, args), 'three brokers': compare(Ours, args)})
-    except (Trouble, OSError) as trouble:
+        found = {}
+        if args.only != 'agent':
+            found |= {'one broker': compare(Single, args), 'three brokers': compare(Ours, args)}
+        if args.only != 'brokers':
+            found['agent'] = compare_agents(args)
+        json_line(found)
+    except (Trouble, subprocess.CalledProcessError, OSError) as trouble:
         say(f'bench: {trouble}')
         return 1
+    except Stopped:
+        return 130
     return 0
 
 

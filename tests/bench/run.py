@@ -8,7 +8,8 @@
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
   ./run bench transactions         their commits per second beside Apache Kafka: ./run bench transactions --help
-  ./run bench against DIR          the brokers beside those of another build
+  ./run bench against DIR          brokers and agent beside those of another build
+  ./run bench build                the demo's compile time beside that of release 096dc84
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench console              the console with 10,000 agents and 1,000 topics
@@ -281,7 +282,7 @@ PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'in
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
-SCRIPTS = {'peers': 'bench/peers.py',
+SCRIPTS = {'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
            'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
            'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py'}
 
