@@ -1,4 +1,5 @@
 #include "cli/console/access.h"
+
 #include "common/text/host.h"
 
 namespace edgelog::cli {

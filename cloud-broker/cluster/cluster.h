@@ -51,7 +51,6 @@ class Cluster final : public Replication, public Service {
   bool cut_off() const override;
   WallMillis agreed_time(Instant now, WallMillis own) const override;
   void on_alarm();
-  // Where clients reach this broker, once its port is known.
   const std::string& id() const { return self_.cluster_id; }
   // Some of its replicas lost data and do not vote, or it has not joined yet.
   bool observes() const;

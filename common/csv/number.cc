@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <utility>
+
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 

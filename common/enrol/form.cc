@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 

@@ -1,6 +1,7 @@
 #include "common/http/head.h"
 
 #include <algorithm>
+
 #include "common/text/strings.h"
 
 namespace edgelog::http {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+
 #include "common/text/numbers.h"
 
 namespace edgelog::json {

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <optional>
+
 #include "common/base/hash.h"
 
 namespace edgelog::mqtt {

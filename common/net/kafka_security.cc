@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+
 #include "common/text/strings.h"
 
 namespace edgelog::io {

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include <cstring>
+
 #include "common/net/certificate.h"
 #include "common/text/iso8601.h"
 

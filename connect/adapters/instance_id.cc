@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <fstream>
+
 #include "common/base/hash.h"
 
 namespace edgelog::connect {

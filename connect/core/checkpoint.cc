@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <sstream>
+
 #include "common/base/hash.h"
 
 namespace edgelog::connect {

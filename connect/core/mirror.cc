@@ -1,4 +1,5 @@
 #include "connect/core/mirror.h"
+
 #include "common/base/hash.h"
 
 namespace edgelog::connect {

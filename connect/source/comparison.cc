@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <utility>
+
 #include "common/base/hash.h"
 
 namespace edgelog::connect {

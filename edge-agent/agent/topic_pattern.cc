@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+
 #include "common/text/strings.h"
 
 namespace edgelog::agent {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+
 #include "common/text/numbers.h"
 
 namespace edgelog::gateway {

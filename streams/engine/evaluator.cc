@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+
 #include "common/text/numbers.h"
 
 namespace edgelog::streams {

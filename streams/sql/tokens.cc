@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+
 #include "common/text/strings.h"
 
 namespace edgelog::streams {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+
 #include "common/text/host.h"
 
 namespace edgelog::io {

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <string>
 #include <system_error>
+
 #include "common/text/numbers.h"
 
 namespace edgelog::io {
