@@ -32,11 +32,17 @@ def units_of(root: Path, files: list[Path]) -> list[Path]:
     return units + sorted(map(Path, left))
 
 
-def check(root: Path) -> list[str]:
-    files = new_files.new_files(root, '.cc')
+def files_to_check(root: Path) -> list[Path]:
+    """The new files of a checkout, or all files of an example."""
+    files = new_files.new_files(root, '.cc') if (root / 'run').exists() else sources.cpp_files(root, endings=('.cc',))
     if files is None:
         print('SKIPPED: needs git and the history since the release')
         sys.exit(sources.SKIPPED)
+    return files
+
+
+def check(root: Path) -> list[str]:
+    files = files_to_check(root)
     tidy = sources.tool('clang-tidy-22', 'clang-tidy-19', 'clang-tidy')
     clang = sources.tool('clang++-19', 'clang++')
     rules = tidy.encode() + (root / '.clang-tidy').read_bytes()
@@ -56,7 +62,12 @@ def check(root: Path) -> list[str]:
     return [line for lines in sources.parallel(look, units_of(root, files)) for line in lines]
 
 
-EXAMPLES: list[tuple[dict[str, str], str | None]] = []  # its own tests are clang-tidy's
+def example(statement: str) -> dict[str, str]:
+    return {'.clang-tidy': (sources.ROOT / '.clang-tidy').read_text(), 'build/release/units/a.cc': '#include "common/a.cc"\n',
+            'common/a.cc': f'#include <string>\nauto f(std::string a, std::string& b) {{ b = std::move(a); {statement}; }}\n'}
+
+
+EXAMPLES = [(example('return b.size()'), None), (example('return a.size()'), 'bugprone-use-after-move')]
 
 if __name__ == '__main__':
     sources.main(check, EXAMPLES)

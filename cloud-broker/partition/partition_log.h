@@ -107,7 +107,6 @@ class PartitionLog {
 
   // ---- Life (store.cc).
   void create(const TopicSettings& settings);
-  // Before its first batch a partition has neither directory nor files: thousands that nobody writes cost nothing.
   Status make_files();
   void remove();  // lets go of what waits for the disk and of descriptors
   Partition* facade = nullptr;
@@ -272,6 +271,7 @@ class PartitionLog {
   TopicSettings settings_;
   std::string why_damaged_;
   bool removed_ = false;
+  // Before its first batch a partition has neither directory nor files: thousands that nobody writes cost nothing.
   bool bare_ = false;
 
   std::vector<Segment> segments_;  // by base, never empty but in recovery

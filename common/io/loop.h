@@ -26,7 +26,7 @@ class Loop {
 
   // Runs until stop(). Called by the thread that owns this world.
   void run();
-  // Waits for one piece of work and does it: for who has a loop of its own (benchmarks).
+  // Waits for one piece of work and does it, for callers that decide themselves when to stop.
   void run_one();
   // Any thread.
   void stop();

@@ -1,5 +1,6 @@
 #include "common/net/exchange.h"
 
+#include <exception>
 #include <optional>
 
 #include "common/io/loop.h"
@@ -8,7 +9,9 @@
 
 namespace edgelog::io {
 
-Result<std::string> exchange(const Address& server, const Exchange& what) {
+// Asio throws if a loop gets no descriptors, or its resolver no thread.
+Result<std::string> exchange(const Address& server, const Exchange& what) try {
+  constexpr std::size_t answer_bytes_max = 16 << 20;
   Loop loop;
   bool connected = false;
   std::optional<Result<std::string>> outcome;
@@ -17,25 +20,30 @@ Result<std::string> exchange(const Address& server, const Exchange& what) {
   };
   const auto receive = [&](Bytes answer) {
     if (what.is_complete(as_text(answer))) outcome = std::string(as_text(answer));
+    if (answer.size() >= answer_bytes_max) fail("the answer is larger than 16 MiB");
     return std::size_t{0};
   };
   ByteLink link(loop, {.opened = [&] { connected = true; }, .received = receive, .closed = fail},
-                {.unused_bytes_max = 16 << 20, .tls = what.tls, .address_timeout = seconds(5)});
+                {.unused_bytes_max = answer_bytes_max, .tls = what.tls, .address_timeout = seconds(5)});
   Alarm timeout(loop, [&] { fail("timed out"); });
   timeout.wake_at(boottime_now() + what.timeout);
   link.dial(server);
   link.send(as_bytes(what.request));
   while (!outcome) loop.run_one();
   return std::move(*outcome);
+} catch (const std::exception& error) {
+  return Error{Code::io, error.what()};
 }
 
-std::vector<std::string> addresses_of(const std::string& host) {
+std::vector<std::string> addresses_of(const std::string& host) try {
   Loop loop;
   Resolver resolver(loop);
   std::optional<std::vector<std::string>> found;
   resolver.resolve(host, [&](std::vector<std::string> addresses) { found = std::move(addresses); });
   while (!found) loop.run_one();
   return std::move(*found);
+} catch (const std::exception&) {
+  return {};
 }
 
 }  // namespace edgelog::io

@@ -1,6 +1,7 @@
 #pragma once
-// What TLS connections are opened with: certificates from files, or a key that both sides share. Changed files are
-// reloaded before the next connection; while they are invalid, the old ones stay in use. One thread.
+// What TLS connections are opened with: certificates from files, a key that both sides share, or a function that judges
+// the server's chain. Changed files are reloaded before the next connection; while they are invalid, the old ones stay
+// in use. One thread.
 #include <array>
 #include <cstddef>
 #include <cstdint>

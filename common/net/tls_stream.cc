@@ -40,7 +40,7 @@ class TlsStream final : public Stream {
   void wait_readable(std::function<void()> ready) override {
     wait(more_ || ended_ ? Wants::writable : reader_, std::move(ready));
   }
-  void wait_writable(std::function<void()> ready) override { wait(writer_, std::move(ready)); }
+  void wait_writable(std::function<void()> ready) override;
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override { tcp_->acknowledge(); }
@@ -55,6 +55,12 @@ class TlsStream final : public Stream {
     if (what == Wants::readable) return tcp_->wait_readable(std::move(ready));
     tcp_->wait_writable(std::move(ready));
   }
+  using Waiter = std::shared_ptr<std::function<void()>>;  // empty once it was called
+  void wait_unless_called(Wants what, const Waiter& waiter) {
+    wait(what, [waiter] {
+      if (const auto ready = std::exchange(*waiter, nullptr)) ready();
+    });
+  }
   Went outcome(int result, Wants& wants);
 
   std::unique_ptr<TcpStream> tcp_;
@@ -63,9 +69,18 @@ class TlsStream final : public Stream {
   std::string host_, trouble_;
   // What the socket has to allow before the next try: TLS may have to write before it can read, and the reverse.
   Wants reader_ = Wants::readable, writer_ = Wants::writable;
+  Waiter writer_in_handshake_;
   bool more_ = false;  // perhaps more was received than was read
   bool ended_ = false, broken_ = false;
 };
+
+// A writer may wait for the peer's part of the handshake. If the reader takes those bytes first, the socket does not
+// become readable again, so read() wakes the writer.
+void TlsStream::wait_writable(std::function<void()> ready) {
+  if (writer_ == Wants::writable) return tcp_->wait_writable(std::move(ready));
+  writer_in_handshake_ = std::make_shared<std::function<void()>>(std::move(ready));
+  wait_unless_called(Wants::readable, writer_in_handshake_);
+}
 
 std::string TlsStream::peer_subject() const {
   const X509* const certificate = SSL_get0_peer_certificate(session_.get());
@@ -110,6 +125,7 @@ Moved TlsStream::read(MutableBytes into) {
     }
     moved.bytes += bytes;
   }
+  if (writer_in_handshake_ && encrypted()) wait_unless_called(Wants::writable, std::exchange(writer_in_handshake_, {}));
   more_ = moved.bytes == into.size();
   if (moved.bytes > 0) moved.went = Went::on;  // the next read tells how it ended
   return moved;

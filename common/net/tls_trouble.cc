@@ -14,7 +14,9 @@
 namespace edgelog::io {
 namespace {
 
-std::string date_of(const ASN1_TIME* time) { return text::format_iso8601(wall_time_of(time)).substr(0, 10); }
+std::string date_of(const ASN1_TIME* time) {
+  return ASN1_TIME_check(time) == 1 ? text::format_iso8601(wall_time_of(time)).substr(0, 10) : "an unknown date";
+}
 
 // The names that a certificate is for, as `a, b`.
 std::string names_of(const X509* certificate) {

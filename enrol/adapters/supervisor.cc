@@ -122,7 +122,7 @@ class Reloader {
     mqtt::encode(connect, mqtt::Version::v311, packet);
     constexpr std::string_view accepted{"\x20\2\0\0", 4};  // CONNACK
     const auto is_complete = [&](std::string_view answer) { return answer.size() >= accepted.size(); };
-    const auto answer = io::exchange(address_, {as_text(packet), is_complete, seconds(5)});
+    const auto answer = io::exchange(address_, {as_text(packet), is_complete, seconds(10)});
     if (answer && answer->starts_with(accepted)) return Ok{};
     const std::string server = text::host_and_port(address_.host, address_.port);
     if (!answer) return Error{Code::io, fmt::format("{}: {}", server, answer.error().what)};

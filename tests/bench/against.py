@@ -138,7 +138,7 @@ def main(words: list[str]) -> int:
         if args.only != 'brokers':
             found['agent'] = compare_agents(args)
         json_line(found)
-    except (Trouble, subprocess.CalledProcessError, OSError) as trouble:
+    except (Trouble, subprocess.CalledProcessError, OSError, ValueError) as trouble:
         say(f'bench: {trouble}')
         return 1
     except Stopped:

@@ -4,7 +4,7 @@ foreach(check layers bans headers format sizes mutants)
   edgelog_script(lint.${check} LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_${check}.py)
   edgelog_script(lint.${check}.self_test LABEL lint COMMAND ${PYTHON3} tools/check_${check}.py --self-test)
 endforeach()
-# These need no examples of their own: they run tools that have their own tests.
 edgelog_script(lint.python LABEL lint TIMEOUT 900 COMMAND ${PYTHON3} tools/check_python.py)
 edgelog_script(lint.tidy LABEL lint TIMEOUT 1800 COMMAND ${PYTHON3} tools/check_tidy.py)
+edgelog_script(lint.tidy.self_test LABEL lint COMMAND ${PYTHON3} tools/check_tidy.py --self-test)
 edgelog_script(lint.config_docs LABEL lint COMMAND ${PYTHON3} tools/config_docs.py --check --bin ${CMAKE_BINARY_DIR}/bin)

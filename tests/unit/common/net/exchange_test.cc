@@ -1,6 +1,7 @@
 #include "common/net/exchange.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <thread>
 
@@ -43,6 +44,23 @@ TEST(Exchange, AnAnswerThatIsCutShortIsNone) {
   const auto answer = exchange_with_echo("half", true, seconds(60));
   ASSERT_FALSE(answer);
   EXPECT_EQ(answer.error().code, Code::closed);
+}
+
+TEST(Exchange, RefusesAnEndlessAnswer) {
+  const auto answer = exchange_with_echo(std::string(17 << 20, 'x'), false, seconds(60));
+  ASSERT_FALSE(answer);
+  EXPECT_EQ(answer.error().what, "the answer is larger than 16 MiB");
+}
+
+TEST(Exchange, ALackOfDescriptorsIsAnError) {
+  rlimit before{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+  const rlimit none{0, before.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+  const auto answer = exchange({"127.0.0.1", 0}, {"?", [](std::string_view) { return true; }, seconds(60)});
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
+  ASSERT_FALSE(answer);
+  EXPECT_EQ(answer.error().code, Code::io);
 }
 
 TEST(Exchange, GivesUpOnAServerThatStalls) {

@@ -10,6 +10,7 @@
 
 #include "common/net/byte_link.h"
 #include "common/net/connect_probe.h"
+#include "common/net/dialer.h"
 #include "common/net/listener.h"
 
 namespace edgelog::io {
@@ -99,6 +100,29 @@ TEST_F(TlsContextTest, RenewedFilesAreUsedAndBrokenOnesAreNot) {
   std::ofstream(site.key_file) << "half written";
   EXPECT_THAT(ask(make_tls(trusting(site))), HasSubstr("from "));
   EXPECT_THAT(context->reload(), HasSubstr("expected a private key"));
+}
+
+TEST_F(TlsContextTest, AWriterIsWokenWhenTheReaderCompletesTheHandshake) {
+  const auto tls = std::make_shared<TlsContext>(SharedKey{});
+  std::unique_ptr<Stream> client, accepted;
+  listener.emplace(loop, [&](std::unique_ptr<Stream> stream, const auto&) { accepted = std::move(stream); }, tls);
+  ASSERT_TRUE(listener->start("127.0.0.1", 0));
+  Dialer dialer(loop, {.tls = tls});
+  const auto attempt = dialer.dial({"127.0.0.1", listener->port()}, [&](auto stream) { client = std::move(*stream); });
+  while (!client || !accepted) loop.run_one();
+
+  const Bytes question = as_bytes("?");
+  ASSERT_EQ(client->write({&question, 1}).went, Went::would_block);
+  std::optional<bool> woken;
+  client->wait_writable([&] { woken = true; });
+  for (Buffer room(16); !client->encrypted();) {
+    ASSERT_NE(accepted->read(room).went, Went::ended);
+    ASSERT_NE(client->read(room).went, Went::ended);
+  }
+  Alarm patience(loop, [&] { woken = false; });
+  patience.wake_at(boottime_now() + seconds(30));
+  while (!woken.has_value()) loop.run_one();
+  EXPECT_TRUE(*woken);
 }
 
 TEST_F(TlsContextTest, ACertificateDoesNotReplaceASharedKey) {
