@@ -34,7 +34,9 @@ def units_of(root: Path, files: list[Path]) -> list[Path]:
 
 def files_to_check(root: Path) -> list[Path]:
     """The new files of a checkout, or all files of an example."""
-    files = new_files.new_files(root, '.cc') if (root / 'run').exists() else sources.cpp_files(root, endings=('.cc',))
+    if not (root / 'run').exists():
+        return list(sources.cpp_files(root, endings=('.cc',)))
+    files = new_files.new_files(root, '.cc')
     if files is None:
         print('SKIPPED: needs git and the history since the release')
         sys.exit(sources.SKIPPED)
