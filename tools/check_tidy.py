@@ -40,7 +40,7 @@ def files_to_check(root: Path) -> list[Path]:
     if files is None:
         print('SKIPPED: needs git and the history since the release')
         sys.exit(sources.SKIPPED)
-    return files
+    return list(files)
 
 
 def check(root: Path) -> list[str]:
