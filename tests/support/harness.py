@@ -1,0 +1,80 @@
+"""What the Python tests share: the programs' folder, free ports, waiting, skipping and clean-up.
+
+A test file in tests/FOLDER begins with these lines, which also make the modules of deploy/ importable:
+
+    sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+    import harness  # noqa: E402
+
+It derives its classes from harness.TestCase and ends with `sys.exit(harness.main())`.
+"""
+import argparse
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import NoReturn
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / 'deploy'))
+from procs import Process, wait_until  # noqa: E402
+
+__all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'skip', 'wait_until']
+
+SKIPPED = 77  # ctest counts this exit code as a skip
+SHARED_DATA = ROOT.parent / 'shared' / 'data'  # recorded buildings; a test that needs them skips if they are absent
+
+
+def parser(description: str | None = None) -> argparse.ArgumentParser:
+    """Returns a parser that already has --bin."""
+    made = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    made.add_argument('--bin', type=lambda text: Path(text).absolute(), default=ROOT / 'build/release/bin',
+                      help='the folder of the programs (default: build/release/bin)')
+    return made
+
+
+def skip(reason: str) -> NoReturn:
+    """Ends the whole script as skipped. In CI, tests/skips.toml must list the reason."""
+    print(f'SKIPPED: {reason}', flush=True)
+    sys.exit(SKIPPED)
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(('127.0.0.1', 0))
+        return int(probe.getsockname()[1])
+
+
+class TestCase(unittest.TestCase):
+    """A test with a folder of its own. The folder and the processes that it starts are gone when it ends."""
+
+    bin: Path
+    args: argparse.Namespace
+
+    def setUp(self) -> None:
+        self.folder = Path(tempfile.mkdtemp(prefix='edgelog-test.'))
+        self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
+
+    def start(self, name: str, *command: object) -> Process:
+        """Starts a process whose output goes to NAME.log in the test's folder."""
+        process = Process(name, command, self.folder / f'{name}.log')
+        self.addCleanup(process.stop)
+        return process.start()
+
+    def call(self, program: str, *words: object, stdin: str = '', seconds: float = 120) -> subprocess.CompletedProcess[str]:
+        """Runs one of our programs to its end."""
+        return subprocess.run([self.bin / program, *map(str, words)], input=stdin, capture_output=True, text=True,
+                              timeout=seconds, check=False)
+
+
+def main(add_arguments: Callable[[argparse.ArgumentParser], object] | None = None) -> int:
+    """Runs the tests of the calling script. Arguments that the parser does not know go to unittest."""
+    own = parser(sys.modules['__main__'].__doc__)
+    if add_arguments:
+        add_arguments(own)
+    TestCase.args, rest = own.parse_known_args()
+    TestCase.bin = TestCase.args.bin
+    return 0 if unittest.main(argv=[sys.argv[0], *rest], exit=False).result.wasSuccessful() else 1
