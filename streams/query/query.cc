@@ -48,7 +48,7 @@ void read_sources(const config::Table& root, Query& query) {
     for (const char* column : {"key", "time_ms", "window_start_ms"})
       if (table.has(column)) table.refuse(column, "another field: every record has this column already");
     if (topic == query.to) root.refuse("to", "a topic that the query does not read");
-    query.sources.push_back({topic, read_fields(table)});
+    query.sources.push_back({topic, topic, read_fields(table)});
   }
   if (query.sources.empty())
     root.refuse("from", R"(a topic and its fields: from.climate = { temperature_c = "number" })");

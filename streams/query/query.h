@@ -23,6 +23,7 @@ struct Field {
 };
 
 struct Source {
+  std::string name;  // of its table in the SELECT
   std::string topic;
   std::vector<Field> fields;
 };

@@ -119,7 +119,7 @@ Status check_without_window(sqlite::Database& database, const Query& query, cons
     return needs_window(query, "groups, aggregates or sorts");
   if (joins_records(database, query)) return needs_window(query, "compares records with each other");
   for (const Source& source : query.sources)
-    if (reads.contains({source.topic, "window_start_ms"}))
+    if (reads.contains({source.name, "window_start_ms"}))
       return needs_window(query, "reads window_start_ms (in another query's results, that is time_ms)");
   return Ok{};
 }

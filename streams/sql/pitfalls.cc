@@ -154,7 +154,7 @@ Status check_key(const Query& query, const Clauses& clauses, const ResultColumn&
 bool spans_records(const Query& query, const Clauses& clauses) {
   const auto names_topic = [&](const Token& token) {
     return token.is_name && std::ranges::any_of(query.sources, [&](const Source& source) {
-             return sqlite3_stricmp(source.topic.c_str(), token.text.c_str()) == 0;
+             return sqlite3_stricmp(source.name.c_str(), token.text.c_str()) == 0;
            });
   };
   const Tokens list = clauses["select"];

@@ -37,7 +37,7 @@ Status Select::set_up(const std::string& directory) {
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
       return Error{Code::invalid,
-                   fmt::format("{}: from.{}: {}", query_.path, source.topic, sqlite3_errmsg(database_.handle()))};
+                   fmt::format("{}: from.{}: {}", query_.path, source.name, sqlite3_errmsg(database_.handle()))};
   for (const TableSpec& spec : query_.tables) TRY(tables_.emplace_back(database_, query_, spec).load());
   return Ok{};
 }

@@ -157,9 +157,9 @@ sqlite3_module source_module() {
 
 Status SourceTable::create(sqlite::Database& database) {
   static const sqlite3_module calls = source_module();
-  const std::string name = "topic " + source.topic;
+  const std::string name = "topic " + source.name;
   sqlite3_create_module(database.handle(), name.c_str(), &calls, this);
-  return database.execute(fmt::format("CREATE VIRTUAL TABLE {} USING {}", identifier(source.topic), identifier(name)));
+  return database.execute(fmt::format("CREATE VIRTUAL TABLE {} USING {}", identifier(source.name), identifier(name)));
 }
 
 }  // namespace edgelog::streams
