@@ -11,6 +11,11 @@ using Millis = std::int64_t;
 inline constexpr Millis no_time = std::numeric_limits<Millis>::min() / 4;
 inline constexpr Millis end_of_time = std::numeric_limits<Millis>::max() / 4;
 
+// Rounds towards the past, also before 1970. `divisor` is positive.
+inline std::int64_t divide_down(std::int64_t number, std::int64_t divisor) {
+  return number / divisor - (number % divisor < 0 ? 1 : 0);
+}
+
 // Windows of `size` start at each multiple of `every`. The time between two starts is a pane: a record belongs to one
 // pane, and a window consists of size / every panes.
 struct Windows {
