@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(edgelog VERSION 0.1.0 LANGUAGES C CXX)
+project(edgelog VERSION 0.4.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -9,11 +9,13 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(EDGELOG_FUZZ "build the fuzzers (clang's libFuzzer) and nothing else of tests/" OFF)
 option(EDGELOG_TESTS "define the tests' targets" ON)
+option(EDGELOG_DEBIAN_ONLY "ignore libraries under /usr/local and LD_LIBRARY_PATH, as ./run does" OFF)
 option(EDGELOG_UNITY "compile each folder as one unit; turn off for an editor that needs a command for each file" ON)
 option(EDGELOG_WERROR "treat warnings as errors, as CI does" OFF)
 set(EDGELOG_HOT_FLAGS "" CACHE STRING "more compiler flags for the folders marked HOT")
 set(EDGELOG_SANITIZE "" CACHE STRING "what goes to -fsanitize=, empty for none")
 
+include(cmake/debian_only.cmake)
 include(cmake/packages.cmake)
 include(cmake/compiler.cmake)
 include(cmake/units.cmake)

@@ -20,6 +20,8 @@ RESTART_SECONDS = 5  # after a broker was killed: long enough to see the others 
 class Brokers:
     """`nodes` brokers that form one cluster when all have started. A Stack uses it as `brokers=cluster.bootstrap`."""
 
+    PORT_OFFSETS = (0, 50, 200)  # from the base port: clients, other brokers, admin pages
+
     def __init__(self, bin_dir: Path, data: Path, logs: Path, base_port: int, *, nodes: int = 3,
                  arguments: tuple[str, ...] = (), machines: Machines | None = None, security: Security | None = None) -> None:
         self.base_port, self.data = base_port, data
@@ -49,7 +51,7 @@ class Brokers:
         return [f'http://{host}:{self.base_port + 200 + i}' for i, host in enumerate(self.hosts)]
 
     def check_ports(self) -> None:
-        check_free([self.base_port + offset + i for offset in (0, 50, 200) for i in range(len(self.processes))])
+        check_free([self.base_port + offset + i for offset in self.PORT_OFFSETS for i in range(len(self.processes))])
 
     def leader(self, topic: str, partition: int = 0) -> int:
         """Its number, once there is one."""

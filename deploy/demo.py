@@ -23,13 +23,14 @@ import sys
 import time
 from pathlib import Path
 
+import base_port
 import foreground
 from account import Account, Reader
 from brokers import Brokers
 from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
-from procs import (ROOT, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs, raise_when_stopped,
-                   say)
+from procs import (ROOT, Ports, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs,
+                   raise_when_stopped, say)
 from queries import QUERIES_PORT, Queries
 from sites import Site
 
@@ -259,7 +260,8 @@ def arguments():
     parser = argparse.ArgumentParser(prog='./run demo', description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
-    parser.add_argument('--base-port', type=number(1, 64_000), default=9092)
+    parser.add_argument('--base-port', type=number(1, 64_000),
+                        help='first port (default: 9092, or the next thousand at which all ports are free)')
     parser.add_argument('--brokers', type=words(*BROKERS), default=[],
                         help='HOST:PORT,... of a log that is there, without these topics; it is not killed')
     parser.add_argument('--data', type=recordings, help='directory with recorded files to replay')
@@ -267,6 +269,14 @@ def arguments():
                         help=f'how long the devices send; the times of the faults scale with it (default {SECONDS})')
     parser.add_argument('--keep', action='store_true', help='run until Ctrl-C')
     return parser.parse_args()
+
+
+def port_offsets(args: argparse.Namespace) -> list[int]:
+    """The ports that the demo listens on, as distances from the base port."""
+    ports = Ports(0)
+    brokers = [] if args.brokers else [offset + i for offset in Brokers.PORT_OFFSETS for i in range(3)]
+    sites = [port(k) for port in (ports.site, ports.agent_admin, ports.devices_admin, ports.proxy) for k in range(len(SITES))]
+    return [*brokers, *sites, ports.mqtt, ports.gateway_admin, CONSOLE_PORT, QUERIES_PORT]
 
 
 def watch(demo):
@@ -288,7 +298,9 @@ def main():
         return 3
 
     def work(folder, started):
+        base_port.choose(args.base_port, port_offsets(args))  # A busy port is named before the build.
         args.bin = programs(args.bin, group='demo')
+        args.base_port = base_port.choose(args.base_port, port_offsets(args))
         demo = Demo(args, folder)
         started.callback(demo.stop)
         return 0 if watch(demo).holds and demo.queries.agreed else 1

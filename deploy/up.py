@@ -31,7 +31,7 @@ import foreground
 from brokers import Brokers
 from console import CONSOLE_PORT, Console
 from flags import BROKERS, number, words
-from procs import Stack, Trouble, check_free, json_line, programs, say
+from procs import Ports, Stack, Trouble, check_free, json_line, programs, say
 from security import Security
 from sites import Site
 
@@ -55,9 +55,9 @@ def arguments():
                         help=f'ids of agents that get a password (default {AGENTS})')
     parser.add_argument('--sites', type=words(*AGENT_ID), default=[],
                         help='ids of agents to start, each with a Mosquitto; the JSON line names the ports for devices')
-    parser.add_argument('--mapping', default='plain-json',
+    parser.add_argument('--mapping',
                         help='how these agents read what devices publish: the name of a mapping that is built in, or a '
-                        'file (default plain-json, which takes JSON on events/TOPIC/DEVICE)')
+                        'file (default json, which takes JSON on events/TOPIC/DEVICE)')
     parser.add_argument('--topics', type=words(r'[A-Za-z0-9._*-]{1,249}(:\d{1,5})?',
                                                              'NAME, NAME:PARTITIONS or a pattern with *'),
                         default=TOPICS,
@@ -86,17 +86,27 @@ def cluster(args, bin_dir, folder, security):
     return Brokers(bin_dir, folder, folder / 'logs', args.base_port, nodes=args.nodes, security=security)
 
 
+def mapping_of(args: argparse.Namespace, folder: Path) -> Path | str:
+    """New sites use `json`. Sites that --data continues keep `plain-json`, which was the default up to 0.3."""
+    if args.mapping:
+        return Path(args.mapping).absolute() if Path(args.mapping).is_file() else str(args.mapping)
+    numbered = any('mapping = "plain-json"' in file.read_text() for file in folder.glob('*/agent.toml'))
+    return 'plain-json' if numbered else 'json'
+
+
 def main():
     args = arguments()
 
     def work(folder, started):
+        ports = Ports(args.base_port)  # The usual busy ports are named before the build.
+        check_free([ports.mqtt, ports.gateway_admin, *([] if args.brokers else [ports.kafka, ports.broker_admin])])
         bin_dir, folder = programs(args.bin), folder.absolute()
         security = Security(bin_dir, folder / 'security') if args.secure else None
         brokers = cluster(args, bin_dir, folder, security)
         stack = Stack(bin_dir, folder, args.base_port, list(dict.fromkeys([*args.agents, *args.sites])),
                       args.topics, brokers.bootstrap if brokers else ','.join(args.brokers), args.gateways,
                       security=security)
-        mapping = Path(args.mapping).absolute() if Path(args.mapping).is_file() else args.mapping
+        mapping = mapping_of(args, folder)
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
         console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers,
                           flags=security.client_flags('console') if security else ())

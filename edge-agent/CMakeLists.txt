@@ -28,3 +28,4 @@ edgelog_library(edge-agent/adapters/enrolment DEPENDS edge-agent_agent common_en
 edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings edge-agent_adapters_enrolment
   simdjson::simdjson)
 edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_adapters)
+target_compile_definitions(edgelog-agent PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")

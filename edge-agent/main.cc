@@ -32,7 +32,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr const char* version = "0.1.0";
+constexpr const char* version = EDGELOG_VERSION;
 constexpr int exit_log_failed = 70;  // the log could not be read or written: what is on disk decides, after a restart
 constexpr int exit_in_use = 75;      // EX_TEMPFAIL: another process has the data folder
 constexpr std::int64_t log_reserve_bytes = std::int64_t{8} << 20;  // more than the WAL and a round take

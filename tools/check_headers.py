@@ -16,7 +16,8 @@ from pathlib import Path
 import passed
 import sources
 
-FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', '/usr/include/postgresql', '-x', 'c++-header']
+FLAGS = ['-std=c++20', '-w', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
+         '-x', 'c++-header']
 INCLUDE = re.compile(r'^#include ([<"])(.+?)[>"]', re.M)
 HEADERS_PER_SET = 30
 Includes = frozenset[str]

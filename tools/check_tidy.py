@@ -10,7 +10,8 @@ import new_files
 import passed
 import sources
 
-FLAGS = ['-std=c++20', '-I.', '-isystem', '/usr/include/postgresql', '-w', '-DEDGELOG_VERSION=""']
+FLAGS = ['-std=c++20', '-I.', '-isystem', 'build/debian/usr/include', '-isystem', '/usr/include/postgresql',
+         '-w', '-DEDGELOG_VERSION=""']
 SOURCE = re.compile(r'^#include "(.+\.cc)"\n', re.M)
 
 

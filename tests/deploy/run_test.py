@@ -82,7 +82,7 @@ class Faked(unittest.TestCase):
             refused = run(command, script=self.script, **self.environment())
             self.assertEqual((refused.returncode, refused.stdout), (3, ''), refused.stderr)
             self.assertRegex(refused.stderr,
-                             r'apt-get install --no-install-recommends (?!.*g\+\+).*\bcmake\b.*libboost')
+                             r'apt-get install --no-install-recommends --no-remove (?!.*g\+\+).*\bcmake\b.*libboost')
 
     def test_nothing_is_installed_or_configured_twice(self):
         self.fake('apt-get', 'exit 99')

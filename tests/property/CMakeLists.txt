@@ -1,8 +1,4 @@
 # Properties of arithmetic and formats, by RapidCheck. RC_PARAMS="max_success=10000 seed=..." runs more.
-find_library(RAPIDCHECK_LIBRARY rapidcheck)
-if(NOT RAPIDCHECK_LIBRARY)
-  message(FATAL_ERROR "RapidCheck is missing: apt install librapidcheck-dev")
-endif()
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 add_executable(test_property)
 edgelog_compile(test_property tests ${sources})

@@ -3,7 +3,10 @@
 A test file in tests/FOLDER begins with these lines, which also make the modules of deploy/ importable:
 
     sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
-    import harness  # noqa: E402
+    import harness
+
+    # isort: split
+    from procs import Stack
 
 It derives its classes from harness.TestCase and ends with `sys.exit(harness.main())`.
 """
