@@ -9,6 +9,8 @@
 namespace edgelog::rdkafka {
 namespace {
 
+constexpr int safe_replicas = 3, cluster_default = -1;
+
 template <class Send>
 Result<Owned<rd_kafka_event_t>> admin_request(rd_kafka_t* client, const std::string& what, int wait_ms, Send send) {
   std::array<char, 256> ignored{};
@@ -23,14 +25,26 @@ Result<Owned<rd_kafka_event_t>> admin_request(rd_kafka_t* client, const std::str
   return event;
 }
 
+// A cluster's default is usually one replica, so the loss of one broker would lose the topic.
+Result<int> replicas_for_new_topics(rd_kafka_t* client, const std::string& topic, int wait_ms) {
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (const auto error = rd_kafka_metadata(client, 1, nullptr, &metadata, wait_ms))
+    return Error{Code::io, fmt::format("create topic {}: look up the brokers: {}", topic, error_text(error))};
+  const Owned<const rd_kafka_metadata_t> owner(metadata);
+  return metadata->broker_cnt >= safe_replicas ? safe_replicas : cluster_default;
+}
+
 }  // namespace
 
 Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
                           int wait_ms) {
+  const auto replicas = replicas_for_new_topics(client, topic, wait_ms);
+  if (!replicas) return replicas.error();
   std::array<char, 256> text{};
   const Owned<rd_kafka_NewTopic_t> wanted(
-      rd_kafka_NewTopic_new(topic.c_str(), partitions, -1, text.data(), text.size()));
+      rd_kafka_NewTopic_new(topic.c_str(), partitions, *replicas, text.data(), text.size()));
   if (!wanted) return Error{Code::invalid, fmt::format("topic {}: {}", topic, text.data())};
+  if (*replicas == safe_replicas) rd_kafka_NewTopic_set_config(wanted.get(), "min.insync.replicas", "2");
   for (const auto& [name, value] : settings) rd_kafka_NewTopic_set_config(wanted.get(), name.c_str(), value.c_str());
   const auto event = admin_request(client, "create topic " + topic, wait_ms, [&](auto* options, auto* queue) {
     rd_kafka_NewTopic_t* one = wanted.get();

@@ -7,7 +7,8 @@
 
 namespace edgelog::rdkafka {
 
-// With the cluster's default replication. False if the topic exists already.
+// Like the gateway's topics, it gets three replicas, two of which must have each record, where three brokers are up,
+// and otherwise the cluster's default. False if the topic exists already.
 Result<bool> create_topic(rd_kafka_t* client, const std::string& topic, int partitions, const KafkaProperties& settings,
                           int wait_ms);
 // Empty for a user who may not read them.

@@ -218,6 +218,7 @@ def replaced_topics_are_read_from_their_start(stage):
 
     def delete(topic):
         stage.flush()
+        stage.producer = Producer(stage.client)  # the test's own librdkafka must not see the topic's id change
         stage.admin.delete_topics([topic])[topic].result(60)
         complaint(instance, f'topic {topic} does not exist')
 

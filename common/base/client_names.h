@@ -1,0 +1,11 @@
+#pragma once
+// Names of client software (KIP-511) to which our broker reacts.
+#include <string_view>
+
+namespace edgelog {
+
+// A client of this name is offered Metadata only up to version 9, the last one without topic ids. docs/decisions/0071
+// gives the reason.
+inline constexpr std::string_view software_without_topic_ids = "edgelog-without-topic-ids";
+
+}  // namespace edgelog

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""How edgelog-streams treats topics that are replaced under it, and those that it creates."""
+
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+from confluent_kafka.admin import ConfigResource
+from stage import Stage, eventually
+
+# isort: split
+import logs
+import raw
+from brokers import Brokers
+
+
+class Cluster:
+    def __init__(self, bin_dir, directory, port, _admin_port):
+        self.nodes = Brokers(bin_dir, directory, directory, port)
+        self.brokers, self.stop = self.nodes.bootstrap, self.nodes.stop
+
+    def start(self):
+        for process in self.nodes.processes:
+            process.start()
+        for index in range(3):
+            self.nodes.await_ready(index, 120)
+
+
+class Topics(harness.TestCase):
+    def stage(self, kind=logs.LOGS['cloud-broker'], port=24092):
+        log = kind(self.bin, self.folder / 'log', port, port + 200)
+        self.addCleanup(log.stop)
+        log.start()
+        stage = Stage(self.bin, self.folder / 'queries', log, port + 400)
+        self.addCleanup(lambda: [instance.kill() for instance in stage.instances])
+        return stage
+
+    def test_only_a_client_that_asks_gets_no_topic_ids(self):
+        with raw.Connection(int(self.stage().brokers.split(':')[1])) as connection:
+            for software, has_ids in [('librdkafka', True), ('edgelog-without-topic-ids', False)]:
+                apis = connection.call('ApiVersions', 3, software=software, software_version='2.8.0')['apis']
+                self.assertEqual([api['last'] >= 10 for api in apis if api['key'] == 3], [has_ids], software)
+
+    def test_the_program_survives_topics_that_return_at_once(self):
+        stage = self.stage()
+        names = [f'in{n}' for n in range(6)]
+        for name in names:
+            stage.topic(name)
+        for attempt in range(2):
+            select = ' UNION ALL '.join(f'SELECT n FROM {name}' for name in names)
+            stage.query(f'out{attempt}', select, *(f'from.{name} = {{ n = "integer" }}' for name in names))
+            if attempt == 0:
+                instance = stage.start()
+            else:
+                instance.reload()
+            eventually(lambda query=f'/queries/out{attempt}', at=instance: at.json(query).get('state'), 'running')
+            for name in names:
+                stage.admin.delete_topics([name])[name].result(60)
+                stage.topic(name)
+        stage.send('in0', {'n': 7})
+        stage.flush()
+        for query in ('out0', 'out1'):
+            found = stage.results(query)
+            eventually(lambda found=found: instance.must_run() or found.values('n'), [7])
+        self.assertEqual(instance.stop(60), 0)
+
+    def test_a_result_topic_survives_the_loss_of_one_of_three_brokers(self):
+        stage = self.stage(Cluster, 25092)
+        stage.topic('in1')
+        eventually(lambda: len(stage.admin.list_topics(timeout=60).brokers), 3)
+        stage.query('out', 'SELECT key FROM in1', 'from.in1 = {}')
+        stage.start().await_ready()
+        stage.results('out')
+        self.assertEqual(len(stage.admin.list_topics('out', 60).topics['out'].partitions[0].replicas), 3)
+        topic = ConfigResource('topic', 'out')
+        setting = stage.admin.describe_configs([topic])[topic].result(60)['min.insync.replicas']
+        self.assertEqual((setting.value, setting.source), ('2', 1))  # 1: the topic's own setting
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())

@@ -1,0 +1,1 @@
+edgelog_script(streams.topics LABEL e2e COMMAND ${PYTHON3} tests/streams/topics_test.py --bin ${CMAKE_BINARY_DIR}/bin)
