@@ -84,11 +84,26 @@ Result<Rights> wanted_rights(const Call& call) {
   const std::string& name = call.words[0];
   if (name == "admin")
     return Error{Code::invalid, "admin is the brokers' own superuser: choose another name, with --role admin"};
+  const bool is_everybody = name == "*" || name == "ANONYMOUS";
+  if (is_everybody && !call.has("no-password"))
+    return Error{Code::invalid,
+                 fmt::format("{} stands for {}, and has no password. To give these rights to all of them, add "
+                             "--no-password",
+                             name, name == "*" ? "all users" : "all clients that do not log in")};
+  if (name.empty()) return Error{Code::invalid, "expected the user's name"};
   if (name.starts_with("User:")) return Error{Code::invalid, "expected the user's name without \"User:\""};
   if (call.has("no-password") && call.has("password-file"))
     return Error{Code::invalid, "expected --password-file or --no-password, not both"};
   return rights_of({name, listed_values(call, "role"), listed_values(call, "topics"), listed_values(call, "outputs"),
                     listed_values(call, "groups"), listed_values(call, "transactional-ids")});
+}
+
+void warn_of_scram(const std::string& name) {
+  if (std::ranges::any_of(name, [](unsigned char c) { return c > 0x7f; }))
+    tell(
+        printable(fmt::format("edgelog: warning: {} is not ASCII. Apache Kafka and its Java clients cannot use such a "
+                              "name with SCRAM",
+                              name)));
 }
 
 }  // namespace
@@ -137,22 +152,22 @@ Status user_add(Call& call) {
   TRY(call.await_cluster());
   const auto before = read_user(call.cluster(), name);
   if (!before) return before.error();
-  const Rights added = without(*wanted, before->rights);
-  Rights removed = call.has("replace") ? without(before->rights, *wanted) : Rights{};
-  std::erase_if(removed, [](const Right& right) { return !right.allowed; });
+  UserChange change{.before = *before, .added = without(*wanted, before->rights)};
+  if (call.has("replace")) change.removed = without(before->rights, *wanted);
+  std::erase_if(change.removed, [](const Right& right) { return !right.allowed; });
 
   const bool sets_password = call.has("password-file") || (before->mechanisms.empty() && !call.has("no-password"));
   const Result<std::string> password = sets_password ? choose_password(call) : std::string();
   if (!password) return password.error();
-  TRY(add_rights(call.cluster(), name, added));
-  TRY(remove_rights(call.cluster(), name, removed));
-  if (sets_password) TRY(set_password(call.cluster(), name, *password));
+  change.password = *password;
+  TRY(change_user(call.cluster(), name, change));
+  if (sets_password) warn_of_scram(name);
   TRY(print_outcome(call,
                     fmt::format("{} user {}: {} added, {} removed", *before == User{} ? "Created" : "Updated", name,
-                                plural(std::ssize(added), "right"), removed.size()),
+                                plural(std::ssize(change.added), "right"), change.removed.size()),
                     *password));
   return await_user(call.cluster(), name, [&](const User& now) {
-    return without(*wanted, now.rights).empty() && without(removed, now.rights) == removed &&
+    return without(*wanted, now.rights).empty() && without(change.removed, now.rights) == change.removed &&
            (!sets_password || now.mechanisms.size() >= 2);
   });
 }

@@ -117,6 +117,20 @@ void count_lag(Position& position, const Partition& partition) {
   position.lag = std::max<std::int64_t>(0, partition.end - position.committed - position.expired);
 }
 
+// Apache Kafka lists groups of newer kinds, but describes them only through requests of their own.
+Status refuse_other_kind(Cluster& cluster, const std::string& name) {
+  for (const auto& [node, address] : cluster.brokers()) {
+    const auto listed = cluster.ask<wire::ListGroupsResponse>(node, wire::ListGroupsRequest{});
+    if (!listed) continue;
+    for (const auto& row : listed->groups)
+      if (row.group_id == name && (row.group_type == "share" || row.group_type == "streams"))
+        return Error{Code::unsupported, fmt::format("\"{0}\" is a {1} group, and this command only handles consumer "
+                                                    "groups; use Apache Kafka's kafka-{1}-groups.sh",
+                                                    name, row.group_type)};
+  }
+  return Ok{};
+}
+
 }  // namespace
 
 Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
@@ -149,6 +163,7 @@ Result<Group> read_group(Cluster& cluster, const std::string& name) {
     if (from) adopt_members(group, *from);
   }
   if (group.state != "unknown" || !group.positions.empty()) return group;
+  TRY(refuse_other_kind(cluster, name));
   return Error{Code::not_found, fmt::format("there is no group \"{}\"; `edgelog group list` shows all", name)};
 }
 

@@ -105,6 +105,12 @@ Status change_acls(Cluster& cluster, const auto& request, Results Response::* re
   });
 }
 
+Status add_rights(Cluster& cluster, const std::string& name, const Rights& rights) {
+  if (rights.empty()) return Ok{};
+  return change_acls(cluster, wire::CreateAclsRequest{bindings_of<wire::AclBinding>(name, rights)},
+                     &wire::CreateAclsResponse::results);
+}
+
 }  // namespace
 
 Result<Users> read_users(Cluster& cluster) { return ask_users(cluster, Cluster::any_node, ""); }
@@ -144,16 +150,30 @@ Status remove_password(Cluster& cluster, const std::string& name) {
   return Ok{};
 }
 
-Status add_rights(Cluster& cluster, const std::string& name, const Rights& rights) {
-  if (rights.empty()) return Ok{};
-  return change_acls(cluster, wire::CreateAclsRequest{bindings_of<wire::AclBinding>(name, rights)},
-                     &wire::CreateAclsResponse::results);
-}
-
 Status remove_rights(Cluster& cluster, const std::string& name, const Rights& rights) {
   if (rights.empty()) return Ok{};
   return change_acls(cluster, wire::DeleteAclsRequest{bindings_of<wire::AclFilter>(name, rights)},
                      &wire::DeleteAclsResponse::filter_results);
+}
+
+// A first password comes first, so that a name that the brokers refuse never has rights. A password that replaces
+// another comes last, because that step cannot be taken back.
+Status change_user(Cluster& cluster, const std::string& name, const UserChange& change) {
+  const bool is_first = !change.password.empty() && change.before.mechanisms.empty();
+  Status status = is_first ? set_password(cluster, name, change.password) : Ok{};
+  const bool touches_rights = static_cast<bool>(status);
+  if (status) status = add_rights(cluster, name, change.added);
+  if (status) status = remove_rights(cluster, name, change.removed);
+  if (status && !is_first && !change.password.empty()) status = set_password(cluster, name, change.password);
+  if (status) return status;
+
+  Status undone = touches_rights ? remove_rights(cluster, name, change.added) : Ok{};
+  if (undone && touches_rights) undone = add_rights(cluster, name, change.removed);
+  if (undone && is_first) undone = remove_password(cluster, name);
+  if (const auto now = undone ? change.before : read_user(cluster, name); now && *now == change.before) return status;
+  return Error{status.error().code, fmt::format("{}. A part of the change may have been made: see `edgelog user "
+                                                "describe {}`",
+                                                status.error().what, name)};
 }
 
 Status await_user(Cluster& cluster, const std::string& name, const std::function<bool(const User&)>& changed) {

@@ -20,8 +20,15 @@ std::string random_password();
 // For both SCRAM mechanisms. The brokers receive only a salted hash.
 Status set_password(Cluster& cluster, const std::string& name, const std::string& password);
 Status remove_password(Cluster& cluster, const std::string& name);
-Status add_rights(Cluster& cluster, const std::string& name, const Rights& rights);
 Status remove_rights(Cluster& cluster, const std::string& name, const Rights& rights);
+
+struct UserChange {
+  User before;
+  Rights added = {}, removed = {};
+  std::string password = {};  // empty: it stays
+};
+// Kafka has no transactions for this. If a step fails, the earlier ones are taken back, or the error says what is left.
+Status change_user(Cluster& cluster, const std::string& name, const UserChange& change);
 
 // A broker applies a change a moment after the controller has confirmed it. Waits for those that answer.
 Status await_user(Cluster& cluster, const std::string& name, const std::function<bool(const User&)>& changed);

@@ -48,6 +48,14 @@ def users(log, folder):
 
     assert 'needs --topics' in log.edgelog('user', 'add', 'billing', '--role', 'sink', code=2)
     assert 'expected a name' in log.edgelog('user', 'add', 'billing', '--role', 'reader', '--topics', '*-a', code=2)
+    listed = log.edgelog('user', 'list')
+    for name in ('*', 'ANONYMOUS'):
+        assert '--no-password' in log.edgelog('user', 'add', name, '--role', 'admin', code=2)
+    assert log.edgelog('user', 'list') == listed
+    foreign = subprocess.run([log.programs / 'edgelog', 'user', 'add', 'jürgen', '--role', 'reader', '--topics', 'meters',
+                              '--brokers', log.brokers, '--kafka-config', log.config('admin')], capture_output=True, text=True)
+    assert 'Created user jürgen' in foreign.stdout and 'is not ASCII' in foreign.stderr
+    log.edgelog('user', 'remove', 'jürgen', '--yes')
     assert '--yes' in log.edgelog('user', 'remove', 'billing', code=2)
     log.edgelog('user', 'remove', 'billing', '--yes')
     assert 'there is no user' in log.edgelog('user', 'describe', 'billing', code=1)
