@@ -4,6 +4,7 @@
   deploy/mosquitto.py cloud --dir DIR --port 9192 --agents house-1,house-2
   deploy/mosquitto.py cloud --dir DIR --port 9192 --agents house-1 --tls-port 8883 --names mqtt.example.com
   deploy/mosquitto.py site  --dir DIR --port 9492
+  deploy/mosquitto.py check --dir DIR
 
 Cloud: between agents and gateways. Everybody has a password; an agent's user name is its id, and the access list lets
 it write and read its own topics only. --tls-port adds a listener with TLS for agents that come over the internet: a
@@ -27,6 +28,9 @@ messages for an agent that is away survive a restart of Mosquitto.
 Run it again to add agents or users: all others stay as they are. --remove locks one out. After that, restart Mosquitto;
 where users were only added, `kill -HUP` is enough. Passwords lie in DIR/NAME.password (mode 600). Prints one line of JSON:
 {"conf": ..., "passwords": {name: file}}. Start it with `mosquitto -c DIR/mosquitto.conf`.
+
+A run that fails changes nothing. After you edit a file by hand, run `check` before you reload: a Mosquitto that meets a
+bad line during a reload goes on without any access rules.
 """
 from __future__ import annotations
 
@@ -44,6 +48,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 import certificates  # noqa: E402  (beside this file)
+import mosquitto_check  # noqa: E402
 
 AGENT = re.compile(r'[a-z0-9._-]{1,64}')  # as common/uplink/names.h has it
 USER = re.compile(r'[A-Za-z0-9._@-]{1,64}')
@@ -274,6 +279,7 @@ def _names(text: str) -> list[str]:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     kinds = parser.add_subparsers(dest='kind', required=True)
+    kinds.add_parser('check').add_argument('--dir', required=True, help='the folder of mosquitto.conf')
     for kind in ('cloud', 'site'):
         sub = kinds.add_parser(kind)
         sub.add_argument('--dir', required=True, help='where to write; created if missing')
@@ -310,22 +316,32 @@ def _warnings(conf: str, removed: Sequence[str]) -> Iterable[str]:
         yield 'Mosquitto will run as root, and can read ca.key: `edgelog setup HOST` takes this folder over and ends that'
 
 
+def _change(args: argparse.Namespace) -> dict[str, Any]:
+    before = PACKET_SIZE.search(_read(Path(args.dir) / 'mosquitto.conf'))
+    if args.remove:
+        remove(args.dir, args.remove)
+    if args.kind == 'cloud':
+        made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names,
+                           args.client_ids == 'own' if args.client_ids else None, args.password_port, args.password_host)
+    else:
+        made = write_site(args.dir, args.port, args.host, args.users)
+    if size := args.max_packet_size or (int(before[1]) if before else 0):
+        set_packet_size(made['conf'], size)
+    mosquitto_check.check(Path(made['conf']))
+    if args.kind == 'cloud' and args.export:
+        export(args.dir, args.export)
+    return made
+
+
 def main() -> int:
     args = _arguments()
     try:
-        before = PACKET_SIZE.search(_read(Path(args.dir) / 'mosquitto.conf'))
-        if args.remove:
-            remove(args.dir, args.remove)
-        if args.kind == 'cloud':
-            made = write_cloud(args.dir, args.port, args.agents, args.host, '', args.tls_port, args.tls_host, args.names,
-                               args.client_ids == 'own' if args.client_ids else None, args.password_port, args.password_host)
-        else:
-            made = write_site(args.dir, args.port, args.host, args.users)
-        if size := args.max_packet_size or (int(before[1]) if before else 0):
-            set_packet_size(made['conf'], size)
-        if args.kind == 'cloud' and args.export:
-            export(args.dir, args.export)
-    except (ValueError, OSError, subprocess.CalledProcessError) as error:
+        if args.kind == 'check':
+            mosquitto_check.check(Path(args.dir) / 'mosquitto.conf')
+            return 0
+        with mosquitto_check.unchanged_on_failure(Path(args.dir)):
+            made = _change(args)
+    except (ValueError, OSError, subprocess.SubprocessError) as error:
         print(f'mosquitto.py: {error}', file=sys.stderr)
         return 2
     for warning in _warnings(Path(made['conf']).read_text(), args.remove):
