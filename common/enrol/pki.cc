@@ -126,6 +126,8 @@ std::optional<std::string> canonical_host(std::string host) {
   if (labels.empty() || host.size() > 253 || labels.front() == '.' || labels.front() == '-' ||
       labels.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string_view::npos)
     return std::nullopt;
+  // Such as 192.168.001.010, which OpenSSL reads as decimal and the resolver as octal. No name is all digits.
+  if (labels.find_first_not_of("0123456789.") == std::string_view::npos) return std::nullopt;
   return host;
 }
 

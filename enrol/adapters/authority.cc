@@ -1,6 +1,7 @@
 #include "enrol/adapters/authority.h"
 
 #include <fmt/format.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
@@ -131,10 +132,26 @@ std::string Authority::revocation_list(const std::set<std::string>& serials) con
   return pem;
 }
 
+bool Authority::is_revocation_list(const std::string& pem, const std::set<std::string>& serials) const {
+  const Owned<BIO> input(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_vfree);
+  const Owned<X509_CRL> list(PEM_read_bio_X509_CRL(input.get(), nullptr, nullptr, nullptr), X509_CRL_free);
+  const bool is_ours = list && X509_CRL_verify(list.get(), key_.get()) == 1;
+  ERR_clear_error();
+  if (!is_ours) return false;
+  int found = 0;
+  for (const std::string& serial : serials) {
+    const auto number = asn1_serial(serial);
+    if (!number) continue;
+    if (X509_CRL_get0_by_serial(list.get(), nullptr, number.get()) != 1) return false;
+    ++found;
+  }
+  return found == std::max(0, sk_X509_REVOKED_num(X509_CRL_get_REVOKED(list.get())));
+}
+
 // What mosquitto_passwd writes: PBKDF2 with SHA-512. Few iterations suffice, since the passwords are random.
 std::string password_line(std::string_view user, std::string_view password) {
   constexpr int iterations = 101;
-  const std::string salt = random_bytes(12);
+  const std::string salt = sha256(fmt::format("salt of {}:{}", user, password)).substr(0, 12);
   std::string hash(64, '\0');
   ASSERT(PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
                            reinterpret_cast<const unsigned char*>(salt.data()), static_cast<int>(salt.size()),

@@ -32,6 +32,8 @@ class Authority {
   Certificate issue(const Subject& subject) const;
   // In PEM format. It never expires: Mosquitto would refuse every site then.
   std::string revocation_list(const std::set<std::string>& serials) const;
+  // Whether `pem` is this CA's list of exactly these serial numbers.
+  bool is_revocation_list(const std::string& pem, const std::set<std::string>& serials) const;
 
  private:
   Authority(Key key, Certificate certificate) : key_(std::move(key)), certificate_(std::move(certificate)) {}
@@ -40,7 +42,7 @@ class Authority {
   Certificate certificate_;
 };
 
-// A line of Mosquitto's password file.
+// A line of Mosquitto's password file, for a random password. The same arguments give the same line.
 std::string password_line(std::string_view user, std::string_view password);
 
 }  // namespace edgelog::enrol

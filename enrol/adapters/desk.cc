@@ -9,6 +9,7 @@
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
 #include "common/text/strings.h"
+#include "enrol/adapters/running_mosquitto.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -98,7 +99,7 @@ Result<Form> Desk::join(const Form& request) {
     TRY(replace_file(path, stored.encode()));
     answer.add("bundle", stored.text("bundle"));
     for (const char* file : shared_files) {
-      auto content = read_file(home_.path(file));
+      auto content = home_.shared_file(file);
       TRY(content);
       answer.add(file, std::move(*content));
     }
@@ -126,6 +127,7 @@ Result<Form> Desk::sync(const Form& request) {
     return Ok{};
   });
   TRY(done);
+  if (request.text("from").empty()) TRY(confirm_access(home_.mosquitto_folder(), seconds(5)));
   return answer;
 }
 

@@ -5,10 +5,14 @@
 #include <algorithm>
 
 #include "common/base/log.h"
+#include "common/config/quantity.h"
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "enrol/adapters/conf_check.h"
+#include "enrol/core/access_files.h"
 #include "enrol/core/mosquitto_text.h"
 
 namespace edgelog::enrol {
@@ -17,6 +21,7 @@ namespace {
 // Long, because a site whose clock is beyond the end cannot connect.
 constexpr Duration server_lifetime = seconds(std::int64_t{3650} * 86'400);
 constexpr mode_t for_mosquitto = 0640;
+constexpr std::size_t service_ports_max = 4;
 
 std::string text_or_nothing(const std::string& path) {
   auto text = read_file(path);
@@ -37,10 +42,22 @@ Status make_service_certificate(const std::string& folder) {
   return replace_file(folder + "/service.pem", certificate.pem() + authority->certificate().pem() + key.private_pem());
 }
 
-Status make_supervisor_login(const std::string& folder, const std::string& mosquitto_folder) {
-  const std::string password = text::hex(random_bytes(16));
-  TRY(replace_file(folder + "/supervisor.passwd", password_line(supervisor_user, password)));
-  return replace_file(mosquitto_folder + "/supervisor.password", password + "\n", for_mosquitto);
+Form read_settings(const std::string& folder) {
+  const std::string text = text_or_nothing(folder + "/server");
+  return Form::parse(text.substr(0, text.find('\n')));
+}
+
+std::vector<std::uint16_t> service_ports(const Form& own) {
+  const std::string address = own.text("address");
+  std::vector<std::uint16_t> ports{text::number_in<std::uint16_t>(address.substr(address.rfind(':') + 1))};
+  for (const std::string& port : own.texts("earlier_port")) ports.push_back(text::number_in<std::uint16_t>(port));
+  return ports;
+}
+
+Result<std::string> checked_source(const std::string& name, const std::string& path) {
+  const auto text = read_file(path);
+  TRY(text);
+  return name == "acl" ? checked_rules(*text, path) : checked_passwords(*text, path);
 }
 
 }  // namespace
@@ -54,8 +71,10 @@ Result<WallMillis> trusted_now() {
 
 Home::Home(std::string folder, const Form& own, Authority authority, const std::string& key_text)
     : folder_(std::move(folder)),
+      settings_(own.encode()),
       address_(own.text("address")),
       mosquitto_folder_(own.text("mosquitto")),
+      ports_(service_ports(own)),
       authority_(std::move(authority)),
       ca_fingerprint_(authority_.key().fingerprint()),
       server_token_(text::hex(sha256("edgelog server token\n" + key_text))),
@@ -79,9 +98,56 @@ Result<std::unique_ptr<Home>> Home::open(const std::string& folder) {
 
 Status Home::settle(const std::string& folder, const std::string& address, const std::string& mosquitto_folder) {
   if (!file_exists(folder + "/service.pem")) TRY(make_service_certificate(folder));
-  if (!file_exists(folder + "/supervisor.passwd") || !file_exists(mosquitto_folder + "/supervisor.password"))
-    TRY(make_supervisor_login(folder, mosquitto_folder));
-  return replace_file(folder + "/server", Form{{"address", address}, {"mosquitto", mosquitto_folder}}.encode() + "\n");
+  Form settings{{"address", address}, {"mosquitto", mosquitto_folder}};
+  std::vector<std::uint16_t> earlier = service_ports(read_settings(folder));
+  std::erase_if(earlier, [own = service_ports(settings)[0]](std::uint16_t port) { return port == 0 || port == own; });
+  earlier.resize(std::min(earlier.size(), service_ports_max - 1));
+  for (const std::uint16_t port : earlier) settings.add("earlier_port", std::to_string(port));
+  return replace_file(folder + "/server", settings.encode() + "\n");
+}
+
+bool Home::is_outdated() const { return read_settings(folder_).encode() != settings_; }
+
+// The hash is made from the password each time, so that the two cannot differ after one folder is restored.
+Result<std::string> Home::supervisor_login() const {
+  const std::string path = mosquitto_folder_ + "/supervisor.password";
+  if (text_or_nothing(path).empty()) TRY(replace_file(path, text::hex(random_bytes(16)) + "\n", for_mosquitto));
+  const auto password = config::read_secret(path);
+  TRY(password);
+  return password_line(supervisor_user, *password);
+}
+
+// A revocation must not wait for the operator to correct a line. The last resort is for a mistake from before 0.4.
+Result<std::string> Home::shared_file(const std::string& name) const {
+  if (name != "acl" && name != "passwd") return read_file(path(name));
+  for (const std::string& source : {path(name), path(name + ".good")})
+    if (auto entries = checked_source(name, source)) return entries;
+  if (name == "acl") return new_rules();
+  const auto passwords = read_file(path(name));
+  TRY(passwords);
+  return usable_passwords(*passwords);
+}
+
+Status Home::review_entries(const std::string& name) const {
+  const auto entries = checked_source(name, path(name));
+  TRY(entries);
+  return text_or_nothing(path(name + ".good")) == *entries ? Ok{} : replace_file(path(name + ".good"), *entries);
+}
+
+Status Home::review_conf() const {
+  const std::string good = fmt::format("{}/{}", mosquitto_folder_, good_conf_file);
+  const auto conf = read_file(mosquitto_folder_ + "/mosquitto.conf");
+  TRY(conf);
+  if (!conf->empty() && *conf == text_or_nothing(good)) return Ok{};
+  TRY(check_conf(*conf, mosquitto_folder_));
+  return replace_file(good, *conf, for_mosquitto);
+}
+
+std::vector<std::string> Home::review_edits() const {
+  std::vector<std::string> mistakes;
+  for (const Status& review : {review_entries("acl"), review_entries("passwd"), review_conf()})
+    if (!review) mistakes.push_back(review.error().what + "; the last good version of that file stays in use");
+  return mistakes;
 }
 
 // Every server's certificate has the names of all, so that one name may lead to any of them.
@@ -110,25 +176,26 @@ Result<std::string> Home::server_certificate(const Register& known) const {
 }
 
 Status Home::publish(const Register& known) const {
-  const auto rules = read_file(path("acl")), passwords = read_file(path("passwd"));
-  const auto supervisor = read_file(path("supervisor.passwd")), certificate = server_certificate(known);
+  const auto rules = shared_file("acl"), passwords = shared_file("passwd");
+  const auto supervisor = supervisor_login(), certificate = server_certificate(known);
   for (const auto* each : {&rules, &passwords, &supervisor, &certificate}) TRY(*each);
-  const std::pair<const char*, std::string> files[] = {{"acl", access_list(*rules, known)},
-                                                       {"passwd", valid_passwords(*passwords, known) + *supervisor},
-                                                       {"ca.pem", authority_.certificate().pem()},
-                                                       {"server.pem", *certificate}};
   const std::set<std::string> serials = known.ended_serials();
-  std::string everything = fmt::format("{}", fmt::join(serials, " "));
+  std::string revoked = text_or_nothing(mosquitto_folder_ + "/crl.pem");
+  if (!authority_.is_revocation_list(revoked, serials)) revoked = authority_.revocation_list(serials);
+  const std::pair<const char*, std::string> files[] = {{"passwd", valid_passwords(*passwords, known) + *supervisor},
+                                                       {"ca.pem", authority_.certificate().pem()},
+                                                       {"server.pem", *certificate},
+                                                       {"crl.pem", revoked}};
+  const std::string access = access_list(*rules, known);
+  std::string everything = access;
   for (const auto& [name, text] : files) {
     TRY(replace_if_changed(mosquitto_folder_ + "/" + name, text));
     everything += text;
   }
-  // The supervisor reloads Mosquitto when `version` changes, so that file comes last.
-  const std::string version = fmt::format("{}\n{}", text::hex(sha256(everything)), losses(known));
-  const std::string version_path = mosquitto_folder_ + "/version", list_path = mosquitto_folder_ + "/crl.pem";
-  if (text_or_nothing(version_path) == version && file_exists(list_path)) return Ok{};
-  TRY(replace_file(list_path, authority_.revocation_list(serials), for_mosquitto));
-  return replace_file(version_path, version, for_mosquitto);
+  // The access list vouches for the other files, so it follows them. The supervisor reloads when `version` changes.
+  const std::string version = text::hex(sha256(everything));
+  TRY(replace_if_changed(mosquitto_folder_ + "/acl", access + version_rule(version)));
+  return replace_if_changed(mosquitto_folder_ + "/version", fmt::format("{}\n{}", version, losses(known)));
 }
 
 Status Home::learn(const std::vector<Fact>& facts) {

@@ -21,9 +21,13 @@ class Home {
   static Result<std::unique_ptr<Home>> open(const std::string& folder);
   // Completes a folder that has the shared files and a register.
   static Status settle(const std::string& folder, const std::string& address, const std::string& mosquitto_folder);
+  // Whether settle() has changed anything since this object was opened.
+  bool is_outdated() const;
 
   std::string path(std::string_view file) const { return folder_ + "/" + std::string(file); }
   const std::string& address() const { return address_; }
+  // The port of address() first, then those that the service had earlier: some sites may know no other.
+  const std::vector<std::uint16_t>& ports() const { return ports_; }
   const std::string& mosquitto_folder() const { return mosquitto_folder_; }
   const Authority& authority() const { return authority_; }
   Service service_at(const std::string& address) const { return {address, ca_fingerprint_}; }
@@ -31,18 +35,26 @@ class Home {
   const std::string& server_token() const { return server_token_; }
 
   Status locked(const std::function<Status(const Register&)>& work) { return register_.locked(work); }
-  // These two only within locked().
+  // These four only within locked().
   Status append(const std::vector<Fact>& facts) { return register_.append(facts); }
   // Brings Mosquitto's files up to date, and renews its certificate when that is due.
   Status publish(const Register& known) const;
-  // Both, with the lock.
+  // One of the shared files. While the operator's `acl` or `passwd` has a mistake, its last good text.
+  Result<std::string> shared_file(const std::string& name) const;
+  // What is wrong with the files that the operator may edit. Keeps a copy of each that is good.
+  std::vector<std::string> review_edits() const;
+  // Appends and publishes, with the lock.
   Status learn(const std::vector<Fact>& facts);
 
  private:
   Home(std::string folder, const Form& own, Authority authority, const std::string& key_text);
   Result<std::string> server_certificate(const Register& known) const;
+  Result<std::string> supervisor_login() const;
+  Status review_entries(const std::string& name) const;
+  Status review_conf() const;
 
-  const std::string folder_, address_, mosquitto_folder_;
+  const std::string folder_, settings_, address_, mosquitto_folder_;
+  const std::vector<std::uint16_t> ports_;
   const Authority authority_;
   const std::string ca_fingerprint_, server_token_;
   RegisterFile register_;

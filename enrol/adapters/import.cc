@@ -5,6 +5,7 @@
 #include "common/enrol/files.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/authority.h"
+#include "enrol/core/access_files.h"
 #include "enrol/core/mosquitto_text.h"
 
 namespace edgelog::enrol {
@@ -85,6 +86,7 @@ Result<Origin> import_origin(const std::string& folder) {
   const auto authority = import_authority(folder);
   TRY(authority);
   TRY(acl);
+  TRY(checked_rules(*acl, folder + "/acl"));
   Origin origin{.files = {{"acl", imported_rules(*acl)}}, .conf = *conf};
   add_authority(origin.files, *authority);
   for (const char* file : {"passwd", "gateway.password", "monitor.password"}) {
@@ -92,6 +94,7 @@ Result<Origin> import_origin(const std::string& folder) {
     TRY(text);
     origin.files.add(file, std::move(*text));
   }
+  TRY(checked_passwords(origin.files.text("passwd"), folder + "/passwd"));
   TRY(import_sites(folder, origin.files.text("passwd"), origin.facts));
   TRY(import_revocations(folder + "/revoked.txt", origin.facts));
   const auto server = certificate_in(folder + "/server.pem");

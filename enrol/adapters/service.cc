@@ -1,7 +1,10 @@
 #include "enrol/adapters/service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <future>
+#include <list>
 #include <map>
 
 #include "common/base/log.h"
@@ -11,6 +14,7 @@
 #include "common/io/process.h"
 #include "enrol/adapters/desk.h"
 #include "enrol/adapters/peer.h"
+#include "enrol/adapters/running_mosquitto.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -21,18 +25,10 @@ constexpr std::size_t service_threads = 64, request_bytes_max = 16 << 10;
 // Created, run and destroyed by the main thread; answer() runs on the HTTP threads.
 class RunningService {
  public:
-  RunningService(Home& home, const ServiceOptions& options)
-      : home_(home),
-        desk_(home, options.lifetime),
-        https_({.purpose = "enrolment",
-                .threads = service_threads,
-                .body_bytes_max = request_bytes_max,
-                .certificate_file = home.path("service.pem"),
-                .key_file = home.path("service.pem")}) {
-    route("/v1/enrol", &Desk::enrol);
-    route("/v1/renew", &Desk::renew);
-    route("/v1/join", &Desk::join);
-    route("/v1/sync", &Desk::sync, {.token = home.server_token()});
+  RunningService(Home& home, const ServiceOptions& options) : home_(home), desk_(home, options.lifetime) {
+    readiness_.set("mosquitto", "it has not been asked yet");
+    metrics_.add("edgelog_enrol_access_applied", "1 if Mosquitto has confirmed all access rules and revocations.",
+                 applied_);
     metrics_.add("edgelog_enrol_sites", "Sites that may connect.", sites_);
     metrics_.add("edgelog_enrol_unreachable_servers", "Servers whose register cannot be copied.", unreachable_);
     metrics_.add("edgelog_enrol_refusals_total", "Requests that were refused or failed.", refusals_);
@@ -40,11 +36,10 @@ class RunningService {
 
   Status start(const ServiceOptions& options) {
     TRY(tend_files());
-    const auto own = config::parse_endpoint(home_.address());
-    TRY(own);
-    Status listening = https_.start(options.listen.empty() ? "::" : options.listen, own->port);
-    if (!listening && options.listen.empty()) listening = https_.start("0.0.0.0", own->port);  // no IPv6
-    TRY(listening);
+    TRY(listen(options.listen, home_.ports()[0]));
+    for (const std::uint16_t port : std::span(home_.ports()).subspan(1))
+      if (const Status kept = listen(options.listen, port); !kept)
+        LOG(warning, "{}; sites that only know this earlier port cannot renew", kept.error().what);
     TRY(admin_.start(options.admin.host, options.admin.port));
     LOG(info, "enrolment is ready at {}; admin port {}", home_.address(), admin_.port());
     return Ok{};
@@ -54,6 +49,10 @@ class RunningService {
     const Status files = tend_files();
     readiness_.report("files", files ? "" : files.error().what);
     log_change(files_trouble_, files, "files");
+    const Status mosquitto = check_mosquitto();
+    readiness_.report("mosquitto", mosquitto ? "" : mosquitto.error().what);
+    log_change(mosquitto_trouble_, mosquitto, "Mosquitto");
+    applied_.set(files && mosquitto && edits_trouble_.empty() ? 1 : 0);
     tend_peers();
   }
 
@@ -65,8 +64,22 @@ class RunningService {
     std::future<Status> pulling = {};  // a server that hangs must not delay the others
   };
 
-  void route(const std::string& path, Handler handler, const http::Login& login = {}) {
-    https_.post(path, [this, handler](const http::Request& request) { return answer(request, handler); }, login);
+  Status listen(const std::string& host, std::uint16_t port) {
+    http::Server& https = https_.emplace_back(http::ServerOptions{.purpose = "enrolment",
+                                                                  .threads = service_threads,
+                                                                  .body_bytes_max = request_bytes_max,
+                                                                  .certificate_file = home_.path("service.pem"),
+                                                                  .key_file = home_.path("service.pem")});
+    const auto route = [&](const std::string& path, Handler handler, const http::Login& login) {
+      https.post(path, [this, handler](const http::Request& request) { return answer(request, handler); }, login);
+    };
+    route("/v1/enrol", &Desk::enrol, {});
+    route("/v1/renew", &Desk::renew, {});
+    route("/v1/join", &Desk::join, {});
+    route("/v1/sync", &Desk::sync, {.token = home_.server_token()});
+    Status listening = https.start(host.empty() ? "::" : host, port);
+    if (!listening && host.empty()) listening = https.start("0.0.0.0", port);  // no IPv6
+    return listening;
   }
 
   http::Answer answer(const http::Request& request, Handler handler) {
@@ -86,9 +99,31 @@ class RunningService {
     return home_.locked([this](const Register& known) -> Status {
       sites_.set(
           std::ranges::count_if(known.sites(), [](const auto& site) { return site.second.current() != nullptr; }));
+      for (const Server& server : known.servers())
+        if (const auto mqtt = config::parse_endpoint(server.mqtt); mqtt && server.address == home_.address())
+          site_port_ = mqtt->port;
+      const std::string mistakes = fmt::format("{}", fmt::join(home_.review_edits(), ". "));
+      readiness_.report("edits", mistakes);
+      log_change(edits_trouble_, mistakes.empty() ? Status(Ok{}) : Error{Code::invalid, mistakes}, "edited files");
       TRY(home_.publish(known));
       return drop_expired_bundles(home_);
     });
+  }
+
+  // The sites' port is tried only after a change, because Mosquitto logs each connection that begins no handshake.
+  Status check_mosquitto() {
+    const auto mosquitto = RunningMosquitto::of_folder(home_.mosquitto_folder());
+    TRY(mosquitto);
+    TRY(mosquitto->await_current(seconds(2), true));
+    if (site_port_ == 0 || (site_port_ == tried_site_port_ && mosquitto_trouble_.empty())) return Ok{};
+    const auto listener = listener_on_port(mosquitto->conf(), site_port_);
+    if (!listener || !is_listening(*listener))
+      return Error{Code::io,
+                   fmt::format("sites are sent to port {0}, where Mosquitto does not listen. Stop edgelog-mqtt, "
+                               "run `edgelog-enrol init HOST --mqtt-port {0}`, and start it again",
+                               site_port_)};
+    tried_site_port_ = site_port_;
+    return Ok{};
   }
 
   void tend_peers() {
@@ -118,26 +153,35 @@ class RunningService {
   Home& home_;
   Desk desk_;
   std::map<std::string, Link> links_;
-  std::string files_trouble_;
+  std::string files_trouble_, edits_trouble_, mosquitto_trouble_;
+  std::uint16_t site_port_ = 0, tried_site_port_ = 0;  // that the register gives to sites
   std::mutex refusals_mutex_;
   log::RateLimit refusal_log_{20, seconds(60)};
   Counter refusals_;
-  Gauge sites_, unreachable_;
+  Gauge sites_, unreachable_, applied_;
   MetricList metrics_;
   http::Readiness readiness_;
   http::Admin admin_{metrics_, readiness_};
-  http::Server https_;
+  std::list<http::Server> https_;
 };
 
 }  // namespace
 
-Status run_service(Home& home, const ServiceOptions& options) {
+Status run_service(const std::string& folder, const ServiceOptions& options) {
   const io::Signals stop{SIGINT, SIGTERM};
-  RunningService service(home, options);
-  TRY(service.start(options));
-  do service.upkeep();
-  while (stop.wait(upkeep_period) < 0);
-  return Ok{};
+  for (;;) {
+    const auto home = Home::open(folder);
+    if (!home) return home.error();
+    RunningService service(**home, options);
+    // A port that is busy now may be free later, so this is a failure and no refusal.
+    if (const Status started = service.start(options); !started)
+      return started.error().code == Code::exists ? Error{Code::io, started.error().what} : started.error();
+    do {
+      service.upkeep();
+      if (stop.wait(upkeep_period) >= 0) return Ok{};
+    } while (!(*home)->is_outdated());
+    LOG(info, "the settings of this server have changed; starting again with them");
+  }
 }
 
 }  // namespace edgelog::enrol

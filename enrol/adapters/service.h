@@ -13,7 +13,7 @@ struct ServiceOptions {
   Duration lifetime;  // of a site's certificate
 };
 
-// Until SIGINT or SIGTERM.
-Status run_service(Home& home, const ServiceOptions& options);
+// Until SIGINT or SIGTERM. When `init` gives the server of `folder` another name, the service takes it.
+Status run_service(const std::string& folder, const ServiceOptions& options);
 
 }  // namespace edgelog::enrol

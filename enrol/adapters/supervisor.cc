@@ -8,23 +8,21 @@
 #include <sys/wait.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <set>
 
 #include "common/base/log.h"
-#include "common/config/quantity.h"
 #include "common/enrol/files.h"
+#include "common/io/loop.h"
 #include "common/io/process.h"
-#include "common/mqtt/packets.h"
-#include "common/net/exchange.h"
-#include "common/text/host.h"
 #include "common/text/strings.h"
+#include "enrol/adapters/running_mosquitto.h"
 #include "enrol/adapters/runtime_files.h"
-#include "enrol/core/mosquitto_text.h"
 
 namespace edgelog::enrol {
 namespace {
 
-constexpr Duration watch_period = milliseconds(200);
+constexpr Duration watch_period = milliseconds(200), retry_pause_max = seconds(10);
 
 Status leave_root(const std::string& folder, const std::string& user) {
   if (::geteuid() != 0 || user == "root") return Ok{};
@@ -53,102 +51,102 @@ Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signal
   ::_exit(127);
 }
 
+// Brings Mosquitto to the published version of its files, and does not stop trying before Mosquitto has confirmed it.
 class Reloader {
  public:
-  // Before Mosquitto reads its files.
-  static Result<Reloader> open(const std::string& folder, const RuntimeFiles& files) {
-    const auto version = read_file(folder + "/version"), conf = read_file(folder + "/mosquitto.conf");
-    const auto password = config::read_secret(folder + "/supervisor.password");
-    for (const auto* each : {&conf, &version, &password}) TRY(*each);
-    const auto listener = find_listener(*conf, false);
-    if (!listener)
-      return Error{Code::invalid, folder + "/mosquitto.conf: expected a listener without TLS, such as the gateway's"};
-    const std::string host = listener->host.empty() ? "127.0.0.1" : listener->host;
-    TRY(files.copy());
-    return Reloader(folder, files, {host, listener->port}, *password, *version);
-  }
+  // `version` was read before Mosquitto's files were copied for its start.
+  Reloader(std::string folder, RuntimeFiles& files, const std::string& version)
+      : folder_(std::move(folder)),
+        files_(files),
+        running_(folder_, files.conf()),
+        wanted_(version),
+        applied_(version) {}
 
-  void tend(pid_t mosquitto) {
+  // False if Mosquitto has lost its access rules and must not go on.
+  bool tend(pid_t mosquitto) {
+    if (const auto version = read_file(folder_ + "/version"); version && *version != wanted_) {
+      wanted_ = *version;
+      reload_soon();
+    }
+    if (!due_ || io::boottime_now() < *due_) return true;
     const Status status = apply(mosquitto);
-    const std::string trouble = status ? "" : status.error().what;
-    if (std::exchange(trouble_, trouble) != trouble && !status)
-      LOG(warning, "cannot reload Mosquitto: {}; retrying", trouble);
+    if (status) {
+      if (!std::exchange(trouble_, {}).empty()) LOG(info, "Mosquitto has loaded the current files");
+      due_.reset();
+      return true;
+    }
+    due_ = io::boottime_now() + pause_;
+    pause_ = std::min(Duration{2 * pause_.value()}, retry_pause_max);
+    if (status.error().code != Code::not_found && std::exchange(trouble_, status.error().what) != status.error().what)
+      LOG(warning, "a change of access is not confirmed: {}; retrying", trouble_);
+    return !lost_rules_;
   }
 
-  void reload_soon() { asked_ = true; }
+  void reload_soon() {
+    needs_reload_ = true;
+    due_ = io::boottime_now();
+    pause_ = watch_period;
+  }
 
  private:
-  Reloader(std::string folder, RuntimeFiles files, Address address, std::string password, std::string version)
-      : folder_(std::move(folder)),
-        address_(std::move(address)),
-        password_(std::move(password)),
-        version_(std::move(version)),
-        files_(std::move(files)) {}
-
-  // A reload checks no open TLS connection again, but a client that takes its id ends it. Mosquitto reloads before
-  // it reads from a connection that it accepts after the signal, so the site cannot come back.
+  // The signal comes first, because the login that confirms it may be in the new files only. Mosquitto reloads before
+  // it reads from a connection that it accepts after the signal.
   Status apply(pid_t mosquitto) {
-    const auto version = read_file(folder_ + "/version");
-    TRY(version);
-    if (*version == version_) return asked_ ? reload(mosquitto) : Ok{};
-    TRY(take_id(supervisor_user));  // it has started, and handles signals
-    TRY(reload(mosquitto));
-    const std::vector<std::string> before = text::split(version_, '\n'), now = text::split(*version, '\n');
+    if (needs_reload_) {
+      TRY(files_.copy());
+      ::kill(mosquitto, SIGHUP);
+    }
+    const auto loaded = running_.loaded();
+    TRY(loaded);
+    if (*loaded == Loaded::stopped) return Error{Code::not_found, "Mosquitto is starting"};
+    needs_reload_ = *loaded != Loaded::current;
+    lost_rules_ = *loaded == Loaded::no_rules && had_rules_;
+    if (*loaded == Loaded::no_rules) return Error{Code::io, "Mosquitto enforces no access rules"};
+    if (*loaded == Loaded::earlier) return Error{Code::io, "Mosquitto still has earlier files"};
+    had_rules_ = true;
+    return disconnect_losers();
+  }
+
+  // A reload checks no open TLS connection again, but a client that takes its id ends it.
+  Status disconnect_losers() {
+    const std::vector<std::string> before = text::split(applied_, '\n');
     const std::set<std::string> handled(before.begin(), before.end());
-    for (const std::string& loss : now) {
+    for (const std::string& loss : text::split(wanted_, '\n')) {
       if (handled.contains(loss) || loss.find(' ') == std::string::npos) continue;
       const std::string site = loss.substr(0, loss.find(' '));
-      TRY(take_id(site));
+      TRY(running_.disconnect(site));
       LOG(info, "{} was revoked or replaced; its connection is closed", site);
+      applied_ += "\n" + loss;
     }
-    version_ = *version;
+    applied_ = wanted_;
     return Ok{};
   }
 
-  Status reload(pid_t mosquitto) {
-    TRY(files_.copy());
-    asked_ = false;
-    ::kill(mosquitto, SIGHUP);
-    return Ok{};
-  }
-
-  Status take_id(std::string_view id) const {
-    mqtt::Connect connect;
-    connect.level = 4;
-    connect.client_id = id;
-    connect.user = supervisor_user;
-    connect.password = as_bytes(password_);
-    Buffer packet;
-    mqtt::encode(connect, mqtt::Version::v311, packet);
-    constexpr std::string_view accepted{"\x20\2\0\0", 4};  // CONNACK
-    const auto is_complete = [&](std::string_view answer) { return answer.size() >= accepted.size(); };
-    const auto answer = io::exchange(address_, {as_text(packet), is_complete, seconds(10)});
-    if (answer && answer->starts_with(accepted)) return Ok{};
-    const std::string server = text::host_and_port(address_.host, address_.port);
-    if (!answer) return Error{Code::io, fmt::format("{}: {}", server, answer.error().what)};
-    return Error{Code::io, fmt::format("{} does not let {} log in", server, supervisor_user)};
-  }
-
-  std::string folder_;
-  Address address_;
-  std::string password_;
-  std::string version_;  // that Mosquitto has
-  RuntimeFiles files_;
+  const std::string folder_;
+  RuntimeFiles& files_;
+  const RunningMosquitto running_;
+  std::string wanted_, applied_;                     // texts of the file `version`
+  std::optional<Instant> due_ = io::boottime_now();  // of the next attempt; nothing once Mosquitto has confirmed
+  Duration pause_ = watch_period;
   std::string trouble_;
-  bool asked_ = false;  // to reload, by the operator
+  bool needs_reload_ = false, had_rules_ = false, lost_rules_ = false;
 };
 
 }  // namespace
 
-Status supervise_mosquitto(const std::string& folder, const std::string& user) {
+Status supervise_mosquitto(const std::string& given_folder, const std::string& user) {
+  std::error_code ignored;
+  const std::string folder = std::filesystem::absolute(given_folder, ignored);
   TRY(leave_root(folder, user));
+  const auto version = read_file(folder + "/version");
+  TRY(version);
   const char* const runtime = std::getenv("RUNTIME_DIRECTORY");
-  const RuntimeFiles files(folder, runtime != nullptr ? runtime : "");
-  auto reloader = Reloader::open(folder, files);
-  TRY(reloader);
-  TRY(files.disable_tickets());
+  RuntimeFiles files(folder, runtime != nullptr ? runtime : "");
+  TRY(files.open());
+  TRY(files.copy());
+  Reloader reloader(folder, files, *version);
   const io::Signals signals{SIGINT, SIGTERM, SIGHUP, SIGCHLD};
-  const auto child = start_mosquitto(files.conf(), signals);
+  const auto child = start_mosquitto(files.conf_path(), signals);
   TRY(child);
   bool stopping = false;
   int status = 0;
@@ -156,8 +154,11 @@ Status supervise_mosquitto(const std::string& folder, const std::string& user) {
     const int signal = signals.wait(watch_period);
     stopping = stopping || signal == SIGINT || signal == SIGTERM;
     if (signal == SIGINT || signal == SIGTERM) ::kill(*child, signal);
-    if (signal == SIGHUP) reloader->reload_soon();
-    if (!stopping) reloader->tend(*child);
+    if (signal == SIGHUP) reloader.reload_soon();
+    if (stopping || reloader.tend(*child)) continue;
+    ::kill(*child, SIGKILL);
+    ::waitpid(*child, &status, 0);
+    return Error{Code::io, "stopped Mosquitto, because a reload left it without access rules; its messages say why"};
   }
   if (stopping) return Ok{};
   return Error{Code::io, WIFEXITED(status) ? fmt::format("Mosquitto ended with exit code {}", WEXITSTATUS(status))

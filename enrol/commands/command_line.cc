@@ -30,8 +30,8 @@ constexpr Flag all_flags[] = {
   {"force", "", "", "also a name that this server does not know"},
   {"host", "HOST", "", "the name under which sites and servers reach this server; required"},
   {"names", "HOST,...", "", "further names for Mosquitto's certificate"},
-  {"port", "PORT", "8443", "for enrolment and renewal"},
-  {"mqtt-port", "PORT", "8883", "for the sites' events"},
+  {"port", "PORT", "8443", "for enrolment and renewal; an earlier port stays open"},
+  {"mqtt-port", "PORT", "8883", "for the sites' events; an earlier port stays open"},
   {"gateway-listen", "HOST:PORT", "127.0.0.1:9192", "MQTT without TLS, for the gateway"},
   {"mosquitto-dir", "DIR", "/var/lib/edgelog-mosquitto", "Mosquitto's files; its group may read them"},
   {"import", "DIR", "", "take over CA, sites and passwords from a folder of deploy/mosquitto.py"},
@@ -58,9 +58,8 @@ Status serve_command(const Arguments& arguments) {
   TRY(lifetime);
   const auto admin = config::parse_endpoint(arguments.text("admin"));
   if (!admin) return Error{Code::invalid, "--admin: expected " + admin.error().what};
-  const auto home = arguments.open_home();
-  if (!home) return home.error();
-  return run_service(**home, {arguments.text("listen"), *admin, *lifetime});
+  TRY(become_owner_of(arguments.text("dir")));
+  return run_service(arguments.text("dir"), {arguments.text("listen"), *admin, *lifetime});
 }
 
 Status mosquitto_command(const Arguments& arguments) {
@@ -75,7 +74,7 @@ constexpr Command all_commands[] = {
   {"revoke", "NAME", "Cut a site off on all servers: its connection, certificates, password and codes", revoke_command,
    "force", "ams-0042"},
   {"list", "", "List the invited, enrolled and revoked sites", list_command, "", "| grep expired"},
-  {"init", "HOST", "Set up the first server: the CA and Mosquitto's files; again, to add names", init_command,
+  {"init", "HOST", "Set up the first server: the CA and Mosquitto's files; again, to add names or ports", init_command,
    "names port mqtt-port gateway-listen mosquitto-dir import", "log.example.org --import /etc/edgelog/mosquitto"},
   {"invite-server", "", "Print a one-time code with which another server gets the CA", invite_server_command,
    "bundle valid", "--valid 1h"},

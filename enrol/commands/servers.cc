@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <filesystem>
 
-#include "common/config/quantity.h"
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/io/loop.h"
@@ -14,58 +12,14 @@
 #include "enrol/adapters/desk.h"
 #include "enrol/adapters/import.h"
 #include "enrol/adapters/peer.h"
+#include "enrol/adapters/running_mosquitto.h"
 #include "enrol/commands/commands.h"
-#include "enrol/core/mosquitto_text.h"
+#include "enrol/commands/plan.h"
 
 namespace edgelog::enrol {
 namespace {
 
-constexpr std::size_t bundle_bytes_max = 256 << 10, hosts_max = 32;
-
-// What the flags of `init` and `join` say about this server.
-struct Plan {
-  std::string folder, mosquitto_folder;
-  std::string host, address;
-  std::vector<std::string> hosts;
-  Listeners listeners;
-  bool mqtt_port_given = false;
-};
-
-Result<config::Endpoint> endpoint_flag(const Arguments& arguments, const std::string& flag) {
-  const bool only_port = flag.ends_with("port");
-  auto endpoint = config::parse_endpoint((only_port ? "host:" : "") + arguments.text(flag));
-  if (endpoint && endpoint->port != 0) return endpoint;
-  return Error{Code::invalid, fmt::format("--{}: expected {}, got \"{}\"", flag, only_port ? "1 to 65535" : "HOST:PORT",
-                                          arguments.text(flag))};
-}
-
-// What no flag names stays as an earlier run left it.
-Result<Plan> read_plan(const Arguments& arguments, const std::string& host) {
-  Plan plan{.folder = arguments.text("dir"), .mqtt_port_given = arguments.has("mqtt-port")};
-  std::vector<std::string> names = text::split(arguments.text("names"), ',');
-  names.insert(names.begin(), host);
-  for (const std::string& name : names) {
-    const auto canonical = canonical_host(name);
-    if (!canonical || host.starts_with('*') || names.size() > hosts_max)
-      return Error{Code::invalid,
-                   fmt::format("expected up to {} host names or IP addresses, got \"{}\"", hosts_max, name)};
-    plan.hosts.push_back(*canonical);
-  }
-  auto service = endpoint_flag(arguments, "port"), sites = endpoint_flag(arguments, "mqtt-port");
-  auto gateways = endpoint_flag(arguments, "gateway-listen");
-  for (const auto* each : {&service, &sites, &gateways}) TRY(*each);
-  std::error_code ignored;
-  plan.mosquitto_folder = std::filesystem::absolute(arguments.text("mosquitto-dir"), ignored);
-  if (const auto earlier = Home::open(plan.folder)) {
-    if (!arguments.has("port")) service = config::parse_endpoint((*earlier)->address());
-    if (!arguments.has("mosquitto-dir")) plan.mosquitto_folder = (*earlier)->mosquitto_folder();
-    TRY(service);
-  }
-  plan.host = plan.hosts[0];
-  plan.address = text::host_and_port(plan.host, service->port);
-  plan.listeners = {{gateways->host, gateways->port}, {"", sites->port}};
-  return plan;
-}
+constexpr std::size_t bundle_bytes_max = 256 << 10;
 
 // ca.key comes last: a folder that has it is complete.
 Status write_origin(const std::string& folder, const Origin& origin) {
@@ -77,25 +31,13 @@ Status write_origin(const std::string& folder, const Origin& origin) {
   return replace_file(folder + "/ca.key", origin.files.text("ca.key"));
 }
 
-// Returns the port for sites.
-Result<std::uint16_t> write_conf(const Plan& plan, const std::string& imported) {
-  const std::string& folder = plan.mosquitto_folder;
-  const std::string path = folder + "/mosquitto.conf";
-  TRY(make_folder(folder, 0750));
-  if (!file_exists(path))
-    TRY(replace_file(
-        path,
-        imported.empty() ? new_conf(folder, plan.listeners) : imported_conf(imported, folder, plan.listeners.sites),
-        0640));
-  const auto conf = read_file(path);
-  TRY(conf);
-  const auto listener = find_listener(*conf, true);
-  return plan.mqtt_port_given || !listener ? plan.listeners.sites.port : listener->port;
+Status make_folders(const Plan& plan) {
+  TRY(make_folder(plan.mosquitto_folder, 0750));
+  return make_folder(plan.folder);
 }
 
 Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& origin) {
-  const auto mqtt_port = write_conf(plan, origin.conf);
-  TRY(mqtt_port);
+  if (!plan.new_conf.empty()) TRY(replace_file(plan.mosquitto_folder + "/mosquitto.conf", plan.new_conf, 0640));
   const auto earlier = Home::open(plan.folder);
   const std::string old_address = earlier ? (*earlier)->address() : plan.address;
   TRY(Home::settle(plan.folder, plan.address, plan.mosquitto_folder));
@@ -104,15 +46,19 @@ Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& orig
   const Status done = (*home)->locked([&](const Register& known) -> Status {
     std::set<std::string> hosts(plan.hosts.begin(), plan.hosts.end());
     hosts.insert(origin.hosts.begin(), origin.hosts.end());
-    const Server own{plan.address, text::host_and_port(plan.host, *mqtt_port), {hosts.begin(), hosts.end()}};
+    const Server own{plan.address, text::host_and_port(plan.host, plan.mqtt_port), {hosts.begin(), hosts.end()}};
     std::vector<Fact> facts{known.announce(own, io::wall_now())};
     if (old_address != plan.address) facts.push_back(known.forget(old_address, io::wall_now()));
     TRY((*home)->append(facts));
+    for (const std::string& mistake : (*home)->review_edits()) fmt::print(stderr, "Warning: {}.\n", mistake);
     return (*home)->publish(known);
   });
   TRY(done);
+  // Before the first run, the Mosquitto on these ports is an earlier installation's.
+  if (const Status applied = earlier ? confirm_access(plan.mosquitto_folder, seconds(10)) : Ok{}; !applied)
+    return Error{Code::io, "the settings are stored, but not yet in effect: " + applied.error().what};
   fmt::print(stderr, "Sites reach this server at {}: open ports {} (events) and {} (enrolment) to them.\n", plan.host,
-             *mqtt_port, plan.address.substr(plan.address.rfind(':') + 1));
+             plan.mqtt_port, plan.address.substr(plan.address.rfind(':') + 1));
   return home;
 }
 
@@ -154,13 +100,13 @@ Status init_command(const Arguments& arguments) {
   TRY(origin);
   const bool brings_ca = imports && file_exists(arguments.text("import") + "/ca.key");
   TRY(become_owner_of(arguments.text("dir")));
-  const auto plan = read_plan(arguments, arguments.words[0]);
+  const auto plan = read_plan(arguments, arguments.words[0], origin->conf);
   TRY(plan);
-  TRY(make_folder(plan->folder));
   const auto present = ca_fingerprint_in(plan->folder);
-  if (!present) TRY(write_origin(plan->folder, *origin));
   if (present && brings_ca && *present != Key::from_private_pem(origin->files.text("ca.key")).value().fingerprint())
     return other_authority(plan->folder);
+  TRY(make_folders(*plan));
+  if (!present) TRY(write_origin(plan->folder, *origin));
   if (present && imports) fmt::print(stderr, "{} is set up already: no sites were imported.\n", plan->folder);
   const auto home = settle_server(*plan, *origin);
   if (!home) return home.error();
@@ -176,14 +122,14 @@ Status join_command(const Arguments& arguments) {
   const auto output = open_bundle_output(arguments.text("bundle"));  // while still root
   if (!output) return output.error();
   TRY(become_owner_of(arguments.text("dir")));
-  const auto plan = read_plan(arguments, arguments.text("host"));
+  const auto plan = read_plan(arguments, arguments.text("host"), "");
   TRY(plan);
   if (plan->address == invitation->service.address)
     return Error{Code::invalid,
                  fmt::format("--host: {} is the server that invited; expected this one's own name", plan->host)};
-  TRY(make_folder(plan->folder));
   const auto present = ca_fingerprint_in(plan->folder);
   if (present && *present != invitation->service.ca_fingerprint) return other_authority(plan->folder);
+  TRY(make_folders(*plan));
   const auto answer = ask_to_join(*invitation, plan->folder);
   TRY(answer);
   const Origin origin{*answer};
@@ -246,8 +192,9 @@ Status tell_servers(Home& home, const std::vector<Fact>& facts, const std::strin
   }
   if (missed.empty()) return Ok{};
   std::fflush(stdout);
-  return Error{Code::io, fmt::format("not reached: {}. Such a server still {} until its edgelog-enrol runs and reaches "
-                                     "another server; then it catches up by itself. If it is gone for good, run "
+  return Error{Code::io, fmt::format("not reached: {}. Such a server still {} until its edgelog-enrol reaches another "
+                                     "server and its Mosquitto reloads; then it catches up by itself. If it is gone "
+                                     "for good, run "
                                      "`edgelog-enrol forget-server HOST`",
                                      fmt::join(missed, ", "), meanwhile)};
 }

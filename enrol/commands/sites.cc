@@ -4,6 +4,7 @@
 
 #include "common/io/loop.h"
 #include "common/text/utf8.h"
+#include "enrol/adapters/running_mosquitto.h"
 #include "enrol/commands/commands.h"
 
 namespace edgelog::enrol {
@@ -76,13 +77,19 @@ Status revoke_command(const Arguments& arguments) {
       return Error{Code::invalid, fmt::format("this server knows no site {}; `edgelog-enrol list` shows all. If a "
                                               "server that is down invited it, add --force",
                                               name)};
-    fact = known.revoke(name, io::wall_now());
-    TRY(home.append({fact}));
+    Fact revocation = known.revoke(name, io::wall_now());
+    TRY(home.append({revocation}));
+    fact = std::move(revocation);
     return home.publish(known);
   });
-  TRY(done);
-  fmt::print("Revoked {} on {}\n", name, home.address());
-  return tell_servers(home, {fact}, "accepts " + name);
+  if (fact.empty()) return done;
+  const Status applied = done ? confirm_access(home.mosquitto_folder(), seconds(15), name) : done;
+  if (applied) fmt::print("Revoked {} on {}\n", name, home.address());
+  const Status told = tell_servers(home, {fact}, "accepts " + name);
+  if (applied) return told;
+  return Error{Code::io, fmt::format("{} may still get in at {}: {}. The revocation is recorded; when that is mended, "
+                                     "run this command again to confirm it{}",
+                                     name, home.address(), applied.error().what, told ? "" : ". " + told.error().what)};
 }
 
 Status list_command(const Arguments& arguments) {

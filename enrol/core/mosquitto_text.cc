@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/enrol/form.h"
-#include "common/text/numbers.h"
 #include "common/text/strings.h"
 
 namespace edgelog::enrol {
@@ -110,30 +109,6 @@ std::string imported_conf(std::string_view conf, const std::string& folder, cons
   return find_listener(conf, true) ? out : out + listener_for_sites(folder, sites);
 }
 
-std::string conf_for_copies(std::string_view conf, const std::string& folder, const std::string& copies) {
-  std::string out = fmt::format("\n{}\n", conf);
-  for (const auto& [option, file] : {std::pair{"acl_file", "acl"}, std::pair{"password_file", "passwd"}}) {
-    const std::string line = fmt::format("\n{} {}/{}\n", option, folder, file);
-    if (const std::size_t at = out.find(line); at != std::string::npos)
-      out.replace(at, line.size(), fmt::format("\n{} {}/{}\n", option, copies, file));
-  }
-  return out.substr(1);
-}
-
-std::optional<Listener> find_listener(std::string_view conf, bool tls) {
-  std::vector<std::pair<Listener, bool>> listeners;
-  for (const std::string& line : text::split(conf, '\n')) {
-    const std::vector<std::string> words = text::split(line, ' ');
-    if (words.size() < 2) continue;
-    if (words[0] == "certfile" && !listeners.empty()) listeners.back().second = true;
-    if (words[0] != "listener") continue;
-    listeners.emplace_back(Listener{words.size() > 2 ? words[2] : "", text::number_in<std::uint16_t>(words[1])}, false);
-  }
-  for (const auto& [listener, has_tls] : listeners)
-    if (has_tls == tls) return listener;
-  return std::nullopt;
-}
-
 std::string new_rules() { return fmt::format("{}{}{}", site_rules, topics_rule, own_rules); }
 
 std::string imported_rules(std::string_view acl) {
@@ -154,10 +129,19 @@ std::string access_list(std::string_view rules, const Register& known) {
   return out;
 }
 
+// No wildcard of the operator's rules matches a topic that begins with $.
+std::string version_topic(std::string_view version) { return fmt::format("$edgelog/version/{}", version); }
+
+std::string version_rule(std::string_view version) {
+  return fmt::format("\nuser {}\ntopic write {}\n", supervisor_user, version_topic(version));
+}
+
 std::string valid_passwords(std::string_view passwd, const Register& known) {
   std::string out;
   for (const std::string& line : text::split(passwd, '\n')) {
-    const auto site = known.sites().find(line.substr(0, line.find(':')));
+    const std::string user = line.substr(0, line.find(':'));
+    if (user == supervisor_user) continue;
+    const auto site = known.sites().find(user);
     if (site == known.sites().end() || (!site->second.revoked && count_ended(site->second) == 0)) out += line + "\n";
   }
   return out;

@@ -1,22 +1,15 @@
 #pragma once
 // The text of Mosquitto's files. Pure.
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "enrol/core/mosquitto_conf.h"
 #include "enrol/core/register.h"
 
 namespace edgelog::enrol {
 
 // Closes the connections of revoked sites. No site can have this name.
 inline constexpr std::string_view supervisor_user = "edgelog@supervisor";
-
-struct Listener {
-  std::string host;  // empty: all addresses
-  std::uint16_t port = 0;
-};
 
 struct Listeners {
   Listener gateways{"127.0.0.1", 9192}, sites{"", 8883};
@@ -25,10 +18,6 @@ struct Listeners {
 std::string new_conf(const std::string& folder, const Listeners& listeners);
 // A mosquitto.conf of deploy/mosquitto.py, moved to `folder`: without root, and with the sites' listener as above.
 std::string imported_conf(std::string_view conf, const std::string& folder, const Listener& sites);
-// `conf` with the access list and the passwords of `copies` instead of those of `folder`. Line numbers stay.
-std::string conf_for_copies(std::string_view conf, const std::string& folder, const std::string& copies);
-// The first listener with, or without, TLS.
-std::optional<Listener> find_listener(std::string_view conf, bool tls);
 
 // The same rules for every site, so that a new site changes no file.
 std::string new_rules();
@@ -37,6 +26,9 @@ std::string imported_rules(std::string_view acl);
 
 // `rules`, and a denial for each site that is locked out.
 std::string access_list(std::string_view rules, const Register& known);
+// The only topic to which the supervisor may write while Mosquitto has this version of the files, and that rule.
+std::string version_topic(std::string_view version);
+std::string version_rule(std::string_view version);
 // Without the passwords of sites that were revoked or have enrolled since.
 std::string valid_passwords(std::string_view passwd, const Register& known);
 // A line for each site that has lost a credential, beginning with its name. The line changes with each loss, and the

@@ -1,0 +1,142 @@
+#include "enrol/adapters/running_mosquitto.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "common/config/quantity.h"
+#include "common/enrol/files.h"
+#include "common/enrol/pki.h"
+#include "common/io/loop.h"
+#include "common/mqtt/packets.h"
+#include "common/net/exchange.h"
+#include "common/text/host.h"
+#include "common/text/strings.h"
+#include "enrol/adapters/conf_check.h"
+#include "enrol/core/mosquitto_text.h"
+
+namespace edgelog::enrol {
+namespace {
+
+constexpr Duration answer_timeout = seconds(4);
+constexpr std::chrono::milliseconds asking_period{100};
+
+Address address_of(const Listener& listener) {
+  const bool everywhere = listener.host.empty() || listener.host == "0.0.0.0";
+  return {everywhere ? "127.0.0.1" : listener.host == "::" ? "::1" : listener.host, listener.port};
+}
+
+bool is_refusal(char reason) { return static_cast<std::uint8_t>(reason) >= mqtt::reason_failed; }
+
+// One byte for each whole CONNACK and PUBACK. In both, it follows the fixed part, and a PUBACK leaves out a 0.
+std::string reasons_in(std::string_view answer) {
+  std::string reasons;
+  for (;;) {
+    const mqtt::Cut cut = mqtt::cut_packet(as_bytes(answer), answer.size());
+    if (cut.result != mqtt::Cut::Result::packet) return reasons;
+    const std::string_view body = as_text(cut.frame.body);
+    const std::size_t at = cut.frame.type == mqtt::Type::connack ? 1 : 2;
+    if (cut.frame.type == mqtt::Type::connack || cut.frame.type == mqtt::Type::puback)
+      reasons += body.size() > at ? body[at] : '\0';
+    answer.remove_prefix(cut.bytes);
+  }
+}
+
+}  // namespace
+
+bool is_listening(const Listener& listener) {
+  const auto answer =
+      io::exchange(address_of(listener), {"", [](std::string_view) { return true; }, milliseconds(200)});
+  return answer || answer.error().code == Code::closed;
+}
+
+Result<RunningMosquitto> RunningMosquitto::of_folder(const std::string& folder) {
+  const std::string good = fmt::format("{}/{}", folder, good_conf_file);
+  auto conf = read_file(file_exists(good) ? good : folder + "/mosquitto.conf");
+  TRY(conf);
+  return RunningMosquitto(folder, std::move(*conf));
+}
+
+// Logs in, and publishes an empty message to each topic. Code::not_found: nothing listens.
+Result<std::string> RunningMosquitto::reason_codes(const std::string& client_id,
+                                                   const std::vector<std::string>& topics) const {
+  const auto listener = find_listener(conf_, false);
+  if (!listener) return Error{Code::io, folder_ + "/mosquitto.conf has no listener without TLS"};
+  const auto password = config::read_secret(folder_ + "/supervisor.password");
+  if (!password) return Error{Code::io, password.error().what};
+  mqtt::Connect connect;
+  connect.client_id = client_id;
+  connect.user = supervisor_user;
+  connect.password = as_bytes(*password);
+  Buffer packets;
+  mqtt::encode(connect, mqtt::Version::v5, packets);
+  mqtt::Publish publish;
+  publish.qos = mqtt::Qos::at_least_once;
+  for (const std::string& topic : topics) {
+    publish.topic = topic;
+    ++publish.id;
+    mqtt::encode(publish, mqtt::Version::v5, packets);
+  }
+  const auto is_complete = [&](std::string_view answer) {
+    const std::string reasons = reasons_in(answer);
+    return reasons.size() > topics.size() || (!reasons.empty() && is_refusal(reasons[0]));
+  };
+  const Address address = address_of(*listener);
+  const auto answer = io::exchange(address, {as_text(packets), is_complete, answer_timeout});
+  if (answer) return reasons_in(*answer);
+  const std::string trouble =
+      fmt::format("Mosquitto at {}: {}", text::host_and_port(address.host, address.port), answer.error().what);
+  if (answer.error().code == Code::closed)
+    return Error{Code::io, trouble + "; is it overloaded, or is max_connections of that listener reached?"};
+  if (std::ranges::none_of(listeners_of(conf_), is_listening)) return Error{Code::not_found, trouble};
+  return Error{Code::io, trouble + "; if mosquitto.conf was changed, restart edgelog-mqtt"};
+}
+
+Result<Loaded> RunningMosquitto::loaded() const {
+  const auto version = read_file(folder_ + "/version");
+  if (!version) return Error{Code::io, version.error().what};
+  const auto reasons = reason_codes(fmt::format("{}-{}", supervisor_user, text::hex(random_bytes(4))),
+                                    {version_topic(version->substr(0, version->find('\n'))), version_topic("none")});
+  if (!reasons && reasons.error().code == Code::not_found) return Loaded::stopped;
+  TRY(reasons);
+  if (std::ranges::none_of(*reasons, is_refusal)) return Loaded::no_rules;
+  return is_refusal(reasons->at(0)) || is_refusal(reasons->at(1)) ? Loaded::earlier : Loaded::current;
+}
+
+Status RunningMosquitto::await_current(Duration patience, bool may_start) const {
+  const Instant deadline = io::boottime_now() + patience;
+  auto state = loaded();
+  const auto is_final = [&] {
+    return state && (*state == Loaded::current || (*state == Loaded::stopped && !may_start));
+  };
+  while (!is_final() && io::boottime_now() < deadline) {
+    std::this_thread::sleep_for(asking_period);  // allow: sleep, because Mosquitto does not announce a reload
+    state = loaded();
+  }
+  TRY(state);
+  if (*state == Loaded::current) return Ok{};
+  if (*state == Loaded::stopped) return Error{Code::not_found, "Mosquitto does not run; start edgelog-mqtt"};
+  if (*state == Loaded::no_rules)
+    return Error{Code::io, "Mosquitto enforces no access rules, so sites can read each other; restart edgelog-mqtt"};
+  return Error{Code::io, fmt::format("Mosquitto has not loaded the current files of {}; `journalctl -u edgelog-mqtt` "
+                                     "says why. A Mosquitto that you start yourself needs SIGHUP",
+                                     folder_)};
+}
+
+Status RunningMosquitto::disconnect(const std::string& client_id) const {
+  const auto reasons = reason_codes(client_id, {});
+  TRY(reasons);
+  if (!is_refusal(reasons->at(0))) return Ok{};
+  return Error{Code::io, fmt::format("Mosquitto does not let {} log in", supervisor_user)};
+}
+
+Status confirm_access(const std::string& folder, Duration patience, const std::string& client_id) {
+  const auto mosquitto = RunningMosquitto::of_folder(folder);
+  if (!mosquitto) return Error{Code::io, mosquitto.error().what};
+  Status status = mosquitto->await_current(patience);
+  if (status && !client_id.empty()) status = mosquitto->disconnect(client_id);
+  return !status && status.error().code == Code::not_found ? Ok{} : status;
+}
+
+}  // namespace edgelog::enrol
