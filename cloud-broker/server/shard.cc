@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/new_leaders.h"
 #include "cloud-broker/server/sessions.h"
 #include "cloud-broker/server/stable_offset_watch.h"
 #include "cloud-broker/server/transaction_service.h"
@@ -129,7 +130,9 @@ struct Shard::State {
   BrokerMetrics metrics;
   Audit audit{metrics};
   CommitWaits waits;
-  Forwarding forwarding{ports.clients};
+  Controller controller;
+  NewLeaders new_leaders{ports.clients, controller, ports.cluster};
+  Forwarding forwarding{new_leaders};
   Replies replies{forwarding, metrics};
   Produces produces{waits, replies};
   Fetches fetches;
@@ -138,7 +141,6 @@ struct Shard::State {
   InternalLog log;
   record::Scratch scratch;
   record::Compressor compressor;
-  Controller controller;
   std::unique_ptr<Store> store;
   std::optional<MetadataLog> metadata;
   std::optional<GroupService> groups;
@@ -331,6 +333,7 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr
   // Otherwise it might ask this broker again and again, which knows of no leader.
   if (state.ports.cluster != nullptr && asks_whom_to_ask(header.api_key) && state.ports.cluster->cut_off())
     return refuse(context, "this broker is cut off: others know more");
+  if (!Forwarding::is_forwarded(context.connection)) state.new_leaders.asked(context, body);
   if (state.ports.cluster != nullptr && decided_by_controller(header.api_key) &&
       state.ports.cluster->leading(state.metadata->partition().id()) != Leading::yes) {
     state.forwarding.pass_on(context);
@@ -374,6 +377,7 @@ void Shard::end_of_turn(At at) {
   if (state.ports.cluster != nullptr) {
     state.forwarding.end_of_turn(at.now);
     state.ports.cluster->end_of_turn();
+    state.new_leaders.end_of_turn(at.now);
   }
   state.store->end_of_turn();
   state.metrics.topics.set(static_cast<std::int64_t>(state.controller.topics().size()));
@@ -398,7 +402,8 @@ Instant Shard::deadline() const {
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
                    state.deletions.deadline(), state.transactions->deadline(), state.stable_offsets->deadline(),
-                   state.sessions->deadline(), state.held.empty() ? never : state.held_until});
+                   state.sessions->deadline(), state.new_leaders.deadline(),
+                   state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port, const std::string& listener) {

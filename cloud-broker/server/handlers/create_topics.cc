@@ -1,5 +1,5 @@
-// CreateTopics (19), versions 0-7. Answered once the topics are durable and visible. -1 for partitions or
-// replication factor means the default. v5+ gives partitions, factor
+// CreateTopics (19), versions 0-7. Answered once the topics are durable and have leaders (new_leaders.h). -1 for
+// partitions or replication factor means the default. v5+ gives partitions, factor
 // and configs back, v7 the topic id. validate_only does every check and nothing else.
 // Refuses per topic: 29, 17 (name, collision, internal), 36, 37, 38, 39, 40 (unknown or bad config), 42 (named
 // twice), 44 (the broker's bound on topics and partitions), 56.

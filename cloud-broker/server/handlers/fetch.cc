@@ -2,6 +2,7 @@
 // Answers at once when min_bytes are there, any partition has an error, or max_wait_ms is 0; else parks until
 // data is committed or the time is over. Whole batches, in the order of the request (clients rotate it, so
 // that no partition starves); the first partition that has data gives one whole batch whatever its size.
+// Only gateways get agents' fences as they are stored (hidden_fences.h).
 // Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged);
 // a diverging epoch is reported as such (KIP-595). 6 for a replica. Whole request: 70 for a session epoch
 // above 0.
@@ -10,6 +11,7 @@
 #include <algorithm>
 
 #include "cloud-broker/server/handlers/handlers.h"
+#include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/handlers/shared.h"
 
 namespace edgelog::broker {
@@ -81,6 +83,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
     const Leader leader = world.cluster.leader({topic->id, wanted.partition});
     answer.current_leader = {leader.node, leader.epoch};
   }
+  std::size_t uncounted = 0;
   if (answer.error_code == ErrorCode::none) {
     const bool committed_only = request.isolation_level == 1;
     const Offset limit = readable_end(*partition, request);
@@ -94,6 +97,9 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);
       read_to = read.next;
+      const std::size_t last_fence = sees_fences(context.client_id) ? 0 : hide_fences(into, world.compressor);
+      // Some clients ask for a fence at the end again, so it must not end their wait.
+      if (read_to >= limit) uncounted = last_fence;
     }
     if (answer.error_code == ErrorCode::none) {
       answer.high_watermark = partition->committed();
@@ -108,7 +114,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
     return answer;
   }
   answer.records = Bytes(into);
-  gathered.bytes += into.size();
+  gathered.bytes += into.size() - uncounted;
   gathered.left -= std::min(gathered.left, into.size());
   return answer;
 }

@@ -1,0 +1,37 @@
+// When a client learns that its partitions were created.
+#include "common/wire/create_partitions.h"
+#include "common/wire/metadata.h"
+#include "tests/sim/cluster/scenarios/three_brokers.h"
+
+namespace edgelog::sim::cluster {
+namespace {
+
+int partitions_with_a_leader(ThreeBrokers& cluster, Node& node, const std::string& topic) {
+  wire::MetadataRequest request;
+  request.topics.emplace().emplace_back().name = topic;
+  request.allow_auto_topic_creation = false;
+  const auto partitions = cluster.call<wire::MetadataResponse>(node, request, 9).topics.at(0).partitions;
+  return static_cast<int>(
+      std::ranges::count_if(partitions, [](const auto& each) { return each.leader_id.value() >= 0; }));
+}
+
+TEST(NewLeaders, AreKnownToTheBrokerThatReportsTheCreation) {
+  ThreeBrokers cluster;
+  for (int asked = 0; asked < 3; ++asked) {
+    Node& node = cluster.at(asked);
+    const std::string name = fmt::format("doors-{}", asked);
+    wire::CreateTopicsRequest create;
+    create.topics.push_back({name, 6, 3, {}, {}});
+    ASSERT_EQ(cluster.call<wire::CreateTopicsResponse>(node, create, 7).topics.at(0).error_code, wire::ErrorCode::none);
+    EXPECT_EQ(partitions_with_a_leader(cluster, node, name), 6);
+
+    wire::CreatePartitionsRequest grow;
+    grow.topics.push_back({name, 12, std::nullopt});
+    ASSERT_EQ(cluster.call<wire::CreatePartitionsResponse>(node, grow, 3).results.at(0).error_code,
+              wire::ErrorCode::none);
+    EXPECT_EQ(partitions_with_a_leader(cluster, node, name), 12);
+  }
+}
+
+}  // namespace
+}  // namespace edgelog::sim::cluster
