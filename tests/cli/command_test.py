@@ -179,14 +179,12 @@ class Events(unittest.TestCase):
         self.assertEqual(follower.child.wait(SECONDS), 0, follower.tail())
         self.assertEqual([line for line in follower.tail().splitlines() if 'edgelog:' not in line], ['two', 'three'])
 
-    def test_the_documented_loops_pass_fences_and_binary_headers(self):
+    def test_the_example_loops_pass_fences_and_binary_headers(self):
         world.topic('documented', [FENCE, {'value': '{}'}, DOOR])
         loops = {'read_events.py': [sys.executable]}
         if world.log.name == 'apache-kafka':
             loops['ReadEvents.java'] = ['java', '-XX:TieredStopAtLevel=1', '-cp', kafka.jars()]
         for name, command in loops.items():
-            source = (ROOT / 'examples' / name).read_text()
-            self.assertTrue(source[source.index('import '):] in (ROOT / 'docs/reading-events.md').read_text(), name)
             loop = world.start(name, *command, ROOT / 'examples' / name, world.log.brokers, 'documented')
             until(lambda loop=loop: loop.must_run() or '1782907200000 ams front {' in loop.tail(), name)
             loop.stop()

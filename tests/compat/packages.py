@@ -20,7 +20,7 @@ CACHE = Path(kafka.CACHE).parent
 
 
 class NoTool(kafka.Unavailable):
-    """./run installs npm only for --full, and never Go: they are large, and one client each needs them."""
+    """./run installs npm only for CI and --full, and never Go: they are large, and one client each needs them."""
 
 
 def run(what, *command, **more):
@@ -39,7 +39,11 @@ def made(name, make):
         CACHE.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as work:
             make(Path(work) / 'made')
-            (Path(work) / 'made').rename(folder)
+            try:
+                (Path(work) / 'made').rename(folder)
+            except OSError:
+                if not folder.exists():  # Otherwise a test that runs beside this one was faster.
+                    raise
     return folder
 
 
@@ -78,14 +82,18 @@ def kafka_streams():
     return made(f'kafka-streams-{kafka.VERSION}', install) / 'lib/*'
 
 
-def confluent_kafka():
-    """A folder from which this Python imports it, with a librdkafka of its own."""
+def from_pypi(requirement):
+    """A folder from which this Python imports a package and what it requires."""
     def install(folder):
         with tempfile.TemporaryDirectory() as tools:
-            run('confluent-kafka', sys.executable, '-m', 'venv', tools)
-            run('confluent-kafka', f'{tools}/bin/pip', 'install', '--disable-pip-version-check', '--target', str(folder),
-                CONFLUENT_KAFKA)
-    return made(f'{CONFLUENT_KAFKA}-{sys.implementation.cache_tag}', install)
+            run(requirement, sys.executable, '-m', 'venv', tools)
+            run(requirement, f'{tools}/bin/pip', 'install', '--disable-pip-version-check', '--target', str(folder), requirement)
+    return made(f'{requirement}-{sys.implementation.cache_tag}', install)
+
+
+def confluent_kafka():
+    """A folder from which this Python imports it, with a librdkafka of its own."""
+    return from_pypi(CONFLUENT_KAFKA)
 
 
 if __name__ == '__main__':
