@@ -1,5 +1,6 @@
 #include "common/record/compress.h"
 
+#include <libdeflate.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <zlib.h>
@@ -63,13 +64,12 @@ std::optional<Codec> codec_of_attributes(std::int16_t attributes) {
 // ---- compressing
 
 struct Compressor::Contexts {
-  z_stream gzip{};
+  libdeflate_compressor* gzip = nullptr;
   int gzip_level = level_default;
-  bool gzip_open = false;
   ZSTD_CCtx* zstd = nullptr;
   LZ4F_cctx* lz4 = nullptr;
   ~Contexts() {
-    if (gzip_open) deflateEnd(&gzip);
+    libdeflate_free_compressor(gzip);
     ZSTD_freeCCtx(zstd);
     LZ4F_freeCompressionContext(lz4);
   }
@@ -82,27 +82,15 @@ Compressor& Compressor::operator=(Compressor&&) noexcept = default;
 
 namespace {
 
-void gzip_open(z_stream& stream, bool& open, int& open_level, int level) {
-  if (open && open_level == level) {
-    ASSERT(deflateReset(&stream) == Z_OK);
-    return;
-  }
-  if (open) deflateEnd(&stream);
-  ASSERT(deflateInit2(&stream, level, Z_DEFLATED, gzip_window, 8, Z_DEFAULT_STRATEGY) == Z_OK);
-  open = true;
-  open_level = level;
-}
-
-void gzip_compress(z_stream& stream, Bytes in, Buffer& out) {
+// libdeflate at level 6 packs events as tightly as zlib at level 8, in a quarter of the time. It cannot read into a
+// buffer that grows, so zlib still decompresses.
+void gzip_compress(libdeflate_compressor* context, Bytes in, Buffer& out) {
   const std::size_t start = out.size();
-  out.resize(start + deflateBound(&stream, in.size()));
-  // zlib's next_in lacks a const in its default build; it only reads.
-  stream.next_in = const_cast<Bytef*>(reinterpret_cast<const Bytef*>(in.data()));
-  stream.avail_in = static_cast<uInt>(in.size());
-  stream.next_out = reinterpret_cast<Bytef*>(out.data() + start);
-  stream.avail_out = static_cast<uInt>(out.size() - start);
-  ASSERT(deflate(&stream, Z_FINISH) == Z_STREAM_END);
-  out.resize(out.size() - stream.avail_out);
+  out.resize(start + libdeflate_gzip_compress_bound(context, in.size()));
+  const std::size_t size =
+      libdeflate_gzip_compress(context, in.data(), in.size(), out.data() + start, out.size() - start);
+  ASSERT(size > 0);
+  out.resize(start + size);
 }
 
 // As Kafka's own clients: independent blocks of 64 KiB, no checksums but the header's. The Java reader
@@ -144,7 +132,12 @@ void Compressor::compress(Codec codec, Bytes in, Buffer& out, int level) {
   switch (codec) {
     case Codec::none: append(out, in); return;
     case Codec::gzip:
-      gzip_open(c.gzip, c.gzip_open, c.gzip_level, level_in(level, 6, 1, 9));
+      if (const int wanted = level_in(level, 6, 1, 9); wanted != c.gzip_level) {
+        libdeflate_free_compressor(c.gzip);
+        c.gzip = libdeflate_alloc_compressor(wanted);
+        c.gzip_level = wanted;
+      }
+      ASSERT(c.gzip != nullptr);
       gzip_compress(c.gzip, in, out);
       return;
     case Codec::snappy: snappy_frames::compress(in, out); return;

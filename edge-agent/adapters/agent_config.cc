@@ -394,6 +394,10 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       "how long a batch waits for more events, where [stream.NAME] says nothing; 0s: it goes at once, or when the "
       "batch before it is answered",
       "the least delay; with 1s, a link that is paid by the byte carries a tenth, and a flash disk wears less");
+  settings
+      .add("compression", config.compression, "the codec of batches, on the link and in the log",
+           "every Kafka client reads gzip as installed; zstd saves up to a fifth of a busy site's bytes")
+      .choices = {"gzip", "zstd"};
   settings.nested(inputs_sample, [&config](const Table& root) { return read_lists(root, config); });
   settings.check([&config] { return check(config); });
 }

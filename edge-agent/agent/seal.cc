@@ -13,11 +13,22 @@ namespace {
 
 constexpr std::size_t plain_bytes_max = std::size_t{64} << 20;
 
-// A batch that is small and took its time is squeezed (level 15: 3 MB/s on one core, so at most 2 % of it), all else is
-// packed fast. On a slow link the small ones are what costs: 9 % of their bytes are saved.
-constexpr int level_fast = 3, level_squeezed = 15;
+// A batch that is small and took its time is squeezed (zstd 15: 3 MB/s on one core, so at most 2 % of it). On a slow
+// link the small ones are what costs.
 constexpr std::size_t squeezed_bytes_max = 16 << 10;
 constexpr std::int64_t squeezed_ms_min = 250;
+// gzip 6 packs 90 MB/s on one core. Events that come at more than a tenth of that get level 1, which is four times as
+// fast and costs a fifth more bytes.
+constexpr std::size_t burst_bytes_per_ms = 9'000, burst_bytes_min = 64 << 10;
+
+int level_for(record::Codec codec, std::size_t plain_bytes, std::int64_t gathered_ms) {
+  const bool squeezed = plain_bytes <= squeezed_bytes_max && gathered_ms >= squeezed_ms_min;
+  if (codec == record::Codec::zstd) return squeezed ? 15 : 3;
+  if (squeezed) return 9;
+  const bool burst =
+      plain_bytes >= burst_bytes_min && gathered_ms < static_cast<std::int64_t>(plain_bytes / burst_bytes_per_ms);
+  return burst ? 1 : 6;
+}
 
 bool is(const record::HeaderView& header, std::string_view name) { return header.key == name; }
 
@@ -51,10 +62,8 @@ void Sealer::add(const BatchRow& row, EventIndex index, WallMillis time, std::op
 
 Buffer Sealer::finish(const BatchRow& row) {
   record::BatchBuilder::Finish how;
-  how.codec = record::Codec::zstd;
-  const bool squeezed =
-      builder_.plain_bytes() <= squeezed_bytes_max && latest_.value() - earliest_.value() >= squeezed_ms_min;
-  how.level = squeezed ? level_squeezed : level_fast;
+  how.codec = codec_;
+  how.level = level_for(codec_, builder_.plain_bytes(), latest_.value() - earliest_.value());
   how.producer_id = row.producer;
   how.producer_epoch = uplink::event_epoch;
   how.base_sequence = Sequence{row.sequence < 0 ? 0 : static_cast<std::int32_t>(row.sequence & 0x7fffffff)};

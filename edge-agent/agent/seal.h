@@ -27,6 +27,8 @@ struct Marking {
 
 class Sealer {
  public:
+  explicit Sealer(record::Codec codec = record::Codec::gzip) : codec_(codec) {}
+
   // The batch of row.first to row.last; `parts` in order, without a hole in that range. Code::corrupt if they
   // do not have it.
   Result<Buffer> seal(const BatchRow& row, std::span<const RunPart> parts, const Marking& marking);
@@ -39,6 +41,7 @@ class Sealer {
            const Marking& marking);
   Buffer finish(const BatchRow& row);
 
+  record::Codec codec_;
   record::BatchBuilder builder_;
   record::Compressor compressor_;
   record::Scratch scratch_;

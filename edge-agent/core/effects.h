@@ -72,7 +72,7 @@ struct DeleteEvents {
 };
 
 // Encodes the unsealed events [row.first, row.last] (in edgelog.gaps: from the gap rows) into one record batch
-// (v2, zstd) with row.producer, epoch 0, row.sequence mod 2^31, the first record's header edgelog.origin =
+// (v2, compressed) with row.producer, epoch 0, row.sequence mod 2^31, the first record's header edgelog.origin =
 // (row.origin, row.first), writes it with its row, and deletes the events. An event that this very transaction
 // inserted need not be written first. Records below late_before get the header edgelog.late. stamp >= 0: all
 // records get this timestamp, and edgelog.taken says the former one where none stands there yet.

@@ -162,7 +162,7 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
     entry.written = timer_.now();
   }
   writing_ = true;
-  auto batch = std::make_shared<const Buffer>(builder_.finish({.codec = record::Codec::zstd}, compressor_));
+  auto batch = std::make_shared<const Buffer>(builder_.finish({.codec = record::Codec::gzip}, compressor_));
   client_.produce({std::string(uplink::fleet_topic), PartitionIndex{0}}, 0, std::move(batch),
                   timer_.now() + write_timeout, [this, agents](const client::ProduceResult& result) {
                     writing_ = false;

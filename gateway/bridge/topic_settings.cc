@@ -86,7 +86,10 @@ std::vector<std::string> judge_topic(const std::string& topic, const SettingsMap
          compacted ? "it keeps the last state of each agent" : "compaction would take events away");
   expect("message.timestamp.type", "CreateTime", "the time of taking must stay");
   if (compacted) return out;
-  expect("compression.type", "producer", "batches must stay as the agent sealed them");
+  // With gzip the broker repacks the zstd batches of agents up to 0.3. It keeps what recovery goes by: the producer id,
+  // the sequence numbers and the records' headers.
+  if (const std::string* const codec = find(settings, "compression.type"); codec != nullptr && *codec != "gzip")
+    expect("compression.type", "producer", "the broker would repack every batch; gzip is accepted too");
   expect("unclean.leader.election.enable", "false", "acknowledged events could be lost");
   if (const auto ahead = number_of(settings, "message.timestamp.after.max.ms"); ahead && *ahead < no_limit)
     out.push_back(fmt::format(

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "common/record/compress.h"
 #include "edge-agent/adapters/log/sqlite.h"
 #include "edge-agent/core/rows.h"
 
@@ -20,6 +21,7 @@ struct LogOptions {
   std::int64_t set_aside_bytes_max = std::int64_t{16} << 20;
   std::int64_t reserve_bytes = 0;  // kept on the disk for when it is full: SQLite needs room to delete in
   bool made_before = false;        // there was a log: an empty database is damage, and not a first start
+  record::Codec codec = record::Codec::gzip;  // of batches that are sealed from now on
 };
 
 // The key of runs and batches: stream << 48 | index of the first event.

@@ -7,7 +7,7 @@ namespace edgelog::agent {
 namespace {
 
 // A batch of `count` readings, `apart` milliseconds between two of them.
-Buffer sealed(int count, std::int64_t apart) {
+Buffer sealed(int count, std::int64_t apart, Sealer sealer = Sealer()) {
   Buffer run;
   for (int i = 0; i < count; ++i)
     append_event(run, i == 0 ? 0 : apart, fmt::format("house/room-{}", i * 7 % 13),
@@ -18,7 +18,6 @@ Buffer sealed(int count, std::int64_t apart) {
   row.first = EventIndex{0};
   row.last = EventIndex{count - 1};
   const RunPart part{run, EventIndex{0}, WallMillis{1'700'000'000'000}};
-  Sealer sealer;
   auto batch = sealer.seal(row, {&part, 1}, {});
   EXPECT_TRUE(batch);
   return std::move(*batch);
@@ -26,8 +25,27 @@ Buffer sealed(int count, std::int64_t apart) {
 
 // What may take time is packed tighter: the same events a millisecond apart come in a burst, and are not.
 TEST(Seal, AFewEventsOfASecondAreSqueezed) {
-  const Buffer slow = sealed(100, 10), fast = sealed(100, 2);
+  const Buffer slow = sealed(100, 10, Sealer(record::Codec::zstd)), fast = sealed(100, 2, Sealer(record::Codec::zstd));
   EXPECT_LT(slow.size() * 100, fast.size() * 97) << slow.size() << " and " << fast.size();
+}
+
+TEST(Seal, BatchesAreGzipUnlessZstdIsChosen) {
+  const auto codec = [](const Buffer& batch) {
+    return record::codec_of_attributes(record::parse_header(batch)->attributes);
+  };
+  EXPECT_EQ(codec(sealed(2, 1)), record::Codec::gzip);
+  EXPECT_EQ(codec(sealed(2000, 0)), record::Codec::gzip);
+  EXPECT_EQ(codec(sealed(100, 1, Sealer(record::Codec::zstd))), record::Codec::zstd);
+}
+
+TEST(Seal, ABatchThatZstdPackedIsResealedWithGzip) {
+  BatchRow half;
+  half.first = EventIndex{50};
+  half.last = EventIndex{99};
+  const auto batch = Sealer().reseal(half, sealed(100, 1, Sealer(record::Codec::zstd)), EventIndex{0}, {});
+  ASSERT_TRUE(batch);
+  EXPECT_EQ(record::parse_header(*batch)->count, 50);
+  EXPECT_EQ(record::codec_of_attributes(record::parse_header(*batch)->attributes), record::Codec::gzip);
 }
 
 }  // namespace

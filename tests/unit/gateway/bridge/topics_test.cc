@@ -74,6 +74,7 @@ TEST(TopicSettingsTest, NamesWhatIsOff) {
   EXPECT_THAT(judged("cleanup.policy", "compact,delete"),
               ElementsAre(HasSubstr("cleanup.policy is compact,delete, expected delete")));
   EXPECT_THAT(judged("compression.type", "zstd"), ElementsAre(HasSubstr("compression.type")));
+  EXPECT_THAT(judged("compression.type", "gzip"), IsEmpty());
   EXPECT_THAT(judged("message.timestamp.type", "LogAppendTime"), ElementsAre(HasSubstr("CreateTime")));
   EXPECT_THAT(judged("message.timestamp.after.max.ms", "3600000"), ElementsAre(HasSubstr("9223372036854775807")));
   EXPECT_THAT(judged("retention.ms", "3600000"), ElementsAre(HasSubstr("outage plus reading time")));
