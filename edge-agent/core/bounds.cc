@@ -27,11 +27,8 @@ struct Drop {
     add_gap(state, moment,
             {reason, stream.row.topic, lane.row.origin, first, last, last - first + 1, first_time, last_time});
   }
-  void mark(Lane& lane) {
-    if (lane.row.must_resolve) return;
-    lane.row.must_resolve = true;  // rule 7: an id that lost events is fenced and looked for
-    put_origin(state, lane);
-  }
+  // Rule 7: an id that lost events is fenced and looked for.
+  void mark(Lane& lane) { must_resolve(state, lane, "events were dropped by a limit of size or age"); }
   void batch(Lane& lane, std::deque<Batch>::iterator at) {
     ASSERT(!at->row.published);  // A7
     const BatchRow row = at->row;

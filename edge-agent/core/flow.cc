@@ -7,6 +7,7 @@
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
 #include "edge-agent/core/large_batches.h"
+#include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/sealing.h"
 
@@ -14,6 +15,8 @@ namespace edgelog::agent {
 namespace {
 
 using wire::ErrorCode;
+
+constexpr const char* too_old = "events are older than half of the log's memory for producers";
 
 bool has_room(const State& state) { return state.handed < state.config.handed_max; }
 
@@ -57,7 +60,7 @@ bool send_again(State& state, Moment moment, Stream& stream, Effects& out) {
       continue;
     }
     if (any_old(state, moment.now, stream)) {  // rule 8
-      begin_recovery(state, moment, stream, {"older than half of the log's memory"});
+      begin_recovery(state, moment, stream, {too_old});
       return false;
     }
     publish(state, moment, stream, *number, batch, out);
@@ -75,7 +78,7 @@ Batch* next_batch(State& state, Moment moment, Stream& stream) {
   // with other timestamps before it was looked for.
   const FrontRun run = front_run(lane, state.config.batch_bytes);
   if (lane.row.opening < state.opening() && is_old(state, moment.now, run.oldest, run.newest)) {
-    begin_recovery(state, moment, stream, {"older than half of the log's memory"});
+    begin_recovery(state, moment, stream, {too_old});
     return nullptr;
   }
   return &seal_front(state, moment, stream, lane);
@@ -88,7 +91,7 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
   Lane& lane = stream.lanes.front();
   const bool old = is_old(state, moment.now, batch->row.oldest, batch->row.newest);
   if (old && lane.row.opening < state.opening()) {  // rule 8
-    begin_recovery(state, moment, stream, {"older than half of the log's memory"});
+    begin_recovery(state, moment, stream, {too_old});
     return false;
   }
   if (batch->row.anew || old) seal_anew(state, moment, stream, lane, *batch);
@@ -106,7 +109,7 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
   retire_lanes(state, stream);
   if (stream.lanes.empty()) return;
   if (stream.lanes.front().row.must_resolve)
-    return begin_recovery(state, moment, stream, {"events of the id were dropped"});
+    return begin_recovery(state, moment, stream, {stream.lanes.front().resolve_cause});
   set_limit(state, moment.now, stream);
   if (has_large_batch(state, stream)) {
     stream.window.set_limit(1);
@@ -185,7 +188,7 @@ void succeeded(State& state, Moment moment, Stream& stream, std::uint64_t number
     // Rule 9: whether the log went back must be known before anything new is taken for acknowledged. Of a log that was
     // checked under a later epoch since, this tells nothing: what it took may be what was lost. It is sent again.
     if (answer.leader_epoch > stream.row.leader_epoch || moment.now >= stream.verified_until)
-      begin_check(state, stream);
+      begin_check(state, stream, answer.leader_epoch);
     return;
   }
   stream.known = true;
@@ -208,7 +211,7 @@ void out_of_order(State& state, Moment moment, Stream& stream, std::uint64_t num
   }
   // Nothing older: but an answer to a copy from before may come late, so it is asked once more.
   if (++batch.refusals == 1) return stream.window.resend(number);
-  begin_recovery(state, moment, stream, {"out of order with nothing older"});
+  begin_recovery(state, moment, stream, {"the log expects another sequence number"});
 }
 
 void refused(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch, std::int16_t error) {
@@ -217,10 +220,10 @@ void refused(State& state, Moment moment, Stream& stream, std::uint64_t number, 
   if (error == static_cast<std::int16_t>(ErrorCode::out_of_order_sequence_number))
     return out_of_order(state, moment, stream, number, batch);
   if (error == static_cast<std::int16_t>(ErrorCode::invalid_producer_epoch))
-    return begin_recovery(state, moment, stream, {"the id is fenced"});
+    return begin_recovery(state, moment, stream, {"the log says that the id is fenced"});
   if (batch.refused_since == never) batch.refused_since = moment.now;
   if (moment.now - batch.refused_since >= state.config.lasting)
-    begin_recovery(state, moment, stream, {"refused", batch.row.first, error});
+    begin_recovery(state, moment, stream, {"the log refuses a batch", batch.row.first, error});
 }
 
 }  // namespace
@@ -268,12 +271,13 @@ void on_listed(State& state, Stream& stream) {
   const Acknowledged& acknowledged = stream.row.acknowledged;
   if (acknowledged.any()) {
     const bool ends_before = there->end.value() >= 0 && there->end <= acknowledged.offset;
-    if (other_epoch || ends_before) return begin_check(state, stream);
+    if (other_epoch || ends_before) return begin_check(state, stream, there->leader_epoch);
   } else if (other_epoch) {
-    fences_may_be_lost(state, stream);
-    stream.row.leader_epoch = there->leader_epoch;
     stream.row.look_from = Offset{0};
-    return put_stream(state, stream);
+    put_stream(state, stream);
+    if (has_unjudged_backlog(state, stream)) return begin_check(state, stream, there->leader_epoch);
+    stream.row.leader_epoch = there->leader_epoch;
+    return;
   }
   if (there->end.value() < 0 || !stream.window.empty() || stream.has_earlier_lanes(state.opening())) return;
   // Rule 7: nothing of ours that is not resolved lies below what the log's end was while nothing was in flight.

@@ -36,8 +36,6 @@ void open_streams(State& state, const Persisted& persisted) {
   for (const OriginRow& row : origins) {
     Lane lane;
     lane.row = row;
-    // Renumbered by a life of this log: another one, from an older image, may have done so under another id.
-    if (row.producer != row.origin) lane.row.must_resolve = true;
     state.stream(row.stream).lanes.push_back(std::move(lane));
   }
 }
@@ -49,7 +47,7 @@ void open_queues(State& state, const Persisted& persisted) {
     ASSERT(lane != nullptr && lane->row.origin == row.origin);  // A8
     lane->batches.push_back(Batch{row});
     account(stream, row.bytes);
-    if (row.damaged) must_resolve(state, *lane);  // it may be in the log all the same: looked for, else a gap
+    if (row.damaged) must_resolve(state, *lane, "a batch is damaged");  // it may be in the log all the same
     if (!row.published) continue;
     ASSERT(lane == &stream.lanes.front() || lane->row.origin == row.origin);
     ASSERT(stream.window.end() - stream.window.begin() + 1 == lane->batches.size());  // A3: a prefix of the first lane
@@ -67,6 +65,14 @@ void open_queues(State& state, const Persisted& persisted) {
   }
 }
 
+// Another life of this log, from an older image, may have renumbered the same events under another id, and need not
+// have fenced ours.
+void distrust_renumbered(State& state, Stream& stream) {
+  for (Lane& lane : stream.lanes)
+    if (lane.row.producer != lane.row.origin && !lane.empty())
+      must_resolve(state, lane, "events of an id that came from a recovery were waiting at the start");
+}
+
 }  // namespace
 
 void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
@@ -80,7 +86,10 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   open_streams(state, persisted);
   open_queues(state, persisted);
   gaps_stream(state);
-  for (auto& [id, stream] : state.streams) retire_lanes(state, *stream);
+  for (auto& [id, stream] : state.streams) {
+    distrust_renumbered(state, *stream);
+    retire_lanes(state, *stream);
+  }
   for (Gap& gap : persisted.lost) add_gap(state, moment, std::move(gap));
   if (!log_lost) return;
   Gap gap;

@@ -1,10 +1,12 @@
 #include "edge-agent/core/recovery.h"
 
 #include <algorithm>
+#include <string>
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "edge-agent/core/flow.h"
+#include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/settle.h"
 
 namespace edgelog::agent {
@@ -12,9 +14,18 @@ namespace {
 
 constexpr Duration verified_for = seconds(30);
 
+Notice fence_notice(const Stream& stream) {
+  const auto count = std::count_if(stream.fences.begin(), stream.fences.end(), [](auto& f) { return !f.answered; });
+  std::string text = "stream " + stream.row.topic + ": fencing " + std::to_string(count) +
+                     (count == 1 ? " producer id: " : " producer ids: ") + stream.cause.reason;
+  if (stream.cause.error != 0) text += " with error " + std::to_string(stream.cause.error);
+  return {text + "; what the log lacks then goes out under a new id"};
+}
+
 void send_fences(State& state, Moment moment, Stream& stream, Fencing& fencing, Effects& out) {
   // By the cloud's clock: a log that forgets ids by record timestamp must remember the fence from now on.
   const WallMillis now = state.clock.known() ? state.clock.time(moment.now) : moment.wall;
+  if (fencing.sendings == 0) out.push_back(fence_notice(stream));
   for (const Fence& fence : stream.fences) {
     if (fence.answered) continue;
     ++state.counts.fences;
@@ -94,26 +105,31 @@ bool look_from_less(State& state, Stream& stream, LeaderEpoch now) {
   return true;
 }
 
-// What was answered while an older batch was not is behind the acknowledged one: under another leader epoch nobody
-// knows whether it still stands.
-void answers_may_be_void(State& state, Stream& stream) {
-  if (stream.lanes.empty()) return;
+// What was answered while an older batch was not lies behind the acknowledged one: under another leader epoch nobody
+// knows whether it still stands. It is sent again, as after a restart, and the log stores it or knows it.
+void forget_answers(Stream& stream) {
+  const std::uint64_t begin = stream.window.begin(), end = stream.window.end();
   bool any = false;
-  for (std::uint64_t number = stream.window.begin(); number != stream.window.end(); ++number)
-    any = any || stream.window.is_answered(number);
-  if (any) must_resolve(state, stream.lanes.front());
+  for (std::uint64_t number = begin; number != end; ++number) any = any || stream.window.is_answered(number);
+  if (!any) return;
+  stream.window.restart(begin);
+  while (stream.window.end() != end) stream.window.admit();
 }
 
 void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnswer& answer) {
+  const Checking checking = std::get<Checking>(stream.state);
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
   if (replaced && !believed(state, moment, stream, answer)) return;
+  // A leader that was deposed cannot know what another life wrote under its successor.
+  if (checking.reads_all && answer.leader_epoch < checking.told && !stale_for_long(state, moment, stream)) return;
   stream.verified_until = moment.now + verified_for;
   stream.stale_since = never;
   if (replaced) return went_back(state, moment, stream, answer.leader_epoch);
-  look_from_less(state, stream, answer.leader_epoch);
+  if (look_from_less(state, stream, answer.leader_epoch) && checking.reads_all)
+    return begin_check(state, stream, answer.leader_epoch);
   if (answer.leader_epoch != stream.row.leader_epoch) {
-    fences_may_be_lost(state, stream);
-    answers_may_be_void(state, stream);
+    judge_backlog(state, stream, answer);
+    forget_answers(stream);
   }
   // The new leader's answers were ignored until now. Waiting for the timeout would add 5 s to every election.
   if (answer.leader_epoch > stream.row.leader_epoch) stream.window.resend_all();
@@ -137,7 +153,9 @@ bool fence_more(State& state, Stream& stream, const uplink::LookAnswer& answer) 
   }
   for (const uplink::Sighting& sighting : answer.sightings) {
     const ProducerId id = sighting.producer_id;
-    if (stream.producers.contains(id) || !uplink::belongs_to(id, state.config.agent)) continue;
+    // A known id that carries this lane's events without a fence behind them has lost its fence.
+    const bool carries_ours = !sighting.is_fence && sighting.origin == stream.lanes.front().row.origin;
+    if ((stream.producers.contains(id) && !carries_ours) || !uplink::belongs_to(id, state.config.agent)) continue;
     const bool listed =
         std::any_of(stream.fences.begin(), stream.fences.end(), [&](const Fence& fence) { return fence.id == id; });
     if (listed || has_fence(answer, id)) continue;
@@ -185,9 +203,10 @@ void begin_recovery(State& state, Moment moment, Stream& stream, Cause cause) {
         moment.now + window::wait_after(state.config.resend, stream.fruitless, state.random);
 }
 
-void begin_check(State& state, Stream& stream) {
-  ASSERT(stream.in_state(Flowing{}) && stream.row.acknowledged.any());  // A6
-  stream.state = Checking{++state.last_look_id, stream.row.look_from};
+void begin_check(State& state, Stream& stream, LeaderEpoch told) {
+  const bool reads_all = has_unjudged_backlog(state, stream);
+  ASSERT(stream.row.acknowledged.any() || reads_all);  // A6
+  stream.state = Checking{++state.last_look_id, stream.row.look_from, reads_all, told};
 }
 
 void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
@@ -197,7 +216,8 @@ void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
   } else if (auto* looking = std::get_if<Looking>(&stream.state)) {
     if (looking->due <= moment.now) send_look(state, moment, stream, *looking, looking->from, false, out);
   } else if (auto* checking = std::get_if<Checking>(&stream.state)) {
-    if (checking->due <= moment.now) send_look(state, moment, stream, *checking, checking->from, true, out);
+    if (checking->due <= moment.now)
+      send_look(state, moment, stream, *checking, checking->from, !checking->reads_all, out);
   }
 }
 

@@ -6,7 +6,8 @@ namespace edgelog::agent {
 
 // Before anything of the first lane's id is renumbered or set aside.
 void begin_recovery(State&, Moment, Stream&, Cause);
-void begin_check(State&, Stream&);
+// The partition was reported under the epoch `told`, which is not the stored one, or with too early an end.
+void begin_check(State&, Stream&, LeaderEpoch told);
 // Sends fences and looks that are due.
 void pump_recovery(State&, Moment, Stream&, Effects&);
 Instant recovery_due(const Stream&);

@@ -239,8 +239,7 @@ void went_back(State& state, Moment moment, Stream& stream, LeaderEpoch now) {
   // Whatever the first lane's id has in the log ends somewhere before what it was told. Where nothing waits, the
   // next lane begins with this: the fences of ids before may be lost.
   if (stream.lanes.empty()) current_lane(state, stream);
-  stream.lanes.front().row.must_resolve = true;
-  put_origin(state, stream.lanes.front());
+  must_resolve(state, stream.lanes.front(), "the log went back");
   // Not before this is durable is anything fenced: a fence may come to stand again at the very place where the last
   // acknowledged one stood, and after a crash would pass for it.
   state.urgent = true;

@@ -79,10 +79,10 @@ void learn_producer(State&, Stream&, ProducerId, bool stranger);
 WallMillis timestamp_now(const State&, Moment, const Stream&);
 // Ages by the cloud's clock were too young: what may stand in the log is looked for before it is sent again (rule 8).
 void clock_was_set_back(State&);
-// The partition has another leader epoch, so it may have gone back to before a fence that another life of this agent's
-// log set: what earlier openings took may stand behind it under another id, and is looked for first (rule 9).
-void fences_may_be_lost(State&, Stream&);
-void must_resolve(State&, Lane&);  // rule 7, before anything of it is sent again
+// The lane holds events that an earlier opening took, so another life of this log may hold them too.
+bool of_earlier_opening(const State&, const Lane&);
+// The lane goes through rule 7 before anything of it is sent again. The agent logs `cause` with the fence.
+void must_resolve(State&, Lane&, const char* cause);
 // Lanes at the front that are empty and resolved go.
 void retire_lanes(State&, Stream&);
 

@@ -43,6 +43,8 @@ struct Lane {
   Instant linger_from{};        // when the first unsealed event was taken
   bool is_current = false;      // of this opening: it takes
   EventIndex stamp_before{-1};  // events below get timestamps of now: theirs were refused
+  // Why row.must_resolve is set. It is not stored, so after a restart the default stands.
+  const char* resolve_cause = "an earlier run dropped events or left a recovery unfinished";
   bool empty() const { return batches.empty() && unsealed.empty(); }
 };
 
@@ -62,10 +64,12 @@ struct Fence {
 
 // States of a stream towards the cloud: README.md has the diagram.
 struct Flowing {};
-// Rule 9: does the last acknowledged batch still stand there?
+// Rule 9: does the last acknowledged batch still stand there, and has another life of this log written behind it?
 struct Checking {
   std::int64_t look_id = 0;
   Offset from;
+  bool reads_all = false;  // it asks the second question too
+  LeaderEpoch told{-1};    // the epoch that raised the questions
   Instant due{};
   std::uint32_t sendings = 0;
 };

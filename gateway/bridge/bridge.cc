@@ -151,6 +151,12 @@ void Bridge::judge_look(const std::string& topic, std::int16_t error) {
   if (known == wire::ErrorCode::none) obstacles_.passed("read " + topic);
   if (known == wire::ErrorCode::topic_authorization_failed)
     obstacles_.met("read " + topic, denial_text("read", topic), ports_.timer.now());
+  if (known == fences_hidden)
+    obstacles_.met("fences",
+                   fmt::format("the log hides the fences of topic {} from this gateway, so agents cannot recover: let "
+                               "its client id edgelog-gateway reach the brokers unchanged",
+                               topic),
+                   ports_.timer.now());
 }
 
 void Bridge::judge_delivery() {

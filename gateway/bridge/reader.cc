@@ -18,6 +18,16 @@ bool wanted(const Read& what, ProducerId id) {
   return std::binary_search(what.prefixes.begin(), what.prefixes.end(), prefix);
 }
 
+// cloud-broker shows consumers a control batch of this type in the place of a fence (docs/formats.md).
+bool is_hidden_fence(Bytes batch, const record::BatchHeader& header, record::Scratch& scratch) {
+  constexpr std::int16_t hidden_fence_type = 0x4547;
+  if (!header.control() || batch.size() > fence_bytes_max) return false;
+  auto records = record::open_records(batch, header, scratch, fence_bytes_max);
+  record::RecordView first;
+  if (!records || !records->next(first) || !first.key || first.key->size() < 4) return false;
+  return load_big<std::int16_t>(first.key->data() + 2) == hidden_fence_type;
+}
+
 }  // namespace
 
 void Reader::ask(const AskRange& what, std::function<void(RangeKnown)> done) {
@@ -66,6 +76,7 @@ RangeRead Reader::scan(const Read& what, const client::FetchResult& fetched) {
       out.next = what.to;
       break;
     }
+    if (is_hidden_fence(*batch, *header, scratch_)) return RangeRead{what.id, code(fences_hidden), what.from, {}};
     out.next = header->next_offset();
     const bool looked_for = wanted(what, header->producer_id);
     if ((!what.spot && !looked_for) || header->control()) continue;

@@ -10,6 +10,9 @@
 
 namespace edgelog::gateway {
 
+// A read ends with this error where the log serves fences as it serves them to consumers. No look can be trusted then.
+inline constexpr wire::ErrorCode fences_hidden = wire::ErrorCode::unsupported_for_message_format;
+
 struct ReaderConfig {
   std::size_t plain_bytes_max = 4 << 20;         // of one batch, decompressed; above that of any honest one
   std::size_t piece_plain_bytes_max = 16 << 20;  // of all that one piece decompresses: then the piece ends

@@ -30,7 +30,8 @@ struct LogApply::Statements {
   Statement put_batch, put_head, delete_batch, select_batch, set_aside;
 };
 
-LogApply::LogApply(LogStore& store) : store_(store), sql_(std::make_unique<Statements>()), sealer_(store.options().codec) {}
+LogApply::LogApply(LogStore& store)
+    : store_(store), sql_(std::make_unique<Statements>()), sealer_(store.options().codec) {}
 LogApply::~LogApply() = default;
 
 Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {

@@ -19,8 +19,8 @@ struct LogOptions {
   std::string vfs;                                     // tests only: a registered SQLite VFS
   std::int64_t wal_bytes_max = std::int64_t{4} << 20;  // the WAL is checkpointed when it is larger
   std::int64_t set_aside_bytes_max = std::int64_t{16} << 20;
-  std::int64_t reserve_bytes = 0;  // kept on the disk for when it is full: SQLite needs room to delete in
-  bool made_before = false;        // there was a log: an empty database is damage, and not a first start
+  std::int64_t reserve_bytes = 0;             // kept on the disk for when it is full: SQLite needs room to delete in
+  bool made_before = false;                   // there was a log: an empty database is damage, and not a first start
   record::Codec codec = record::Codec::gzip;  // of batches that are sealed from now on
 };
 

@@ -93,7 +93,8 @@ const std::vector<std::string>& check_names() {
                                               "bounds are kept",
                                               "who can serve takes part",
                                               "all arrived in the end",
-                                              "what the site's server took is durable"};
+                                              "what the site's server took is durable",
+                                              "restarts and elections write no fence"};
   return names;
 }
 

@@ -106,6 +106,7 @@ enum class Check : std::uint8_t {
   able_attends,
   all_arrived,
   delivered_is_durable,
+  no_needless_fence,
   count
 };
 const std::vector<std::string>& fault_names();

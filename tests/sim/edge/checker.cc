@@ -257,6 +257,12 @@ void Checker::published(int agent, int branch, const Store& store, const agent::
   });
 }
 
+void Checker::fencing(int agent, const std::string& topic, ProducerId id) {
+  base_.check(Check::no_needless_fence, !plan_.ordinary,
+              [&] { return fmt::format("{}: {:08x} is fenced, and nothing asks for it", topic, short_id(id)); });
+  fencing_[{agent, topic}].insert(id);
+}
+
 void Checker::looking(int agent, const std::string& topic) {
   for (const ProducerId id : std::exchange(fencing_[{agent, topic}], {}))
     base_.check(Check::look_behind_fence, fenced_.contains(id), [&] {

@@ -32,7 +32,7 @@ class Checker {
   std::uint64_t dropped(const Store::Applied& result) const;
   void restored(int branch, const Store& image);
   void published(int agent, int branch, const Store& store, const agent::PublishBatch& effect, const Content& content);
-  void fencing(int agent, const std::string& topic, ProducerId id) { fencing_[{agent, topic}].insert(id); }
+  void fencing(int agent, const std::string& topic, ProducerId id);
   void looking(int agent, const std::string& topic);
   void started(int agent);
   void forgot_id() { ++ids_forgotten_; }  // of an agent's stream: its log knows the last 64

@@ -4,6 +4,24 @@
 
 namespace edgelog::sim::edge {
 
+namespace {
+
+// Leaves the faults that must cost no fence, and makes sure of restarts and elections.
+void make_ordinary(Plan& plan, Prng& random) {
+  plan.ordinary = true;
+  plan.agent_crash = seconds(random.between(20, 120));
+  plan.leader_change = seconds(random.between(10, 120));
+  plan.image = plan.restore = plan.put_back = plan.clock_jump = plan.gateway_clock = Duration{0};
+  plan.small_bound = plan.small_age = plan.small_messages = plan.small_log = false;
+  plan.forged = plan.log_damaged = plan.batch_damaged = 0;
+  plan.uplink_delay = plan.uplink_reorder = plan.uplink_repeat =
+      0;  // two late refusals with 45 look like a lasting one
+  plan.rules.refused_every = plan.rules.twins = 0;
+  plan.rules.memory = seconds(86'400);
+}
+
+}  // namespace
+
 Plan draw_plan(Prng& random, Prng& forger) {
   Plan plan;
   const auto often = [&](std::uint64_t of_hundred) { return random.chance(of_hundred, 100); };
@@ -85,6 +103,7 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (plan.put_back.value() > 0 && forger.chance(50, 100)) plan.rules.twins = 20 + forger.below(80);
   if (forger.chance(15, 100)) plan.site_queue = 20 + forger.below(40);
   if (forger.chance(30, 100)) plan.site_window = 1 + forger.below(20);
+  if (forger.chance(15, 100)) make_ordinary(plan, forger);
   return plan;
 }
 

@@ -37,6 +37,7 @@ struct Plan {
   int devices = 4, partitions = 1;
   std::int64_t ring = 1024;
   bool two_agents = false;
+  bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
   Duration pace = seconds(2);  // mean time between a device's messages
 };

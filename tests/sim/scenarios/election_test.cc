@@ -24,5 +24,69 @@ TEST(Rule9, AfterTheCheckUnderANewLeaderTheBatchIsSentAgainAtOnce) {
   EXPECT_TRUE(b.core->all_acknowledged());
 }
 
+// One event is acknowledged, and a second one is in flight when agent and broker restart.
+struct AfterRestartAndElection : testing::Test {
+  void SetUp() override {
+    b.open();
+    b.connect();
+    b.take("climate");
+    b.answer(b.batches[0], 0, Offset{0});
+    b.take("climate");
+    b.pass(milliseconds(20));
+    id = b.last_batch().batch.producer;
+    b.crash();
+    b.open(8);
+    b.connect(Offset{1}, LeaderEpoch{2});
+    ASSERT_EQ(b.looks.size(), 1U);
+    ASSERT_FALSE(b.looks[0].request.check_only);
+    ASSERT_TRUE(b.batches.empty() && b.fences.empty());
+  }
+  void look_finds(std::vector<uplink::Sighting> sightings, LeaderEpoch epoch = LeaderEpoch{2}) {
+    b.answer_look(b.looks.back(), Offset{5}, std::move(sightings), uplink::Expectation::found, Offset{0}, epoch);
+    b.tick();
+  }
+  Bench b;
+  ProducerId id{no_producer};
+  const ProducerId unknown = uplink::make_producer_id("site-0", 12345);
+};
+
+TEST_F(AfterRestartAndElection, TheBacklogKeepsItsIdAndNoFenceIsWritten) {
+  look_finds({seen(id, id, 0, 1, 0)});
+  EXPECT_TRUE(b.fences.empty());
+  ASSERT_EQ(b.batches.size(), 1U);
+  EXPECT_EQ(b.batches[0].batch.producer, id);
+}
+
+TEST_F(AfterRestartAndElection, AnUnknownIdLeadsToAFence) {
+  look_finds({seen(id, id, 0, 0, 0), seen(unknown, id, 1, 1, 3)});
+  EXPECT_TRUE(b.batches.empty());
+  EXPECT_EQ(b.fences.size(), 1U);
+}
+
+TEST_F(AfterRestartAndElection, AFenceOfTheIdLeadsToARecovery) {
+  look_finds({seen(id, id, 0, 0, 0), fence_at(id, 3)});
+  EXPECT_TRUE(b.batches.empty());
+  EXPECT_EQ(b.fences.size(), 1U);
+}
+
+TEST_F(AfterRestartAndElection, EventsThatThisLifeNeverSentLeadToAFence) {
+  look_finds({seen(id, id, 0, 4, 0)});
+  EXPECT_TRUE(b.batches.empty());
+  EXPECT_EQ(b.fences.size(), 1U);
+}
+
+TEST_F(AfterRestartAndElection, ADeposedLeadersLookDoesNotFreeTheBacklog) {
+  look_finds({seen(id, id, 0, 0, 0)}, LeaderEpoch{1});
+  EXPECT_TRUE(b.batches.empty() && b.fences.empty());
+}
+
+TEST_F(AfterRestartAndElection, ACrashBeforeTheAnswerLooksAgain) {
+  b.crash();
+  b.open(9);
+  b.connect(Offset{1}, LeaderEpoch{2});
+  EXPECT_EQ(b.looks.size(), 1U);
+  EXPECT_TRUE(b.batches.empty());
+}
+
 }  // namespace
 }  // namespace edgelog::sim::edge

@@ -115,6 +115,18 @@ TEST_F(ReaderTest, EventsBehindForeignTransactionsAreFound) {
   EXPECT_EQ(found.next, Offset{2});
 }
 
+// Skipping it like a transaction's marker would make the agent fence and look without an end.
+TEST_F(ReaderTest, AFenceInTheFormForConsumersFailsTheRead) {
+  const std::array key{std::byte{0}, std::byte{0}, std::byte{0x45}, std::byte{0x47}};
+  record::BatchBuilder builder;
+  builder.append(1, Bytes(key), std::nullopt, {});
+  record::BatchBuilder::Finish how;
+  how.control = true;
+  record::Compressor compressor;
+  records = builder.finish(how, compressor);
+  EXPECT_EQ(read(whole()).error, wire::code(fences_hidden));
+}
+
 TEST_F(ReaderTest, ForASpotOneBatchIsFetched) {
   records = events_of(10);
   Read spot = whole();
