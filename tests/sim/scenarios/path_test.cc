@@ -580,7 +580,7 @@ TEST(Rule9, WhereTheLogWentBackNothingIsFencedBeforeTheGapIsDurable) {  // seed 
   EXPECT_EQ(b.fences.size(), 1U);
 }
 
-TEST(Rule9, UnderAnotherEpochWhatWasAnsweredAheadIsLookedFor) {  // seed 954250
+TEST(Rule9, UnderAnotherEpochWhatWasAnsweredAheadIsSentAgain) {  // seed 954250
   Acknowledged b;
   b.take("climate");
   b.take("climate");
@@ -592,8 +592,11 @@ TEST(Rule9, UnderAnotherEpochWhatWasAnsweredAheadIsLookedFor) {  // seed 954250
   ASSERT_EQ(b.looks.size(), 1U);
   b.answer_look(b.looks[0], Offset{2}, {}, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
   b.tick();
-  ASSERT_EQ(b.fences.size(), 1U);
-  EXPECT_EQ(b.fences[0].id, b.batches[0].batch.producer);
+  EXPECT_TRUE(b.fences.empty());
+  b.answer(b.batches[1], 0, Offset{1}, LeaderEpoch{2});
+  EXPECT_FALSE(b.core->all_acknowledged());
+  EXPECT_EQ(b.last_batch().batch.first, b.batches[2].batch.first);
+  EXPECT_EQ(b.batches.size(), 5U);
 }
 
 TEST(Rule9, ADeposedLeaderCannotSayThatTheLogWentBack) {  // seed 52 of 9076fd2
@@ -686,10 +689,11 @@ TEST(Rule9, UnderAnotherEpochWhatAnEarlierOpeningTookIsLookedForFirst) {  // see
   b.connect(Offset{5}, LeaderEpoch{2});
   b.tick();
   ASSERT_EQ(b.looks.size(), 1U);
-  EXPECT_TRUE(b.looks[0].request.check_only);
-  b.answer_look(b.looks[0], Offset{5}, {}, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
+  EXPECT_FALSE(b.looks[0].request.check_only);
+  b.answer_look(b.looks[0], Offset{5}, {seen(uplink::make_producer_id("site-0", 1), old, 1, 1, 3)},
+                uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
   b.pass(milliseconds(20));
-  EXPECT_TRUE(b.batches.empty()) << "the other life's copies may stand there under another id";
+  EXPECT_TRUE(b.batches.empty()) << "the other life's copies stand there under another id";
   ASSERT_EQ(b.fences.size(), 1U);
   EXPECT_EQ(b.fences[0].id, old);
 }
