@@ -106,9 +106,6 @@ bool Reader::skip_value(std::uint32_t property) {
   switch (property) {
     case 0x01:  // payload format
     case 0x19:  // request response information
-    case 0x25:  // retain available
-    case 0x28:  // wildcard subscriptions available
-    case 0x2a:  // shared subscriptions available
       take(1);
       return true;
     case 0x02:  // message expiry

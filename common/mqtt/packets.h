@@ -23,6 +23,8 @@ inline constexpr std::uint8_t disconnect_with_will = 0x04, protocol_error = 0x82
                               unsupported_version = 0x84, bad_client_id = 0x85, server_unavailable = 0x88,
                               server_busy = 0x89, server_shutting_down = 0x8b, session_taken_over = 0x8e,
                               packet_too_large = 0x95, quota_exceeded = 0x97;
+inline constexpr std::uint8_t not_authorised = 0x87, bad_filter = 0x8f, bad_topic = 0x90, no_retain = 0x9a,
+                              qos_not_supported = 0x9b, no_shared_subscriptions = 0x9e, no_wildcards = 0xa2;
 }  // namespace reason
 
 inline constexpr std::uint32_t never_expires = 0xffff'ffff;  // as a session's expiry

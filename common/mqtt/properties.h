@@ -14,6 +14,7 @@ namespace edgelog::mqtt {
 struct Properties {
   std::optional<std::uint32_t> session_expiry_s, maximum_packet_size, will_delay_s;
   std::optional<std::uint8_t> request_problem_information, maximum_qos, subscription_ids_available;
+  std::optional<std::uint8_t> retain_available, wildcards_available, shared_subscriptions_available;
   std::optional<std::uint16_t> receive_maximum, topic_alias_maximum, topic_alias, server_keep_alive_s;
   std::optional<std::string_view> assigned_client_id, reason;
   Buffer others;  // encoded, without the length before them
@@ -34,8 +35,11 @@ struct Properties {
     field(0x22, p.topic_alias_maximum);
     field(0x23, p.topic_alias);
     field(0x24, p.maximum_qos);
+    field(0x25, p.retain_available);
     field(0x27, p.maximum_packet_size);
+    field(0x28, p.wildcards_available);
     field(0x29, p.subscription_ids_available);
+    field(0x2a, p.shared_subscriptions_available);
   }
 };
 

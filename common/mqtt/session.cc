@@ -41,6 +41,8 @@ void Session::opened(Instant now) {
   }
   in_flight_.clear();
   asked_.clear();
+  pings_.clear();
+  weak_filter_.clear();
   subscriptions_.begin();
   skip_ = 0;
   awaits_pong_ = blocked_ = false;
@@ -50,11 +52,13 @@ void Session::opened(Instant now) {
 }
 
 // Some servers of MQTT 3.1.1 answer a CONNECT of MQTT 5 by closing the connection.
-void Session::closed() {
+std::string Session::closed() {
+  std::string cause = accepted() ? subscriptions_.connection_ended() : "";
   if (phase_ == Phase::connecting && !spoke_5_ && !options_.only_version_5) {
     version_ = version_ == Version::v5 ? Version::v311 : Version::v5;
   }
   phase_ = Phase::closed;
+  return cause;
 }
 
 void Session::connect() {
@@ -64,6 +68,8 @@ void Session::connect() {
   packet.keep_alive_s = static_cast<std::uint16_t>(to_millis(options_.keep_alive) / 1000);
   packet.client_id = options_.client_id;
   packet.will = options_.will;
+  if (packet.will && !will_.qos_1) packet.will->qos = Qos::at_most_once;
+  if (packet.will && !will_.retain) packet.will->retain = false;
   if (!options_.user.empty()) packet.user = options_.user;
   if (!options_.password.empty()) packet.password = as_bytes(options_.password);
   if (version_ == Version::v5) {
@@ -94,18 +100,37 @@ void Session::unsubscribe(const std::string& filter) {
 }
 
 void Session::send_subscribe(std::vector<std::string> wanted) {
-  if (wanted.empty()) return;
-  Subscribe packet;
-  packet.id = next_id();
-  for (const std::string& text : wanted) {
-    const SessionOptions::Filter& filter = filters_.at(text);
-    unsigned choice = static_cast<unsigned>(filter.qos);
-    if (version_ == Version::v5 && !filter.retained) choice |= retain_handling_never;
-    packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
+  // An optional filter must not cost the connection, nor count as refused.
+  std::erase_if(wanted, [this](const std::string& text) {
+    return filters_.at(text).optional && (subscriptions_.is_careful() || limits_.refusal_of(text) != 0);
+  });
+  for (std::vector<std::string>& group : subscriptions_.ask(wanted, limits_)) {
+    Subscribe packet;
+    packet.id = next_id();
+    for (const std::string& text : group) {
+      const SessionOptions::Filter& filter = filters_.at(text);
+      unsigned choice = static_cast<unsigned>(filter.qos);
+      if (version_ == Version::v5 && !filter.retained) choice |= retain_handling_never;
+      packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
+    }
+    send(packet);
+    asked_[packet.id] = std::move(group);
   }
-  send(packet);
-  subscriptions_.asked(wanted);
-  asked_[packet.id] = std::move(wanted);
+  subscriptions_answered();
+}
+
+void Session::subscriptions_answered() {
+  if (!asked_.empty()) return;
+  if (!subscriptions_.refused().empty()) ask_again_at_ = now_ + options_.refused_pause;
+  if (std::exchange(phase_, Phase::ready) == Phase::subscribing) handlers_.subscribed(kept_);
+  if (ready()) tell_refused();
+}
+
+std::string Session::shortfall() const {
+  std::string text = limits_.shortfall(options_.expiry);
+  if (weak_filter_.empty() || !limits_.qos_1) return text;
+  return fmt::format("{}{}the server grants only QoS 0 for {}, so it keeps no such message for an absent client", text,
+                     text.empty() ? "" : "; ", weak_filter_);
 }
 
 void Session::send_unsubscribe(const std::vector<std::string>& filters) {
@@ -174,23 +199,37 @@ bool Session::handle(const Frame& frame, std::size_t missing_bytes) {
     }
     case Type::connack: with(Connack{}, [this](const auto& packet) { on_connack(packet); }); break;
     case Type::suback: with(Suback{}, [this](const auto& packet) { on_suback(packet); }); break;
-    case Type::puback:
-      with(Puback{}, [this](const auto& packet) {
-        const auto sent = in_flight_.extract(packet.id);
-        if (sent && handlers_.published) handlers_.published(sent.mapped(), packet.reason);
-      });
-      break;
+    case Type::puback: with(Puback{}, [this](const auto& packet) { answered(packet.id, packet.reason); }); break;
     case Type::disconnect:
       with(Disconnect{}, [this](const auto& packet) {
-        end_ = {SessionEnd::Kind::ended, packet.reason};
+        std::string cause = subscriptions_.connection_ended();
+        if (cause.empty()) cause = packet.properties.reason.value_or("");
+        end_ = {SessionEnd::Kind::ended, packet.reason, std::move(cause)};
         phase_ = Phase::closed;
       });
       break;
-    case Type::pingresp:
+    case Type::pingresp: on_pingresp(); break;
     case Type::unsuback: break;
     default: fail(fmt::format("it sent {}, which is the client's to send", name(frame.type))); break;
   }
   return true;
+}
+
+void Session::answered(std::uint16_t publish_id, std::uint8_t reason) {
+  const auto sent = in_flight_.extract(publish_id);
+  if (sent && handlers_.published) handlers_.published(sent.mapped(), reason);
+}
+
+void Session::ping(Ping what) {
+  pings_.push_back(what);
+  send(Pingreq{});
+}
+
+void Session::on_pingresp() {
+  if (pings_.empty()) return;
+  const Ping oldest = pings_.front();
+  pings_.pop_front();
+  answered(oldest.publish_id, oldest.reason);
 }
 
 void Session::on_connack(const Connack& packet) {
@@ -200,23 +239,25 @@ void Session::on_connack(const Connack& packet) {
     phase_ = Phase::closed;
     if (version && version_ == Version::v5 && !options_.only_version_5) {
       version_ = Version::v311;
-      return void(end_ = {SessionEnd::Kind::other_version});
+      return void(end_ = {SessionEnd::Kind::other_terms});
     }
-    return void(end_ = {SessionEnd::Kind::refused, packet.reason});
+    if (options_.will && will_.weaken(packet.reason)) return void(end_ = {SessionEnd::Kind::other_terms});
+    return void(end_ = {SessionEnd::Kind::refused, packet.reason, std::string(packet.properties.reason.value_or(""))});
   }
   spoke_5_ = spoke_5_ || version_ == Version::v5;
   kept_ = packet.session_present;
   if (!kept_) taken_before_.clear();
-  const std::size_t window =
-      version_ == Version::v5 ? packet.properties.receive_maximum.value_or(65535) : in_flight_default;
-  in_flight_max_ = std::clamp<std::size_t>(window, 1, options_.in_flight_max);
-  if (const auto& seconds_told = packet.properties.server_keep_alive_s; seconds_told && *seconds_told > 0)
-    options_.keep_alive = std::min(options_.keep_alive, seconds(*seconds_told));
+  limits_ = ServerLimits::from(packet.properties);
+  in_flight_max_ =
+      std::min(version_ == Version::v5 ? limits_.receive_maximum : in_flight_default, options_.in_flight_max);
+  // The session is known by that id from now on.
+  if (const auto& assigned = packet.properties.assigned_client_id; assigned && options_.client_id.empty())
+    options_.client_id = *assigned;
   phase_ = Phase::subscribing;
-  if (kept_ && !options_.former_filters.empty()) send_unsubscribe(options_.former_filters);
-  if (!filters_.empty()) return send_subscribe(subscriptions_.filters());
-  phase_ = Phase::ready;
-  handlers_.subscribed(kept_);
+  if (kept_)
+    for (const auto& group : limits_.subscribe_packets(options_.former_filters, options_.former_filters.size()))
+      send_unsubscribe(group);
+  send_subscribe(subscriptions_.filters());
 }
 
 void Session::on_suback(const Suback& packet) {
@@ -227,11 +268,11 @@ void Session::on_suback(const Suback& packet) {
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto filter = filters_.find(asked[i]);
     const bool optional = filter != filters_.end() && filter->second.optional;
-    subscriptions_.answered(asked[i], optional ? 0 : std::to_integer<int>(packet.reasons[i]));
+    const int reason = std::to_integer<int>(packet.reasons[i]);
+    if (reason == 0 && filter != filters_.end() && filter->second.qos != Qos::at_most_once) weak_filter_ = asked[i];
+    subscriptions_.answered(asked[i], optional ? 0 : reason);
   }
-  if (!subscriptions_.refused().empty()) ask_again_at_ = now_ + options_.refused_pause;
-  if (std::exchange(phase_, Phase::ready) == Phase::subscribing) handlers_.subscribed(kept_);
-  if (ready()) tell_refused();
+  subscriptions_answered();
 }
 
 void Session::tell_refused() {
@@ -274,19 +315,23 @@ Result<std::uint64_t> Session::publish(std::string_view topic, Bytes payload, bo
   if (!ready()) return Error{Code::closed, fmt::format("publish {}: not connected", topic)};
   if (places() == 0) return Error{Code::full, fmt::format("publish {}: the send window is full", topic)};
   Publish packet;
-  packet.qos = Qos::at_least_once;
+  packet.qos = limits_.qos_1 ? Qos::at_least_once : Qos::at_most_once;
   packet.topic = topic;
   packet.payload = payload;
   packet.id = next_id();
-  packet.retain = retain;
+  packet.retain = retain && limits_.retain;
   packet.properties = std::move(properties);
   in_flight_[packet.id] = ++last_ticket_;
-  send(packet);
+  const bool fits = limits_.fits(topic, packet.properties.others.size(), payload.size());
+  if (fits) send(packet);
+  if (!fits || !limits_.qos_1) ping({packet.id, fits ? std::uint8_t{0} : reason::packet_too_large});
   return last_ticket_;
 }
 
 Result<std::uint64_t> Session::publish_unconfirmed(std::string_view topic, Bytes payload, Properties properties) {
   if (!ready()) return Error{Code::closed, fmt::format("publish {}: not connected", topic)};
+  if (!limits_.fits(topic, properties.others.size(), payload.size()))
+    return publish(topic, payload, false, std::move(properties));
   Publish packet;
   packet.qos = Qos::at_most_once;
   packet.topic = topic;
@@ -317,12 +362,12 @@ void Session::tick(Instant now) {
   if (awaits_pong_ && !blocked_) return fail("the server does not answer any more");
   awaits_pong_ = true;
   pinged_at_ = now;
-  send(Pingreq{});
+  ping({});
 }
 
 // The server wants to hear something within the keep-alive time, and so do we.
 Instant Session::ping_due() const {
-  const Duration half{options_.keep_alive.value() / 2};
+  const Duration half{std::min(options_.keep_alive, limits_.keep_alive.value_or(options_.keep_alive)).value() / 2};
   if (blocked_) return sent_at_ + half;
   return awaits_pong_ ? pinged_at_ + options_.pong_timeout : std::min(sent_at_, heard_at_) + half;
 }

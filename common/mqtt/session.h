@@ -17,6 +17,7 @@
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "common/mqtt/packets.h"
+#include "common/mqtt/server_limits.h"
 #include "common/mqtt/subscriptions.h"
 
 namespace edgelog::mqtt {
@@ -58,10 +59,10 @@ struct SessionHandlers {
 struct SessionEnd {
   enum class Kind : std::uint8_t {
     none,
-    refused,        // `code` is CONNACK's
-    ended,          // `code` is DISCONNECT's
-    broken,         // `why` says what the server did not keep to
-    other_version,  // connect again at once: with MQTT 3.1.1
+    refused,      // `code` is CONNACK's, and `why` the server's own words, if it has any
+    ended,        // the same for DISCONNECT
+    broken,       // `why` says what the server did not keep to
+    other_terms,  // connect again at once: with MQTT 3.1.1, or with a will that the server can keep
   } kind = Kind::none;
   int code = 0;
   std::string why = {};
@@ -72,7 +73,8 @@ class Session {
   Session(SessionOptions options, SessionHandlers handlers);
 
   void opened(Instant now);  // a new connection: everything before is void
-  void closed();             // by the other side
+  // By the other side. Returns the cause if the session knows one: see Subscriptions::connection_ended().
+  std::string closed();
   // Takes packets off the front of `data` and gives how many bytes they had.
   std::size_t received(Instant now, Bytes data);
   void tick(Instant now);  // due at deadline()
@@ -81,6 +83,9 @@ class Session {
 
   bool ready() const { return phase_ == Phase::ready; }
   bool accepted() const { return ready() || phase_ == Phase::subscribing; }
+  const ServerLimits& limits() const { return limits_; }  // of the latest connection
+  // What this server does not give the client, in a sentence; empty if it lacks nothing.
+  std::string shortfall() const;
   bool blocked() const { return blocked_; }              // the owner did not take a message
   std::size_t packet_bytes_max() const;                  // received() needs at most this much at once
   void subscribe(const SessionOptions::Filter& filter);  // on this and all later connections
@@ -90,9 +95,11 @@ class Session {
   std::size_t unacknowledged() const { return unacknowledged_.size(); }
   // Acknowledges all messages up to this one, in their order (MQTT 5, 4.6).
   void acknowledge_through(std::uint64_t message);
-  // At QoS 1; returns a ticket. Code::full: the server takes no more before it has answered.
+  // At QoS 1 and retained, as far as the server has that; returns a ticket. Code::full: the server takes no more before
+  // it has answered. A message above the server's packet limit is not sent, and `published` tells packet_too_large.
   Result<std::uint64_t> publish(std::string_view topic, Bytes payload, bool retain = false, Properties properties = {});
   // At QoS 0: `published` never names the ticket. It takes no place, so the caller bounds how much it sends this way.
+  // A message above the server's packet limit is treated as publish() treats it.
   Result<std::uint64_t> publish_unconfirmed(std::string_view topic, Bytes payload, Properties properties = {});
   std::size_t places() const { return ready() ? in_flight_max_ - in_flight_.size() : 0; }
   void say_goodbye();  // DISCONNECT; the session stays
@@ -107,10 +114,20 @@ class Session {
     std::uint64_t digest;
   };
 
+  // A publish that gets no PUBACK is answered with the PINGRESP behind it, which keeps the answers in order.
+  struct Ping {
+    std::uint16_t publish_id = 0;  // 0: it only keeps the connection alive
+    std::uint8_t reason = 0;
+  };
+
   template <class Packet>
   void send(const Packet& packet);
   void connect();
   void send_subscribe(std::vector<std::string> wanted);
+  void subscriptions_answered();
+  void ping(Ping what);
+  void on_pingresp();
+  void answered(std::uint16_t publish_id, std::uint8_t reason);
   void send_unsubscribe(const std::vector<std::string>& filters);
   void fail(std::string why);
   bool handle(const Frame& frame, std::size_t missing_bytes = 0);
@@ -127,7 +144,11 @@ class Session {
   Phase phase_ = Phase::closed;
   SessionEnd end_;
   Version version_ = Version::v5;
-  bool spoke_5_ = false;  // once the server did, it is not asked in 3.1.1
+  ServerLimits limits_;
+  WillStrength will_;
+  std::deque<Ping> pings_;   // unanswered
+  std::string weak_filter_;  // one for which the server granted only QoS 0
+  bool spoke_5_ = false;     // once the server did, it is not asked in 3.1.1
   Instant now_{}, since_{}, sent_at_{}, heard_at_{}, pinged_at_{}, ask_again_at_ = never;
   bool kept_ = false, awaits_pong_ = false;
   bool blocked_ = false;  // a message is to be offered again: until then nothing is heard

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "common/mqtt/server_limits.h"
+
 namespace edgelog::mqtt {
 
 bool Subscriptions::add(const std::string& filter) { return filters_.insert(filter).second; }
@@ -31,6 +33,31 @@ bool Subscriptions::answered(const std::string& filter, int reason) {
   return false;
 }
 
+std::vector<std::vector<std::string>> Subscriptions::ask(const std::vector<std::string>& filters,
+                                                         const ServerLimits& limits) {
+  std::vector<std::string> possible;
+  for (const std::string& filter : filters) {
+    if (const int reason = limits.refusal_of(filter))
+      answered(filter, reason);
+    else
+      possible.push_back(filter);
+  }
+  asked(possible);
+  return limits.subscribe_packets(possible, is_careful() ? 1 : possible.size());
+}
+
+std::string Subscriptions::connection_ended() {
+  if (all_answered()) {
+    if (!is_careful()) cut_off_ = 0;
+    return {};
+  }
+  if (++cut_off_ <= cut_off_max) return {};
+  return fmt::format(
+      "the server ends the connection when this client subscribes to {}: allow that in its access list, and check its "
+      "limit on subscriptions",
+      *unanswered_.begin());
+}
+
 std::vector<std::string> Subscriptions::refused() const {
   std::vector<std::string> out;
   for (const auto& [filter, reason] : refused_) out.push_back(filter);
@@ -42,8 +69,8 @@ std::optional<Refusals> Subscriptions::news() {
   told_ = refused_;
   Refusals out{{}, refused()};
   if (!refused_.empty())
-    out.sentence = fmt::format("{} of {} refused, such as {} (reason {:#x})", refused_.size(), filters_.size(),
-                               refused_.begin()->first, refused_.begin()->second);
+    out.sentence = fmt::format("{} of {} refused, such as {} ({})", refused_.size(), filters_.size(),
+                               refused_.begin()->first, refusal_text(refused_.begin()->second));
   return out;
 }
 

@@ -24,7 +24,7 @@ struct ByteLink::State : std::enable_shared_from_this<ByteLink::State> {
       : loop(owner),
         handlers(std::move(given)),
         options(std::move(limits)),
-        dialer(owner, {.tls = options.tls, .address_timeout = options.address_timeout}) {}
+        dialer(owner, {.tls = options.tls, .address_timeout = options.address_timeout, .proxy = options.proxy}) {}
 
   void opened(std::unique_ptr<Stream> connected);
   void wait_to_read();

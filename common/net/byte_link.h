@@ -9,6 +9,7 @@
 
 #include "common/base/bytes.h"
 #include "common/io/loop.h"
+#include "common/net/proxy.h"
 #include "common/net/stream.h"
 #include "common/net/tls_context.h"
 #include "common/port/links.h"
@@ -33,6 +34,7 @@ struct ByteLinkOptions {
   Duration address_timeout = seconds(3);   // for dial(), to connect to one address
   bool reads_to_end = false;               // after a failed write, the peer's last bytes are still offered
   bool quick_ack = false;                  // Stream::acknowledge() after each read
+  Proxy proxy = {};                        // for dial()
 };
 
 class ByteLink {

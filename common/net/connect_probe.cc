@@ -9,7 +9,9 @@ namespace {
 
 constexpr Duration probe_timeout = seconds(5), alert_timeout = seconds(1);
 
-std::string with_remedy(const std::string& dial_error) {
+}  // namespace
+
+std::string dial_trouble(const std::string& dial_error) {
   const std::string cause = dial_error.substr(dial_error.find(' ') + 1);
   if (dial_error.starts_with("resolve: ")) return "cannot resolve the host name: " + cause;
   if (!dial_error.starts_with("connect: ")) return dial_error;
@@ -17,17 +19,15 @@ std::string with_remedy(const std::string& dial_error) {
   return cause == "timed out" ? no_answer : cause + ": check this machine's network";
 }
 
-}  // namespace
-
 void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done done) {
   cancel();
   done_ = std::move(done);
   wants_tls_ = tls.on;
   reached_ = false;
   alarm_.wake_at(boottime_now() + probe_timeout);
-  dialer_.emplace(loop_, DialOptions{.tls = std::make_shared<TlsContext>(tls, TlsSide::client)});
+  dialer_.emplace(loop_, DialOptions{.tls = std::make_shared<TlsContext>(tls, TlsSide::client), .proxy = proxy_});
   attempt_ = dialer_->dial(address, [this](Result<std::unique_ptr<Stream>> opened) {
-    if (!opened) return finish(with_remedy(opened.error().what));
+    if (!opened) return finish(dial_trouble(opened.error().what));
     stream_ = std::move(*opened);
     reached_ = true;
     shake_hands();

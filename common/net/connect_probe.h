@@ -12,11 +12,15 @@ namespace edgelog::io {
 
 inline constexpr const char* no_answer = "no answer in time: check host and port, and whether a firewall is between";
 
+// An error of the Dialer, with its remedy.
+std::string dial_trouble(const std::string& dial_error);
+
 class ConnectProbe {
  public:
   using Done = std::function<void(const std::string& why)>;
 
-  explicit ConnectProbe(Loop& loop) : loop_(loop), alarm_(loop, [this] { finish(has_tls() ? "" : no_answer); }) {}
+  explicit ConnectProbe(Loop& loop, Proxy proxy = {})
+      : loop_(loop), proxy_(std::move(proxy)), alarm_(loop, [this] { finish(has_tls() ? "" : no_answer); }) {}
   // Calls `done` once, later; `why` is empty if nothing is wrong. Cancels a running probe.
   void start(const Address& address, const TlsOptions& tls, Done done);
   void cancel();
@@ -28,6 +32,7 @@ class ConnectProbe {
   void finish(const std::string& why);
 
   Loop& loop_;
+  const Proxy proxy_;
   Alarm alarm_;
   std::optional<Dialer> dialer_;
   std::shared_ptr<Dialer::Attempt> attempt_;

@@ -15,7 +15,15 @@ using boost::system::error_code;
 struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
   static constexpr std::size_t failed_names_max = 1024;
 
-  Attempt(Dialer& owner, Address to, Done handler) : dialer(owner), name(std::move(to)), done(std::move(handler)) {}
+  static constexpr std::size_t proxy_answer_bytes_max = 16 << 10;
+  static constexpr Duration proxy_timeout = seconds(10);
+
+  Attempt(Dialer& owner, Address to, Done handler)
+      : dialer(owner),
+        target(std::move(to)),
+        by_proxy(proxy.serves(target.host)),
+        name(by_proxy ? proxy.address : target),
+        done(std::move(handler)) {}
 
   template <class Call>
   auto unless_cancelled(Call call) {
@@ -34,7 +42,7 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
     if (dialer.options_.resolve || !addresses.empty()) return dialer.loop_.post(unless_cancelled([this] { begin(); }));
     resolver.async_resolve(name.host, std::to_string(name.port), tcp::resolver::numeric_service,
                            unless_cancelled([this](const error_code& error, const tcp::resolver::results_type& found) {
-                             if (error) return done(Error{Code::io, "resolve: " + error.message()});
+                             if (error) return fail("resolve", error.message());
                              addresses.assign(found.begin(), found.end());
                              begin();
                            }));
@@ -48,23 +56,59 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
   }
 
   void try_next(const std::string& last_error) {
-    if (tried == addresses.size()) return done(Error{Code::io, "connect: " + last_error});
+    if (tried == addresses.size()) return fail("connect", last_error);
     const tcp::endpoint address = addresses[(first + tried++) % addresses.size()];
     dialer.failures_[name] = first + tried;
     socket = tcp::socket(dialer.loop_.context());
-    if (addresses.size() > 1 || !dialer.options_.caller_times_out) start_timer();
+    if (addresses.size() > 1 || !dialer.options_.caller_times_out) start_timer(dialer.options_.address_timeout);
     socket.async_connect(address, unless_cancelled([this](const error_code& error) {
                            const bool late = error == asio::error::operation_aborted || (!error && !socket.is_open());
                            if (late || error) return try_next(late ? "timed out" : error.message());
                            timer.cancel();
                            dialer.failures_.erase(name);
-                           done(open_stream(std::move(socket), dialer.options_.tls, TlsSide::client, name.host));
+                           by_proxy ? ask_for_tunnel() : finish();
                          }));
   }
 
+  // The request is far smaller than a new socket's buffer. If the write fails, the read says so.
+  void ask_for_tunnel() {
+    start_timer(proxy_timeout);
+    error_code ignored;
+    socket.non_blocking(true, ignored);
+    const std::string request = proxy.tunnel_request(target);
+    socket.write_some(asio::buffer(request), ignored);
+    read_proxy_answer();
+  }
+
+  // Byte by byte, since what follows the head belongs to the tunnel.
+  void read_proxy_answer() {
+    error_code error;
+    char byte = 0;
+    const auto complete = [this] { return answer.ends_with("\r\n\r\n") || answer.ends_with("\n\n"); };
+    while (!complete() && answer.size() < proxy_answer_bytes_max &&
+           socket.read_some(asio::buffer(&byte, 1), error) == 1)
+      answer += byte;
+    if (error == asio::error::would_block)
+      return socket.async_wait(tcp::socket::wait_read,
+                               unless_cancelled([this](const error_code&) { read_proxy_answer(); }));
+    timer.cancel();
+    if (answer.empty())
+      return done(
+          Error{Code::io, proxy.name() + " gives no answer: check its port, and whether it reaches the server"});
+    const std::string trouble = proxy.tunnel_trouble(complete() ? answer : "", target);
+    trouble.empty() ? finish() : done(Error{Code::io, trouble});
+  }
+
+  void finish() { done(open_stream(std::move(socket), dialer.options_.tls, TlsSide::client, target.host)); }
+
+  void fail(const std::string& step, const std::string& cause) {
+    const std::string plain = step + ": " + cause;
+    done(Error{Code::io, by_proxy ? proxy.name() + ": cannot " + plain + "; check its address" : plain});
+  }
+
   // The system would wait minutes for a silent address.
-  void start_timer() {
-    timer.expires_after(std::chrono::nanoseconds(dialer.options_.address_timeout.value()));
+  void start_timer(Duration timeout) {
+    timer.expires_after(std::chrono::nanoseconds(timeout.value()));
     timer.async_wait(unless_cancelled([this, number = tried](const error_code& error) {
       error_code ignored;
       if (!error && tried == number) socket.close(ignored);
@@ -72,12 +116,16 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
   }
 
   Dialer& dialer;
-  const Address name;
+  const Proxy& proxy = dialer.options_.proxy;
+  const Address target;
+  const bool by_proxy;
+  const Address name;  // what is dialled: the target, or the proxy
   const Done done;
   tcp::resolver resolver{dialer.loop_.context()};
   tcp::socket socket{dialer.loop_.context()};
   asio::steady_timer timer{dialer.loop_.context()};
   std::vector<tcp::endpoint> addresses;
+  std::string answer;  // of the proxy
   std::size_t first = 0, tried = 0;
 };
 

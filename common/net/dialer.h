@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/io/loop.h"
+#include "common/net/proxy.h"
 #include "common/net/stream.h"
 #include "common/net/tls_context.h"
 #include "common/port/links.h"
@@ -18,12 +19,13 @@ struct DialOptions {
   bool caller_times_out = false;  // then a name's only address has no timeout
   // Replaces the system's resolver; returns numeric addresses.
   std::function<std::vector<Address>(const Address&)> resolve = {};
+  Proxy proxy = {};  // for the hosts that it serves; it resolves their names
 };
 
 class Dialer {
  public:
   struct Attempt;
-  // A network error begins with "resolve: " or "connect: ".
+  // A network error begins with "resolve: " or "connect: ", and one at the proxy with Proxy::name().
   using Done = std::function<void(Result<std::unique_ptr<Stream>>)>;
 
   Dialer(Loop& loop, DialOptions options) : loop_(loop), options_(std::move(options)) {}

@@ -8,6 +8,7 @@
 
 #include "common/base/result.h"
 #include "common/base/time.h"
+#include "common/net/proxy.h"
 #include "common/net/tls_context.h"
 #include "common/port/links.h"
 
@@ -18,6 +19,7 @@ struct Exchange {
   std::function<bool(std::string_view answer)> is_complete;  // sees all that has arrived, up to 16 MiB
   Duration timeout;
   std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
+  Proxy proxy = {};
 };
 
 // Code::io: there was no connection. Code::closed: there was one, but no complete answer.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/mqtt/packets.h"
 #include "common/mqtt/subscriptions.h"
 #include "common/net/certificate.h"
 #include "common/uplink/messages.h"
@@ -20,10 +21,13 @@ namespace {
 constexpr std::string_view test_payload = "test";  // no answer begins so: the first byte is a version
 constexpr Duration test_patience = seconds(10);
 constexpr Duration server_check_period = milliseconds(500);
+constexpr int tests_cut_off_max = 2;
+constexpr Duration guess_lifetime = seconds(3600);
+// A batch's MQTT topic has the agent's id and a Kafka topic, which have 64 and 249 bytes at most.
+constexpr std::size_t publish_overhead_max = 400;
 
 io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent, const Duration& spread) {
   if (options.tls.on) options.crowd = [&spread] { return uplink::reconnect_spread(spread); };
-  options.pong_timeout = std::max(options.pong_timeout, options.keep_alive);  // a ping cannot overtake a batch
   options.client_id = agent;
   if (options.user.empty()) options.user = agent;
   options.will = io::MqttWill{uplink::state_topic(agent), "offline", true};
@@ -86,6 +90,9 @@ void MqttUplink::session_began() {
   refused_.clear();
   failures_.clear();
   denied_ = false;
+  refusals_.clear();
+  const std::size_t announced = std::max(link_.limits().packet_bytes_max, 2 * publish_overhead_max);
+  payload_bytes_max_ = static_cast<std::int32_t>(std::min(announced - publish_overhead_max, guess_.begin_session()));
   connected_at_ = io::boottime_now();
   return_.connected(connected_at_);
   watch_.connected(connected_at_);
@@ -97,6 +104,7 @@ void MqttUplink::session_began() {
 }
 
 void MqttUplink::send_test() {
+  if (tests_cut_off_ >= tests_cut_off_max) return;
   const auto test = link_.publish(uplink::ack_topic(agent_), as_bytes(test_payload));
   test_ticket_ = test ? *test : 0;
 }
@@ -114,16 +122,52 @@ void MqttUplink::session_failed(const std::string& reason) {
   held_list_.reset();
   unreported_.reset();
   if (!was_connected) return;
+  note_cut_off();
   return_.lost(io::boottime_now());
   driver_->disconnected();
 }
 
+// What was under way may be the reason why the server ended the connection.
+void MqttUplink::note_cut_off() {
+  std::size_t largest = 0;
+  for (const auto& [ticket, publish] : std::exchange(untaken_, {})) largest = std::max(largest, publish.bytes);
+  guess_.cut_off(largest);
+  const bool at_the_start = std::exchange(test_ticket_, 0) != 0 && awaits_test_;
+  if (at_the_start && ++tests_cut_off_ == tests_cut_off_max)
+    LOG(info, "uplink: cannot check whether answers are delivered: the connection ends when \"{}\" writes to {}",
+        agent_, uplink::ack_topic(agent_));
+}
+
+void MqttUplink::note_outcome(std::uint64_t ticket, int reason) {
+  const auto found = untaken_.extract(ticket);
+  if (!found) return;
+  const auto& [subject, bytes] = found.mapped();
+  if (reason < mqtt::first_failure_reason) {
+    refusals_.erase(subject);
+    return guess_.taken(bytes);
+  }
+  refusals_[subject] = fmt::format("the server refuses messages for {} ({})", subject, mqtt::refusal_text(reason));
+  const bool unannounced = reason == mqtt::reason::packet_too_large && std::cmp_less_equal(bytes, payload_bytes_max_);
+  if (unannounced && guess_.refused(bytes)) redial(refusals_[subject], io::Culprit::path);
+}
+
+// The session ends by our choice, so what is under way is under no suspicion.
+void MqttUplink::redial(const std::string& why, io::Culprit culprit) {
+  untaken_.clear();
+  test_ticket_ = 0;
+  say_goodbye();
+  link_.move_on(fmt::format("{}: {}", link_.address(), why), culprit);
+}
+
 void MqttUplink::published(std::uint64_t ticket, int reason) {
+  note_outcome(ticket, reason);
+  if (!link_.connected()) return;
   watch_.taken(io::boottime_now(), ticket);
   const bool refused = reason >= mqtt::first_failure_reason;
   if (ticket == state_ticket_) denied_ = refused;
   if (ticket != test_ticket_) return driver_->handed_over(ticket);
   test_ticket_ = 0;
+  tests_cut_off_ = 0;
   if (!refused || !awaits_test_) return;
   LOG(info, "uplink: cannot check whether answers are delivered: the server does not let \"{}\" write to {}", agent_,
       uplink::ack_topic(agent_));
@@ -147,8 +191,10 @@ void MqttUplink::note_answers(Bytes payload) {
   uplink::Answers answers;
   if (!uplink::decode(payload, answers)) return;
   denied_ = false;
+  refusals_.erase(uplink::state_topic(agent_));
   const Instant now = io::boottime_now();
   const auto note = [&](const std::string& topic, std::int16_t code) {
+    refusals_.erase(topic);
     const auto error = static_cast<wire::ErrorCode>(code);
     watch_.answered(now, topic, std::string(wire::may_pass(error) ? wire::error_name(error) : ""));
   };
@@ -181,6 +227,7 @@ std::string MqttUplink::stall(Instant now) const {
     return fmt::format(
         "the server does not let this agent publish as \"{}\": {}", agent_,
         wrong_certificate_.empty() ? "check uplink.user and the server's access list" : wrong_certificate_);
+  if (!refusals_.empty()) return refusals_.begin()->second;
   if (awaits_test_ && now - connected_at_ >= test_patience)
     return fmt::format(
         "the server takes the subscription to {0}, but delivers nothing: let user \"{1}\" read it in its "
@@ -193,16 +240,18 @@ std::string MqttUplink::stall(Instant now) const {
 
 void MqttUplink::check_server() {
   const Instant now = io::boottime_now();
+  const io::Transfer transfer = link_.transfer();
+  watch_.transferred(now, transfer.delivered, transfer.waiting);
+  if (guess_.is_in_force() && now - connected_at_ >= guess_lifetime)
+    return redial("trying whether the server takes larger messages by now", io::Culprit::path);
   std::string why = stall(now);
   if (watch_.needs_probe(now)) {
     send_test();
     if (test_ticket_ != 0) watch_.sent(now, test_ticket_, test_payload.size(), "");
   }
   if (watch_.gives_up(now, link_.servers())) {
-    say_goodbye();
     const auto found = watch_.stall(now);
-    return link_.move_on(fmt::format("{}: {}", link_.address(), why),
-                         found && found->silent ? io::Culprit::path : io::Culprit::server);
+    return redial(why, found && found->silent ? io::Culprit::path : io::Culprit::server);
   }
   if (!why.empty() && why != silence_) LOG(warning, "uplink: {}", why);
   silence_ = std::move(why);
@@ -229,6 +278,7 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
   auto ticket = link_.publish(topic, payload, retain, properties);
   if (!ticket) return ticket;
   if (!request && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
+  untaken_[*ticket] = {request ? request->topic : topic, payload.size()};
   watch_.sent(io::boottime_now(), *ticket, payload.size(), request ? request->topic : "");
   return ticket;
 }
@@ -236,7 +286,7 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
 // The driver counts hand-overs, and expects each after publish() has returned.
 std::optional<std::uint64_t> MqttUplink::publish_unconfirmed(const std::string& topic, Bytes payload,
                                                              const io::UserProperties& properties) {
-  if (unreported_ || test_ticket_ != 0) return std::nullopt;
+  if (unreported_ || test_ticket_ != 0 || tests_cut_off_ >= tests_cut_off_max) return std::nullopt;
   unreported_ = link_.publish_unconfirmed(topic, payload, properties);
   if (unreported_) hand_over_.wake_at(io::boottime_now());
   return unreported_;

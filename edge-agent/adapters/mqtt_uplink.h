@@ -9,6 +9,7 @@
 #include "edge-agent/adapters/return_turn.h"
 #include "edge-agent/adapters/server_link.h"
 #include "edge-agent/agent/driver.h"
+#include "edge-agent/agent/packet_guess.h"
 #include "edge-agent/agent/server_watch.h"
 
 namespace edgelog::agent {
@@ -23,6 +24,7 @@ class MqttUplink : public Uplink {
   bool use_servers(std::vector<ServerName> servers);
 
   bool connected() const override;
+  std::int32_t payload_bytes_max() const override { return payload_bytes_max_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
                                 bool retain) override;
   void say_goodbye();  // the state topic says offline: a will is for those who could not
@@ -30,6 +32,11 @@ class MqttUplink : public Uplink {
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
 
  private:
+  struct Untaken {        // a publish without its PUBACK
+    std::string subject;  // the stream of a batch or look, else the MQTT topic
+    std::size_t bytes;
+  };
+
   io::MqttHandlers handlers();
   void session_began();
   void session_failed(const std::string& reason);
@@ -39,6 +46,9 @@ class MqttUplink : public Uplink {
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties);
   void send_test();
+  void note_outcome(std::uint64_t ticket, int reason);
+  void note_cut_off();
+  void redial(const std::string& why, io::Culprit culprit);
   void check_server();
   std::string stall(Instant now) const;
   bool is_held(const io::MqttMessage& list);
@@ -53,9 +63,14 @@ class MqttUplink : public Uplink {
   std::uint64_t state_ticket_ = 0;
   bool denied_ = false;  // the server refused the state, and no gateway has answered since
   ServerWatch watch_;
+  std::map<std::uint64_t, Untaken> untaken_;     // by ticket
+  std::map<std::string, std::string> refusals_;  // by subject: why the server refused the latest publish
+  PacketGuess guess_;
+  std::int32_t payload_bytes_max_ = Uplink::payload_bytes_max();
   // An access list may let a client subscribe and withhold the messages: one to itself shows it.
   std::uint64_t test_ticket_ = 0;
   bool awaits_test_ = false;
+  int tests_cut_off_ = 0;  // in a row: some servers refuse a publish by closing the connection
   Instant connected_at_{}, list_came_at_{};
   Duration spread_{0};  // of the latest list of topics
   ReturnTurn return_;

@@ -1,7 +1,6 @@
 #include "edge-agent/adapters/server_link.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <random>
 #include <utility>
 
@@ -13,6 +12,7 @@ namespace {
 constexpr Duration lasting_session = seconds(5);
 constexpr Duration first_lookup_patience = seconds(2);
 constexpr Duration same_server_pause = seconds(2);
+constexpr int subscription_qos = 0;  // a session ends with its connection, so QoS 1 would add only a PUBACK
 
 }  // namespace
 
@@ -28,16 +28,20 @@ ServerLink::ServerLink(io::Loop& loop, io::MqttOptions options, ServerRing ring,
       next_(loop, [this] { connect_next(); }),
       again_(loop, [this] { connect(); }) {}
 
-// Only the first connection waits for DNS; later ones use the addresses that are known by then.
+// Only the first connection waits for DNS; later ones use the addresses that are known by then. A proxy resolves names
+// itself, and the site may not be able to.
 void ServerLink::resolve() {
   if (lookups_ > 0) return;
   if (address_.empty()) next_.wake_at(io::boottime_now() + first_lookup_patience);
   lookups_ = ring_.names().size();
-  for (std::size_t i = 0; i < ring_.names().size(); ++i)
-    resolver_.resolve(ring_.names()[i].host, [this, i](std::vector<std::string> addresses) {
+  for (std::size_t i = 0; i < ring_.names().size(); ++i) {
+    const auto resolved = [this, i](std::vector<std::string> addresses) {
       ring_.resolved(i, std::move(addresses));
       if (--lookups_ == 0 && address_.empty()) next_.wake_at(io::boottime_now());
-    });
+    };
+    const std::string& host = ring_.names()[i].host;
+    options_.proxy.serves(host) ? resolved({}) : resolver_.resolve(host, resolved);
+  }
 }
 
 bool ServerLink::use(ServerRing ring) {
@@ -63,28 +67,25 @@ void ServerLink::connect() {
   client_retries_ = ring_.size() == 1 && !awaits_turn_;
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
   options.out_of_turn = awaits_turn_;
+  options.relayed = true;
+  if (!options.proxy.serves(server_.name.host))
+    options.proxy = {};  // its exceptions name hosts, and not their addresses
   address_ = io::address_of(options);
   left_ = false;
   // The former client goes last: Paho stops its threads with its last client, and waits for them.
-  const Client former = std::exchange(client_, {});
-  const bool by_proxy = server_.address.empty() && std::getenv("https_proxy") != nullptr;  // only Paho knows how
-  if (options.tls.on && !by_proxy)
-    client_ = std::make_unique<io::LoopMqttClient>(loop_, std::move(options), client_handlers());
-  else
-    client_ = std::make_unique<io::MqttClient>(loop_, std::move(options), client_handlers());
-  for (const std::string& filter : filters_) {
-    // A session ends with its connection, so QoS 1 would add only a PUBACK.
-    if (auto* const client = loop_client())
-      client->subscribe(filter, mqtt::Qos::at_most_once);
-    else
-      std::get<0>(client_)->subscribe(filter);
-  }
-  std::visit([](auto& client) { client->start(); }, client_);
+  const auto former = std::exchange(client_, std::make_unique<io::MqttClient>(loop_, options, client_handlers()));
+  for (const std::string& filter : filters_) client_->subscribe(filter, subscription_qos);
+  client_->start();
 }
 
-io::LoopMqttClient* ServerLink::loop_client() const {
-  const auto* const client = std::get_if<std::unique_ptr<io::LoopMqttClient>>(&client_);
-  return client != nullptr ? client->get() : nullptr;
+void ServerLink::subscribe(const std::string& filter) {
+  if (std::ranges::find(filters_, filter) != filters_.end()) return;
+  filters_.push_back(filter);
+  if (client_) client_->subscribe(filter, subscription_qos);
+}
+
+void ServerLink::unsubscribe(const std::string& filter) {
+  if (std::erase(filters_, filter) > 0 && client_) client_->unsubscribe(filter);
 }
 
 io::MqttHandlers ServerLink::client_handlers() {
@@ -102,8 +103,7 @@ io::MqttHandlers ServerLink::client_handlers() {
     handlers_.connected();
   });
   handlers.disconnected = unless_left([this](const std::string& reason) {
-    const auto* const client = loop_client();
-    failed(reason, client != nullptr && !client->server_failed() ? io::Culprit::path : io::Culprit::server);
+    failed(reason, client_->server_failed() ? io::Culprit::server : io::Culprit::path);
   });
   handlers.message = unless_left(handlers_.message);
   handlers.published = unless_left(handlers_.published);
@@ -149,14 +149,13 @@ Duration ServerLink::next_pause() {
 Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payload, bool retain,
                                           const io::UserProperties& properties) {
   if (!connected_) return Error{Code::closed, "publish " + topic + ": not connected"};
-  return std::visit([&](auto& client) { return client->publish(topic, payload, retain, properties); }, client_);
+  return client_->publish(topic, payload, retain, properties);
 }
 
 std::optional<std::uint64_t> ServerLink::publish_unconfirmed(const std::string& topic, Bytes payload,
                                                              const io::UserProperties& properties) {
-  auto* const client = loop_client();
-  if (!connected_ || client == nullptr) return std::nullopt;
-  const auto ticket = client->publish_unconfirmed(topic, payload, properties);
+  if (!connected_) return std::nullopt;
+  const auto ticket = client_->publish_unconfirmed(topic, payload, properties);
   return ticket ? std::optional(*ticket) : std::nullopt;
 }
 

@@ -1,14 +1,15 @@
 #pragma once
-// An MQTT connection to one of several servers: when it fails, or on move_on(), the next server is tried. Loop thread.
+// An MQTT connection over Paho to one of several servers: when it fails, or on move_on(), the next server is tried.
+// Loop thread.
 #include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "common/base/prng.h"
-#include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "common/mqtt/io/mqtt_retry.h"
+#include "common/net/loopback_relay.h"
 #include "common/net/resolver.h"
 #include "edge-agent/agent/server_ring.h"
 
@@ -25,23 +26,26 @@ class ServerLink {
   // Other servers for the next connection. False during a DNS lookup: call it again later.
   bool use(ServerRing ring);
 
+  // Changes the filters of this and all later connections.
+  void subscribe(const std::string& filter);
+  void unsubscribe(const std::string& filter);
+
   bool connected() const { return connected_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const io::UserProperties& properties = {});
   // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties);
+  // Both are of the present connection, and need one.
+  const mqtt::ServerLimits& limits() const { return client_->limits(); }
+  io::Transfer transfer() const { return client_->transfer(); }
   std::size_t servers() const { return ring_.size(); }
   const std::string& address() const { return address_; }  // of the present server, for messages
 
  private:
-  // Ours with TLS: Paho cannot check the certificate against the name of an address, and does not say who failed.
-  using Client = std::variant<std::unique_ptr<io::MqttClient>, std::unique_ptr<io::LoopMqttClient>>;
-
   void resolve();
   void connect_next();
   void connect();
-  io::LoopMqttClient* loop_client() const;
   io::MqttHandlers client_handlers();
   void failed(const std::string& reason, io::Culprit culprit);
   Duration next_pause();
@@ -49,7 +53,7 @@ class ServerLink {
   io::Loop& loop_;
   const io::MqttOptions options_;
   ServerRing ring_;
-  const std::vector<std::string> filters_;
+  std::vector<std::string> filters_;
   const io::MqttHandlers handlers_;
   Prng chance_;
   io::Resolver resolver_;
@@ -64,7 +68,7 @@ class ServerLink {
   bool left_ = false;            // the client's events no longer count
   bool client_retries_ = false;  // there was only one server when it was made
   std::string address_;
-  Client client_;
+  std::unique_ptr<io::MqttClient> client_;
 };
 
 }  // namespace edgelog::agent

@@ -324,7 +324,7 @@ void Driver::connected() {
   if (auto told = ports_.uplink.publish(uplink::state_topic(config_.agent), as_bytes("online"), std::nullopt, true);
       told)
     uncounted_.insert(*told);
-  core_.step(ports_.clock(), Connected{}, effects_);
+  core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
   settle();
 }
 

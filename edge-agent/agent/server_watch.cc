@@ -18,6 +18,10 @@ constexpr Duration answer_patience = seconds(8);      // covers a leader electio
 constexpr Duration one_list_patience = seconds(12), lists_patience = seconds(30);
 // Paho reads nothing while a publish overflows the socket's buffer, so silence during its transfer means nothing.
 constexpr std::size_t deafening_publish_bytes = 768 << 10, slow_link_bytes_per_second = 16'000;
+// A new connection to the same server helps only if the old one is dead, and burdens a server that is just slow.
+constexpr Duration redial_patience = seconds(10);
+// More waiting bytes than this are an upload. Fewer are on their way at any time, also to a frozen server's kernel.
+constexpr std::uint64_t upload_bytes_min = 4 << 10;
 constexpr std::size_t patience_doublings_max = 4;
 
 }  // namespace
@@ -30,13 +34,17 @@ void ServerWatch::connected(Instant now) {
   was_answered_ = false;
   unanswered_ = 0;
   deaf_until_ = {};
+  delivered_ = deaf_until_delivered_ = 0;
+  stuck_since_ = never;
   connected_at_ = heard_at_ = now;
 }
 
 void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
   publishes_[ticket] = {now, bytes, topic};
-  if (bytes > deafening_publish_bytes)
+  if (bytes > deafening_publish_bytes) {
     deaf_until_ = now + seconds(static_cast<std::int64_t>(bytes / slow_link_bytes_per_second));
+    deaf_until_delivered_ = delivered_ + bytes;
+  }
   if (topic.empty()) return;
   requests_.try_emplace(topic);
   ++unanswered_;
@@ -95,20 +103,31 @@ void ServerWatch::listed(Instant now) {
   if (unresolved_->topic.empty() || needs_no_answer) resolve();
 }
 
+void ServerWatch::transferred(Instant now, std::uint64_t delivered, std::uint64_t waiting) {
+  const bool moves = delivered > std::exchange(delivered_, delivered);
+  stuck_since_ = waiting == 0 ? never : moves ? now : std::min(stuck_since_, now);
+  if (moves && waiting > upload_bytes_min) heard_at_ = now;
+  if (delivered >= deaf_until_delivered_) deaf_until_ = std::min(deaf_until_, now);
+}
+
 void ServerWatch::resolve() {
   unresolved_.reset();
   moves_ = 0;
 }
 
-std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t patience) const {
+std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t patience, bool only_server) const {
   const auto late = [&](Instant since, Duration limit) {
     return now >= std::max(since, deaf_until_) + Duration{limit.value() * patience};
   };
   if (!publishes_.empty()) {
     const Publish& oldest = publishes_.begin()->second;
-    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? puback_patience : one_list_patience))
+    const Duration small = only_server ? redial_patience : puback_patience;
+    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? small : one_list_patience))
       return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic, true};
   }
+  if (stuck_since_ != never && now >= stuck_since_ + Duration{redial_patience.value() * patience})
+    return Stall{"nothing gets through to the server: the link is down, or a router has dropped the connection", "",
+                 true};
   for (const auto& [topic, request] : requests_) {
     if (!late(request.taken_at, answer_patience)) continue;
     const std::string what = request.error.empty() ? "stay unanswered" : "fail with " + request.error;
@@ -123,9 +142,8 @@ std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t p
 }
 
 bool ServerWatch::gives_up(Instant now, std::size_t servers) {
-  if (servers < 2) return false;
-  auto found = stall(now, std::int64_t{1} << std::min(moves_ / servers, patience_doublings_max));
-  if (!found) return false;
+  auto found = stall(now, std::int64_t{1} << std::min(moves_ / servers, patience_doublings_max), servers == 1);
+  if (!found || (servers == 1 && !found->silent)) return false;
   if (!unresolved_ || !found->topic.empty()) unresolved_ = std::move(found);
   ++moves_;
   return true;

@@ -32,9 +32,12 @@ class ServerWatch {
   // `passing_error`: the name of an error after which the agent only sends the same again; else empty.
   void answered(Instant now, const std::string& topic, std::string passing_error);
   void listed(Instant now);  // a live topic list
+  // How many of this connection's bytes TCP has delivered, and how many wait for that. About twice a second.
+  void transferred(Instant now, std::uint64_t delivered, std::uint64_t waiting);
 
-  std::optional<Stall> stall(Instant now) const { return stall(now, 1); }
+  std::optional<Stall> stall(Instant now) const { return stall(now, 1, false); }
   // Whether to try the next of so many servers. The patience doubles with each round in which none of them helped.
+  // An only server is dialled again if it is silent, since a NAT may have dropped the connection.
   bool gives_up(Instant now, std::size_t servers);
   // Why the agent left a server, until another one has done better.
   const std::optional<Stall>& unresolved() const { return unresolved_; }
@@ -49,7 +52,7 @@ class ServerWatch {
     Instant taken_at = never;
     std::string error;
   };
-  std::optional<Stall> stall(Instant now, std::int64_t patience) const;
+  std::optional<Stall> stall(Instant now, std::int64_t patience, bool only_server) const;
   void resolve();
   void take_unconfirmed();
 
@@ -60,6 +63,8 @@ class ServerWatch {
   bool was_answered_ = false;                   // on this connection
   Instant connected_at_{}, heard_at_{};
   Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier
+  std::uint64_t delivered_ = 0, deaf_until_delivered_ = 0;  // bytes
+  Instant stuck_since_ = never;                             // bytes wait, and TCP delivers none
   std::optional<Instant> listed_at_;
   std::optional<Stall> unresolved_;
   std::size_t moves_ = 0;  // since it was last resolved

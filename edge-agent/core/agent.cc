@@ -70,8 +70,9 @@ void Agent::step(Moment moment, const CommitFailed& in, Effects&) {
   state.journal.failed(in.id, moment.now + state.config.commit_retry);
 }
 
-void Agent::step(Moment moment, const Connected&, Effects& out) {
+void Agent::step(Moment moment, const Connected& in, Effects& out) {
   State& state = parts_->state;
+  state.payload_bytes_max = in.payload_bytes_max;
   state.connected = true;
   state.listed = false;
   state.handed = 0;

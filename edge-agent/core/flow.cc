@@ -76,7 +76,7 @@ Batch* next_batch(State& state, Moment moment, Stream& stream) {
   if (lane.unsealed.empty() || linger_end(stream, lane) > moment.now) return nullptr;
   // What an earlier opening took may be published already, by another life of this log: it is not sealed anew
   // with other timestamps before it was looked for.
-  const FrontRun run = front_run(lane, state.config.batch_bytes);
+  const FrontRun run = front_run(lane, batch_bytes(state));
   if (lane.row.opening < state.opening() && is_old(state, moment.now, run.oldest, run.newest)) {
     begin_recovery(state, moment, stream, {too_old});
     return nullptr;
@@ -112,6 +112,8 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
     return begin_recovery(state, moment, stream, {stream.lanes.front().resolve_cause});
   set_limit(state, moment.now, stream);
   if (has_large_batch(state, stream)) {
+    if (!split_oversize_batch(state, stream))
+      return begin_recovery(state, moment, stream, {"too large for the MQTT server"});
     stream.window.set_limit(1);
     stream.waits_for = oversize_trouble(state, stream);
     if (large_batch_turn(state, stream) > moment.now) return;

@@ -83,7 +83,9 @@ struct CommitFailed {
 };
 
 // The session with the uplink's MQTT server is there and everything of ours is subscribed; or it is gone.
-struct Connected {};
+struct Connected {
+  std::int32_t payload_bytes_max = INT32_MAX;  // of one publish to this server
+};
 struct Disconnected {};
 
 // After Connected: all agents of the gateway may be coming back now, and would need this long to send in turn.

@@ -14,6 +14,9 @@ Instant large_batch_turn(const State&, const Stream&);
 // Why the stream's first batch must not be published, with the remedy; empty if it may. An MQTT server disconnects the
 // sender of a packet that is too large, which would stop every stream.
 std::string oversize_trouble(const State&, const Stream&);
+// Splits the stream's first batch if it has several events and exceeds the MQTT server's packet limit. False: it may be
+// in the log already, so a recovery has to come first.
+bool split_oversize_batch(State&, Stream&);
 
 void note_published(State&, const BatchRow&);
 void note_handed_over(State&, Instant now);

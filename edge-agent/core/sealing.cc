@@ -17,6 +17,11 @@ WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventI
 
 }  // namespace
 
+// Sealing adds headers to the events, so a quarter of the packet stays free.
+std::int32_t batch_bytes(const State& state) {
+  return std::min(state.config.batch_bytes, state.payload_bytes_max / 4 * 3);
+}
+
 void number(Lane& lane, BatchRow& row) {
   row.producer = lane.row.producer;
   row.sequence = lane.row.numbered;
@@ -32,7 +37,7 @@ bool is_old(const State& state, Instant now, WallMillis oldest, WallMillis newes
 }
 
 Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
-  const FrontRun run = front_run(lane, state.config.batch_bytes);
+  const FrontRun run = front_run(lane, batch_bytes(state));
   Batch batch;
   BatchRow& row = batch.row;
   row.stream = stream.row.id;
@@ -57,7 +62,7 @@ Batch& seal_front(State& state, Moment moment, Stream& stream, Lane& lane) {
 }
 
 void seal_full(State& state, Moment moment, Stream& stream, Lane& lane) {
-  while (lane.unsealed_bytes >= state.config.batch_bytes) seal_front(state, moment, stream, lane);
+  while (lane.unsealed_bytes >= batch_bytes(state)) seal_front(state, moment, stream, lane);
 }
 
 void seal_anew(State& state, Moment moment, Stream& stream, Lane& lane, Batch& batch) {

@@ -4,6 +4,8 @@
 
 namespace edgelog::agent {
 
+// How many bytes of events one batch takes.
+std::int32_t batch_bytes(const State&);
 // The next numbers of the lane's id for this batch (rule 1).
 void number(Lane&, BatchRow&);
 // The front of the lane's unsealed events becomes its next batch.

@@ -46,6 +46,7 @@ struct State {
   Duration memory{0};        // of the log for a producer id; 0: not told
   std::uint32_t handed = 0;  // publishes that the MQTT server has not taken yet
   LargeTransfer large_transfer;
+  std::int32_t payload_bytes_max = INT32_MAX;  // of the latest MQTT server
   // Each opening begins anywhere: an answer to another life's question must not pass for one to ours.
   std::int64_t last_look_id = 0;
 

@@ -1,6 +1,7 @@
 #pragma once
 // The way to the cloud's MQTT server as the driver uses it. Driver's thread.
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 
@@ -13,6 +14,8 @@ class Uplink {
  public:
   virtual ~Uplink() = default;
   virtual bool connected() const = 0;
+  // The largest payload that the server takes. It changes only between connections.
+  virtual std::int32_t payload_bytes_max() const { return std::numeric_limits<std::int32_t>::max(); }
   // QoS 1. `partition`: the user property p of a batch. Gives the ticket that handed_over() will name.
   // Code::full: no place in the send window; Code::closed: no connection.
   virtual Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,

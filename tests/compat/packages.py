@@ -16,6 +16,7 @@ import kafka
 KAFKAJS = 'kafkajs@2.2.4'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
 CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
+ARTEMIS = '2.57.0'
 CACHE = Path(kafka.CACHE).parent
 
 
@@ -91,6 +92,17 @@ def from_pypi(requirement):
     return made(f'{requirement}-{sys.implementation.cache_tag}', install)
 
 
+def artemis():
+    """The class path of Apache ActiveMQ Artemis with its MQTT protocol."""
+    def install(folder):
+        folder.mkdir()
+        parts = ''.join(f'<dependency><groupId>org.apache.artemis</groupId><artifactId>{name}</artifactId>'
+                        f'<version>{ARTEMIS}</version></dependency>' for name in ('artemis-server', 'artemis-mqtt-protocol'))
+        (folder / 'pom.xml').write_text(f'{kafka.POM.partition("<dependencies>")[0]}<dependencies>{parts}</dependencies></project>')
+        run('Artemis', 'mvn', '-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib', cwd=folder)
+    return made(f'artemis-{ARTEMIS}', install) / 'lib/*'
+
+
 def confluent_kafka():
     """A folder from which this Python imports it, with a librdkafka of its own."""
     return from_pypi(CONFLUENT_KAFKA)
@@ -98,7 +110,7 @@ def confluent_kafka():
 
 if __name__ == '__main__':
     try:
-        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams):
+        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams, artemis):
             print(get())
     except kafka.Unavailable as why:
         sys.exit(str(why))

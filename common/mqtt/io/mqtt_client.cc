@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <string_view>
 #include <utility>
@@ -15,22 +16,25 @@
 #include "common/mqtt/io/mqtt_retry.h"
 #include "common/mqtt/io/mqtt_trouble.h"
 #include "common/mqtt/io/no_delay.h"
+#include "common/mqtt/packets.h"
 #include "common/mqtt/subscriptions.h"
 #include "common/net/connect_probe.h"
+#include "common/net/loopback_relay.h"
 #include "common/text/host.h"
 
 namespace edgelog::io {
 namespace {
 
 constexpr Duration connect_timeout = seconds(5);
-constexpr Duration ready_timeout = seconds(10);  // from CONNECT to SUBACK, and for finding out why one fails
-constexpr int receive_maximum_default = 65'535;  // MQTT 5, 3.2.2.3.3: when CONNACK does not say
-constexpr std::size_t turn_max = 64;             // events that are handled before others have the loop
+constexpr Duration ready_timeout = seconds(10);           // from CONNECT to SUBACK, and for finding out why one fails
+constexpr Duration other_terms_pause = milliseconds(50);  // in which Paho closes the former connection
+constexpr int receive_maximum_default = 65'535;           // MQTT 5, 3.2.2.3.3: when CONNACK does not say
+constexpr std::size_t turn_max = 64;                      // events that are handled before others have the loop
 
 // What Paho's threads saw, in their order. `of` is the number of the connection attempt.
 struct Accepted {
   std::uint64_t of;
-  std::size_t receive_maximum;
+  mqtt::ServerLimits limits;
 };
 struct Subscribed {
   std::uint64_t of;
@@ -95,6 +99,25 @@ std::vector<int> reasons_of(const ::mqtt::token& token) {
   return out;
 }
 
+mqtt::ServerLimits limits_of(const ::mqtt::properties& connack) {
+  mqtt::Properties ours;
+  auto* const list = const_cast<MQTTProperties*>(&connack.c_struct());  // Paho's readers change nothing
+  mqtt::Properties::each(ours, [&](int id, auto& field) {
+    using Value = typename std::remove_reference_t<decltype(field)>::value_type;
+    const auto code = static_cast<MQTTPropertyCodes>(id);
+    if constexpr (std::is_integral_v<Value>)
+      if (MQTTProperties_hasProperty(list, code) != 0)
+        field = static_cast<Value>(MQTTProperties_getNumericValue(list, code));
+  });
+  return mqtt::ServerLimits::from(ours);
+}
+
+std::size_t encoded_bytes(const UserProperties& list) {
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : list) bytes += 1 + 2 + key.size() + 2 + value.size();
+  return bytes;
+}
+
 ::mqtt::properties to_paho(const UserProperties& list) {
   ::mqtt::properties out;
   for (const auto& [key, value] : list) out.add({::mqtt::property::USER_PROPERTY, key, value});
@@ -141,7 +164,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
         options(std::move(chosen)),
         handlers(std::move(given)),
         alarm(owner, [this] { on_alarm(); }),
-        probe(owner),
+        probe(owner, options.proxy),
+        relay(owner, options.proxy),
         retry(options) {
     connecting.state = subscribing.state = publishing.state = this;
   }
@@ -150,11 +174,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   struct ConnectListener : ::mqtt::iaction_listener {
     State* state = nullptr;
     void on_success(const ::mqtt::token& token) override {
-      int maximum = receive_maximum_default;
       const auto answer = token.get_connect_response();
-      if (answer.get_properties().contains(::mqtt::property::RECEIVE_MAXIMUM))
-        maximum = ::mqtt::get<std::uint16_t>(answer.get_properties(), ::mqtt::property::RECEIVE_MAXIMUM);
-      state->put(Accepted{number_of(token), static_cast<std::size_t>(maximum)});
+      state->put(Accepted{number_of(token), limits_of(answer.get_properties())});
     }
     void on_failure(const ::mqtt::token& token) override { state->put(NotAccepted{number_of(token), code_of(token)}); }
   };
@@ -240,7 +261,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void handle(const Answered& answer) {
-    if (answer.ticket < first_ticket || phase == Phase::idle) return;  // of a connection that is gone
+    if (answer.ticket < first_ticket || !accepted()) return;  // of a connection that is gone
     if (in_flight > 0) --in_flight;
     if (answer.reason < 0) return;  // the connection breaks, and `disconnected` says so
     if (handlers.published) handlers.published(answer.ticket, answer.reason);
@@ -248,32 +269,48 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
 
   void handle(const Accepted& accepted) {
     if (accepted.of != connection || phase != Phase::connecting) return;
-    window = std::max<std::size_t>(1, std::min(options.in_flight_max, accepted.receive_maximum));
-    no_delay(options.port);
+    limits = accepted.limits;
+    // Paho 1.3.12 ignores the server's keep-alive, and cannot change its own on an open connection.
+    if (limits.keep_alive && *limits.keep_alive < keep_alive) {
+      keep_alive = *limits.keep_alive;
+      return connect_on_other_terms();
+    }
+    window = std::max<std::size_t>(1, std::min(options.in_flight_max, limits.receive_maximum));
+    no_delay(options.relayed ? relay_port : options.port);
     phase = Phase::subscribing;
     subscriptions.begin();
-    const auto all = subscriptions.filters();
-    if (all.empty()) return ready();
-    subscribe_to(all);
+    subscribe_to(subscriptions.filters());
+  }
+
+  void connect_on_other_terms() {
+    phase = Phase::idle;
+    drop_connection();
+    alarm.wake_at(boottime_now() + other_terms_pause);
   }
 
   void subscribe_to(const std::vector<std::string>& wanted) {
-    auto list = std::make_shared<::mqtt::string_collection>();
-    for (const auto& filter : wanted) list->push_back(filter);
-    subscriptions.asked(wanted);
-    try {
-      paho->subscribe(list, ::mqtt::iasync_client::qos_collection(wanted.size(), 1), as_context(connection),
-                      subscribing);
-    } catch (const ::mqtt::exception& error) {
-      broken(fmt::format("subscribe: {}", error.what()));
+    for (const std::vector<std::string>& group : subscriptions.ask(wanted, limits)) {
+      ::mqtt::iasync_client::qos_collection levels;
+      for (const std::string& filter : group) levels.push_back(qos_of_filter.at(filter));
+      try {
+        paho->subscribe(::mqtt::string_collection::create(group), levels, as_context(connection), subscribing);
+      } catch (const ::mqtt::exception&) {
+        return lost_without_a_word();
+      }
     }
+    subscriptions_answered();
   }
 
   void handle(const Subscribed& subscribed) {
-    if (subscribed.of != connection || phase == Phase::idle) return;
-    if (!subscribed.failure.empty()) return broken("subscribe: " + subscribed.failure);
+    if (subscribed.of != connection || !accepted()) return;
+    if (!subscribed.failure.empty()) return ended(not_connected(options, "subscribe: " + subscribed.failure));
     for (const auto& [filter, reason] : subscribed.answers)
-      if (subscriptions.answered(filter, reason) && phase != Phase::idle) subscribe_to({filter});
+      if (subscriptions.answered(filter, reason) && accepted()) subscribe_to({filter});
+    if (accepted()) subscriptions_answered();
+  }
+
+  void subscriptions_answered() {
+    if (!subscriptions.all_answered()) return;
     if (phase == Phase::subscribing) ready();
     if (closed) return;
     tell_refused();
@@ -296,14 +333,26 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   }
 
   void handle(const Broken& event) {
-    if (event.of == connection && phase != Phase::idle)
-      broken(event.why.empty() ? retry.lost(boottime_now()) : event.why);
+    if (event.of != connection || !accepted()) return;
+    event.why.empty() ? lost_without_a_word() : ended(event.why);
+  }
+
+  void lost_without_a_word() { ended(retry.lost(boottime_now())); }
+
+  // A connection that the server had accepted is over. The relay closes Paho's end only after the server's, so if it is
+  // still open, Paho gave up on a silent path.
+  void ended(const std::string& why) {
+    const std::string cause = subscriptions.connection_ended();
+    const bool path = options.relayed && !server_said_goodbye.exchange(false) && !relay.closed_by_server();
+    broken(cause.empty() ? why : not_connected(options, cause), path ? Culprit::path : Culprit::server);
   }
 
   void handle(const NotAccepted& event) {
     if (event.of != connection || phase != Phase::connecting) return;
+    if (options.will && will.weaken(event.code)) return connect_on_other_terms();
     if (event.code > 0) return broken(connect_refused(options, event.code));
-    if (boottime_now() - attempted_at >= connect_timeout) return broken(not_connected(options, no_answer));
+    if (boottime_now() - attempted_at >= patience()) return broken(not_connected(options, no_answer));
+    alarm.wake_at(boottime_now() + ready_timeout);
     phase = Phase::probing;
     probe.start({options.host, options.port}, options.tls, [self = weak_from_this()](const std::string& why) {
       const auto state = self.lock();
@@ -317,19 +366,22 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     in_flight = 0;
     first_ticket = next_ticket;
     alarm.wake_at(never);
+    if (const std::string lacks = limits.shortfall({}); std::exchange(shortfall, lacks) != lacks && !lacks.empty())
+      LOG(warning, "{}: {}", address_of(options), lacks);
     if (handlers.connected) handlers.connected();
     // Mosquitto sends what is retained before its SUBACK.
     for (auto& message : std::exchange(early, {}))
       if (!closed && handlers.message) handlers.message(std::move(message));
   }
 
-  void broken(const std::string& why) {
+  void broken(const std::string& why, Culprit culprit = Culprit::server) {
     phase = Phase::idle;
     probe.cancel();
     in_flight = 0;
     early.clear();
     drop_connection();
-    alarm.wake_at(retry.over(boottime_now()));
+    relay.close();
+    alarm.wake_at(retry.over(boottime_now(), culprit));
     if (handlers.disconnected) handlers.disconnected(why);
   }
 
@@ -345,18 +397,48 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void on_alarm() {
     if (phase == Phase::idle) return attempt();
     if (phase == Phase::ready) return ask_again();
-    broken(not_connected(options, no_answer));
+    const bool out_of_turn = phase != Phase::probing && boottime_now() >= give_up_at;
+    broken(not_connected(options, out_of_turn ? slow_handshake : no_answer));
   }
+
+  Duration patience() const { return options.relayed ? ready_timeout : connect_timeout; }
 
   void attempt() {
     ++connection;
+    server_said_goodbye = false;
+    if (!options.relayed) return connect();
+    phase = Phase::dialling;
+    relay.dial({options.host, options.port}, [weak = weak_from_this()](const Result<LoopbackRelay::Door>& door) {
+      if (const auto state = weak.lock(); state && !state->closed) state->dialled(door);
+    });
+  }
+
+  void dialled(const Result<LoopbackRelay::Door>& door) {
+    if (!door) {
+      const std::string& error = door.error().what;
+      const bool host_answered = error == "connect: Connection refused";
+      return broken(not_connected(options, dial_trouble(error)), host_answered ? Culprit::server : Culprit::path);
+    }
+    relay_port = door->port;
+    const std::string proxy = fmt::format("{}@127.0.0.1:{}", door->login, door->port);
+    connect_options.set_http_proxy(proxy);
+    connect_options.set_https_proxy(proxy);
+    connect();
+  }
+
+  void connect() {
     phase = Phase::connecting;
     attempted_at = boottime_now();
-    alarm.wake_at(boottime_now() + ready_timeout);
+    give_up_at = retry.give_up_at(attempted_at);
+    alarm.wake_at(std::min(attempted_at + ready_timeout, give_up_at));
+    connect_options.set_keep_alive_interval(std::chrono::milliseconds(to_millis(keep_alive)));
+    if (const auto& last = options.will)
+      connect_options.set_will_message(::mqtt::message(last->topic, last->payload.data(), last->payload.size(),
+                                                       will.qos_1 ? 1 : 0, last->retain && will.retain));
     try {
       paho->connect(connect_options, as_context(connection), connecting);
     } catch (const ::mqtt::exception& error) {
-      broken(error.what());
+      broken(not_connected(options, error.what()));
     }
   }
 
@@ -372,28 +454,32 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     paho = std::make_unique<::mqtt::async_client>(paho_address(), options.client_id, create);
     paho->set_message_callback([this](const ::mqtt::const_message_ptr& message) { put(from_paho(*message)); });
     paho->set_connection_lost_handler([this](const std::string&) { lost(""); });
-    paho->set_disconnected_handler([this](const ::mqtt::properties&, ::mqtt::ReasonCode reason) {
-      lost(session_ended(options, static_cast<int>(reason)));
+    paho->set_disconnected_handler([this](const ::mqtt::properties& properties, ::mqtt::ReasonCode reason) {
+      server_said_goodbye = true;
+      const auto words = ::mqtt::property::REASON_STRING;
+      lost(with_detail(session_ended(options, static_cast<int>(reason)),
+                       properties.contains(words) ? ::mqtt::get<std::string>(properties, words) : ""));
     });
     // No v5 properties here: Paho C++ 1.2.0 passes this object on by value, and a copy keeps a dangling
     // pointer to them. None are needed: an absent session expiry is 0, an absent receive maximum 65,535.
     connect_options.set_mqtt_version(MQTTVERSION_5);
     connect_options.set_clean_start(true);
     connect_options.set_automatic_reconnect(false);
-    connect_options.set_connect_timeout(std::chrono::milliseconds(to_millis(connect_timeout)));
-    connect_options.set_keep_alive_interval(std::chrono::milliseconds(to_millis(options.keep_alive)));
+    connect_options.set_connect_timeout(std::chrono::milliseconds(to_millis(patience())));
     connect_options.set_max_inflight(receive_maximum_default);
     if (!options.user.empty()) connect_options.set_user_name(options.user);
     if (!options.password.empty()) connect_options.set_password(options.password);
     if (options.tls.on) use_tls();
-    if (options.will)
-      connect_options.set_will_message(::mqtt::message(options.will->topic, options.will->payload.data(),
-                                                       options.will->payload.size(), 1, options.will->retain));
     attempt();
   }
 
+  // Behind the relay, Paho only checks the certificate against this host. It would take an IPv6 address's opening
+  // bracket for a part of the name.
   std::string paho_address() const {
-    return fmt::format("{}://{}", options.tls.on ? "ssl" : "tcp", text::host_and_port(options.host, options.port));
+    const char* const scheme = options.tls.on ? "ssl" : "tcp";
+    if (!options.relayed) return fmt::format("{}://{}", scheme, text::host_and_port(options.host, options.port));
+    const std::string& name = options.tls.server_name.empty() ? options.host : options.tls.server_name;
+    return fmt::format("{}://{}:{}", scheme, name, options.port);
   }
 
   void use_tls() {
@@ -412,7 +498,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void lost(const std::string& why) { put(Broken{connection.load(), why}); }
 
   // probing: the connection failed, and nobody knows yet why.
-  enum class Phase : unsigned char { idle, connecting, probing, subscribing, ready };
+  enum class Phase : unsigned char { idle, dialling, connecting, probing, subscribing, ready };
 
   bool accepted() const { return phase == Phase::subscribing || phase == Phase::ready; }
 
@@ -426,13 +512,21 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   PublishListener publishing;
   Alarm alarm;
   ConnectProbe probe;
+  LoopbackRelay relay;
+  std::uint16_t relay_port = 0;
   MqttRetry retry;
+  mqtt::ServerLimits limits;
+  mqtt::WillStrength will;
+  Duration keep_alive = options.keep_alive;
+  std::string shortfall;  // as it was logged last
+  std::map<std::string, int> qos_of_filter;
+  std::atomic<bool> server_said_goodbye = false;
   mqtt::Subscriptions subscriptions;
   std::vector<Event> draining;
   std::vector<MqttMessage> early;  // between CONNACK and `connected`; the server's own window bounds it
   Phase phase = Phase::idle;
   std::atomic<std::uint64_t> connection = 0;
-  Instant attempted_at{};
+  Instant attempted_at{}, give_up_at = never;
   std::uint64_t next_ticket = 1, first_ticket = 1;
   std::size_t window = 0, in_flight = 0;
   bool closed = false;
@@ -457,6 +551,7 @@ MqttClient::~MqttClient() {
   } catch (const ::mqtt::exception&) {
     // It was not connected any more.
   }
+  state_->relay.close();
   state_->paho.reset();
 }
 
@@ -465,8 +560,9 @@ void MqttClient::start() {
   state_->start();
 }
 
-void MqttClient::subscribe(std::string filter) {
+void MqttClient::subscribe(std::string filter, int qos) {
   auto& s = *state_;
+  s.qos_of_filter[filter] = qos;
   const bool added = s.subscriptions.add(filter);
   if (!added || !s.accepted()) return;
   s.subscribe_to({std::move(filter)});
@@ -475,6 +571,7 @@ void MqttClient::subscribe(std::string filter) {
 void MqttClient::unsubscribe(const std::string& filter) {
   auto& s = *state_;
   const bool known = s.subscriptions.remove(filter);
+  s.qos_of_filter.erase(filter);
   s.tell_refused();
   if (!known || !s.accepted()) return;
   try {
@@ -498,9 +595,13 @@ Result<std::uint64_t> MqttClient::publish(const std::string& topic, Bytes payloa
   if (places() == 0) return Error{Code::full, "publish " + topic + ": the send window is full"};
   const std::uint64_t ticket = s.next_ticket++;
   ++s.in_flight;  // before Paho, whose thread may answer first
+  if (!s.limits.fits(topic, encoded_bytes(properties), payload.size())) {
+    s.put(Answered{ticket, mqtt::reason::packet_too_large});
+    return ticket;
+  }
   try {
-    const auto message =
-        ::mqtt::message::create(topic, payload.data(), payload.size(), qos, retain, to_paho(properties));
+    const auto message = ::mqtt::message::create(topic, payload.data(), payload.size(), s.limits.qos_1 ? qos : 0,
+                                                 retain && s.limits.retain, to_paho(properties));
     s.paho->publish(message, as_context(ticket), s.publishing);
   } catch (const ::mqtt::exception& error) {
     --s.in_flight;
@@ -508,5 +609,23 @@ Result<std::uint64_t> MqttClient::publish(const std::string& topic, Bytes payloa
   }
   return ticket;
 }
+
+Result<std::uint64_t> MqttClient::publish_unconfirmed(const std::string& topic, Bytes payload,
+                                                      const UserProperties& properties) {
+  auto& s = *state_;
+  if (!connected()) return Error{Code::closed, "publish " + topic + ": not connected"};
+  if (!s.limits.fits(topic, encoded_bytes(properties), payload.size()))
+    return Error{Code::invalid, "publish " + topic + ": above the server's packet limit"};
+  try {
+    s.paho->publish(::mqtt::message::create(topic, payload.data(), payload.size(), 0, false, to_paho(properties)));
+  } catch (const ::mqtt::exception& error) {
+    return Error{Code::closed, "publish " + topic + ": " + error.what()};
+  }
+  return s.next_ticket++;
+}
+
+const mqtt::ServerLimits& MqttClient::limits() const { return state_->limits; }
+bool MqttClient::server_failed() const { return state_->retry.server_failed(); }
+Transfer MqttClient::transfer() const { return state_->relay.transfer(); }
 
 }  // namespace edgelog::io

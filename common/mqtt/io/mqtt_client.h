@@ -4,7 +4,8 @@
 // durable log is the only queue. Sessions start clean and expire at once. Reconnects by itself with
 // jittered backoff; subscriptions are made again at each connect, before `connected` is called.
 //
-// An MQTT acknowledgement (`published`) frees a place in the send window and means nothing else.
+// It keeps to the limits that the server announces (server_limits.h). An MQTT acknowledgement (`published`) frees a
+// place in the send window and means nothing else.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,8 +17,11 @@
 #include "common/base/result.h"
 #include "common/io/loop.h"
 #include "common/mqtt/io/mqtt_options.h"
+#include "common/mqtt/server_limits.h"
 
 namespace edgelog::io {
+
+struct Transfer;
 
 // Of what comes in, the first user_properties_max: a packet has room for hundreds of thousands.
 using UserProperties = std::vector<std::pair<std::string, std::string>>;
@@ -57,17 +61,28 @@ class MqttClient {
   ~MqttClient();  // disconnects without sending the will; no handler runs afterwards
 
   void start();
-  // A filter that every connection subscribes to, now and later; QoS 1.
-  void subscribe(std::string filter);
+  // A filter that every connection subscribes to, now and later.
+  void subscribe(std::string filter, int qos = 1);
   void unsubscribe(const std::string& filter);
 
   // True from `connected` to `disconnected`: subscribed and able to publish.
   bool connected() const;
   // Places left in the send window.
   std::size_t places() const;
-  // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data.
+  // Refused (Code::full) without a place, (Code::closed) without a connection: the caller keeps its data. A message
+  // above the server's packet limit is not sent, and `published` tells 0x95. Without QoS 1 at the server, `published`
+  // only says that the message was written.
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, bool retain = false,
                                 const UserProperties& properties = {}, int qos = 1);
+  // At QoS 0: it takes no place, and `published` never names the ticket. Code::invalid: above the packet limit.
+  Result<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
+                                            const UserProperties& properties = {});
+
+  const mqtt::ServerLimits& limits() const;  // of the latest connection
+  // Whether a failure since the last session was the server's, as opposed to the path's. Without
+  // MqttOptions::relayed, every failure counts as the server's.
+  bool server_failed() const;
+  Transfer transfer() const;  // zero without MqttOptions::relayed
 
  private:
   struct State;

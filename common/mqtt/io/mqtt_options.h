@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/base/time.h"
+#include "common/net/proxy.h"
 #include "common/net/tls_context.h"
 
 namespace edgelog::io {
@@ -33,6 +34,10 @@ struct MqttOptions {
   // time, on top of the backoff.
   std::function<Duration()> crowd = {};
   bool out_of_turn = false;  // the first attempt follows a failure, and has not waited for the crowd
+  Proxy proxy = {};          // of Paho's client, only with `relayed`
+  // Paho's bytes pass through a LoopbackRelay. That is needed for `proxy`, for a `host` other than tls.server_name, and
+  // to tell a failure of the path from one of the server.
+  bool relayed = false;
 };
 
 }  // namespace edgelog::io

@@ -13,6 +13,8 @@ namespace edgelog::io {
 // together. Silence or a reset is most likely one client's own link.
 enum class Culprit : std::uint8_t { server, path };
 
+inline constexpr const char* slow_handshake = "the handshake is slow, so the server may be busy with other sites";
+
 class MqttRetry {
  public:
   explicit MqttRetry(const MqttOptions& options);

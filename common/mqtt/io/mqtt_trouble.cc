@@ -29,20 +29,33 @@ constexpr std::array connect_reasons{
     Reason{0x95, "the packet is too large"},
     Reason{0x97, "a quota is exceeded"},
     Reason{0x9A, "it does not keep retained messages: allow them there"},
+    Reason{0x9B, "it does not support QoS 1: allow it there"},
     Reason{0x9C, "use another server"},
     Reason{0x9D, "the server has moved"},
     Reason{0x9F, "too many connections a second"},
 };
 constexpr std::array session_reasons{
+    Reason{0x00, "it gave no reason: see its log"},
+    Reason{0x81, "it found a packet malformed: see its log"},
+    Reason{0x82, "it saw a protocol error: see its log"},
+    Reason{0x83, "it cannot handle what this client sent: see its log"},
     Reason{0x87, "not authorised any more: check the user's rights"},
     Reason{0x89, "it is busy"},
     Reason{0x8B, "it shuts down"},
     Reason{0x8D, "it heard nothing within the keep-alive time"},
+    Reason{0x8F, "it does not accept a topic filter"},
+    Reason{0x90, "it does not accept a topic's name"},
     Reason{0x93, "it got more messages at once than it takes"},
     Reason{0x95, "a message was too large: raise its max_packet_size"},
     Reason{0x96, "too many messages a second"},
     Reason{0x97, "a quota is exceeded"},
     Reason{0x98, "an administrator closed the connection"},
+    Reason{0x9A, "it does not keep retained messages: allow them there"},
+    Reason{0x9B, "it does not support QoS 1: allow it there"},
+    Reason{0x9C, "use another server"},
+    Reason{0x9E, "it has no shared subscriptions"},
+    Reason{0xA0, "the connection reached its maximum age"},
+    Reason{0xA2, "it has no wildcard subscriptions"},
     Reason{0x9D, "the server has moved"},
     Reason{0x9F, "too many connections a second"},
 };
@@ -73,6 +86,14 @@ std::string session_ended(const MqttOptions& options, int reason) {
   const std::string address = address_of(options);
   if (reason == taken_over) return same_id(options);
   return fmt::format("{} ended the session: {}", address, text_of(session_reasons, reason));
+}
+
+std::string with_detail(std::string sentence, std::string_view detail) {
+  constexpr std::size_t detail_bytes_max = 200;
+  if (detail.empty()) return sentence;
+  std::string shown(detail.substr(0, detail_bytes_max));
+  std::ranges::replace_if(shown, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return fmt::format("{} ({})", sentence, shown);
 }
 
 std::string same_id(const MqttOptions& options) {

@@ -2,6 +2,7 @@
 // What went wrong with a connection to an MQTT server, in a sentence with cause and remedy: translates the reason codes
 // of MQTT 5 (2.4) and the return codes of MQTT 3.1.1 (3.2.2.3). Pure.
 #include <string>
+#include <string_view>
 
 #include "common/mqtt/io/mqtt_options.h"
 
@@ -13,6 +14,8 @@ std::string address_of(const MqttOptions& options);
 std::string connect_refused(const MqttOptions& options, int code);
 // The server ended the session with this reason.
 std::string session_ended(const MqttOptions& options, int reason);
+// `sentence` with what the server said in its own words, made safe for a log line.
+std::string with_detail(std::string sentence, std::string_view detail);
 // The server ends session after session.
 std::string same_id(const MqttOptions& options);
 // A password goes to another machine without encryption: a warning; else nothing.

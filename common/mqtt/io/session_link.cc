@@ -37,10 +37,10 @@ SessionLink::SessionLink(Loop& loop, MqttOptions server, mqtt::SessionOptions se
                  },
              .received = [this](Bytes bytes) { return receive(bytes); },
              .closed = [this](const std::string& reason) { lost(reason); }},
-            {.unused_bytes_max = session_.packet_bytes_max(), .tls = make_tls(server_.tls)}),
+            {.unused_bytes_max = session_.packet_bytes_max(), .tls = make_tls(server_.tls), .proxy = server_.proxy}),
       alarm_(loop, [this] { on_alarm(); }),
       redial_(loop, [this] { dial(); }),
-      probe_(loop),
+      probe_(loop, server_.proxy),
       retry_(server_) {}
 
 mqtt::SessionHandlers SessionLink::session_handlers() {
@@ -50,6 +50,8 @@ mqtt::SessionHandlers SessionLink::session_handlers() {
     progress_ = Progress::subscribed;
     give_up_at_ = never;
     retry_.ready(boottime_now());
+    if (const std::string lacks = session_.shortfall(); std::exchange(shortfall_, lacks) != lacks && !lacks.empty())
+      LOG(warning, "{}: {}", address_of(server_), lacks);
     handlers_.session.subscribed(kept);
   };
   return out;
@@ -95,9 +97,9 @@ void SessionLink::check_session() {
   link_.close();
   alarm_.wake_at(alarm_at_ = never);
   switch (end.kind) {
-    case Kind::other_version: return dial();
-    case Kind::refused: return retry_later(connect_refused(server_, end.code));
-    case Kind::ended: return retry_later(session_ended(server_, end.code));
+    case Kind::other_terms: return dial();
+    case Kind::refused: return retry_later(with_detail(connect_refused(server_, end.code), end.why));
+    case Kind::ended: return retry_later(with_detail(session_ended(server_, end.code), end.why));
     default:  // a server that accepts a connection and then stalls is busy with other handshakes
       return retry_later(not_connected(server_, end.why),
                          progress_ == Progress::subscribed ? Culprit::path : Culprit::server);
@@ -108,7 +110,7 @@ void SessionLink::lost(const std::string& reason) {
   if (closed_) return;
   give_up_at_ = never;
   const bool accepted = session_.accepted();
-  session_.closed();
+  if (const std::string cause = session_.closed(); !cause.empty()) return retry_later(not_connected(server_, cause));
   if (accepted)
     return retry_later(retry_.lost(boottime_now()), reason == broken_by_network ? Culprit::path : Culprit::server);
   // A probe would wait as long again, or add a handshake at a server that is swamped.
@@ -131,7 +133,7 @@ void SessionLink::on_alarm() {
   if (boottime_now() >= give_up_at_) {
     link_.close();
     session_.closed();
-    return retry_later(not_connected(server_, "the handshake is slow, so the server may be busy with other sites"));
+    return retry_later(not_connected(server_, slow_handshake));
   }
   session_.tick(boottime_now());
   check_session();

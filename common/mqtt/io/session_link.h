@@ -49,6 +49,7 @@ class SessionLink {
   MqttRetry retry_;
   Instant alarm_at_ = never, give_up_at_ = never;
   enum class Progress : std::uint8_t { dialling, reached, subscribed } progress_ = Progress::dialling;
+  std::string shortfall_;  // as it was logged last
   bool closed_ = false;
 };
 

@@ -16,6 +16,7 @@ constexpr std::string_view test_level = "edgelog-test";  // a level of the topic
 // burst during a slow commit survives up to this size.
 constexpr std::uint16_t unacknowledged_max = 20'000;
 constexpr Duration test_patience = seconds(10), test_pause = seconds(60);
+constexpr int tests_cut_off_max = 2;
 
 // A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
 std::string test_topic(std::string_view filter) {
@@ -152,7 +153,8 @@ void MqttInput::server_dropped(std::string_view total) {
 // An access list may let a client subscribe and withhold the messages. Nothing but a message shows that.
 void MqttInput::send_test_messages() {
   tests_.clear();
-  if (session_.version() != mqtt::Version::v5) {  // such a server hides a refusal, or disconnects
+  // A server of MQTT 3.1.1 hides a refusal, or disconnects. Some servers of MQTT 5 disconnect too.
+  if (session_.version() != mqtt::Version::v5 || tests_cut_off_ >= tests_cut_off_max) {
     LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
     return judge_test();
   }
@@ -170,6 +172,7 @@ void MqttInput::send_test_messages() {
 void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
   const auto test = tests_.find(topic);
   if (test == tests_.end() || as_text(payload) != options_.server.client_id) return;  // another agent's
+  tests_cut_off_ = 0;
   tests_.erase(test);
   judge_test();
 }
@@ -199,6 +202,7 @@ void MqttInput::judge_test() {
 }
 
 void MqttInput::ended(const std::string& why) {
+  if (!tests_.empty() && test_ends_ != never) ++tests_cut_off_;
   tests_.clear();
   refused_.clear();
   test_again_.wake_at(never);

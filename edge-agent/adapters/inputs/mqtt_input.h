@@ -67,6 +67,7 @@ class MqttInput : public Inlet {
   // Messages to this client that show whether the server lets it read: by topic, the ticket.
   std::map<std::string, std::uint64_t, std::less<>> tests_;
   Instant test_ends_ = never;
+  int tests_cut_off_ = 0;                      // connections in a row that ended during a test
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
   std::string trouble_ = "not connected yet", refused_;
   Counter dropped_, sessions_lost_;

@@ -169,7 +169,7 @@ TEST(Session, SpeaksMqtt311WhereTheServerRefuses5) {
   refusal.reason = 1;
   server.version = Version::v311;  // which servers of that version answer in
   server.say(refusal);
-  EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::other_version);
+  EXPECT_EQ(server.session->end().kind, SessionEnd::Kind::other_terms);
   server.unread.clear();
   server.accept(false);
   server.publish(7, "a");
@@ -205,7 +205,8 @@ TEST(Session, ASubscriptionThatIsRefusedIsNamedAndAskedForAgain) {
   server.next<Connect>();
   server.say(Connack{});
   server.answer_subscribe({0x87, 0x87});
-  EXPECT_EQ(server.refused, "1 of 2 refused, such as events/# (reason 0x87)");
+  EXPECT_EQ(server.refused,
+            "1 of 2 refused, such as events/# (reason 0x87: not authorised; check the server's access list)");
   server.now = server.now + seconds(30);
   server.session->tick(server.now);
   server.answer_subscribe({1});

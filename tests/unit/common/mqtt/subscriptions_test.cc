@@ -28,7 +28,7 @@ TEST(Subscriptions, NothingIsToldBeforeAllAreAnswered) {
   const auto news = all.news();
   ASSERT_TRUE(news);
   EXPECT_EQ(news->filters, List{"a"});
-  EXPECT_EQ(news->sentence, "1 of 2 refused, such as a (reason 0x87)");
+  EXPECT_EQ(news->sentence, "1 of 2 refused, such as a (reason 0x87: not authorised; check the server's access list)");
   EXPECT_FALSE(all.news()) << "it was told";
 }
 

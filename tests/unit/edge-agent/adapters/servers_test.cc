@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "edge-agent/agent/packet_guess.h"
 #include "edge-agent/agent/server_ring.h"
 #include "edge-agent/agent/server_watch.h"
 
@@ -44,6 +45,43 @@ TEST_F(ServerWatchTest, LeavesAServerThatHangsIfThereIsAnother) {
   EXPECT_TRUE(watch.stall(at(6)));
   EXPECT_FALSE(watch.gives_up(at(6), 1));
   EXPECT_TRUE(watch.gives_up(at(6), 3));
+}
+
+TEST_F(ServerWatchTest, RedialsAnOnlyServerThatIsSilentButNotOneWhoseGatewayIs) {
+  connect_and_send(0);
+  EXPECT_FALSE(watch.gives_up(at(9), 1));
+  EXPECT_TRUE(watch.gives_up(at(10), 1));
+  connect_and_send(10);
+  watch.taken(at(10), 1);
+  EXPECT_TRUE(watch.stall(at(1000)));
+  EXPECT_FALSE(watch.gives_up(at(1000), 1));
+}
+
+TEST_F(ServerWatchTest, AnUploadThatMovesIsWaitedForAndOneThatIsStuckIsNot) {
+  connect_and_send(0, 8 << 20);
+  for (int second = 1; second <= 100; ++second) {
+    watch.transferred(at(second), 2000 * static_cast<std::uint64_t>(second), 60'000);
+    EXPECT_FALSE(watch.gives_up(at(second), 1));
+  }
+  watch.transferred(at(109), 200'000, 60'000);
+  EXPECT_FALSE(watch.gives_up(at(109), 1));
+  EXPECT_TRUE(watch.gives_up(at(110), 1));
+}
+
+TEST(PacketGuessTest, ThreeCutOffsInARowLimitOneSession) {
+  PacketGuess guess;
+  guess.cut_off(200'000);
+  guess.taken(200'000);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(guess.begin_session(), PacketGuess::unlimited);
+    guess.taken(100);
+    guess.cut_off(200'000);
+  }
+  EXPECT_EQ(guess.begin_session(), 150'000u);
+  guess.cut_off(100);
+  EXPECT_EQ(guess.begin_session(), PacketGuess::unlimited);
+  EXPECT_TRUE(guess.refused(100'000));
+  EXPECT_EQ(guess.begin_session(), 75'000u);
 }
 
 TEST_F(ServerWatchTest, TimeoutsStartAfterThePicturesTransfer) {

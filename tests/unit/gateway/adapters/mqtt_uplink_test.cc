@@ -55,7 +55,8 @@ TEST(MqttUplinkTest, TellsWhatTheServerRefuses) {
   const std::vector<std::pair<std::string, int>> expected{{std::string(uplink::topics_topic), 0x87},
                                                           {"edgelog/1/ack/a", 0}};
   EXPECT_EQ(owner.answers, expected);
-  EXPECT_EQ(owner.refused, "1 of 2 refused, such as edgelog/1/up/3/# (reason 0x87)");
+  EXPECT_EQ(owner.refused,
+            "1 of 2 refused, such as edgelog/1/up/3/# (reason 0x87: not authorised; check the server's access list)");
   EXPECT_EQ(owner.refused_filters, std::vector<std::string>{"edgelog/1/up/3/#"});
 }
 

@@ -326,9 +326,10 @@ TYPED_TEST(MqttClientTest, TellsWhichSubscriptionsAreRefused) {
   client->start();
   this->run();
   EXPECT_TRUE(client->connected());
-  const std::vector<std::string> expected{"1 of 3 refused, such as b (reason 0x87)",
-                                          "2 of 4 refused, such as b (reason 0x87)",
-                                          "1 of 3 refused, such as late (reason 0x87)", ""};
+  const std::vector<std::string> expected{
+      "1 of 3 refused, such as b (reason 0x87: not authorised; check the server's access list)",
+      "2 of 4 refused, such as b (reason 0x87: not authorised; check the server's access list)",
+      "1 of 3 refused, such as late (reason 0x87: not authorised; check the server's access list)", ""};
   EXPECT_EQ(told, expected);
 }
 
@@ -345,7 +346,7 @@ TYPED_TEST(MqttClientTest, TellsEachRefusalWhereTheFirstIsRefused) {
   for (const char* filter : {"a", "b", "c", "d"}) client.subscribe(filter);
   client.start();
   this->run();
-  EXPECT_EQ(told, "2 of 4 refused, such as a (reason 0x87)");
+  EXPECT_EQ(told, "2 of 4 refused, such as a (reason 0x87: not authorised; check the server's access list)");
 }
 
 // Each of them is asked for alone, in every round; that is no news.
@@ -373,7 +374,8 @@ TYPED_TEST(MqttClientTest, TellsOnceThatAllAreRefused) {
   client.start();
   this->run();
   ASSERT_FALSE(told.empty());
-  EXPECT_EQ(told.front(), "40 of 40 refused, such as up/00 (reason 0x87)");
+  EXPECT_EQ(told.front(),
+            "40 of 40 refused, such as up/00 (reason 0x87: not authorised; check the server's access list)");
   EXPECT_EQ(told.back(), "");
   EXPECT_LE(told.size(), 3u) << "some may be granted a round before the others";
 }

@@ -1,0 +1,178 @@
+#include "common/net/loopback_relay.h"
+
+#include <fmt/format.h>
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <random>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "common/net/tcp_stream.h"
+#include "common/text/base64.h"
+
+namespace edgelog::io {
+namespace {
+
+constexpr std::size_t relay_chunk_bytes = 32 << 10, relay_head_bytes_max = 1024;
+constexpr int relay_chunks_in_a_turn = 16, relay_head_patience_ms = 2000;
+
+// Answers before it has read the request, since Paho sleeps for 250 ms unless the answer is there when it looks.
+bool welcome(int socket, const std::string& credentials) {
+  constexpr std::string_view answer = "HTTP/1.1 200 OK\r\n\r\n";
+  if (::send(socket, answer.data(), answer.size(), MSG_NOSIGNAL) != std::ssize(answer)) return false;
+  std::string head;
+  while (!head.ends_with("\r\n\r\n")) {
+    pollfd wanted{socket, POLLIN, 0};
+    char byte = 0;
+    if (head.size() == relay_head_bytes_max || ::poll(&wanted, 1, relay_head_patience_ms) <= 0 ||
+        ::recv(socket, &byte, 1, 0) != 1)
+      return false;
+    head += byte;
+  }
+  return head.find(credentials) != std::string::npos;
+}
+
+// The first connection that shows the credentials; -1 once the listener is shut down.
+int await_library(int listener, const std::string& credentials) {
+  while (true) {
+    const int socket = ::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC);
+    if (socket < 0 && (errno == EINTR || errno == ECONNABORTED)) continue;
+    if (socket < 0 || welcome(socket, credentials)) return socket;
+    ::close(socket);
+  }
+}
+
+}  // namespace
+
+// The two ends of one connection.
+struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
+  struct End {
+    std::unique_ptr<Stream> stream;
+    Buffer unsent;  // for this end; nothing more is read from the other one meanwhile
+    std::uint64_t written = 0;
+  };
+
+  Pair(Loop& owner, std::unique_ptr<Stream> dialled) : loop(owner) { server.stream = std::move(dialled); }
+  ~Pair() { stop_listening(); }
+
+  // Paho waits for the proxy's answer under a lock that the loop's thread may need, so another thread gives it.
+  Result<Door> listen() {
+    sockaddr_in at{};
+    at.sin_family = AF_INET;
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof at;
+    auto* const address = reinterpret_cast<sockaddr*>(&at);
+    listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (listener < 0 || ::bind(listener, address, size) != 0 || ::listen(listener, 4) != 0 ||
+        ::getsockname(listener, address, &size) != 0)
+      return Error{Code::io, fmt::format("cannot listen on 127.0.0.1: {}", std::strerror(errno))};
+    std::random_device chance;
+    const std::string login = fmt::format("{:x}{:x}:{:x}{:x}", chance(), chance(), chance(), chance());
+    try {
+      doorman = std::thread([this, weak = weak_from_this(), credentials = text::base64(as_bytes(login))] {
+        accepted = await_library(listener, credentials);
+        loop.post([weak] {
+          if (const auto self = weak.lock()) self->begin();
+        });
+      });
+    } catch (const std::system_error& error) {
+      return Error{Code::io, fmt::format("cannot start a thread: {}", error.what())};
+    }
+    return Door{ntohs(at.sin_port), login};
+  }
+
+  void stop_listening() {
+    if (listener < 0) return;
+    ::shutdown(listener, SHUT_RDWR);
+    if (doorman.joinable()) doorman.join();
+    ::close(std::exchange(listener, -1));
+    if (accepted >= 0) ::close(std::exchange(accepted, -1));
+  }
+
+  void begin() {
+    doorman.join();
+    boost::asio::ip::tcp::socket socket(loop.context());
+    boost::system::error_code error;
+    if (accepted >= 0) socket.assign(boost::asio::ip::tcp::v4(), accepted, error);
+    if (socket.is_open()) accepted = -1;
+    stop_listening();
+    if (!socket.is_open()) return;
+    library.stream = std::make_unique<TcpStream>(std::move(socket));
+    copy(library, server);
+    copy(server, library);
+  }
+
+  // A failed write ends nothing: the peer's last words may still be there to read, and they say why.
+  bool write_unsent(End& to) {
+    const Bytes rest = to.unsent;
+    const Moved moved = rest.empty() ? Moved{Went::on} : to.stream->write({&rest, 1});
+    const std::size_t gone = moved.went == Went::ended ? rest.size() : moved.bytes;
+    to.written += moved.bytes;
+    to.unsent.erase(to.unsent.begin(), to.unsent.begin() + static_cast<std::ptrdiff_t>(gone));
+    return to.unsent.empty();
+  }
+
+  void copy(End& from, End& to) {
+    thread_local Buffer chunk(relay_chunk_bytes);
+    if (!from.stream) return;
+    const auto again = [weak = weak_from_this(), &from, &to] {
+      if (const auto self = weak.lock()) self->copy(from, to);
+    };
+    for (int round = 0; round < relay_chunks_in_a_turn; ++round) {
+      if (!write_unsent(to)) return to.stream->wait_writable(again);
+      const Moved moved = from.stream->read(chunk);
+      if (moved.went == Went::would_block) return from.stream->wait_readable(again);
+      if (moved.went == Went::ended) return end(from);
+      append(to.unsent, Bytes(chunk).first(moved.bytes));
+    }
+    loop.post(again);
+  }
+
+  void end(const End& first) {
+    closed_by_server = &first == &server && !server.stream->broken();
+    library.stream.reset();
+    server.stream.reset();
+  }
+
+  Loop& loop;
+  End library, server;
+  int listener = -1;
+  int accepted = -1;  // the doorman's until it is joined
+  std::thread doorman;
+  bool closed_by_server = false;
+};
+
+void LoopbackRelay::dial(const Address& server, Opened opened) {
+  close();
+  attempt_ = dialer_.dial(server, [this, opened = std::move(opened)](Result<std::unique_ptr<Stream>> stream) {
+    if (!stream) return opened(std::move(stream).error());
+    pair_ = std::make_shared<Pair>(loop_, std::move(*stream));
+    opened(pair_->listen());
+  });
+}
+
+void LoopbackRelay::close() {
+  attempt_.reset();
+  if (const auto pair = std::exchange(pair_, nullptr); pair && pair->server.unsent.empty())
+    pair->copy(pair->library, pair->server);
+}
+
+bool LoopbackRelay::closed_by_server() const { return pair_ && pair_->closed_by_server; }
+
+Transfer LoopbackRelay::transfer() const {
+  auto* const tcp = pair_ ? dynamic_cast<TcpStream*>(pair_->server.stream.get()) : nullptr;
+  int queued = 0;
+  if (tcp == nullptr || ::ioctl(tcp->descriptor(), SIOCOUTQ, &queued) != 0) return {};
+  const std::uint64_t waiting = std::min(static_cast<std::uint64_t>(queued), pair_->server.written);
+  return {pair_->server.written - waiting, waiting};
+}
+
+}  // namespace edgelog::io

@@ -1,0 +1,4 @@
+edgelog_script(e2e.mqtt_servers LABEL e2e
+  COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Announced Unannounced)
+edgelog_script(e2e.mqtt_servers.artemis LABEL full TIMEOUT 900
+  COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Artemis)
