@@ -46,20 +46,22 @@ class Released(harness.TestCase):
             self.brokers.leader(topic)
 
     def read(self, topic, **settings):
-        """The offsets and values of a topic's records, or the code of the error that ends the reading."""
+        """The offsets and values of a topic's records."""
         values = []
         with contextlib.closing(Consumer({'bootstrap.servers': self.brokers.bootstrap, 'group.id': 'billing', 'log_level': 0,
                                           'enable.auto.commit': False, 'enable.partition.eof': True, **settings})) as consumer:
             consumer.assign([TopicPartition(topic, 0, 0)])
             while not (record := consumer.poll(SECONDS)).error():
                 values.append((record.offset(), record.value()))
-        return values if record.error().code() == KafkaError._PARTITION_EOF else record.error().code()
+        self.assertEqual(record.error().code(), KafkaError._PARTITION_EOF)
+        return values
 
     def check_transactions_and_rights(self):
         everything = self.read('paid', **{'isolation.level': 'read_uncommitted'})
         self.assertEqual(len(everything), 400)
         self.assertEqual(self.read('paid', **BILLING), everything[:100] + everything[200:300])
-        self.assertEqual(self.read('climate', **BILLING), KafkaError.TOPIC_AUTHORIZATION_FAILED)
+        refusal = Producer(BILLING).list_topics('climate', SECONDS).topics['climate'].error
+        self.assertEqual(refusal.code(), KafkaError.TOPIC_AUTHORIZATION_FAILED)
 
     def check_the_query_continues(self):
         self.assertEqual(len(self.read('climate')), 100)
