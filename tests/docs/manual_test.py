@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Every link of the manual leads somewhere, and the commands of the first hour work as they stand on the page."""
+import functools
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
+from procs import port_is_free, wait_until
+
+BLOCK = re.compile(r'^```(\w*)\n(.*?)^```$', re.M | re.S)
+SECONDS = 240
+
+
+def pages():
+    for folder, folders, names in os.walk(harness.ROOT):
+        folders[:] = [name for name in folders if name not in ('build', 'playground') and not name.startswith('.')]
+        yield from (Path(folder, name) for name in names if name.endswith('.md'))
+
+
+def prose(page):
+    return BLOCK.sub('', page.read_text())
+
+
+@functools.cache
+def anchors(page):
+    """The anchors that GitHub makes of a page's headings."""
+    return {re.sub(r'[^\w\- ]', '', title.lower()).replace(' ', '-') for title in re.findall(r'^#+ (.*)$', prose(page), re.M)}
+
+
+def links(page):
+    """The file and the anchor of each link that stays in the project."""
+    for target in re.findall(r'\]\(([^)\s]+)\)', re.sub(r'`[^`\n]*`', '', prose(page))):
+        if not re.match(r'\w+:', target):
+            path, _, anchor = target.partition('#')
+            yield (Path(os.path.normpath(page.parent / path)) if path else page), anchor
+
+
+class Links(harness.TestCase):
+    def test_every_link_leads_to_a_file_and_its_heading(self):
+        broken = [f'{page.relative_to(harness.ROOT)}: {file.name}#{anchor}' for page in pages() for file, anchor in links(page)
+                  if not file.exists() or (anchor and file.suffix == '.md' and anchor not in anchors(file))]
+        self.assertEqual(broken, [], '\n' + '\n'.join(broken))
+
+    def test_every_page_and_decision_is_in_its_index(self):
+        for folder in (harness.ROOT / 'docs', harness.ROOT / 'docs/decisions'):
+            index = folder / 'README.md'
+            self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
+
+
+class FirstHour(harness.TestCase):
+    def test_the_commands_print_what_the_page_says(self):
+        if not all(port_is_free(9092 + offset) for offset in range(0, 900, 100)):
+            self.skipTest('SKIPPED: the ports of the page are in use')
+        (self.folder / 'build/release').mkdir(parents=True)
+        (self.folder / 'build/release/bin').symlink_to(self.bin)
+        (self.folder / 'run').write_text(f'#!/bin/sh\nshift\nexec {sys.executable} {harness.ROOT}/deploy/up.py --bin {self.bin} "$@"\n')
+        (self.folder / 'run').chmod(0o755)
+        (_, first_terminal), *blocks = BLOCK.findall((harness.ROOT / 'docs/start.md').read_text())
+        up = self.start('up', 'env', '-C', self.folder, 'bash', '-c', f'exec {first_terminal}')
+        wait_until(lambda: '"console": "http://127.0.0.1:9892' in up.log.read_text(), 'the server is up', SECONDS, [up])
+
+        script = ''.join(text for kind, text in blocks if kind == 'sh')
+        done = subprocess.run(['bash', '-e', '-o', 'pipefail', '-c', script], cwd=self.folder, capture_output=True, text=True,
+                              timeout=SECONDS, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        printed = iter(done.stdout.splitlines())
+        for line in ''.join(text for kind, text in blocks if kind == 'text').splitlines():
+            pattern = '.*'.join(re.escape(part.strip()) for part in line.split('...'))
+            self.assertTrue(any(re.fullmatch(pattern, each) for each in printed), f'{line} is not in:\n{done.stdout}')
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
