@@ -59,7 +59,8 @@ class FirstHour(harness.TestCase):
             self.skipTest('SKIPPED: the ports of the page are in use')
         (self.folder / 'build/release').mkdir(parents=True)
         (self.folder / 'build/release/bin').symlink_to(self.bin)
-        (self.folder / 'run').write_text(f'#!/bin/sh\nshift\nexec {sys.executable} {harness.ROOT}/deploy/up.py --bin {self.bin} "$@"\n')
+        up_script = harness.ROOT / 'deploy/up.py'
+        (self.folder / 'run').write_text(f'#!/bin/sh\nshift\nexec {sys.executable} {up_script} --bin {self.bin} "$@"\n')
         (self.folder / 'run').chmod(0o755)
         (_, first_terminal), *blocks = BLOCK.findall((harness.ROOT / 'docs/start.md').read_text())
         up = self.start('up', 'env', '-C', self.folder, 'bash', '-c', f'exec {first_terminal}')
