@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 7> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 11> checkpoint_numbers{{
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
     {"open", &Checkpoint::open},
@@ -18,6 +18,10 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 7>
     {"newest", &Checkpoint::newest},
     {"ahead", &Checkpoint::ahead},
     {"split", &Checkpoint::split},
+    {"first", &Checkpoint::first},
+    {"done", &Checkpoint::done},
+    {"due", &Checkpoint::due},
+    {"tasks", &Checkpoint::tasks},
 }};
 
 // Also takes the separator after the number.
@@ -40,6 +44,7 @@ bool read_member(const json::Field& field, Checkpoint& checkpoint) {
   for (const auto& [name, member] : checkpoint_numbers)
     if (field.name == name) return take_number(text, checkpoint.*member);
   if (field.name == "timeline") return read_timeline(text, checkpoint.timeline);
+  if (field.name == "writer") checkpoint.writer = field.value.text;
   if (field.name != "dirty") return true;
   for (text.remove_prefix(1); !text.empty();) {
     Range range;
@@ -56,6 +61,7 @@ std::string write_metadata(const Checkpoint& checkpoint) {
   std::string text = R"({"v":1)";
   for (const auto& [name, member] : checkpoint_numbers)
     if (checkpoint.*member != defaults.*member) text += fmt::format(R"(,"{}":{})", name, checkpoint.*member);
+  if (!checkpoint.writer.empty()) text += fmt::format(R"(,"writer":"{}")", checkpoint.writer);
   if (!checkpoint.dirty.empty()) {
     text += R"(,"dirty":[)";
     for (const Range range : checkpoint.dirty.all()) text += fmt::format("{},{},", range.from, range.to);

@@ -22,6 +22,12 @@ struct Checkpoint {
   Ranges dirty = {};           // closed windows that have to be computed again
   Timeline timeline = {};
   std::int64_t split = 0;  // 1 if a task of a split query wrote it
+  Millis first = no_time;  // with `empty`: the first window that runs although it has no records
+
+  // For the queries that read this one's results; see core/chain.h.
+  Millis done = no_time, due = no_time;
+  std::int64_t tasks = 0;   // of a split query
+  std::string writer = {};  // the query that wrote this partition's newest record, if one did
 
   static Checkpoint starting_at(std::int64_t offset) { return {offset, offset, offset}; }
   bool operator==(const Checkpoint&) const = default;

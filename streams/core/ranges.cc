@@ -47,9 +47,9 @@ std::optional<Millis> Ranges::first_from(Millis time) const {
   return std::nullopt;
 }
 
-Millis Ranges::length() const {
-  Millis sum = 0;
-  for (const Range range : ranges_) sum += range.to - range.from;
+std::int64_t Ranges::count(const Windows& windows) const {
+  std::int64_t sum = 0;
+  for (const Range range : ranges_) sum += windows.count(range.from, range.to);
   return sum;
 }
 

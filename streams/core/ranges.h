@@ -27,7 +27,7 @@ class Ranges {
   std::optional<Millis> first_from(Millis time) const;
   bool overlaps(Range range) const { return first_from(range.from).value_or(range.to) < range.to; }
   bool empty() const { return ranges_.empty(); }
-  Millis length() const;
+  std::int64_t count(const Windows& windows) const;          // those that start in the set
   const std::vector<Range>& all() const { return ranges_; }  // ascending
   bool operator==(const Ranges&) const = default;
 

@@ -22,7 +22,7 @@ void merge_stretches(std::vector<Timeline::Stretch>& all) {
 
 }  // namespace
 
-void Timeline::add(std::int64_t offset, Millis timestamp, Windows windows) {
+void Timeline::add(std::int64_t offset, Millis timestamp, const Windows& windows) {
   const Millis newest = stretches.empty() ? no_time : stretches.back().newest;
   if (timestamp > newest && windows.pane_of(timestamp) > newest) stretches.emplace_back();
   Stretch& last = stretches.back();

@@ -22,7 +22,7 @@ struct Timeline {
   };
 
   // Offsets ascend.
-  void add(std::int64_t offset, Millis timestamp, Windows windows);
+  void add(std::int64_t offset, Millis timestamp, const Windows& windows);
   // The newest timestamp before a record, given that record's offset and timestamp.
   Bounds newest_before(std::int64_t offset, Millis timestamp) const;
   bool operator==(const Timeline&) const = default;

@@ -1,30 +1,44 @@
 #include "streams/engine/correction.h"
 
+#include "streams/query/reach.h"
+
 namespace edgelog::streams {
 
-Status Correction::take_written(const Output& result) {
-  if (pending_.overlaps({result.time, result.time + 1})) store_.add_written(result);
-  return store_.crowded() ? store_.spill() : Ok{};
+Correction::Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory)
+    : evaluator_(evaluator), query_(evaluator.query()), pending_(std::move(windows)), store_(query_, directory) {
+  store_.run_empty_from(empty_from);
+  // An empty store has nothing to read or to keep, so this cannot fail.
+  static_cast<void>(store_.drop_before(pending_.first_from(no_time).value_or(no_time)));
 }
 
-Status Correction::take(const Event& event) {
-  if (event.timestamp < 0 || event.time < query_.start) return Ok{};
-  const Millis pane = query_.windows.pane_of(event.time);
-  if (!pending_.overlaps({query_.windows.first_containing(pane), pane + 1})) return Ok{};
-  // A bad record became a dead letter when it was first read.
-  if (const auto row = evaluator_.decode(event)) store_.add(pane, event.source, *row);
-  return store_.crowded() ? store_.spill() : Ok{};
+Status Correction::take_written(const Output& result) {
+  if (pending_.overlaps({result.time, result.time + 1})) store_.written().add(result);
+  return store_.relieve();
+}
+
+// A bad record became a dead letter when it was first read.
+Status Correction::take(const Event& event, std::int64_t origin, Millis now) {
+  if (!evaluator_.time_fault(event, now).empty()) return Ok{};
+  const bool started = event.time >= query_.start && event.offset >= origin;
+  for (std::size_t i = event.source; i < query_.sources.size(); ++i) {
+    const Source& source = query_.sources[i];
+    if (source.first_of_topic != event.source || !(started || source.around)) continue;
+    if (!pending_.overlaps(windows_reached(query_, source, event.time))) continue;
+    if (const auto row = evaluator_.decode(event, i))
+      TRY(store_.add(query_.windows.pane_of(event.time), *row, started));
+  }
+  return store_.relieve();
 }
 
 Result<bool> Correction::correct_next() {
   while (const auto window = pending_.first_from(no_time)) {
-    if (const Millis next = store_.next_window(*window); next != *window) {
+    if (const Millis next = store_.next_to_run(*window); next != *window) {
       pending_.take({*window, next});
       continue;
     }
     TRY(evaluator_.run_window(store_, *window));
-    pending_.take({*window, *window + query_.windows.every});
-    store_.drop_before(*window + query_.windows.every);
+    pending_.take({*window, query_.windows.next(*window)});
+    TRY(store_.drop_before(query_.windows.next(*window)));
     return true;
   }
   return false;

@@ -10,12 +10,12 @@ namespace edgelog::streams {
 
 class Correction {
  public:
-  Correction(Evaluator& evaluator, Ranges windows, const std::string& directory)
-      : evaluator_(evaluator), query_(evaluator.query()), pending_(std::move(windows)), store_(query_, directory) {}
+  // `empty_from` is that of the engine's store.
+  Correction(Evaluator& evaluator, Ranges windows, Millis empty_from, const std::string& directory);
 
   // Both ignore what belongs to other windows. Code::full: try fewer windows.
   Status take_written(const Output& result);
-  Status take(const Event& event);
+  Status take(const Event& event, std::int64_t origin, Millis now);  // `origin` is that of its partition
 
   // Computes one window into the outbox; false if none is left.
   Result<bool> correct_next();

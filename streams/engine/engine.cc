@@ -2,15 +2,20 @@
 
 #include <algorithm>
 
+#include "streams/query/reach.h"
+
 namespace edgelog::streams {
 namespace {
 
-// A window in the far future would stay open, and every restart would read the log from its first record.
-constexpr Millis future_max = 24 * 3'600'000;
+constexpr Millis timeline_future_max = 24 * 3'600'000;
+// One device whose clock says 1970 must not cause a result for each empty window since then.
+constexpr std::int64_t earlier_windows_max = 100'000;
+// A restart reads a margin again. Reading this share more keeps the list of offsets short.
+constexpr Millis needs_per_margin = 256;
 
 }  // namespace
 
-Millis oldest_open(const std::vector<Checkpoint>& checkpoints, Windows windows) {
+Millis oldest_open(const std::vector<Checkpoint>& checkpoints, const Windows& windows) {
   Millis oldest = end_of_time;
   for (const Checkpoint& checkpoint : checkpoints)
     if (checkpoint.open != no_time) oldest = std::min(oldest, checkpoint.open);
@@ -22,90 +27,138 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
     : evaluator_(evaluator),
       query_(evaluator.query()),
       windows_(query_.windows),
+      looks_back_(looks_back(query_)),
       complete_from_(std::move(complete_from)),
       store_(query_, directory),
-      open_(oldest_open(checkpoints, windows_)),
-      kept_from_(open_) {
+      open_(oldest_open(checkpoints, windows_)) {
+  // An empty store has nothing to read or to keep, so this cannot fail.
+  static_cast<void>(keep_from(open_));
+  Millis first = end_of_time;
   for (const Checkpoint& checkpoint : checkpoints) {
     inputs_.push_back({checkpoint, checkpoint.from});
+    done_ = std::max(done_, checkpoint.done);
+    if (checkpoint.first != no_time) first = std::min(first, checkpoint.first);
     if (!windows_ || evaluator.uses_previous()) continue;
     for (const Range range : checkpoint.dirty.all())
       dirty_.add({windows_.pane_of(range.from), std::min(windows_.first_from(range.to), open_)});
   }
+  if (query_.empty && open_ != no_time) store_.run_empty_from(first == end_of_time ? open_ : windows_.pane_of(first));
 }
 
-Result<Row> Engine::check(const Event& event, Millis now) {
-  if (windows_ && event.timestamp < 0) return Error{Code::invalid, "the record has no timestamp"};
-  if (windows_ && event.time > now + future_max)
-    return Error{Code::invalid,
-                 "the record's time is more than a day ahead; check the clocks of its producer and of this machine"};
-  return evaluator_.decode(event);
+Status Engine::take_written(const Output& result) {
+  if (result.time >= open_) store_.written().add(result);
+  return store_.relieve();
 }
 
 Status Engine::take(std::size_t index, const Event& event, Millis now) {
   Input& input = inputs_[index];
   if (event.offset < input.position) return Ok{};
   input.position = event.offset + 1;
+  const bool fresh = event.offset >= input.saved.offset, after_origin = event.offset >= input.saved.origin;
   // One clock that is ahead must not close the windows of everybody else.
-  if (const Millis time = std::min(event.time, event.timestamp); time <= now) input.time = std::max(input.time, time);
-  const bool fresh = event.offset >= input.saved.offset;
-  if (fresh && windows_ && event.timestamp <= now + future_max)
+  if (const Millis time = std::min(event.time, event.timestamp);
+      time <= now && after_origin && event.time_fault == nullptr)
+    input.time = std::max(input.time, time);
+  if (fresh && windows_ && event.timestamp <= now + timeline_future_max)
     input.saved.timeline.add(event.offset, std::max<Millis>(event.timestamp, 0), windows_);
-  if (event.time < query_.start) return Ok{};
-  counts_.records += fresh;
-  const auto row = check(event, now);
-  if (!row) {
-    if (fresh) evaluator_.reject(event, row.error().what);
-    return Ok{};
+  Arrival arrival{input, event, fresh, after_origin && event.time >= query_.start};
+  if (!arrival.started && !looks_back_) return Ok{};
+  arrival.fault = evaluator_.time_fault(event, now);
+  if (arrival.fault.empty())
+    TRY(evaluator_.decode_for_all(event, arrival.started, arrival.fault, [&](const StoredRow& row) -> Status {
+      if (windows_) return take_row(arrival, row);
+      return fresh ? evaluator_.run_record(event, row.row) : Ok{};
+    }));
+  if (arrival.started && fresh) {
+    ++counts_.records;
+    if (!arrival.fault.empty()) evaluator_.reject(event, arrival.fault);
   }
-  if (windows_) return take_into_window(input, event, *row);
-  return fresh ? evaluator_.run_record(event, *row) : Ok{};
-}
-
-Status Engine::take_into_window(Input& input, const Event& event, const Row& row) {
-  Checkpoint& saved = input.saved;
-  saved.newest = std::max(saved.newest, event.time);
-  saved.ahead = std::max(saved.ahead, event.time - event.timestamp);
-  Millis pane = windows_.pane_of(event.time);
-  const bool late = event.offset >= saved.offset && pane - windows_.size + windows_.every < open_;
-  if (evaluator_.uses_previous()) {
-    if (event.time < saved.open && event.offset < saved.closed_at) return Ok{};  // S4
-    pane = std::max(pane, open_);
-  } else if (late) {
-    const auto usable = mark_dirty(pane);
-    if (!usable) return usable.error();
-    if (!*usable) {
-      evaluator_.reject(event,
-                        "too late: the log may have deleted records of its window; raise the topic's retention.ms, or "
-                        "its min.compaction.lag.ms if it is compacted");
-      return Ok{};
-    }
+  if (!windows_) return Ok{};
+  if (arrival.fault.empty()) {
+    counts_.late += arrival.late;
+    evaluator_.rejections().accepted();
   }
-  counts_.late += late;
-  evaluator_.rejections().accepted();
-  if (pane < kept_from_) return Ok{};
-  if (pane >= open_) input.first_offsets.try_emplace(pane, event.offset);
-  store_.add(pane, event.source, row);
   return make_room();
 }
 
-// False if none of the pane's windows can be computed any more.
-Result<bool> Engine::mark_dirty(Millis pane) {
-  Millis first = windows_.first_containing(pane);
-  if (first < kept_from_) {
-    const auto complete_from = complete_from_();
-    if (!complete_from) return complete_from.error();
-    first = std::clamp(windows_.first_from(*complete_from), first, kept_from_);
+Status Engine::take_row(Arrival& arrival, const StoredRow& row) {
+  const Event& event = arrival.event;
+  Checkpoint& saved = arrival.input.saved;
+  saved.newest = std::max(saved.newest, event.time);
+  saved.ahead = std::max(saved.ahead, event.time - event.timestamp);
+  if (query_.empty && arrival.fresh && arrival.started) TRY(start_earlier(windows_.first_containing(event.time)));
+  if (evaluator_.uses_previous()) return take_row_once(arrival, row);
+  const Range reached = windows_reached(query_, query_.sources[row.source], event.time);
+  const Millis pane = windows_.pane_of(event.time);
+  if (arrival.fresh && reached.from < open_) {
+    arrival.late = true;
+    const auto first = mark_dirty(reached);
+    if (!first) return first.error();
+    if (*first > pane)
+      arrival.fault =
+          "too late: the log may have deleted records of its window; raise the topic's retention.ms, or its "
+          "min.compaction.lag.ms if it is compacted";
   }
-  dirty_.add({first, std::min(pane + windows_.every, open_)});
-  return first <= pane;
+  return keep_row(arrival, row, pane, reached.to);
 }
 
-// Closed windows go first: their rows only save reading the log again.
+// With previous(), no window is computed twice.
+Status Engine::take_row_once(Arrival& arrival, const StoredRow& row) {
+  const Event& event = arrival.event;
+  if (event.time < arrival.input.saved.open && event.offset < arrival.input.saved.closed_at) return Ok{};  // S4
+  if (event.time < open_ && row.revision) {
+    complaint_ = arrival.fault =
+        "another query has corrected a window that previous() has counted already; compute totals from the original "
+        "records, or use a long window with `early`";
+    return Ok{};
+  }
+  arrival.late = arrival.fresh && event.time < open_;
+  const Millis pane = std::max(windows_.pane_of(event.time), open_);
+  return keep_row(arrival, row, pane, windows_.next(pane));
+}
+
+// Windows before `until` may need the row.
+Status Engine::keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Millis until) {
+  if (until <= kept_from_) return Ok{};
+  std::deque<Need>& needs = arrival.input.needs;
+  if (until > open_ && (needs.empty() || until > needs.back().until)) {
+    const Source& source = query_.sources[row.source];
+    if (needs.empty() || until - needs.back().first_until > (source.before + source.last) / needs_per_margin)
+      needs.push_back({arrival.event.offset, until});
+    needs.back().until = until;
+  }
+  has_new_rows_ = true;
+  return store_.add(pane, row, arrival.started);
+}
+
+// With `empty`, windows run from the first record on, and that record may come late.
+Status Engine::start_earlier(Millis window) {
+  const Millis first = store_.empty_from();
+  if (window >= first || first == end_of_time || windows_.count(window, first) > earlier_windows_max) return Ok{};
+  store_.run_empty_from(window);
+  if (window < open_ && !evaluator_.uses_previous()) TRY(mark_dirty({window, first}));
+  return Ok{};
+}
+
+// Returns the first of the windows that can still be computed.
+Result<Millis> Engine::mark_dirty(Range windows) {
+  if (windows.from < kept_from_) {
+    const auto complete_from = complete_from_();
+    if (!complete_from) return complete_from.error();
+    windows.from = std::clamp(windows_.first_from(*complete_from), windows.from, kept_from_);
+  }
+  dirty_.add({windows.from, std::min(windows.to, open_)});
+  return windows.from;
+}
+
+// Closed windows go first: their rows only save reading the log again. With a margin that reading is long, so they stay
+// while the scratch files have room.
 Status Engine::make_room() {
-  while (store_.crowded() && kept_from_ < open_)
-    keep_from(std::min(store_.next_window(kept_from_) + windows_.every, open_));
-  return store_.crowded() ? store_.spill() : Ok{};
+  if (!store_.crowded()) return Ok{};
+  const bool worth_keeping = looks_back_ && store_.scratch_bytes() < query_.scratch / 4;
+  while (!worth_keeping && store_.crowded() && kept_from_ < open_)
+    TRY(keep_from(std::min(windows_.next(store_.next_with_rows(kept_from_)), open_)));
+  return store_.relieve();
 }
 
 void Engine::reach(std::size_t input, std::int64_t offset) {
@@ -121,21 +174,26 @@ bool Engine::restoring() const {
 
 Millis Engine::event_time() const {
   Millis time = end_of_time;
-  for (const Input& input : inputs_) time = std::min(time, input.time);
+  for (const Input& input : inputs_) time = std::min({time, input.time, input.held_at});
   return time;
 }
 
+Millis Engine::done() const { return std::max(done_, windows_ ? open_ : event_time()); }
+
 Result<bool> Engine::close_next() {
   if (!windows_ || restoring() || event_time() == no_time) return false;  // S2
-  const Millis first_unfinished = windows_.first_containing(event_time() - query_.wait);
+  const Millis first_unfinished = windows_.first_containing(event_time() - query_.wait - query_.after);
   TRY(skip_deleted_windows(first_unfinished));
-  const Millis next = query_.empty && open_ != no_time ? open_ : store_.next_window(open_);
+  if (query_.empty && open_ == no_time)
+    store_.run_empty_from(std::min(store_.next_with_rows(no_time), windows_.first_containing(event_time())));
+  const Millis next = store_.next_to_run(open_);
   if (next >= first_unfinished) {
-    if (open_ != no_time || query_.empty) open_from(first_unfinished);
+    if (open_ != no_time || query_.empty) TRY(open_from(first_unfinished));
+    done_ = std::max(done_, first_unfinished);
     return false;
   }
   TRY(evaluator_.run_window(store_, next));
-  open_from(next + windows_.every);
+  TRY(open_from(windows_.next(next)));
   TRY(make_room());
   return true;
 }
@@ -143,48 +201,65 @@ Result<bool> Engine::close_next() {
 // After a long stop, retention may have emptied the oldest open windows. Their sensors were not silent.
 Status Engine::skip_deleted_windows(Millis first_unfinished) {
   if (!query_.empty || open_ == no_time || open_ >= first_unfinished || std::exchange(past_deleted_, true)) return Ok{};
-  const Millis until = std::min(first_unfinished, store_.next_window(open_));
+  const Millis until = std::min(first_unfinished, store_.next_with_rows(open_));
   if (until == open_) return Ok{};
   const auto complete_from = complete_from_();
   if (!complete_from) return complete_from.error();
-  open_from(std::min(until, windows_.first_from(*complete_from)));
-  return Ok{};
+  return open_from(std::min(until, windows_.first_from(*complete_from)));
 }
 
 Result<bool> Engine::correct_next() {
   while (const auto window = dirty_.first_from(kept_from_)) {
     ASSERT(*window < open_ && !restoring());  // S3
-    dirty_.take({*window, *window + windows_.every});
-    if (store_.next_window(*window) != *window) continue;
+    const Millis next = store_.next_to_run(*window);
+    dirty_.take({*window, next == *window ? windows_.next(next) : next});
+    if (next != *window) continue;
     TRY(evaluator_.run_window(store_, *window));
+    TRY(make_room());
     return true;
   }
   return false;
 }
 
-void Engine::open_from(Millis window) {
-  if (window <= open_) return;
+Result<bool> Engine::preview_next() {
+  if (restoring() || event_time() == no_time) return false;  // S2
+  if (next_preview_ == end_of_time) {
+    const Millis newest = windows_.pane_of(event_time());
+    if (!std::exchange(has_new_rows_, false) && newest == previewed_until_) return false;
+    previewed_until_ = newest;
+    next_preview_ = no_time;
+  }
+  const Millis window = store_.next_to_run(std::max(next_preview_, open_));
+  next_preview_ = window > previewed_until_ ? end_of_time : windows_.next(window);
+  if (window > previewed_until_) return false;
+  TRY(evaluator_.run_early(store_, window));
+  TRY(make_room());
+  return true;
+}
+
+Status Engine::open_from(Millis window) {
+  if (window <= open_) return Ok{};
   open_ = window;
   for (Input& input : inputs_) {
     input.saved.open = std::max(input.saved.open, window);
     input.saved.closed_at = std::max(input.saved.closed_at, input.position);
-    input.first_offsets.erase(input.first_offsets.begin(), input.first_offsets.lower_bound(window));
+    while (!input.needs.empty() && input.needs.front().until <= window) input.needs.pop_front();
   }
-  keep_from(evaluator_.uses_previous() ? window : windows_.pane_of(window - query_.late));
+  return keep_from(evaluator_.uses_previous() ? window : windows_.pane_of(window - query_.late));
 }
 
-void Engine::keep_from(Millis window) {
+Status Engine::keep_from(Millis window) {
   kept_from_ = std::max(kept_from_, window);
-  store_.drop_before(kept_from_);
+  return store_.drop_before(kept_from_);
 }
 
 Checkpoint Engine::checkpoint(std::size_t index) const {
   const Input& input = inputs_[index];
   Checkpoint checkpoint = input.saved;
   checkpoint.offset = std::max(checkpoint.offset, input.position);
-  checkpoint.from = input.position;
-  for (const auto& [pane, offset] : input.first_offsets) checkpoint.from = std::min(checkpoint.from, offset);  // S1
+  checkpoint.from = input.needs.empty() ? input.position : input.needs.front().offset;  // S1
   checkpoint.dirty = dirty_;
+  checkpoint.first = store_.empty_from() == end_of_time ? no_time : store_.empty_from();
   return checkpoint;
 }
 

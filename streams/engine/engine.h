@@ -1,8 +1,8 @@
 #pragma once
 // Decides when windows close, what late records do, and what a commit has to store. It has no clock and no network:
 // the tests and a task drive it alike. The invariants are in ../README.md. One thread.
+#include <deque>
 #include <functional>
-#include <map>
 #include <string>
 #include <vector>
 
@@ -13,7 +13,7 @@ namespace edgelog::streams {
 
 class Engine {
  public:
-  // Gives the time from which the log still has every record.
+  // Gives the time from which the log still has every record that a window needs.
   using CompleteFrom = std::function<Result<Millis>()>;
   struct Counts {
     std::uint64_t records = 0, late = 0;
@@ -28,10 +28,15 @@ class Engine {
   void reach(std::size_t input, std::int64_t offset);
   // Everything is taken that the partition had at `time`.
   void caught_up(std::size_t input, Millis time);
+  // The queries that write this partition have come no further than `time`. end_of_time: no query writes it.
+  void hold_at(std::size_t input, Millis time) { inputs_[input].held_at = time; }
+  // With `early`, before the first record: a result that the task has written earlier.
+  Status take_written(const Output& result);
 
   // Each computes one window into the outbox; false if none is due.
   Result<bool> close_next();
   Result<bool> correct_next();  // a closed window that has late records, and whose rows are still here
+  Result<bool> preview_next();  // an open window, for `early`; after false, the next call starts another round
 
   // Dirty windows before this one need a Correction, which removes them from dirty() while it works.
   Millis kept_from() const { return kept_from_; }
@@ -43,38 +48,63 @@ class Engine {
   std::int64_t position(std::size_t input) const { return inputs_[input].position; }
   Millis time(std::size_t input) const { return inputs_[input].time; }
   Millis event_time() const;  // that all inputs have reached
+  Millis open() const { return open_; }
+  // All results before this time have been in the outbox, except corrections.
+  Millis done() const;
+  // Not empty once the results are known to be wrong.
+  const std::string& complaint() const { return complaint_; }
   const WindowStore& store() const { return store_; }
   Counts take_counts() { return std::exchange(counts_, {}); }
 
  private:
+  // Windows before `until` may need the records from `offset` on.
+  struct Need {
+    std::int64_t offset = 0;
+    Millis first_until = 0, until = 0;
+  };
   struct Input {
     Checkpoint saved;  // `offset` and `from` stay as they were at the start
     std::int64_t position = 0;
-    Millis time = no_time;
-    std::map<Millis, std::int64_t> first_offsets = {};  // of the open panes
+    Millis time = no_time, held_at = end_of_time;
+    std::deque<Need> needs = {};  // of the open windows; offsets and times ascend
   };
-  Result<Row> check(const Event& event, Millis now);
-  Status take_into_window(Input& input, const Event& event, const Row& row);
-  Result<bool> mark_dirty(Millis pane);
+  // A record on its way into the windows of each source that reads it.
+  struct Arrival {
+    Input& input;
+    const Event& event;
+    bool fresh = false, started = false;  // it is read for the first time; it is not from before the query's start
+    bool late = false;
+    std::string fault = {};
+  };
+  Status take_row(Arrival& arrival, const StoredRow& row);
+  Status take_row_once(Arrival& arrival, const StoredRow& row);
+  Status keep_row(Arrival& arrival, const StoredRow& row, Millis pane, Millis until);
+  Status start_earlier(Millis window);
+  Result<Millis> mark_dirty(Range windows);
   Status skip_deleted_windows(Millis first_unfinished);
-  void open_from(Millis window);
-  void keep_from(Millis window);
+  Status open_from(Millis window);
+  Status keep_from(Millis window);
   Status make_room();
 
   Evaluator& evaluator_;
   const Query& query_;
-  const Windows windows_;
+  const Windows& windows_;
+  const bool looks_back_;
   CompleteFrom complete_from_;
   std::vector<Input> inputs_;
   WindowStore store_;
   Millis open_ = no_time;       // the oldest open window
-  Millis kept_from_ = no_time;  // the store has all rows from here on
+  Millis kept_from_ = no_time;  // the store has all that the windows from here on need
+  Millis done_ = no_time;
+  Millis next_preview_ = end_of_time, previewed_until_ = no_time;
+  bool has_new_rows_ = false;  // since the last round of previews began
   bool past_deleted_ = false;
   Ranges dirty_;
   Counts counts_;
+  std::string complaint_;
 };
 
 // The oldest open window of a task. Its checkpoints disagree only after a change of `window`, `every` or `split`.
-Millis oldest_open(const std::vector<Checkpoint>& checkpoints, Windows windows);
+Millis oldest_open(const std::vector<Checkpoint>& checkpoints, const Windows& windows);
 
 }  // namespace edgelog::streams

@@ -3,27 +3,70 @@
 #include <algorithm>
 #include <iterator>
 
-#include "common/text/numbers.h"
-
 namespace edgelog::streams {
 namespace {
 
 // Finding one bad row takes about twenty runs. With more of them, the SELECT is what should change.
 constexpr std::size_t bad_rows_max = 100;
 
-}  // namespace
+// A window in the far future would stay open, and every restart would read the log from its first record.
+constexpr Millis future_max = 24 * 3'600'000;
 
-void Event::use_device_time(std::string_view clock, std::string_view device_time) {
-  const Millis parsed = text::to_number<Millis>(device_time).value_or(-1);
-  if (clock == "ok" && parsed >= 0) time = parsed;
+// With `early`, one of these ends each result.
+constexpr std::string_view early_ending = R"(,"final":false})", final_ending = R"(,"final":true})";
+
+bool has_column(Select& select, std::string_view name) {
+  const std::vector<std::string>& columns = select.previous().fields;
+  return std::ranges::find(columns, name) != columns.end();
 }
 
-Result<Row> Evaluator::decode(const Event& event) {
+}  // namespace
+
+bool is_early(const Query& query, const Output& result) {
+  return query.early > 0 && result.value.ends_with(early_ending);
+}
+
+Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
+                                            const std::atomic<bool>& stop) {
+  auto select = Select::open(query, directory, stop);
+  if (!select) return select;
+  const bool has_views = std::ranges::any_of(query.sources, &Source::around);
+  if ((*select)->uses_previous() && (has_views || query.session || query.early > 0))
+    return query.sql_error(Code::invalid,
+                           "previous() computes each window only once, so it cannot have `around`, `session` or "
+                           "`early`; a view with `last` and lag() gives the value before a window");
+  if (query.early > 0 && has_column(**select, "final"))
+    return query.sql_error(Code::invalid, "with `early`, each result gets a member named final; rename that column");
+  return select;
+}
+
+std::string Evaluator::time_fault(const Event& event, Millis now) const {
+  if (event.time_fault != nullptr)
+    return "field " + query_.sources[event.source].time.name + ", which gives the event time, " + event.time_fault;
+  if (!query_.windows) return {};
+  if (event.timestamp < 0) return "the record has no timestamp";
+  if (event.time > now + future_max)
+    return "the record's time is more than a day ahead; check the clocks of its producer and of this machine";
+  return {};
+}
+
+Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
   if (!event.value) return Error{Code::invalid, "not a JSON object: the record has no value"};
+  const Source& source = query_.sources[index];
+  const Revision revision = query_.windows && !source.sees_corrections ? event.revision : Revision{};
+  if (revision && source.by)
+    return Error{Code::invalid,
+                 "`by` cannot follow another query's corrections; let that query write the field as its key"};
   cells_.clear();
   add_cell(cells_, event.time);
-  TRY(decoder_.decode(*event.value, query_.sources[event.source].fields, cells_));
-  return Row{event.partition, event.offset, event.key, cells_};
+  if (!revision.retracted) {
+    const Status decoded = decoder_.decode(*event.value, source.declared, cells_);
+    if (!decoded && event.revision.retracted && !query_.windows)
+      return Error{Code::invalid,
+                   "another query has retracted a result; give this query a window, so that it can follow"};
+    TRY(decoded);
+  }
+  return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision};
 }
 
 void Evaluator::reject(const Event& event, const std::string& reason) {
@@ -56,26 +99,58 @@ Status Evaluator::run_record(const Event& event, const Row& row) {
   return Ok{};
 }
 
-Status Evaluator::run_window(WindowStore& store, Millis window) {
-  Subset subset{store, window, store.rows()};
+Status Evaluator::run_window(WindowStore& store, Millis window) { return write_window(store, window, true); }
+
+Status Evaluator::run_early(WindowStore& store, Millis window) {
+  const std::size_t dead_letters = outbox_.dead_letters.size();
+  const Rejections rejections = rejections_;
+  TRY(write_window(store, window, false));
+  outbox_.dead_letters.resize(dead_letters);
+  rejections_ = rejections;
+  return Ok{};
+}
+
+void Evaluator::add_window_members(std::vector<Output>& results, Millis window, bool closed) const {
+  if (query_.windows.calendar && !has_column(select_, "window_end_ms")) {
+    const std::string end = R"(,"window_end_ms":)" + std::to_string(query_.windows.end_of(window));
+    for (Output& result : results) result.value.insert(result.value.find_first_of(",}"), end);
+  }
+  if (query_.early == 0) return;
+  for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
+}
+
+Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
+  Subset subset{store, window};
   auto results = run_subset(subset);
   while (!results) {
     TRY(skip_bad_row(subset, results.error()));
     results = run_subset(subset);
   }
-  auto changes = store.revise(window, std::move(*results));
+  add_window_members(*results, window, closed);
+  auto changes = store.written().revise(window, std::move(*results));
   if (!changes) return changes.error();
   const std::size_t first = outbox_.results.size();
   std::move(changes->begin(), changes->end(), std::back_inserter(outbox_.results));
   return remember_from(first);
 }
 
-Result<std::vector<Output>> Evaluator::run_subset(const Subset& subset) {
-  std::size_t next = 0;
+Result<std::vector<Output>> Evaluator::run_subset(Subset& subset) {
+  const Millis end = query_.windows.end_of(subset.window);
+  bool has_own_rows = false;
+  subset.seen = 0;
   TRY(subset.store.read(subset.window, [&](std::size_t source, const Row& row) -> Status {
-    const std::size_t number = next++;
+    if (!has_own_rows) {
+      const Millis time = StoredRow{source, row}.time();
+      has_own_rows = !query_.sources[source].around || (time >= subset.window && time < end);
+    }
+    const std::size_t number = subset.seen++;
     return number < subset.count && !subset.skipped.contains(number) ? select_.rows(source).add(row) : Ok{};
   }));
+  // All its rows may be retracted, or belong to sessions that go on.
+  if (!has_own_rows && subset.window < subset.store.empty_from()) {
+    for (std::size_t source = 0; source < query_.sources.size(); ++source) select_.rows(source).clear();
+    return std::vector<Output>();
+  }
   for (std::size_t source = 0; source < query_.sources.size(); ++source) select_.rows(source).sort();
   std::vector<Output> results;
   TRY(select_.run(subset.window, results));
@@ -91,7 +166,7 @@ Status Evaluator::skip_bad_row(Subset& subset, const Error& failure) {
     return Error{Code::invalid,
                  failure.what + "; too many records of one window cause this: exclude them with WHERE or CASE"};
   std::size_t good = 0;
-  for (std::size_t bad = subset.count; good + 1 < bad;) {
+  for (std::size_t bad = subset.seen; good + 1 < bad;) {
     trial.count = (good + bad) / 2;
     const auto results = run_subset(trial);
     if (!results && results.error().code != Code::invalid) return results.error();

@@ -1,7 +1,7 @@
 #pragma once
 // Takes records and windows through the SELECT and into the outbox. It knows nothing of offsets and closing. One
 // thread.
-#include <optional>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,30 +13,41 @@
 
 namespace edgelog::streams {
 
-// A record of an input topic.
-struct Event {
-  std::size_t source = 0;  // in Query::sources
-  std::int32_t partition = 0;
-  std::int64_t offset = 0;
-  Millis timestamp = 0;
-  Millis time = 0;  // the event time: the timestamp, or the device's time
-  std::string_view key = {};
-  std::optional<std::string_view> value = {};
+// Whether it is the result of a window that was still open.
+bool is_early(const Query& query, const Output& result);
 
-  // Given the headers edgelog.clock and edgelog.time.
-  void use_device_time(std::string_view clock, std::string_view device_time);
-};
+// Select::open(), and the checks that concern both the SELECT and the kind of its windows.
+Result<std::unique_ptr<Select>> open_select(const Query& query, const std::string& directory,
+                                            const std::atomic<bool>& stop);
 
 class Evaluator {
  public:
   Evaluator(const Query& query, Select& select) : query_(query), select_(select) {}
 
-  // The row is valid until the next call. The error is a reason for reject().
-  Result<Row> decode(const Event& event);
+  // Why the record has no usable time; empty if it has one. This and the errors of decode() are reasons for reject().
+  std::string time_fault(const Event& event, Millis now) const;
+  // The record as one of its topic's sources sees it. The row is valid until the next call.
+  Result<StoredRow> decode(const Event& event, std::size_t source);
+  // Calls `take` with the row of each source that reads the record. Before the query's start, only views do. `fault`
+  // receives the reason if a source cannot decode it; the others get it all the same.
+  template <class Take>
+  Status decode_for_all(const Event& event, bool started, std::string& fault, Take take) {
+    for (std::size_t i = event.source; i < query_.sources.size(); ++i) {
+      if (query_.sources[i].first_of_topic != event.source || !(started || query_.sources[i].around)) continue;
+      if (const auto row = decode(event, i))
+        TRY(take(*row));
+      else if (fault.empty())
+        fault = row.error().what;
+    }
+    return Ok{};
+  }
   void reject(const Event& event, const std::string& reason);
+
   // If the SELECT fails because of a record, that record becomes a dead letter. An error stops the query.
   Status run_record(const Event& event, const Row& row);
   Status run_window(WindowStore& store, Millis window);
+  // For a window that is still open. Its dead letters wait until it closes.
+  Status run_early(WindowStore& store, Millis window);
 
   const Query& query() const { return query_; }
   bool uses_previous() const { return select_.uses_previous(); }
@@ -46,12 +57,15 @@ class Evaluator {
  private:
   // The first `count` rows of a window, without those whose numbers are in `skipped`.
   struct Subset {
-    const WindowStore& store;
+    WindowStore& store;
     Millis window;
-    std::size_t count;
+    std::size_t count = SIZE_MAX;
     std::set<std::size_t> skipped = {};
+    std::size_t seen = 0;  // how many rows the window has; known after a run
   };
-  Result<std::vector<Output>> run_subset(const Subset& subset);
+  Status write_window(WindowStore& store, Millis window, bool closed);
+  void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
+  Result<std::vector<Output>> run_subset(Subset& subset);
   Status skip_bad_row(Subset& subset, const Error& failure);
   Status remember_from(std::size_t first_result);
 

@@ -1,57 +1,53 @@
 #pragma once
 // The rows of some windows, and fingerprints of the results that were written for them. A task has one store for its
 // live windows, and one for each correction from the log. One thread.
-#include <map>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "streams/query/cells.h"
-#include "streams/query/output.h"
-#include "streams/query/scratch.h"
+#include "streams/engine/sessions.h"
+#include "streams/engine/view.h"
+#include "streams/engine/written_results.h"
 
 namespace edgelog::streams {
 
 class WindowStore {
  public:
-  WindowStore(const Query& query, const std::string& directory) : query_(query), scratch_(directory, query.scratch) {}
+  WindowStore(const Query& query, const std::string& directory);
 
-  void add(Millis pane, std::size_t source, const Row& row);
-  // Notes a result or retraction that is in the result topic. Those of one key come in the topic's order.
-  void add_written(const Output& result);
-  // Given all results of a window, returns what has to be written: changed keys, and retractions of vanished ones.
-  Result<std::vector<Output>> revise(Millis window, std::vector<Output> results);
+  // A row from before the query's start is only seen by the margins of later windows, so it makes no window run.
+  Status add(Millis pane, const StoredRow& row, bool started);
+  // Gives the rows that the window sees. While nothing is added, they come in the same order each time.
+  Status read(Millis window, const TakeRow& take);
+  WrittenResults& written() { return written_; }
 
-  // Calls `take(source, row)` for each row of the window, always in the same order.
-  template <class Take>
-  Status read(Millis window, Take take) const {
-    const auto end = panes_.lower_bound(window + query_.windows.size);
-    for (auto pane = panes_.lower_bound(window); pane != end; ++pane)
-      for (std::size_t source = 0; source < pane->second.sources.size(); ++source)
-        TRY(pane->second.sources[source].read([&](std::string_view& rest) { return take(source, unpack_row(rest)); }));
-    return Ok{};
-  }
+  // From `window` on, windows run although they have no rows. end_of_time: none does.
+  void run_empty_from(Millis window) { empty_from_ = window; }
+  Millis empty_from() const { return empty_from_; }
+  // The first window that has rows, or that is to run, from the window `from` on; end_of_time if there is none.
+  Millis next_with_rows(Millis from) const;
+  Millis next_to_run(Millis from) const;
 
-  // The first window with rows, from the window `from` on; end_of_time if there is none.
-  Millis next_window(Millis from) const;
-  void drop_before(Millis window);
-  bool crowded() const { return resident_ > query_.resident_bytes_max(); }
-  Status spill();
+  // Keeps what `window` and later ones need.
+  Status drop_before(Millis window);
+  bool crowded() const;
+  // Moves rows to scratch files if the store is crowded.
+  Status relieve();
 
-  std::size_t rows() const { return rows_; }
+  std::size_t rows() const;
   std::size_t scratch_bytes() const { return scratch_.bytes(); }
 
  private:
-  struct Pane {
-    std::vector<Bucket> sources;
-    std::size_t rows = 0;
-  };
+  std::size_t resident_bytes() const;  // without sessions
 
   const Query& query_;
   Scratch scratch_;
-  std::map<Millis, Pane> panes_;
-  std::map<Millis, Bucket> written_;
-  std::size_t resident_ = 0, rows_ = 0;
+  std::vector<View> views_;  // one for each source; with sessions, those of `from` stay empty
+  Sessions sessions_;
+  WrittenResults written_;
+  std::set<Millis> panes_;      // that have rows
+  Millis last_pane_ = no_time;  // that a row was added to
+  Millis first_window_ = no_time, empty_from_ = end_of_time;
 };
 
 }  // namespace edgelog::streams

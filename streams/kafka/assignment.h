@@ -1,9 +1,12 @@
 #pragma once
 // What one task does, and with which log.
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "streams/engine/links.h"
 #include "streams/kafka/scan.h"
 
 namespace edgelog::streams {
@@ -14,6 +17,8 @@ struct Environment {
   KafkaSettings kafka;
   std::string data;  // the directory for scratch files and kept results
   Guarantee guarantee = Guarantee::best_available;
+  // Of the queries that the directory has now. Any thread.
+  std::function<std::shared_ptr<const Links>()> links = [] { return std::make_shared<const Links>(); };
 };
 
 struct Assignment {

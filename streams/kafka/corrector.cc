@@ -5,6 +5,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
+#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 namespace {
@@ -47,10 +48,11 @@ Status Corrector::give_up_deleted() {
 Status Corrector::begin() {
   begun_ = io::boottime_now();
   const Millis first = *engine_.dirty().first_from(no_time);
-  correction_.emplace(evaluator_, engine_.dirty().take({first, std::min(first + span_max_, engine_.kept_from())}),
-                      task_.environment.data);
+  const Millis end = query_.windows.first_from(first + span_max_);
+  correction_.emplace(evaluator_, engine_.dirty().take({first, std::min(end, engine_.kept_from())}),
+                      engine_.store().empty_from(), task_.environment.data);
   LOG(info, "{}: late records; reading the log again for {} windows from {} on", task_.name(),
-      correction_->pending().length() / query_.windows.every, show_time(first));
+      correction_->pending().count(query_.windows), show_time(first));
   auto reader = open_reader(task_.environment.kafka, query_);
   if (!reader) return reader.error();
   reader_ = std::move(*reader);
@@ -65,26 +67,29 @@ Status Corrector::begin() {
 
 // Late records after today's positions make their windows dirty again.
 Status Corrector::start_input() {
-  Positions origins, until;
+  Positions until;
   Millis ahead = 0;
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Checkpoint checkpoint = engine_.checkpoint(i);
-    origins[task_.inputs[i]] = checkpoint.origin;
+    origins_[task_.inputs[i]] = checkpoint.origin;
     until[task_.inputs[i]] = checkpoint.offset;
     ahead = std::max(ahead, checkpoint.ahead);
   }
-  auto from = offsets_from(*reader_, task_.inputs, *correction_->pending().first_from(no_time) - ahead);
+  auto from = offsets_needed(*reader_, query_, task_.inputs, *correction_->pending().first_from(no_time), ahead);
   if (!from) return from.error();
-  for (auto& [place, offset] : *from) offset = std::max(offset, origins.at(place));
+  for (auto& [place, offset] : *from)
+    if (margin_before(query_, place.topic) == 0) offset = std::max(offset, origins_.at(place));
   auto scan = Scan::between(*reader_, *from, std::move(until));
   if (!scan) return scan.error();
   scan_ = std::move(*scan);
   phase_ = Phase::input;
+  now_ = io::wall_now().value();
   return give_up_deleted();  // what is deleted from now on makes the scan fail
 }
 
 Status Corrector::take(const Record& record) {
-  if (phase_ == Phase::input) return correction_->take(event_of(query_, *reader_, record));
+  if (phase_ == Phase::input)
+    return correction_->take(event_of(query_, *reader_, record), origins_.at(reader_->place(record.place)), now_);
   return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
                                                               : Ok{};
 }
@@ -109,8 +114,10 @@ Status Corrector::step() {
 
 Status Corrector::retry_with_half(const Error& error) {
   const Ranges& windows = correction_->pending();
-  if (error.code != Code::full || windows.length() <= query_.windows.every) return error;
-  span_max_ = query_.windows.first_from((windows.all().back().to - windows.all().front().from) / 2);
+  if (error.code != Code::full || windows.count(query_.windows) <= 1) return error;
+  span_max_ = (windows.all().back().to - windows.all().front().from) / 2;
+  // One long window and a short one would be tried together again and again.
+  if (windows.count(query_.windows) == 2) span_max_ = 1;
   engine_.dirty().add(windows);
   correction_.reset();
   return Ok{};

@@ -41,6 +41,8 @@ class Corrector {
   std::optional<Correction> correction_;
   std::optional<Scan> scan_;
   Phase phase_ = Phase::results;
+  Positions origins_;
+  Millis now_ = 0;                 // when the reading of the input began
   Millis span_max_ = end_of_time;  // of one pass
   Instant clean_at_ = never, late_at_{}, begun_{}, not_before_{};
 };

@@ -10,15 +10,23 @@ namespace edgelog::streams {
 namespace {
 
 constexpr Duration probe_interval = milliseconds(500);
+constexpr Duration probe_interval_for_merge = milliseconds(20), poll_for_merge = milliseconds(5);
 
 }  // namespace
 
-Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine)
+Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order)
     : task_(task),
       reader_(reader),
       engine_(engine),
+      upstream_(upstream),
       generation_(reader.generation()),
-      partitions_(task.inputs.size()) {}
+      partitions_(task.inputs.size()) {
+  if (in_time_order && task.inputs.size() > 1) merge_.emplace(task.inputs.size(), task.query.memory / 8);
+}
+
+std::int64_t Feed::fetched(std::size_t input) const {
+  return std::max(engine_.position(input), merge_ ? merge_->end(input) : 0);
+}
 
 std::size_t Feed::index_of(const Place& place) const {
   return static_cast<std::size_t>(std::lower_bound(task_.inputs.begin(), task_.inputs.end(), place) -
@@ -26,36 +34,69 @@ std::size_t Feed::index_of(const Place& place) const {
 }
 
 Status Feed::step(Duration wait, const std::function<Status()>& between) {
-  if (io::boottime_now() >= next_probe_) {
-    TRY(pace());
+  const bool hurry = merge_waits_for_probe();
+  const bool probe_due = io::boottime_now() - probed_ >= (hurry ? probe_interval_for_merge : probe_interval);
+  if (probe_due || merge_) TRY(pace());
+  if (probe_due) {
+    if (io::boottime_now() - followed_ >= probe_interval) follow_upstream();
     TRY(probe());
-    next_probe_ = io::boottime_now() + probe_interval;
+    probed_ = io::boottime_now();
   }
-  reader_.poll(poll_records, poll_bytes, wait, records_);
+  reader_.poll(poll_records, poll_bytes, hurry ? std::min(wait, poll_for_merge) : wait, records_);
   if (reader_.generation() != generation_)
     return Error{Code::io, "the next offset of an input partition is no longer in the log"};
-  const Millis now = io::wall_now().value();
-  for (const Record& record : records_) {
-    while (inputs_.size() <= record.place)
-      inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
-    TRY(engine_.take(inputs_[record.place], event_of(task_.query, reader_, record), now));
-    TRY(between());
-  }
-  records_.clear();
+  TRY(take_records(between));
   advance();
   return reader_.usable();
+}
+
+Status Feed::take_records(const std::function<Status()>& between) {
+  const Millis now = io::wall_now().value();
+  const auto take = [&](std::size_t input, const Event& event) -> Status {
+    TRY(engine_.take(input, event, now));
+    return between();
+  };
+  for (Record& record : records_) {
+    while (inputs_.size() <= record.place)
+      inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
+    const std::size_t input = inputs_[record.place];
+    const Event event = event_of(task_.query, reader_, record);
+    if (event.revision && upstream_.note(input, record, event)) follow_upstream();
+    if (merge_)
+      merge_->add(input, std::move(record), event, now);
+    else
+      TRY(take(input, event));
+  }
+  records_.clear();
+  return merge_ ? merge_->drain(take) : Ok{};
 }
 
 void Feed::advance() {
   for (const auto& [place, offset] : reader_.positions()) {
     const std::size_t input = index_of(place);
     Partition& partition = partitions_[input];
-    engine_.reach(input, offset);
+    const bool all_taken = !merge_ || merge_->empty(input);
+    if (all_taken) engine_.reach(input, offset);
     if (!partition.mark || offset < partition.mark->offset) continue;
-    engine_.caught_up(input, partition.mark->time);
+    if (merge_) merge_->complete(input, partition.mark->time);
+    if (all_taken) engine_.caught_up(input, std::min(partition.mark->time, partition.mark->written_until));
     partition.mark.reset();
-    partition.caught_up = true;
+    partition.caught_up |= all_taken;
   }
+}
+
+// A record waits until a probe has shown that the silent partitions have no earlier one.
+bool Feed::merge_waits_for_probe() const {
+  if (!merge_ || merge_->empty() || !trouble_.empty()) return false;
+  for (std::size_t input = 0; input < partitions_.size(); ++input)
+    if (merge_->empty(input) && partitions_[input].mark) return false;
+  return true;
+}
+
+void Feed::follow_upstream() {
+  followed_ = io::boottime_now();
+  upstream_.refresh();
+  for (std::size_t input = 0; input < partitions_.size(); ++input) engine_.hold_at(input, upstream_.event_time(input));
 }
 
 // Silence alone proves nothing: the broker may be unreachable, or an open transaction may hold back older records.
@@ -69,8 +110,8 @@ Status Feed::probe() {
     const std::size_t input = index_of(place);
     Partition& partition = partitions_[input];
     partition.end = end;
-    if (!partition.mark) partition.mark = {end, asked};
-    const std::int64_t position = engine_.position(input);
+    if (!partition.mark) partition.mark = {end, asked, upstream_.event_time(input)};
+    const std::int64_t position = fetched(input);
     if (end < position)
       return Error{Code::io, fmt::format("{}-{} was truncated or replaced", place.topic, place.partition)};
     if (std::exchange(partition.probed_position, position) != position || position >= end) partition.moved = now;
@@ -92,14 +133,15 @@ Status Feed::check_topics_exist() {
 Status Feed::pace() {
   const Query& query = task_.query;
   const bool piling_up = engine_.store().scratch_bytes() > query.scratch / 32 && !engine_.restoring();
-  const Millis limit = piling_up ? engine_.event_time() + query.wait + 2 * query.windows.size : end_of_time;
+  const Millis limit =
+      piling_up ? engine_.event_time() + query.wait + query.after + 2 * query.windows.size : end_of_time;
   std::vector<std::pair<Place, std::int64_t>> wanted;
   bool changed = false;
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
-    const bool reading = engine_.time(i) <= limit;
+    const bool reading = merge_ ? merge_->wants(i, partitions_[i].reading) : engine_.time(i) <= limit;
     changed |= std::exchange(partitions_[i].reading, reading) != reading;
     if (reading)
-      wanted.emplace_back(task_.inputs[i], engine_.position(i));
+      wanted.emplace_back(task_.inputs[i], fetched(i));
     else
       partitions_[i].probed_position = -1;
   }

@@ -1,19 +1,21 @@
 #pragma once
-// Reads a task's input partitions into its engine, and lets the clock advance those that are read to their end. One
-// thread.
+// Reads a task's input partitions into its engine, and advances those that are read to their end: by the clock, or by
+// the progress of the queries that write them. One thread.
 #include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "streams/engine/engine.h"
-#include "streams/kafka/assignment.h"
+#include "streams/kafka/time_merge.h"
+#include "streams/kafka/upstream.h"
 
 namespace edgelog::streams {
 
 class Feed {
  public:
-  Feed(const Assignment& task, KafkaReader& reader, Engine& engine);
+  // `in_time_order`: the results depend on the order of records from different partitions.
+  Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order);
 
   // Takes one batch, and calls `between` after each record.
   Status step(Duration wait, const std::function<Status()>& between);
@@ -29,6 +31,7 @@ class Feed {
   struct Mark {  // at `time`, the partition ended at `offset` or before
     std::int64_t offset = 0;
     Millis time = 0;
+    Millis written_until = 0;  // by the queries that write it
   };
   struct Partition {
     std::optional<Mark> mark;
@@ -38,6 +41,10 @@ class Feed {
     bool reading = false, caught_up = false;
   };
   std::size_t index_of(const Place& place) const;
+  std::int64_t fetched(std::size_t input) const;
+  Status take_records(const std::function<Status()>& between);
+  void follow_upstream();
+  bool merge_waits_for_probe() const;
   Status pace();
   Status probe();
   Status check_topics_exist();
@@ -46,11 +53,13 @@ class Feed {
   const Assignment& task_;
   KafkaReader& reader_;
   Engine& engine_;
+  Upstream& upstream_;
+  std::optional<TimeMerge> merge_;
   const std::uint64_t generation_;
   std::vector<Partition> partitions_;
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
-  Instant next_probe_{};
+  Instant probed_{}, followed_{};
   std::string trouble_;
 };
 

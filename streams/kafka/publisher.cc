@@ -71,10 +71,11 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
 // The longest of the input topics; end_of_time if one is unlimited.
 Result<Millis> Publisher::input_retention() {
   Millis longest = 0;
-  for (const Source& source : query_.sources) {
-    const auto policy = retention_policy(reader_, source.topic, task_.environment.kafka);
+  for (const std::string& topic : query_.topics()) {
+    const auto policy = retention_policy(reader_, topic, task_.environment.kafka);
     if (!policy) return policy.error();
-    longest = std::max(longest, policy->age_max.value_or(0));
+    longest =
+        std::max({longest, policy->age_max.value_or(0), policy->deletes ? 0 : policy->compaction_lag.value_or(0)});
   }
   return longest;
 }
@@ -82,14 +83,16 @@ Result<Millis> Publisher::input_retention() {
 // Results carry the time of their window or record. With a shorter retention than the input's, those of old records
 // would be deleted as soon as they are written, and a correction would not find what it has to retract.
 Status Publisher::ensure_result_topic() {
-  constexpr Millis day = 86'400'000, history_min = 30 * day, kafka_default = 7 * day;
+  constexpr Millis day = 86'400'000, history_min = 30 * day, kafka_default = 7 * day, century = 36'500 * day;
   if (reader_.partitions(query_.to)) return Ok{};
   const Millis history = std::max(query_.keep, history_min);
-  if (uses_previous_)
-    return ensure_topic(query_.to, task_.topic_partitions,
-                        {{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", std::to_string(history)}});
   const auto of_input = input_retention();
   if (!of_input) return of_input.error();
+  // A query that reads these results can correct its windows only as far back as compaction has left them alone.
+  if (uses_previous_)
+    return ensure_topic(query_.to, task_.topic_partitions,
+                        {{"cleanup.policy", "compact"},
+                         {"min.compaction.lag.ms", std::to_string(std::max(history, std::min(*of_input, century)))}});
   const Millis retention = query_.windows || query_.keep > 0 ? std::max(history, *of_input) : *of_input;
   rdkafka::KafkaProperties settings;
   if (retention > kafka_default)

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include "common/base/log.h"
+#include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
 #include "common/rdkafka/transactions.h"
 #include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
+#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 namespace {
@@ -27,6 +29,7 @@ class Resumption {
     first_ = *first;
     TRY(stored.empty() ? start_without_offsets() : start_from(stored));
     if (query_.windows && !select_.uses_previous()) TRY(rewind_changed_windows());
+    if (looks_back(query_)) TRY(rewind_for_margins());
     TRY(fit_into_log(outbox));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
     return checkpoints_;
@@ -62,7 +65,8 @@ class Resumption {
   Status take_result(const Record& record) {
     const Output result = result_of(reader_, record);
     const std::string writer = reader_.header(record, task_header);
-    if (writer == task_.name() || reader_.header(record, writer_header) == task_.name()) {
+    if ((writer == task_.name() || reader_.header(record, writer_header) == task_.name()) &&
+        !is_early(query_, result)) {
       oldest_result_ = std::min(oldest_result_, result.time);
       newest_result_ = std::max(newest_result_, result.time);
     }
@@ -78,7 +82,7 @@ class Resumption {
   Status start_without_offsets() {
     if (newest_result_ == no_time || newest_result_ < query_.start)
       return start_at(query_.start_latest ? end_of_time : query_.start);
-    const Millis next = newest_result_ + std::max<Millis>(query_.windows.every, 1);
+    const Millis next = query_.windows ? query_.windows.next(newest_result_) : newest_result_ + 1;
     if (!query_.windows || select_.uses_previous())
       return Error{Code::invalid,
                    fmt::format("{}: topic {} has results of this query, but its offsets have expired or were deleted, "
@@ -91,6 +95,7 @@ class Resumption {
     for (Checkpoint& checkpoint : checkpoints_) {
       checkpoint.origin = 0;
       checkpoint.open = checkpoint.newest = next;
+      checkpoint.first = oldest_result_;
       checkpoint.dirty.add({oldest_result_, next});  // late records may have arrived meanwhile
     }
     return Ok{};
@@ -126,12 +131,13 @@ class Resumption {
   // that have results stay closed, and the records from that offset on correct them.
   Status keep_windows_whole(const Place& place, Checkpoint& checkpoint) {
     if (!query_.windows || select_.uses_previous() || newest_result_ == no_time) return Ok{};
-    const Millis next = newest_result_ + query_.windows.every;
+    const Millis next = query_.windows.next(newest_result_);
     const auto offsets = offsets_from(reader_, {place}, next);
     if (!offsets) return offsets.error();
     checkpoint.origin = 0;
     checkpoint.from = std::min(checkpoint.offset, offsets->at(place));
     checkpoint.open = checkpoint.newest = next;
+    checkpoint.first = oldest_result_;
     return Ok{};
   }
 
@@ -146,6 +152,21 @@ class Resumption {
       checkpoint.from = std::min(checkpoint.from, std::max(checkpoint.origin, offsets->begin()->second));
       checkpoint.open = open;
     }
+    return Ok{};
+  }
+
+  // Views look back beyond the query's start, and a changed file may look back further than `from` reaches.
+  Status rewind_for_margins() {
+    Millis window = oldest_open(checkpoints_, query_.windows), ahead = 0;
+    if (window == no_time && !query_.start_latest && query_.start == no_time) return Ok{};
+    if (window == no_time)
+      window =
+          query_.windows.first_containing(query_.start_latest ? io::wall_now().value() - query_.wait : query_.start);
+    for (const Checkpoint& checkpoint : checkpoints_) ahead = std::max(ahead, checkpoint.ahead);
+    const auto offsets = offsets_needed(reader_, query_, task_.inputs, window, ahead);
+    if (!offsets) return offsets.error();
+    for (std::size_t i = 0; i < checkpoints_.size(); ++i)
+      checkpoints_[i].from = std::min(checkpoints_[i].from, offsets->at(task_.inputs[i]));
     return Ok{};
   }
 

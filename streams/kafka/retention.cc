@@ -1,10 +1,13 @@
 #include "streams/kafka/retention.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
+#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 
@@ -20,7 +23,25 @@ Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string&
   RetentionPolicy policy{duration("retention.ms"), (*settings)["retention.bytes"] == "-1", std::nullopt};
   if ((*settings)["cleanup.policy"].find("compact") != std::string::npos)
     policy.compaction_lag = duration("min.compaction.lag.ms").value_or(0);
+  policy.deletes = (*settings)["cleanup.policy"] != "compact";
   return policy;
+}
+
+Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task) {
+  for (const std::string& topic : task.query.topics()) {
+    const Millis margin = margin_before(task.query, topic);
+    if (margin == 0) continue;
+    const auto policy = retention_policy(reader, topic, task.environment.kafka);
+    if (!policy) return policy.error();
+    const bool compacts_early = policy->compaction_lag.value_or(end_of_time) < margin;
+    if (compacts_early || (policy->deletes && policy->age_max.value_or(end_of_time) < margin))
+      return fmt::format(
+          "{}: around: a view looks back {}, but topic {} keeps its records for less; raise its {} to that "
+          "plus the longest outage of a site, or look back less",
+          task.query.path, config::write_duration(milliseconds(margin)), topic,
+          compacts_early ? "min.compaction.lag.ms" : "retention.ms");
+  }
+  return std::string();
 }
 
 Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) {
@@ -38,10 +59,11 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
     const std::int64_t start = starts->at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
     ahead = std::max(ahead, checkpoint.ahead);
-    if (start <= checkpoint.origin || std::exchange(log_starts_[place], start) == start) continue;
+    const std::int64_t first_used = margin_before(task_.query, place.topic) > 0 ? 0 : checkpoint.origin;
+    if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
     const auto newest = newest_deleted(place, start, checkpoint);
     if (!newest) return newest.error();
-    complete_from_ = std::max(complete_from_, *newest + 1);
+    complete_from_ = std::max(complete_from_, needs_nothing_before(task_.query, place.topic, *newest + 1));
   }
   TRY(allow_for_compaction(ahead));
   checked_ = io::boottime_now();
@@ -50,11 +72,12 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
 
 // Compaction does not move the start of a partition.
 Status Retention::allow_for_compaction(Millis ahead) {
-  for (const Source& source : task_.query.sources) {
-    const auto policy = retention_policy(*reader_, source.topic, task_.environment.kafka);
+  for (const std::string& topic : task_.query.topics()) {
+    const auto policy = retention_policy(*reader_, topic, task_.environment.kafka);
     if (!policy) return policy.error();
-    if (policy->compaction_lag)
-      complete_from_ = std::max(complete_from_, io::wall_now().value() - *policy->compaction_lag + ahead);
+    if (!policy->compaction_lag) continue;
+    const Millis thinned_until = io::wall_now().value() - *policy->compaction_lag + ahead;
+    complete_from_ = std::max(complete_from_, needs_nothing_before(task_.query, topic, thinned_until));
   }
   return Ok{};
 }

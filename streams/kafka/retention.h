@@ -1,6 +1,6 @@
 #pragma once
-// Finds the time from which the log still has all of a task's records. Computing an earlier window again would replace
-// a good result by a worse one. One thread.
+// Finds the time from which the log still has all records that a task's windows need. Computing an earlier window again
+// would replace a good result by a worse one. One thread.
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,9 +15,13 @@ struct RetentionPolicy {
   std::optional<Millis> age_max;         // end_of_time: unlimited
   bool by_age_only = false;              // there is no limit on its size
   std::optional<Millis> compaction_lag;  // set if it is compacted
+  bool deletes = true;                   // false if it is only compacted
 };
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka);
+
+// Names a topic that keeps its records for less time than a view looks back; empty if there is none.
+Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task);
 
 class Retention {
  public:

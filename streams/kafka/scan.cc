@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "common/io/loop.h"
+#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 
@@ -33,10 +34,23 @@ Result<Positions> offsets_from(KafkaReader& reader, const std::vector<Place>& pl
   return offsets;
 }
 
+Result<Positions> offsets_needed(KafkaReader& reader, const Query& query, const std::vector<Place>& places,
+                                 Millis window, Millis ahead) {
+  Positions all;
+  for (const std::string& topic : query.topics()) {
+    std::vector<Place> of_topic = places;
+    std::erase_if(of_topic, [&](const Place& place) { return place.topic != topic; });
+    auto offsets = offsets_from(reader, of_topic, needed_from(query, topic, window) - ahead);
+    if (!offsets) return offsets.error();
+    all.merge(*offsets);
+  }
+  return all;
+}
+
 Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& query) {
   std::vector<Place> all;
-  for (const Source& source : query.sources) {
-    const auto places = reader.partitions(source.topic);
+  for (const std::string& topic : query.topics()) {
+    const auto places = reader.partitions(topic);
     if (!places) return places.error();
     all.insert(all.end(), places->begin(), places->end());
   }
@@ -50,6 +64,9 @@ Event event_of(const Query& query, const KafkaReader& reader, const Record& reco
   while (event.source + 1 < query.sources.size() && query.sources[event.source].topic != place.topic) ++event.source;
   if (query.device_time)
     event.use_device_time(reader.header(record, "edgelog.clock"), reader.header(record, "edgelog.time"));
+  if (event.looks_like_result())
+    event.use_result_headers(reader.header(record, task_header), reader.header(record, row_header));
+  event.use_time_field(query);
   return event;
 }
 

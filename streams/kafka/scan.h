@@ -17,11 +17,15 @@ inline constexpr std::size_t poll_records = 1'000, poll_bytes = 4 << 20;
 inline constexpr Duration stall_max = seconds(90);
 
 // The consumer group that stores a query's offsets.
-inline std::string offsets_group(const Query& query) { return "edgelog-streams." + query.name; }
+inline std::string offsets_group(const std::string& query) { return "edgelog-streams." + query; }
+inline std::string offsets_group(const Query& query) { return offsets_group(query.name); }
 Result<std::unique_ptr<KafkaReader>> open_reader(KafkaSettings settings, const Query& query);
 
 // For each partition, the first offset at or after `time`, or else its end. no_time gives its start.
 Result<Positions> offsets_from(KafkaReader& reader, const std::vector<Place>& places, Millis time);
+// For each partition, an offset from which it has all that `window` and later ones need. `ahead` is Checkpoint::ahead.
+Result<Positions> offsets_needed(KafkaReader& reader, const Query& query, const std::vector<Place>& places,
+                                 Millis window, Millis ahead);
 // Of all input topics, in order.
 Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& query);
 

@@ -3,56 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <cctype>
 #include <filesystem>
 
 #include "common/text/iso8601.h"
+#include "streams/query/keys.h"
 
 namespace edgelog::streams {
 namespace {
-
-constexpr std::array<std::string_view, 5> type_names{"number", "integer", "boolean", "text", "json"};
-constexpr Millis panes_per_window_max = 1'440;
-
-bool is_name(std::string_view name, std::string_view punctuation) {
-  return !name.empty() && name.size() <= 200 && std::all_of(name.begin(), name.end(), [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.find(c) != std::string_view::npos;
-  });
-}
-
-void check_topic(const config::Table& table, std::string_view key, std::string_view topic) {
-  if (!is_name(topic, "._-")) table.refuse(key, "a topic name of letters, digits, '.', '_' and '-'");
-}
-
-std::vector<Field> read_fields(const config::Table& table) {
-  std::vector<Field> fields;
-  for (const std::string& name : table.keys()) {
-    std::string type = table.is_table(name) ? "" : table.text(name, "text");
-    const bool optional = type.ends_with('?');
-    if (optional) type.pop_back();
-    const auto* const found = std::find(type_names.begin(), type_names.end(), type);
-    if (found != type_names.end())
-      fields.push_back({name, static_cast<Type>(found - type_names.begin()), optional});
-    else if (table.is_table(name))
-      table.refuse(name, R"(a type; a nested object has the type "json", and a name with dots needs quotes)");
-    else
-      table.refuse(name, R"("number", "integer", "boolean", "text" or "json", with ? at the end if it is optional)");
-  }
-  return fields;
-}
-
-void read_sources(const config::Table& root, Query& query) {
-  for (const auto& [topic, table] : root.named_tables("from")) {
-    check_topic(table, "", topic);
-    for (const char* column : {"key", "time_ms", "window_start_ms"})
-      if (table.has(column)) table.refuse(column, "another field: every record has this column already");
-    if (topic == query.to) root.refuse("to", "a topic that the query does not read");
-    query.sources.push_back({topic, topic, read_fields(table)});
-  }
-  if (query.sources.empty())
-    root.refuse("from", R"(a topic and its fields: from.climate = { temperature_c = "number" })");
-}
 
 TableSpec read_table(const config::Table& tables, const std::string& name, const std::filesystem::path& path) {
   TableSpec spec;
@@ -75,27 +32,6 @@ TableSpec read_table(const config::Table& tables, const std::string& name, const
   }
   spec.file = path.parent_path() / spec.file;
   return spec;
-}
-
-void read_windows(const config::Table& root, Query& query) {
-  if (!root.has("window")) {
-    for (const char* key : {"every", "wait", "late", "empty"})
-      if (root.has(key)) root.refuse(key, R"(a window too, such as window = "5m")");
-    return;
-  }
-  const Millis size = to_millis(root.duration("window", seconds(1)));
-  const Millis every = to_millis(root.duration("every", milliseconds(size)));
-  if (size < 100)
-    root.refuse("window", "at least 100ms");
-  else if (every < 100 || size % every != 0 || size / every > panes_per_window_max)
-    root.refuse("every", fmt::format("at least 100ms, and a duration that divides the window into 1 to {} equal parts",
-                                     panes_per_window_max));
-  query.windows = {size, every};
-  query.wait = to_millis(root.duration("wait", seconds(10)));
-  query.late = to_millis(root.duration("late", seconds(3'600)));
-  query.empty = root.boolean("empty", false);
-  if (query.empty && query.split)
-    root.refuse("split", "false with empty = true: a task would miss the other partitions' records");
 }
 
 void read_start(const config::Table& root, Query& query) {
@@ -126,7 +62,12 @@ std::size_t first_line_of_sql(const config::Table& root, std::string_view sql) {
 
 }  // namespace
 
-std::string_view name_of(Type type) { return type_names[static_cast<std::size_t>(type)]; }
+std::vector<std::string> Query::topics() const {
+  std::vector<std::string> all;
+  for (const Source& source : sources)
+    if (std::ranges::find(all, source.topic) == all.end()) all.push_back(source.topic);
+  return all;
+}
 
 Error Query::sql_error(Code code, std::string_view what, std::size_t at) const {
   return {code,
@@ -160,7 +101,6 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   query.to = root.text("to", "");
   check_topic(root, "to", query.to);
   query.split = root.boolean("split", false);
-  query.device_time = root.choice("time", "record", {"record", "device"}) == "device";
   query.keep = to_millis(root.duration("keep", Duration{}));
   query.timeout = root.duration("timeout", seconds(20));
   query.memory = read_size(root, "memory", 256 << 20);
@@ -171,6 +111,7 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   const config::Table tables = root.table("tables");
   for (const std::string& name : tables.keys()) {
     if (root.table("from").has(name)) tables.refuse(name, "a name that no topic in `from` has");
+    if (root.table("around").has(name)) tables.refuse(name, "a name that no view in `around` has");
     query.tables.push_back(read_table(tables, name, path));
   }
   TRY(document.finish());

@@ -1,6 +1,7 @@
 #pragma once
-// A query as its file describes it. docs/streams.md explains the keys.
+// A query as its file describes it. docs/streams.md and docs/windows.md explain the keys.
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "common/base/result.h"
 #include "common/config/table.h"
 #include "streams/core/windows.h"
+#include "streams/query/zone.h"
 
 namespace edgelog::streams {
 
@@ -22,10 +24,32 @@ struct Field {
   bool optional = false;
 };
 
+// The member of a record's value that holds its event time.
+struct TimeField {
+  std::string name;             // empty: there is none
+  std::int64_t per_second = 0;  // of a number; 0: its size tells
+};
+
+// A table of records in the SELECT: a topic in `from`, or a view in `around`.
 struct Source {
   std::string name;  // of its table in the SELECT
   std::string topic;
-  std::vector<Field> fields;
+  std::vector<Field> declared = {};  // what is read from each record
+  std::vector<Field> fields = {};    // its columns: the declared ones, then those that the engine computes
+  std::size_t first_of_topic = 0;    // the first of the query's sources that has this topic
+  TimeField time = {};
+  bool sees_corrections = false;  // another query's corrections and retractions are rows like any other
+
+  bool around = false;
+  Millis before = 0, after = 0, last = 0;
+  std::optional<std::size_t> by = {};  // the declared field that takes the key's place for `last` and sessions
+};
+
+struct SessionSpec {
+  Millis gap = 0;  // 0: the query has no sessions
+  Windows cut;     // no session continues from one of these into the next
+
+  explicit operator bool() const { return gap > 0; }
 };
 
 struct TableSpec {
@@ -47,7 +71,10 @@ struct Query {
   std::string to;
 
   Windows windows;
-  Millis wait = 0, late = 0, keep = 0;
+  std::optional<Zone> zone;
+  SessionSpec session;
+  Millis after = 0;  // how far a window looks beyond its end, in any source
+  Millis wait = 0, late = 0, keep = 0, early = 0;
   bool device_time = false, empty = false, split = false;
   bool start_latest = false;
   Millis start = no_time;
@@ -55,12 +82,16 @@ struct Query {
   Duration timeout{};
   std::size_t memory = 0, scratch = 0;  // bytes
 
+  std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
   std::size_t resident_bytes_max() const { return memory / 128; }
   // "FILE:LINE: sql: what", for the byte `at` of the SELECT.
   Error sql_error(Code code, std::string_view what, std::size_t at = 0) const;
   Error out_of_memory(std::string_view who, std::string_view remedy) const;
 };
+
+// Whether it has only letters, digits and `punctuation`.
+bool is_name(std::string_view name, std::string_view punctuation);
 
 // The query's name is that of its file. Errors name file and line.
 Result<Query> read_query(const std::string& path);

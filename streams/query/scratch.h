@@ -34,6 +34,12 @@ class Bucket {
     return Ok{};
   }
 
+  // Takes over the bytes of `other`. Chunks stay whole, but their order is not kept.
+  void absorb(const Bucket& other) {
+    extents_.insert(extents_.end(), other.extents_.begin(), other.extents_.end());
+    tail += other.tail;
+  }
+
  private:
   friend class Scratch;
   struct Extent {

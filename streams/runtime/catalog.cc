@@ -38,14 +38,36 @@ Result<std::vector<std::string>> query_files(const std::string& path) {
   return files;
 }
 
-Status Catalog::load(const std::string& path, Entry& entry) {
-  auto query = read_query(path);
+std::vector<Result<Query>> read_queries(const std::vector<std::string>& files,
+                                        const std::map<std::string, const Query*>& running, Links& links) {
+  std::vector<Result<Query>> queries;
+  queries.reserve(files.size());
+  std::vector<const Query*> linked;
+  for (const std::string& path : files) {
+    const auto old = running.find(std::filesystem::path(path).stem());
+    if (const Result<Query>& query = queries.emplace_back(read_query(path)))
+      linked.push_back(&*query);
+    else if (old != running.end())
+      linked.push_back(old->second);
+  }
+  links = Links(linked);
+  for (Result<Query>& query : queries)
+    if (const Status status = query ? links.check(*query) : Ok{}; !status) query = status.error();
+  return queries;
+}
+
+Catalog::Catalog(Environment environment, std::string directory, http::Readiness& readiness)
+    : environment_(std::move(environment)), directory_(std::move(directory)), readiness_(readiness) {
+  environment_.links = [this] { return links_.load(); };
+}
+
+Status Catalog::load(Result<Query> query, Entry& entry) {
   if (!query) return query.error();
   if (entry.job) {
     // A waiting query restarts too: the signal may mean that its table was repaired.
     if (entry.job->query().text == query->text && !is_waiting(*entry.job)) return Ok{};
     const std::atomic<bool> uninterrupted{false};
-    if (entry.job->query().text != query->text) TRY(Select::open(*query, environment_.data, uninterrupted));
+    if (entry.job->query().text != query->text) TRY(open_select(*query, environment_.data, uninterrupted));
     entry.job->stop();
   }
   entry.job = std::make_shared<QueryJob>(environment_, std::move(*query), readiness_);
@@ -57,11 +79,17 @@ Status Catalog::reload() {
   if (!files) return files.error();
   if (files->empty()) LOG(warning, "{} has no *.toml files; add a query and send SIGHUP", directory_);
   Entries before = entries(), after;
-  for (const std::string& path : *files) {
-    const std::string name = std::filesystem::path(path).stem();
+  std::map<std::string, const Query*> running;
+  for (const auto& [name, entry] : before)
+    if (entry.job) running[name] = &entry.job->query();
+  Links links;
+  std::vector<Result<Query>> queries = read_queries(*files, running, links);
+  links_.store(std::make_shared<const Links>(std::move(links)));
+  for (std::size_t i = 0; i < queries.size(); ++i) {
+    const std::string name = std::filesystem::path((*files)[i]).stem();
     Entry& entry = after[name] = {before[name].job, ""};
     before.erase(name);
-    if (const Status status = load(path, entry); status) {
+    if (const Status status = load(std::move(queries[i]), entry); status) {
       readiness_.clear("file " + name);
     } else {
       entry.error = status.error().what;

@@ -12,6 +12,11 @@ namespace edgelog::streams {
 // The *.toml files of a directory, or `path` itself if it is a file.
 Result<std::vector<std::string>> query_files(const std::string& path);
 
+// Reads the files, and refuses those that cannot follow another one. `links` receives how the good ones are linked, and
+// `running`, which are the queries that go on in the place of a file that has become wrong.
+std::vector<Result<Query>> read_queries(const std::vector<std::string>& files,
+                                        const std::map<std::string, const Query*>& running, Links& links);
+
 class Catalog {
  public:
   struct Entry {
@@ -20,8 +25,7 @@ class Catalog {
   };
   using Entries = std::map<std::string, Entry>;
 
-  Catalog(const Environment& environment, std::string directory, http::Readiness& readiness)
-      : environment_(environment), directory_(std::move(directory)), readiness_(readiness) {}
+  Catalog(Environment environment, std::string directory, http::Readiness& readiness);
 
   // Starts, restarts and stops queries as their files say. If a file has become wrong, its last good version goes on.
   Status reload();
@@ -30,9 +34,10 @@ class Catalog {
   Entries entries() const { return entries_.load(); }
 
  private:
-  Status load(const std::string& path, Entry& entry);
+  Status load(Result<Query> query, Entry& entry);
 
-  const Environment& environment_;
+  http::Shared<std::shared_ptr<const Links>> links_;
+  Environment environment_;
   const std::string directory_;
   http::Readiness& readiness_;
   http::Shared<Entries> entries_;

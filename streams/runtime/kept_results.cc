@@ -23,6 +23,24 @@ std::string kept_path(const Environment& environment, const Query& query) {
   return fmt::format("{}/{}.db", environment.data, query.name);
 }
 
+// ?1 and ?2 are the span of time, and ?3 is the key. The newest results take a few seeks for each key, however many
+// older ones there are. All rows of a key's newest window count; without windows, only its last record does.
+std::string select_kept(const Query& query, const ResultFilter& filter) {
+  constexpr const char* order = "ORDER BY time_ms DESC, results.rowid DESC";
+  if (!filter.latest)
+    return fmt::format("SELECT key, value, time_ms FROM results WHERE time_ms >= ?1 AND time_ms < ?2 {} {}",
+                       filter.key ? "AND key = ?3" : "", order);
+  constexpr const char* all_keys =
+      "SELECT min(key) FROM results UNION ALL "
+      "SELECT (SELECT min(key) FROM results WHERE key > name) FROM keys WHERE name IS NOT NULL";
+  return fmt::format(
+      "WITH RECURSIVE keys(name) AS ({}) SELECT key, value, time_ms FROM keys CROSS JOIN results ON key = name AND "
+      "results.{} = (SELECT newest.{} FROM results newest WHERE key = name AND time_ms >= ?1 AND time_ms < ?2 "
+      "ORDER BY time_ms DESC, newest.rowid DESC LIMIT 1) {}",
+      filter.key ? "SELECT ?3" : all_keys, query.windows ? "time_ms" : "rowid", query.windows ? "time_ms" : "rowid",
+      order);
+}
+
 }  // namespace
 
 Status KeptResults::open(const Environment& environment) {
@@ -71,9 +89,7 @@ Result<std::string> kept_results_json(const Environment& environment, const Quer
   auto database =
       sqlite::Database::open(kept_path(environment, query), {.access = sqlite::Access::read, .busy_timeout_ms = 2'000});
   if (!database) return database.error();
-  auto rows = database->prepare(fmt::format(
-      "SELECT key, value, time_ms FROM results WHERE time_ms >= ? AND time_ms < ? {} ORDER BY time_ms DESC, rowid DESC",
-      filter.key ? "AND key = ?" : ""));
+  auto rows = database->prepare(select_kept(query, filter));
   if (!rows) return rows.error();
   rows->bind(1, filter.since).bind(2, filter.until);
   if (filter.key) rows->bind(3, *filter.key);

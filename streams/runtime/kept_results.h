@@ -29,6 +29,7 @@ class KeptResults {
 struct ResultFilter {
   std::optional<std::string> key;
   Millis since = no_time, until = end_of_time;
+  bool latest = false;  // only the newest result of each key
   std::int64_t limit = 1'000;
 };
 

@@ -47,7 +47,7 @@ void QueryJob::stop() {
 }
 
 Status QueryJob::run(const std::atomic<bool>& stop) {
-  TRY(Select::open(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
+  TRY(open_select(query_, environment_.data, stop));  // an instance that cannot run the query must not be given it
   TRY(wait_for_topics(stop));
   if (stop) return Ok{};
   const auto member = join();

@@ -36,13 +36,17 @@ Result<ResultFilter> read_filter(const http::Request& request) {
       filter.key = text;
     } else if (name == "since" || name == "until") {
       TRY(read_moment(name, text, name == "since" ? filter.since : filter.until));
+    } else if (name == "latest") {
+      const auto latest = text.empty() || text == "1" ? true : config::parse_boolean(text);
+      if (!latest) return Error{Code::invalid, "latest: expected no value, true or false"};
+      filter.latest = *latest;
     } else if (name == "limit") {
       const auto limit = config::parse_integer(text);
       if (!limit || *limit < 1 || *limit > results_limit_max)
         return Error{Code::invalid, fmt::format("limit: expected 1 to {}", results_limit_max)};
       filter.limit = *limit;
     } else {
-      return Error{Code::invalid, "expected the parameters key, since, until or limit, got " + name};
+      return Error{Code::invalid, "expected the parameters key, since, until, latest or limit, got " + name};
     }
   }
   return filter;

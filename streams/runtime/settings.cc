@@ -25,18 +25,18 @@ config::Program streams_program() {
        "edgelog-streams try overheating.toml < climate.jsonl         without a broker; see try --help"}};
 }
 
-Status check_query(const std::string& path) {
-  const auto query = read_query(path);
+Status check_query(const Result<Query>& query) {
   if (!query) return query.error();
   const std::atomic<bool> uninterrupted{false};
-  TRY(Select::open(*query, "", uninterrupted));
+  TRY(open_select(*query, "", uninterrupted));
   return Ok{};
 }
 
 Status check_queries(const std::vector<std::string>& files) {
   std::string errors;
-  for (const std::string& path : files)
-    if (const Status status = check_query(path); !status) errors += (errors.empty() ? "" : "\n") + status.error().what;
+  Links links;
+  for (const Result<Query>& query : read_queries(files, {}, links))
+    if (const Status status = check_query(query); !status) errors += (errors.empty() ? "" : "\n") + status.error().what;
   if (errors.empty()) return Ok{};
   return Error{Code::invalid, errors};
 }

@@ -77,9 +77,9 @@ std::string query_json(const std::string& name, const Catalog::Entry& entry, boo
   if (!entry.job) return text + '}';
   const Query& query = entry.job->query();
   const Totals& totals = entry.job->totals();
-  const auto topic = [](const Source& source) { return json::quoted(source.topic); };
+  const auto topic = [](const std::string& each) { return json::quoted(each); };
   text += fmt::format(R"(,"guarantee":"{}","sql":{},"inputs":{},"output":"{}")", sum.guarantee, json::quoted(query.sql),
-                      json_array(query.sources, topic), query.to);
+                      json_array(query.topics(), topic), query.to);
   text += fmt::format(R"(,"lag":{},"event_time_ms":{},"dirty_windows":{})", sum.lag,
                       sum.event_time == no_time ? "null" : std::to_string(sum.event_time), sum.dirty_windows);
   text += fmt::format(R"(,"records":{},"results":{},"late":{},"dead_letters":{})", totals.records.load(),

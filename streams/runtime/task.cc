@@ -11,6 +11,9 @@ constexpr Duration commit_with_output = milliseconds(100), commit_without_output
 constexpr Duration commit_in_backlog = seconds(1);
 constexpr std::int64_t backlog_min = 10'000;
 constexpr Duration commit_when_idle = seconds(3'600);  // the offsets of a group without members expire
+// Another query waits for the progress of this one. Without windows, that moves with the clock.
+constexpr Duration commit_closed_window = milliseconds(100), commit_clock = seconds(1);
+constexpr Duration retention_interval = seconds(300), retention_interval_in_trouble = seconds(5);
 constexpr Duration report_interval = milliseconds(100), idle_wait = milliseconds(50);
 constexpr Duration windows_turn = milliseconds(500);
 constexpr Duration late_run_interval = seconds(1);  // collects a burst of late records into one correction
@@ -20,7 +23,7 @@ constexpr std::size_t outbox_max = 256, last_results_max = 10;
 
 Status Task::open() {
   const Environment& environment = task_.environment;
-  auto select = Select::open(query_, environment.data, stop_);
+  auto select = open_select(query_, environment.data, stop_);
   if (!select) return select.error();
   select_ = std::move(*select);
   auto reader = open_reader(environment.kafka, query_);
@@ -39,9 +42,25 @@ Status Task::open() {
   if (!checkpoints) return checkpoints.error();
   engine_.emplace(*evaluator_, *checkpoints, environment.data,
                   [this] { return retention_.complete_from(*engine_, seconds(5)); });
-  feed_.emplace(task_, *reader_, *engine_);
+  if (query_.early > 0) TRY(read_early_results());
+  upstream_.emplace(task_, *reader_, *checkpoints);
+  feed_.emplace(task_, *reader_, *engine_, *upstream_, !query_.windows && select_->uses_previous());
+  is_read_ = environment.links()->is_read(query_.name);
   corrector_.emplace(task_, *engine_, *evaluator_, retention_);
   return commit();  // fixes the place that start = "latest" means
+}
+
+// Open windows have results already, and only what differs from them may be written.
+Status Task::read_early_results() {
+  const auto places = reader_->partitions(query_.to);
+  if (!places) return places.error();
+  auto scan = Scan::since(*reader_, *places, engine_->open());
+  if (!scan) return scan.error();
+  const auto take = [&](const Record& record) -> Status {
+    if (reader_->header(record, task_header) != task_.name()) return Ok{};
+    return engine_->take_written(result_of(*reader_, record));
+  };
+  return scan->finish(take, stop_);
 }
 
 Status Task::run(const Report& report) {
@@ -49,6 +68,8 @@ Status Task::run(const Report& report) {
   for (Instant next_report{}; !stop_;) {
     TRY(step());
     if (io::boottime_now() < next_report) continue;
+    is_read_ = task_.environment.links()->is_read(query_.name);
+    TRY(check_retention());
     update_progress();
     report(trouble());
     next_report = io::boottime_now() + report_interval;
@@ -64,6 +85,7 @@ Status Task::step() {
     TRY(feed_->step(corrector_->active() ? Duration{} : idle_wait,
                     [this] { return evaluator_->outbox().size() >= outbox_max ? deliver() : Ok{}; }));
   TRY(compute_windows());
+  TRY(preview_windows());
   TRY(deliver());
   return correct_from_log();
 }
@@ -85,6 +107,30 @@ Status Task::compute_windows() {
   return Ok{};
 }
 
+// Early results get at most a tenth of the thread, and none while windows are due or a backlog is read.
+Status Task::preview_windows() {
+  const Instant begin = io::boottime_now();
+  if (query_.early == 0 || windows_due_ || !feed_->has_caught_up() || begin < next_preview_) return Ok{};
+  const auto computed = engine_->preview_next();
+  if (!computed) return computed.error();
+  const Instant end = io::boottime_now();
+  preview_time_ = Duration{preview_time_.value() + (end - begin).value()};
+  if (*computed) return Ok{};
+  const Duration pause{9 * std::exchange(preview_time_, {}).value()};
+  next_preview_ = end + std::max(milliseconds(query_.early), pause);
+  return Ok{};
+}
+
+Status Task::check_retention() {
+  if (io::boottime_now() < next_retention_check_ || !feed_->trouble().empty()) return Ok{};
+  auto trouble = too_short_retention(*reader_, task_);
+  if (!trouble) return trouble.error();
+  retention_trouble_ = std::move(*trouble);
+  next_retention_check_ =
+      io::boottime_now() + (retention_trouble_.empty() ? retention_interval : retention_interval_in_trouble);
+  return Ok{};
+}
+
 Status Task::correct_from_log() {
   if (corrector_->due(std::exchange(saw_late_, false))) {
     TRY(commit());
@@ -100,7 +146,9 @@ Status Task::deliver() {
   const bool urgent = output && age >= commit_with_output && !feed_->is_behind_by(backlog_min);
   const bool due =
       urgent || age >= (output ? commit_in_backlog : commit_when_idle) || (age >= commit_without_output && has_moved());
-  return due ? commit() : Ok{};
+  const bool awaited = is_read_ && age >= (query_.windows ? commit_closed_window : commit_clock) &&
+                       !feed_->is_behind_by(backlog_min) && delivered().done != committed_.front().done;
+  return due || awaited ? commit() : Ok{};
 }
 
 Status Task::send() {
@@ -126,7 +174,15 @@ Status Task::commit() {
   TRY(send());  // S5
   committed_.clear();
   const Ranges dirty = corrector_->dirty();
-  for (std::size_t i = 0; i < task_.inputs.size(); ++i) committed_.emplace_back(engine_->checkpoint(i)).dirty = dirty;
+  const Delivered progress = delivered();
+  for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
+    Checkpoint& checkpoint = committed_.emplace_back(engine_->checkpoint(i));
+    checkpoint.dirty = dirty;
+    checkpoint.done = progress.done;
+    checkpoint.due = progress.due;
+    checkpoint.tasks = query_.split ? task_.topic_partitions : 0;
+    checkpoint.writer = upstream_->last_writer(i);
+  }
   TRY(publisher_->commit(committed_));
   committed_at_ = io::boottime_now();
   has_worked_ |= uncommitted_.results > 0;
@@ -136,12 +192,20 @@ Status Task::commit() {
   return Ok{};
 }
 
+// A query without windows publishes its progress only for a reader, because that takes a commit each second.
+Delivered Task::delivered() const {
+  if (!query_.windows && !is_read_) return {no_time, no_time};
+  const Millis done = std::max<Millis>(engine_->done(), 0);
+  const Millis due = query_.windows ? query_.windows.end_of(done) + query_.after + query_.wait : done;
+  return {done, std::max(due, upstream_->due())};
+}
+
 bool Task::has_moved() const {
   for (std::size_t i = 0; i < committed_.size(); ++i) {
     const Checkpoint now = engine_->checkpoint(i);
     if (now.offset != committed_[i].offset || now.from != committed_[i].from) return true;
   }
-  return corrector_->dirty() != committed_.front().dirty;
+  return corrector_->dirty() != committed_.front().dirty || delivered().done != committed_.front().done;
 }
 
 void Task::update_progress() {
@@ -151,7 +215,7 @@ void Task::update_progress() {
   progress_.event_time = engine_->event_time();
   progress_.rows = static_cast<std::int64_t>(engine_->store().rows());
   progress_.scratch_bytes = static_cast<std::int64_t>(engine_->store().scratch_bytes());
-  progress_.dirty_windows = query_.windows ? corrector_->dirty().length() / query_.windows.every : 0;
+  progress_.dirty_windows = query_.windows ? corrector_->dirty().count(query_.windows) : 0;
   const bool idle =
       !windows_due_ && progress_.dirty_windows == 0 && uncommitted_.results + uncommitted_.dead_letters == 0;
   has_worked_ |= idle && feed_->has_caught_up();
@@ -159,6 +223,9 @@ void Task::update_progress() {
 
 std::string Task::trouble() {
   if (!feed_->trouble().empty()) return feed_->trouble();
+  if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
+  if (!retention_trouble_.empty()) return retention_trouble_;
+  if (std::string trouble = upstream_->trouble(); !trouble.empty()) return trouble;
   for (const TableFeed& table : tables_)
     if (std::string trouble = table.trouble(); !trouble.empty()) return trouble;
   const std::string complaint = evaluator_->rejections().complaint();

@@ -33,10 +33,14 @@ class Task {
   Status open();
   Status step();
   Status compute_windows();
+  Status read_early_results();
+  Status preview_windows();
+  Status check_retention();
   Status correct_from_log();
   Status deliver();
   Status send();
   Status commit();
+  Delivered delivered() const;
   bool has_moved() const;
   void update_progress();
   std::string trouble();
@@ -53,12 +57,16 @@ class Task {
   Retention retention_;
   std::optional<Evaluator> evaluator_;
   std::optional<Engine> engine_;
+  std::optional<Upstream> upstream_;
   std::optional<Feed> feed_;
   std::optional<Corrector> corrector_;
   std::optional<Publisher> publisher_;
 
   std::vector<Checkpoint> committed_;
-  Instant committed_at_{}, next_late_run_{};
+  Instant committed_at_{}, next_late_run_{}, next_preview_{}, next_retention_check_{};
+  Duration preview_time_{};  // of the current round
+  std::string retention_trouble_;
+  bool is_read_ = false;  // by another query of the directory
   Uncommitted uncommitted_;
   bool windows_due_ = false, saw_late_ = false, has_worked_ = false;
 };

@@ -4,11 +4,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <cstdlib>
 
 #include "common/config/settings.h"
 #include "common/io/loop.h"
 #include "streams/kafka/table_feed.h"
+#include "streams/query/reach.h"
+#include "streams/trial/expectation.h"
 #include "streams/trial/trial.h"
 
 namespace edgelog::streams {
@@ -63,12 +66,13 @@ Status feed_from_log(const TrialOptions& options, const Query& query, Select& se
   if (query.windows) since = query.windows.pane_of(since);
   const auto places = input_partitions(**reader, query);
   if (!places) return places.error();
-  auto scan = Scan::since(**reader, *places, since);
+  Millis needed = since;
+  if (query.windows)
+    for (const std::string& topic : query.topics()) needed = std::min(needed, needed_from(query, topic, since));
+  auto scan = Scan::since(**reader, *places, needed);
   if (!scan) return scan.error();
-  const auto take = [&](const Record& record) {
-    const Event event = event_of(query, **reader, record);
-    return event.time < since ? Ok{} : trial.take(event);
-  };
+  trial.start_at(since);
+  const auto take = [&](const Record& record) { return trial.take(event_of(query, **reader, record)); };
   return scan->finish(take, trial_stop);
 }
 
@@ -93,17 +97,22 @@ int try_command(int argc, const char* const* argv) {
   if (!query) return exit_with(config::exit_bad_config, query.error());
   const char* const temporary = std::getenv("TMPDIR");
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
-  const auto select = Select::open(*query, directory, trial_stop);
+  const auto select = open_select(*query, directory, trial_stop);
   if (!select) return exit_with(config::exit_bad_config, select.error());
   Expectation expectation;
   const bool compares = !options.expect.empty();
   if (const Status read = compares ? expectation.read(options.expect) : Ok{}; !read)
     return exit_with(config::exit_bad_config, read.error());
 
-  Trial trial(*query, **select, directory, compares ? &expectation : nullptr);
+  Trial trial(*query, **select, directory, [&](const Output& result) -> Status {
+    if (compares) return expectation.check(result);
+    std::puts(flat_json(result).c_str());
+    return Ok{};
+  });
   Status status =
       options.kafka.brokers.empty() ? feed_from_input(trial) : feed_from_log(options, *query, **select, trial);
   if (status) status = trial.finish();
+  if (status) status = trial.report();
   if (!status) return exit_with(EXIT_FAILURE, status.error());
   return !compares || expectation.report() ? EXIT_SUCCESS : EXIT_FAILURE;
 }

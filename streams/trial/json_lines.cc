@@ -57,6 +57,8 @@ LineRecord JsonLines::parse(std::string_view line, std::int64_t number) {
   record.topic = members["topic"].value_or("");
   record.key = members["key"].value_or("");
   record.timestamp = integer("time_ms", integer("ts", -1));
+  // In a topic, the timestamp of a window's result is the window's start.
+  if (!record.wrapped) record.timestamp = integer("window_start_ms", record.timestamp);
   record.offset = number;
   record.value = line;
   if (!record.wrapped) return record;
@@ -79,6 +81,7 @@ void JsonLines::read_headers(std::string_view headers, LineRecord& record) {
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
     if (parts[i] == "edgelog.clock") record.clock = parts[i + 1];
     if (parts[i] == "edgelog.time") record.device_time = parts[i + 1];
+    if (parts[i] == task_header) record.task = parts[i + 1];
     if (parts[i] == row_header) record.row = parts[i + 1];
     record.fence |= parts[i] == "edgelog.fence";
   }

@@ -4,6 +4,8 @@
 
 #include <cstdio>
 
+#include "common/io/loop.h"
+
 namespace edgelog::streams {
 namespace {
 
@@ -13,8 +15,20 @@ constexpr std::uint64_t progress_records = 1'000'000;
 
 }  // namespace
 
+Trial::Trial(const Query& query, Select& select, const std::string& directory, TakeResult take_result)
+    : query_(query),
+      select_(select),
+      evaluator_(query, select),
+      store_(query, directory),
+      take_result_(std::move(take_result)),
+      topics_(query.topics().size()),
+      now_(io::wall_now().value()),
+      start_(query.start) {
+  if (!query.windows && select.uses_previous()) recording_.emplace(query, directory);
+}
+
 Status Trial::take(const LineRecord& record) {
-  if (record.topic.empty() && query_.sources.size() > 1)
+  if (record.topic.empty() && topics_ > 1)
     return Error{Code::invalid,
                  fmt::format(R"(record {}: the query reads several topics; add "topic" to each line)", record.offset)};
   bool used = false;
@@ -27,6 +41,8 @@ Status Trial::take(const LineRecord& record) {
     if (!record.topic.empty() && query_.sources[i].topic != record.topic) continue;
     Event event{i, record.partition, record.offset, record.timestamp, record.timestamp, record.key, record.value};
     if (query_.device_time) event.use_device_time(record.clock, record.device_time);
+    event.use_result_headers(record.task, record.row);
+    event.use_time_field(query_);
     return take(event);
   }
   foreign_ += !used;
@@ -41,35 +57,40 @@ Status Trial::take_table_row(std::size_t table, const LineRecord& record) {
   return Ok{};
 }
 
-Status Trial::take(const Event& event) {
+Status Trial::take(const Event& event) { return recording_ ? recording_->add(event) : evaluate(event); }
+
+Status Trial::evaluate(const Event& event) {
   seconds_ += event.time >= seconds_of_2001 && event.time < 4 * seconds_of_2001;
-  if (event.time >= 0 && event.time < query_.start) {
-    ++early_;
-    return Ok{};
-  }
-  if (++records_ % progress_records == 0) fmt::print(stderr, "{} records so far\n", records_);
-  const auto row = evaluator_.decode(event);
-  if (row) note_fields(event.source, *row);
-  if (!row) {
-    evaluator_.reject(event, row.error().what);
-  } else if (!query_.windows) {
-    TRY(evaluator_.run_record(event, *row));
-  } else if (event.time < 0 || event.time >= end_of_time) {
-    evaluator_.reject(event, "the record has no timestamp; use kcat -J, or add time_ms to each line");
-  } else {
+  const bool started = event.time < 0 || event.time >= start_;
+  early_ += event.time >= 0 && event.time < query_.start;
+  if (started && ++records_ % progress_records == 0) fmt::print(stderr, "{} records so far\n", records_);
+  std::string fault = evaluator_.time_fault(event, now_);
+  if (!fault.empty() && event.timestamp < 0 && event.time_fault == nullptr)
+    fault += "; use kcat -J, or add time_ms to each line";
+  if (fault.empty())
+    TRY(evaluator_.decode_for_all(event, started, fault,
+                                  [&](const StoredRow& row) { return take_row(event, row, started); }));
+  if (!started) return Ok{};
+  if (!fault.empty()) {
+    evaluator_.reject(event, fault);
+  } else if (query_.windows) {
     Millis& newest = newest_[{event.source, event.partition}];
     newest = std::max(newest, event.time);
-    const Millis pane = query_.windows.pane_of(event.time);
-    late_ += pane + query_.windows.every + query_.wait <= newest;
-    store_.add(pane, event.source, *row);
-    if (store_.crowded()) TRY(store_.spill());
+    late_ += query_.windows.next(event.time) + query_.wait <= newest;
   }
-  return print();
+  return deliver();
 }
 
-void Trial::note_fields(std::size_t source, const Row& row) {
-  const std::vector<Field>& fields = query_.sources[source].fields;
-  std::string_view cells = row.cells;
+Status Trial::take_row(const Event& event, const StoredRow& row, bool started) {
+  if (!row.revision.retracted) note_fields(row);
+  if (!query_.windows) return evaluator_.run_record(event, row.row);
+  TRY(store_.add(query_.windows.pane_of(event.time), row, started));
+  return store_.relieve();
+}
+
+void Trial::note_fields(const StoredRow& row) {
+  const std::vector<Field>& fields = query_.sources[row.source].declared;
+  std::string_view cells = row.row.cells;
   take_cell(cells);  // the time
   for (const Field& field : fields)
     if (take_cell(cells).tag != Cell::is_null && field.optional) seen_fields_.insert(&field);
@@ -78,39 +99,39 @@ void Trial::note_fields(std::size_t source, const Row& row) {
 // A misspelled optional field causes no dead letter.
 void Trial::report_unseen_fields() const {
   for (const Source& source : query_.sources)
-    for (const Field& field : source.fields)
+    for (const Field& field : source.declared)
       if (field.optional && !seen_fields_.contains(&field))
-        fmt::print(stderr, "from.{}: no record has the field {}; check its spelling and case\n", source.topic,
-                   field.name);
+        fmt::print(stderr, "{}.{}: no record has the field {}; check its spelling and case\n",
+                   source.around ? "around" : "from", source.name, field.name);
 }
 
 Status Trial::close_windows() {
-  for (Millis window = store_.next_window(no_time); store_.rows() > 0;) {
+  if (query_.empty) store_.run_empty_from(store_.next_with_rows(no_time));
+  for (Millis from = no_time; store_.next_with_rows(from) != end_of_time;) {
+    const Millis window = store_.next_to_run(from);
     TRY(evaluator_.run_window(store_, window));
-    TRY(print());
-    window += query_.windows.every;
-    store_.drop_before(window);
-    if (!query_.empty) window = store_.next_window(window);
+    TRY(deliver());
+    from = query_.windows.next(window);
+    TRY(store_.drop_before(from));
   }
   return Ok{};
 }
 
-Status Trial::print() {
+Status Trial::deliver() {
   const Outbox outbox = std::exchange(evaluator_.outbox(), {});
   results_ += outbox.results.size();
-  for (const Output& result : outbox.results) {
-    if (expectation_ != nullptr)
-      TRY(expectation_->check(result));
-    else
-      std::puts(flat_json(result).c_str());
-  }
+  for (const Output& result : outbox.results) TRY(take_result_(result));
   for (const std::string& letter : outbox.dead_letters)
     if (dead_letters_++ < dead_letters_shown) first_dead_letters_.push_back(letter);
   return Ok{};
 }
 
 Status Trial::finish() {
-  TRY(close_windows());
+  if (recording_) TRY(recording_->replay([this](const Event& event) { return evaluate(event); }));
+  return close_windows();
+}
+
+Status Trial::report() const {
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
     return Error{Code::io, "could not write all results to standard output"};
   for (const std::string& letter : first_dead_letters_) fmt::print(stderr, "dead letter: {}\n", letter);

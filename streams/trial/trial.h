@@ -1,43 +1,52 @@
 #pragma once
-// Runs a query over records in any order, and prints what it would write. All windows close at the end of the input, so
-// the results are the final ones, after all corrections. One thread.
+// Runs a query over records in any order, and delivers what it would write. All windows close at the end of the input,
+// so the results are the final ones, after all corrections. One thread.
+#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "streams/engine/evaluator.h"
-#include "streams/trial/expectation.h"
+#include "streams/trial/json_lines.h"
+#include "streams/trial/recording.h"
 
 namespace edgelog::streams {
 
 class Trial {
  public:
-  // Without an expectation, results go to stdout.
-  Trial(const Query& query, Select& select, const std::string& directory, Expectation* expectation)
-      : query_(query),
-        select_(select),
-        evaluator_(query, select),
-        store_(query, directory),
-        expectation_(expectation) {}
+  using TakeResult = std::function<Status(const Output&)>;
 
+  Trial(const Query& query, Select& select, const std::string& directory, TakeResult take_result);
+
+  // Earlier records are only seen by margins, like those before the query's `start`.
+  void start_at(Millis time) { start_ = std::max(start_, time); }
   Status take(const Event& event);
   Status take(const LineRecord& record);
-  // Prints dead letters and counts to stderr. Fails if there was nothing to work on.
+  // Computes what has waited for the end of the input.
   Status finish();
+  // Prints dead letters and counts to stderr. Fails if there was nothing to work on.
+  Status report() const;
 
  private:
   Status take_table_row(std::size_t table, const LineRecord& record);
-  void note_fields(std::size_t source, const Row& row);
+  Status evaluate(const Event& event);
+  Status take_row(const Event& event, const StoredRow& row, bool started);
+  void note_fields(const StoredRow& row);
   void report_unseen_fields() const;
   Status close_windows();
-  Status print();
+  Status deliver();
 
   const Query& query_;
   Select& select_;
   Evaluator evaluator_;
   WindowStore store_;
-  Expectation* expectation_;
+  TakeResult take_result_;
+  std::optional<Recording> recording_;  // where the order of the records matters
+  const std::size_t topics_;
+  const Millis now_;
+  Millis start_;
   std::map<std::pair<std::size_t, std::int32_t>, Millis> newest_;  // by source and partition
   std::set<const Field*> seen_fields_;                             // of the optional ones
   std::vector<std::string> first_dead_letters_;

@@ -92,7 +92,8 @@ class Story {
   void fill(Correction& correction) {
     for (const Output& result : topic_) must(correction.take_written(result));
     for (std::size_t i = 0; i < log_.size(); ++i)
-      for (std::int64_t offset = 0; offset < checkpoints_[i].offset; ++offset) must(correction.take(event(i, offset)));
+      for (std::int64_t offset = 0; offset < checkpoints_[i].offset; ++offset)
+        must(correction.take(event(i, offset), 0, story_end));
   }
 
   // One life of a task. False if it crashed.
@@ -118,7 +119,8 @@ class Story {
       if (correction || engine.restoring()) continue;
       if (!closed && engine.event_time() == story_end && engine.dirty().empty()) return true;
       if (random_.chance(1, 6))
-        fill(correction.emplace(evaluator, engine.dirty().take({no_time, engine.kept_from()}), directory_));
+        fill(
+            correction.emplace(evaluator, engine.dirty().take({no_time, engine.kept_from()}), end_of_time, directory_));
     }
     return false;
   }

@@ -1,0 +1,73 @@
+#include "streams/engine/event.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "common/text/iso8601.h"
+#include "common/text/numbers.h"
+#include "streams/query/decoder.h"
+#include "streams/query/output.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Millis year_10000 = 253'402'300'800'000;
+
+// Each unit covers the years 1973 to 5138.
+std::int64_t guess_per_second(double number) {
+  std::int64_t per_second = 1;
+  while (number / static_cast<double>(per_second) >= 1e11 && per_second < 1'000'000'000) per_second *= 1'000;
+  return per_second;
+}
+
+// -1 if the text is no number, or no time.
+Millis time_in_number(std::string_view text, std::int64_t per_second) {
+  const double number = text::to_number<double>(text).value_or(-1);
+  if (!(number >= 0 && number < 9e18)) return -1;
+  if (per_second == 0) per_second = guess_per_second(number);
+  if (per_second == 1) return number < 1e12 ? std::llround(number * 1'000) : -1;
+  return text::to_number<std::int64_t>(text).value_or(static_cast<std::int64_t>(number)) / (per_second / 1'000);
+}
+
+}  // namespace
+
+void Event::use_device_time(std::string_view clock, std::string_view device_time) {
+  const Millis parsed = text::to_number<Millis>(device_time).value_or(-1);
+  if (clock == "ok" && parsed >= 0) time = parsed;
+}
+
+bool Event::looks_like_result() const { return value && value->starts_with(window_member); }
+
+void Event::use_result_headers(std::string_view task, std::string_view row) {
+  const auto window = task.empty() || !value ? std::nullopt : window_of(*value);
+  if (!window) return;
+  time = std::max<Millis>(*window, 0);
+  revision = {static_cast<std::uint32_t>(std::hash<std::string_view>()(task)) | 1U,
+              text::to_number<std::uint32_t>(row).value_or(0), is_retraction(*value)};
+}
+
+// A retraction has no fields, so the result of a window keeps the window's time.
+void Event::use_time_field(const Query& query) {
+  const TimeField& field = query.sources[source].time;
+  if (field.name.empty() || revision) return;
+  thread_local Decoder decoder;
+  const auto members = decoder.members(value.value_or(""));
+  time_fault = "is missing, or the record is no JSON object";
+  if (!members) return;
+  const auto found = std::find_if((*members)->rbegin(), (*members)->rend(),
+                                  [&](const json::Field& member) { return member.name == field.name; });
+  if (found == (*members)->rend()) return;
+  Millis parsed = time_in_number(found->value.text, field.per_second);
+  if (const auto written = parsed < 0 ? text::parse_iso8601(found->value.text) : std::nullopt) {
+    time_fault = R"(has no UTC offset; add the device's zone to the query, such as zone = "UTC")";
+    if (!written->offset_minutes && !query.zone) return;
+    parsed = written->offset_minutes ? written->wall().value() : query.zone->from_local(written->wall().value());
+  }
+  time_fault = "is neither a time in ISO 8601 nor a number of seconds or milliseconds since 1970";
+  if (parsed < 0 || parsed >= year_10000) return;
+  time_fault = nullptr;
+  time = parsed;
+  if (timestamp < 0) timestamp = time;
+}
+
+}  // namespace edgelog::streams

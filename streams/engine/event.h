@@ -1,0 +1,41 @@
+#pragma once
+// A record of an input topic, and how its event time is found.
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "streams/query/query.h"
+
+namespace edgelog::streams {
+
+// Set for the result of another query's window. The last record of a writer, key and window counts.
+struct Revision {
+  std::uint32_t writer = 0;  // a hash of the task's name; 0 for any other record
+  std::uint32_t row = 0;     // 0 replaces all earlier rows
+  bool retracted = false;
+
+  explicit operator bool() const { return writer != 0; }
+};
+
+struct Event {
+  std::size_t source = 0;  // the first of Query::sources that has the record's topic
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+  Millis timestamp = 0;
+  Millis time = 0;  // the event time: the timestamp, the device's time, or that of a field
+  std::string_view key = {};
+  std::optional<std::string_view> value = {};
+  Revision revision = {};
+  const char* time_fault = nullptr;  // why the field that should have the time gives none
+
+  // Given the headers edgelog.clock and edgelog.time.
+  void use_device_time(std::string_view clock, std::string_view device_time);
+  // Whether the value begins like the result of a window, so that use_result_headers() may have something to do.
+  bool looks_like_result() const;
+  // Given the headers edgelog.query and edgelog.row.
+  void use_result_headers(std::string_view task, std::string_view row);
+  // Does nothing unless the query names a field for this topic. Call it last.
+  void use_time_field(const Query& query);
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,78 @@
+#include "streams/engine/written_results.h"
+
+#include <algorithm>
+#include <unordered_map>
+
+#include "streams/query/cells.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Of all results of one key and window: the sum of their hashes, so 0 if there is none.
+using Fingerprint = std::uint64_t;
+
+Fingerprint fingerprint_of(const Output& result) {
+  return is_retraction(result.value) ? 0 : std::hash<std::string>()(result.value);
+}
+
+void number_rows(std::vector<Output>& results) {
+  const auto out_of_order = [](const Output& a, const Output& b) { return a.key >= b.key; };
+  if (std::adjacent_find(results.begin(), results.end(), out_of_order) == results.end()) return;  // all keys differ
+  std::unordered_map<std::string_view, std::uint32_t> counts;
+  for (Output& result : results) result.row = counts[result.key]++;
+}
+
+Status keep_changes(const Bucket& written, Millis window, std::vector<Output>& results) {
+  struct Versions {
+    Fingerprint before = 0, after = 0;
+  };
+  std::map<std::string, Versions> keys;
+  TRY(written.read([&](std::string_view& rest) -> Status {
+    Fingerprint& before = keys[std::string(unpack_text(rest))].before;
+    if (unpack<std::uint32_t>(rest) == 0) before = 0;
+    before += unpack<Fingerprint>(rest);
+    return Ok{};
+  }));
+  for (const Output& result : results) keys[result.key].after += fingerprint_of(result);
+  std::erase_if(results, [&](const Output& result) {
+    const Versions& versions = keys[result.key];
+    return versions.before == versions.after;
+  });
+  for (const auto& [key, versions] : keys)
+    if (versions.before != 0 && versions.after == 0) results.push_back(retraction(key, window));
+  return Ok{};
+}
+
+}  // namespace
+
+void WrittenResults::add(const Output& result) {
+  std::string& tail = windows_[result.time].tail;
+  resident_ -= tail.size();
+  pack_text(tail, result.key);
+  pack(tail, result.row);
+  pack(tail, fingerprint_of(result));
+  resident_ += tail.size();
+}
+
+Result<std::vector<Output>> WrittenResults::revise(Millis window, std::vector<Output> results) {
+  number_rows(results);
+  const auto earlier = windows_.extract(window);
+  for (const Output& result : results) add(result);
+  if (earlier.empty()) return results;
+  resident_ -= earlier.mapped().tail.size();
+  TRY(keep_changes(earlier.mapped(), window, results));
+  return results;
+}
+
+void WrittenResults::drop_before(Millis window) {
+  for (auto old = windows_.begin(); old != windows_.end() && old->first < window; old = windows_.erase(old))
+    resident_ -= old->second.tail.size();
+}
+
+Status WrittenResults::spill(Scratch& scratch) {
+  for (auto& [start, bucket] : windows_) TRY(scratch.spill(bucket));
+  resident_ = 0;
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

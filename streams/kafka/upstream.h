@@ -1,0 +1,51 @@
+#pragma once
+// Follows the queries that write a task's input topics, by the progress that they commit with their offsets. Those of
+// this instance's directory are known from their files, and others from the headers of their results. One thread.
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "streams/core/chain.h"
+#include "streams/kafka/assignment.h"
+
+namespace edgelog::streams {
+
+class Upstream {
+ public:
+  Upstream(const Assignment& task, KafkaReader& reader, const std::vector<Checkpoint>& checkpoints);
+
+  // Takes the result of another query's window. True if its writer is new, so that refresh() is due.
+  bool note(std::size_t input, const Record& record, const Event& event);
+  // Asks the log how far the writers have come. Those that cannot be asked stay where they were.
+  void refresh();
+
+  // The event time that the writers of an input have reached; end_of_time if it has none.
+  Millis event_time(std::size_t input) const;
+  // When the windows for which the task waits should close; no_time if it follows no windows.
+  Millis due() const;
+  const std::string& last_writer(std::size_t input) const { return inputs_[input].last_writer; }
+  // Not empty while a writer is overdue.
+  std::string trouble() const;
+
+ private:
+  struct Writer {
+    std::optional<Delivered> delivered = Delivered{};  // none: it publishes no progress, so the clock counts
+    Instant moved{};
+    std::string error = {};
+  };
+  struct Input {
+    std::string last_writer;
+    std::uint32_t last_hash = 0;
+  };
+  void refresh(const std::string& name, Writer& writer, bool in_directory);
+
+  const Assignment& task_;
+  KafkaReader& reader_;
+  std::vector<Input> inputs_;
+  std::map<std::string, std::set<std::string>> seen_;             // by topic, the writers that headers named
+  std::map<std::string, std::map<std::string, Writer>> writers_;  // by topic and name
+};
+
+}  // namespace edgelog::streams

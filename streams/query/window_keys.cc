@@ -1,0 +1,115 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+#include "streams/query/calendars.h"
+#include "streams/query/keys.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr Millis panes_per_window_max = 1'440;
+constexpr Millis usual_month_ms = 30 * day_ms;
+
+struct Length {
+  enum class Unit : unsigned char { clock, weeks, months };
+  Millis millis = 0;
+  Unit unit = Unit::clock;
+};
+
+// A duration, or a number of weeks or months.
+Length read_length(const config::Table& table, std::string_view key, Length fallback) {
+  if (!table.has(key)) return fallback;
+  const auto value = table.scalar(key);
+  const auto* const written = value ? std::get_if<std::string>(&*value) : nullptr;
+  const std::string_view text = written == nullptr ? std::string_view() : *written;
+  const auto count_of = [&](std::string_view unit) -> std::int64_t {
+    if (!text.ends_with(unit)) return 0;
+    const std::int64_t count = text::to_number<std::int64_t>(text.substr(0, text.size() - unit.size())).value_or(0);
+    return count <= 1'200 ? count : 0;
+  };
+  if (count_of("w") > 0) return {count_of("w") * week_ms, Length::Unit::weeks};
+  if (count_of("mo") > 0) return {count_of("mo") * usual_month_ms, Length::Unit::months};
+  if (written == nullptr) return {to_millis(table.duration(key, milliseconds(fallback.millis)))};
+  if (const auto duration = config::parse_duration(text)) return {to_millis(*duration)};
+  table.refuse(key, R"(a duration such as "10s", "5m" or "1d", or weeks or months such as "1w" or "3mo")");
+  return fallback;
+}
+
+Windows windows_of_length(Length size, Length every, const std::optional<Zone>& zone) {
+  Windows windows{size.millis, every.millis};
+  if (every.unit == Length::Unit::months)
+    windows.calendar = month_calendar(zone.value_or(Zone()), every.millis / usual_month_ms);
+  else if (every.unit == Length::Unit::weeks)
+    windows.calendar = week_calendar(zone.value_or(Zone()), every.millis);
+  else if (zone)
+    windows.calendar = clock_calendar(*zone, every.millis);
+  return windows;
+}
+
+void read_zone(const config::Table& root, Query& query) {
+  if (!root.has("zone")) return;
+  query.zone = Zone::named(root.text("zone", ""));
+  if (!query.zone) root.refuse("zone", R"(a time zone such as "Europe/Amsterdam", from the package tzdata)");
+}
+
+void read_lengths(const config::Table& root, Query& query) {
+  const Length size = read_length(root, "window", {1'000}), every = read_length(root, "every", size);
+  if (size.millis < 100)
+    root.refuse("window", "at least 100ms");
+  else if ((size.unit == Length::Unit::months) != (every.unit == Length::Unit::months))
+    root.refuse("every", R"(months for both window and every, or for neither; window = "30d" can start every "1d")");
+  else if (every.millis < 100 || size.millis % every.millis != 0 || size.millis / every.millis > panes_per_window_max)
+    root.refuse("every", fmt::format("at least 100ms, and a duration that divides the window into 1 to {} equal parts",
+                                     panes_per_window_max));
+  query.windows = windows_of_length(size, every, query.zone);
+}
+
+void read_session(const config::Table& root, Query& query) {
+  const config::Table table = root.table("session");
+  const Length cut = read_length(table, "cut", {day_ms});
+  query.session = {to_millis(table.duration("gap", Duration{})), windows_of_length(cut, cut, query.zone)};
+  if (query.session.gap <= 0) root.refuse("session", R"(the pause that ends a session: session = { gap = "15m" })");
+  if (cut.millis <= query.session.gap) table.refuse("cut", R"(more than the gap; the default is "1d")");
+  if (query.windows.every != query.windows.size)
+    root.refuse("every", "none with sessions, which are reported once: in the window of their last record");
+  if (!root.has("from")) root.refuse("session", "a topic in `from`, whose records form the sessions");
+  for (Source& source : query.sources) {
+    if (source.around) continue;
+    source.by = read_by(table, source);
+    for (const char* column : {"session_start_ms", "session_end_ms"})
+      add_computed_column(root, "session", source, column);
+  }
+}
+
+void read_early(const config::Table& root, Query& query) {
+  query.early = to_millis(root.duration("early", seconds(1)));
+  if (query.early < 100) root.refuse("early", "at least 100ms");
+  if (query.after > 0)
+    root.refuse("early", "none with `after` or sessions: what has not arrived yet would look like a silence");
+}
+
+}  // namespace
+
+void read_windows(const config::Table& root, Query& query) {
+  read_zone(root, query);
+  if (!root.has("window")) {
+    for (const char* key : {"every", "wait", "late", "empty", "around", "session", "early"})
+      if (root.has(key)) root.refuse(key, R"(a window too, such as window = "5m")");
+    root.ignore("session");
+    return;
+  }
+  read_lengths(root, query);
+  if (root.has("session")) read_session(root, query);
+  query.after = query.session.gap;
+  for (const Source& source : query.sources) query.after = std::max(query.after, source.after);
+  if (root.has("early")) read_early(root, query);
+  query.wait = to_millis(root.duration("wait", seconds(10)));
+  query.late = to_millis(root.duration("late", seconds(3'600)));
+  query.empty = root.boolean("empty", false);
+  if (query.empty && query.split)
+    root.refuse("split", "false with empty = true: a task would miss the other partitions' records");
+}
+
+}  // namespace edgelog::streams
