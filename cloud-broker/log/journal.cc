@@ -42,9 +42,16 @@ void Journal::release(std::uint64_t round) {
   std::erase_if(last_rounds_, [&](const auto& held) { return held.second <= round && held.first != generation_; });
 }
 
-Result<bool> Journal::make_room(std::uint64_t frame_bytes) {
+Result<bool> Journal::make_room(std::uint64_t frame_bytes, std::uint64_t keep_free) {
   ASSERT(frame_bytes <= place_.file_bytes);
-  if (open_ && position_ + frame_bytes <= place_.file_bytes) return true;
+  if (!open_ || position_ + frame_bytes > place_.file_bytes) {
+    if (auto opened = open_next(keep_free); !opened || !*opened) return opened;
+  }
+  if (!reserved_) TRY(disk_.reserve(file_, position_, frame_bytes));
+  return true;
+}
+
+Result<bool> Journal::open_next(std::uint64_t keep_free) {
   const std::uint64_t next = generation_ + 1;
   // J2: a file is written over only when all its rounds are in segments.
   if (next >= place_.files && last_rounds_.contains(next - place_.files)) return false;
@@ -55,7 +62,9 @@ Result<bool> Journal::make_room(std::uint64_t frame_bytes) {
     new_name_ |= static_cast<bool>(file);  // even if there is no room for it now: next time it exists
   }
   if (!file) return std::move(file).error();
-  const Status room = disk_.reserve(*file, 0, place_.file_bytes);
+  const auto free = disk_.free_bytes();
+  const bool roomy = free && *free >= place_.file_bytes + keep_free;
+  const Status room = roomy ? disk_.reserve(*file, 0, place_.file_bytes) : Ok{};
   auto size = room ? disk_.size(*file) : room.error();
   if (!size) {
     disk_.close(*file);
@@ -64,6 +73,7 @@ Result<bool> Journal::make_room(std::uint64_t frame_bytes) {
   if (open_) disk_.close(file_);
   file_ = *file;
   open_ = true;
+  reserved_ = roomy;
   generation_ = next;
   position_ = 0;
   size_ = *size;
@@ -87,7 +97,7 @@ Status Journal::write(Bytes contents, std::span<const Bytes> payload) {
   std::vector<Bytes> pieces{head, contents};
   pieces.insert(pieces.end(), payload.begin(), payload.end());
   const std::uint64_t end = position_ + frame_head_bytes + contents.size() + payload_bytes;
-  const Bytes zeros = end > size_ ? zeros_ahead(end, place_.file_bytes) : Bytes{};
+  const Bytes zeros = reserved_ && end > size_ ? zeros_ahead(end, place_.file_bytes) : Bytes{};
   if (!zeros.empty()) pieces.push_back(zeros);
   TRY(disk_.write(file_, position_, pieces));
   position_ = end;

@@ -116,8 +116,9 @@ class Journal {
 
   std::uint64_t payload_bytes_max() const;  // of a round, with room for its contents
   // Ok: a frame of that size can be written now. False: the next file still holds what is not in segments.
-  // Errors: full, io. May move on to the next file.
-  Result<bool> make_room(std::uint64_t frame_bytes);
+  // Errors: full, io. May move on to the next file, which gets all of its space at once if `keep_free` bytes stay free,
+  // and otherwise frame by frame.
+  Result<bool> make_room(std::uint64_t frame_bytes, std::uint64_t keep_free = 0);
 
   // Writes the next round; the caller syncs file() and, if new_name(), the journal's directory.
   // `contents` is encoded by the caller: encode().
@@ -133,6 +134,7 @@ class Journal {
   void release(std::uint64_t round);
 
  private:
+  Result<bool> open_next(std::uint64_t keep_free);
   std::uint32_t slot(std::uint64_t generation) const { return static_cast<std::uint32_t>(generation % place_.files); }
 
   port::Disk& disk_;
@@ -142,6 +144,7 @@ class Journal {
   std::map<std::uint64_t, std::uint64_t> last_rounds_;  // by generation still held
   port::FileId file_{};
   bool open_ = false, new_name_ = false;
+  bool reserved_ = false;  // the whole of the open file
 };
 
 Buffer encode(const RoundContents& contents);

@@ -28,6 +28,11 @@ SegmentIndex::Place SegmentIndex::find_offset(Offset offset) const {
                                 [](std::int64_t delta, const Entry& entry) { return delta < entry.delta; }));
 }
 
+SegmentIndex::Place SegmentIndex::find_position(std::uint64_t byte) const {
+  return place(std::upper_bound(entries_.begin(), entries_.end(), byte,
+                                [](std::uint64_t at, const Entry& entry) { return at < entry.position; }));
+}
+
 SegmentIndex::Place SegmentIndex::find_time(std::int64_t timestamp) const {
   return place(std::lower_bound(entries_.begin(), entries_.end(), timestamp,
                                 [](const Entry& entry, std::int64_t t) { return entry.max_timestamp_before < t; }));

@@ -3,6 +3,7 @@
 
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/partition/segment_limits.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/record/check.h"
@@ -74,34 +75,35 @@ std::int16_t PartitionLog::append_replicated(Bytes batches, std::int64_t append_
 bool PartitionLog::must_roll(std::uint64_t bytes, Offset last, std::int64_t append_ms) {
   const auto& info = active().info;
   if (info.size == 0) return false;
-  return info.size + bytes > static_cast<std::uint64_t>(settings_.segment_bytes) || last - info.base > INT32_MAX ||
-         append_ms - info.first_append_ms >= settings_.segment_ms || compaction_overdue(info, WallMillis{append_ms});
+  return info.size + bytes > segment_bytes_limit(settings_) || last - info.base > INT32_MAX ||
+         append_ms - info.first_append_ms >= settings_.segment_ms ||
+         !same_period(settings_, id_, info.first_append_ms, append_ms) ||
+         compaction_overdue(info, WallMillis{append_ms});
 }
 
 std::int16_t PartitionLog::make_room(const record::BatchHeader& header, Offset at, std::int64_t append_ms) {
   if (auto noted = require_features(header); !noted) return append_failed(noted.error());
   const std::uint64_t bytes = header.total_bytes();
-  const bool urgent = may_use_reserve(header);
-  if (must_roll(bytes, at, append_ms) && (!urgent || context_.has_room(reserve_min))) {
+  const Purpose purpose = purpose_of(header);
+  if (must_roll(bytes, at, append_ms) && (purpose == Purpose::data || context_.has_room(reserve_min))) {
     if (auto rolled = roll(append_ms); !rolled) return append_failed(rolled.error());
+    if (settings_.derives_segment_bytes && settings_.retention_bytes >= 0) context_.retain_soon.insert(id_);
   }
   if (auto made = make_files(); !made) return append_failed(made.error());
   Segment& to = active();
   if (to.info.size + bytes <= to.reserved) return 0;
   // Ahead of the need, in proportion to what the segment holds: many small partitions must not fill the disk.
   const std::uint64_t ahead = std::clamp<std::uint64_t>(to.info.size / 4, reserve_min, reserve_max);
-  const std::uint64_t most =
-      std::max<std::uint64_t>(static_cast<std::uint64_t>(settings_.segment_bytes), to.info.size + bytes);
+  const std::uint64_t most = std::max(segment_bytes_limit(settings_), to.info.size + bytes);
   for (const std::uint64_t extra : {ahead, std::uint64_t{0}}) {
     const std::uint64_t until = std::min(to.info.size + bytes + extra, most);
-    const bool room = context_.has_room(until - to.reserved);
-    if (!room && !(urgent && extra == 0 && context_.has_reserve(bytes))) continue;
+    if (!context_.has_room(until - to.reserved, extra == 0 ? purpose : Purpose::data)) continue;
     auto opened = file(to);
     if (!opened) return append_failed(opened.error());
     const auto reserved = context_.disk.reserve(*opened, to.reserved, until - to.reserved);
     if (reserved) {
       to.reserved = until;
-      context_.set_full(!room);
+      if (context_.full || extra == 0) context_.watch_space();
       return 0;
     }
     if (reserved.error().code != Code::full) return append_failed(reserved.error());
@@ -198,9 +200,10 @@ Status PartitionLog::add_segment(Offset base, std::uint32_t version) {
 
 // Begins a new active segment. The closed one's index and a snapshot of the producers are written beside it; none
 // of that needs to be durable before the next checkpoint.
-Status PartitionLog::roll(std::int64_t append_ms) {
+Status PartitionLog::roll(std::int64_t append_ms, Purpose purpose) {
   ASSERT(active().info.end == end_ && active().info.size > 0);  // S4
-  if (!context_.has_room(reserve_min)) return context_.no_room("new segment", reserve_min);
+  const std::uint64_t needed = purpose == Purpose::data ? reserve_min : 0;
+  if (!context_.has_room(needed, purpose)) return context_.no_room("new segment", needed);
   // Not for every small segment where there are many producers: a snapshot should cost less than the data.
   if (bytes_since_snapshot_ >= producers_.size() * 32) TRY(write_snapshot());
   write_index(active());
@@ -316,6 +319,7 @@ void PartitionLog::begin_log(Offset base) {
 
 void PartitionLog::create(const TopicSettings& settings) {
   settings_ = settings;
+  configured_ = true;
   bare_ = true;
   begin_log(Offset{0});
   change(disklog::Created{Offset{0}});

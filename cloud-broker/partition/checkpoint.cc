@@ -196,6 +196,8 @@ void StoreState::end_checkpoint() {
                 [this](const auto& each) { return each.second.round != 0 && each.second.round <= checkpoint_->round; });
   for (const auto& written : checkpoint_->manifests)
     if (!written.log->removed()) written.log->snapshot_confirmed(written.snapshot, written.truncations);
+  for (const PartitionLog* const log : checkpoint_->logs)
+    if (!log->removed() && log->trim_waits()) context.retain_soon.insert(log->id());
   checkpoint_.reset();
   context.metrics.checkpoints.add();
   sweep();

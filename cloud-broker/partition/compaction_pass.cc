@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cloud-broker/partition/segment_limits.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker {
@@ -21,6 +22,14 @@ CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log, Offset 
       transactions_(log.aborted(Offset{0}, end)),
       through_(log.compacted_through()) {}
 
+CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log)
+    : CompactionPass(context, log, log.segments().front().info.end) {
+  shed_below_ = log.shed_through_ = log.log_start();
+  groups_.push_back({log.segments().front().info});
+  log.pass_ = {log.compacted_through(), Offset{0}};
+  phase_ = Phase::rewriting;
+}
+
 bool CompactionPass::step(std::uint64_t& budget, WallMillis wall) {
   if (phase_ != Phase::releasing && !applies()) abandon();
   while (budget > 0 && phase_ != Phase::releasing) {
@@ -33,11 +42,13 @@ bool CompactionPass::step(std::uint64_t& budget, WallMillis wall) {
 }
 
 bool CompactionPass::applies() const {
-  return !removed_() && log_.damage().empty() && log_.settings().cleanup_compact && log_.truncations() == truncations_;
+  if (removed_() || !log_.damage().empty() || log_.truncations() != truncations_) return false;
+  return shed_below_ || log_.settings().cleanup_compact;
 }
 
 void CompactionPass::abandon() {
   phase_ = Phase::releasing;
+  if (shed_below_ && !removed_()) log_.shed_through_ = Offset{0};  // so that it is tried again
   if (!output_) return;
   context_.files.close(output_->file);
   const Status deleted = removed_() ? Ok{} : context_.disk.remove(log_.segment_path(output_->info));
@@ -88,8 +99,10 @@ void CompactionPass::plan_groups() {
     const disklog::SegmentInfo& info = segment.info;
     if (info.base >= through_ || info.end > end_) break;
     size += info.size;
-    if (groups_.empty() || size > static_cast<std::uint64_t>(log_.settings().segment_bytes) ||
-        info.end - groups_.back().front().base > INT32_MAX) {
+    // Merged with a later period, records would outlive their retention.
+    if (groups_.empty() || size > segment_bytes_limit(log_.settings()) ||
+        info.end - groups_.back().front().base > INT32_MAX ||
+        !same_period(log_.settings(), log_.id(), groups_.back().front().last_append_ms, info.last_append_ms)) {
       groups_.emplace_back();
       size = info.size;
     }
@@ -110,9 +123,12 @@ Status CompactionPass::rewrite(std::uint64_t& budget, WallMillis wall) {
     return Ok{};
   }
   // The swap must know the furthest that tombstones were dropped.
-  log_.pass_.kept_by_all = std::max(log_.pass_.kept_by_all, log_.kept_by_all());
+  if (!shed_below_) log_.pass_.kept_by_all = std::max(log_.pass_.kept_by_all, log_.kept_by_all());
   const auto whole = scan(*segment, budget, [&](const auto& header, Bytes batch) {
-    rewriter_->take(header, batch, wall);
+    if (shed_below_)
+      rewriter_->take_from(*shed_below_, header, batch);
+    else
+      rewriter_->take(header, batch, wall);
     return true;
   });
   if (!whole) return whole.error();
@@ -151,7 +167,9 @@ Status CompactionPass::write_output() {
   const Buffer kept = rewriter_->output();
   if (kept.empty()) return Ok{};
   // A new file takes at most half of the free space. Appends need the rest.
-  if (!context_.has_room(rewriter_->size())) return context_.no_room("compaction", rewriter_->size());
+  const bool fits =
+      shed_below_ ? context_.has_room(kept.size(), Purpose::retention) : context_.has_room(rewriter_->size());
+  if (!fits) return context_.no_room("compaction", rewriter_->size());
   const auto file = output_file(port::OpenMode::existing);
   if (!file) return file.error();
   const Bytes bytes = kept;

@@ -16,6 +16,8 @@ class CompactionPass {
  public:
   // `end`: from PartitionLog::compaction_due().
   CompactionPass(StoreContext& context, PartitionLog& log, Offset end);
+  // After PartitionLog::shedding_due(): rewrites only the oldest segment, and drops only what lies below log start.
+  CompactionPass(StoreContext& context, PartitionLog& log);
   CompactionPass(const CompactionPass&) = delete;
   CompactionPass& operator=(const CompactionPass&) = delete;
 
@@ -57,6 +59,7 @@ class CompactionPass {
   const std::function<bool()> removed_;  // then `log_` may be gone
   const std::uint64_t truncations_;
   const Offset end_;
+  std::optional<Offset> shed_below_;
   Phase phase_ = Phase::collecting;
   CompactedTransactions transactions_;
   LatestOffsets latest_;

@@ -2,14 +2,17 @@
 // What all partitions of a store share. Shard thread only.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "cloud-broker/log/changes.h"
 #include "cloud-broker/log/file_cache.h"
 #include "cloud-broker/log/journal.h"
+#include "cloud-broker/log/reserve_disk.h"
 #include "cloud-broker/partition/recent_batches.h"
 #include "cloud-broker/partition/store.h"
 #include "common/base/buffer_pool.h"
@@ -30,6 +33,15 @@ struct PendingChunk {
   std::uint64_t since = 0;  // StoreContext::appends when it began
 };
 
+// What disk space is wanted for. Each purpose leaves a smaller part of the reserve free than the one before, so that
+// nothing can take the space that deleting needs.
+enum class Purpose : std::uint8_t {
+  data = 1,         // leaves all of it
+  transaction = 2,  // leaves half: open transactions keep retention from deleting
+  retention = 4,    // leaves a quarter: it closes segments to delete them
+  metadata = 16,    // leaves a sixteenth: it records that a topic is deleted, or its retention shortened
+};
+
 struct StoreContext {
   static constexpr std::size_t pooled_bytes_max = 8 << 20;
 
@@ -46,6 +58,7 @@ struct StoreContext {
 
   std::vector<PartitionLog*> dirty;              // with pending chunks, each once
   std::map<PartitionId, PartitionLog*> unsaved;  // hold something that no checkpoint covers
+  std::set<PartitionId> retain_soon;             // retention has work that should not wait for the next maintenance
   std::vector<disklog::MetaEntry> pending_meta;
   std::vector<std::string> doomed;  // files and directories to go once pending_meta is durable
   std::uint64_t pending_bytes = 0;
@@ -59,17 +72,19 @@ struct StoreContext {
   void change(const PartitionId& partition, const Change& what) {
     pending_meta.push_back(disklog::pack(partition, ++last_change, what));
   }
-  // Whether `bytes` more may be taken from the disk, what deletion needs left aside.
-  bool has_room(std::uint64_t bytes) {
+  // Whether `bytes` more may be taken from the disk.
+  bool has_room(std::uint64_t bytes, Purpose purpose = Purpose::data) {
     const auto free = disk.free_bytes();
     if (!free) return false;
     metrics.free_bytes.set(static_cast<std::int64_t>(*free));
-    return *free >= bytes + config.free_bytes_min;
+    // Deleting must work with the space of ReserveDisk alone, however large the reserve is.
+    const std::uint64_t reserve = purpose >= Purpose::retention
+                                      ? std::min(config.free_bytes_min, 2 * disklog::ReserveDisk::bytes_max)
+                                      : config.free_bytes_min;
+    return *free >= bytes + reserve / static_cast<std::uint64_t>(purpose);
   }
-  // After has_room(bytes) was false: whether they fit into the first half of the reserve.
-  bool has_reserve(std::uint64_t bytes) const {
-    return static_cast<std::uint64_t>(metrics.free_bytes.value()) >= bytes + config.free_bytes_min / 2;
-  }
+  // Measures the free space and updates `full`.
+  void watch_space();
   // The error where has_room(bytes) is false.
   Error no_room(std::string_view what, std::uint64_t bytes) const {
     constexpr double mib = 1 << 20;

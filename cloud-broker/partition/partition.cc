@@ -42,6 +42,7 @@ TimedOffset Partition::max_timestamp(Offset limit) { return log_->max_timestamp(
 const TopicSettings& Partition::settings() const { return log_->settings(); }
 void Partition::set_settings(const TopicSettings& settings) { log_->set_settings(settings); }
 bool Partition::delete_records(Offset offset) { return log_->delete_records(offset); }
+std::int64_t Partition::overdue(WallMillis wall) const { return log_->overdue(wall); }
 std::uint64_t Partition::size_bytes() const { return log_->size_bytes(); }
 std::size_t Partition::segment_count() const { return log_->segments().size(); }
 std::size_t Partition::producer_count() const { return log_->producers().size(); }

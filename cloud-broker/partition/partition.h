@@ -119,6 +119,9 @@ class Partition {
   // DeleteRecords: moves log_start up to `offset` (<= committed()); durable with the next round. False: out of range.
   bool delete_records(Offset offset);
 
+  // Of a leader: the offsets that are past their retention, and stay because a stop of the broker did not count.
+  std::int64_t overdue(WallMillis wall) const;
+
   std::uint64_t size_bytes() const;
   std::size_t segment_count() const;
   std::size_t producer_count() const;

@@ -55,7 +55,7 @@ class PartitionLog {
   TimedOffset max_timestamp(Offset limit);
   bool delete_records(Offset offset);
   std::uint64_t size_bytes() const;
-  void set_settings(const TopicSettings& settings) { settings_ = settings; }
+  void set_settings(const TopicSettings& settings);
   void set_leading(bool leading) {
     leading_ = leading;
     if (!leading) recent_.clear();
@@ -164,11 +164,20 @@ class PartitionLog {
 
   // ---- Maintenance (retention.cc, compaction.cc).
   void retain(WallMillis wall);  // retention by time and size; rolls what is old
+  // How many offsets retention would delete if it counted the time that the clock has skipped. Only a leader tells.
+  std::int64_t overdue(WallMillis wall);
+  // All from a batch up to `end` was appended at `append_ms` or shortly before. A copy is stamped with that time.
+  struct Stamp {
+    Offset end;
+    std::int64_t append_ms = -1;  // -1: not known
+  };
+  Stamp stamp_at(Offset batch) const;
   void expire_producers(WallMillis wall);
   void evict_producers(std::size_t count);
   bool trim_waits() const { return trim_waits_; }
   std::optional<Offset> compaction_due(WallMillis wall);  // the end of the segments that are worth a pass
-  Status roll(std::int64_t append_ms);
+  bool shedding_due();  // the oldest segment is worth rewriting without what lies below log start
+  Status roll(std::int64_t append_ms, Purpose purpose = Purpose::data);
 
  private:
   friend class PartitionRecovery;
@@ -216,11 +225,18 @@ class PartitionLog {
   void apply_producer(const record::BatchHeader& header, Bytes control);  // `control`: the batch, if it is a marker
   void forget_aborted();
   Status require_features(const record::BatchHeader& header);
-  bool may_use_reserve(const record::BatchHeader& header) const;
+  Purpose purpose_of(const record::BatchHeader& header) const;
   void mark_time(std::int64_t append_ms);
 
   void set_log_start(Offset offset);
+  void correct_stamps(WallMillis wall);
+  void release_preallocated();
   bool closes_active(WallMillis wall) const;
+  // Whether it is beyond the limits that retention sets now: it was written under another retention, or by 0.3.
+  bool spans_periods(const disklog::SegmentInfo& segment) const;
+  bool exceeds_bytes(const disklog::SegmentInfo& segment) const;
+  Offset expired_end(WallMillis wall, const ClockJumps* jumps);
+  Offset surplus_end();
   bool compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const;
   void trim();  // lets go of segments below log start
   Offset expiry_horizon(Duration memory, WallMillis wall) const;
@@ -269,6 +285,7 @@ class PartitionLog {
   PartitionId id_;
   StoreContext& context_;
   TopicSettings settings_;
+  bool configured_ = false;  // `settings_` are the topic's; after a start they are the defaults for a moment
   std::string why_damaged_;
   bool removed_ = false;
   // Before its first batch a partition has neither directory nor files: thousands that nobody writes cost nothing.
@@ -300,6 +317,7 @@ class PartitionLog {
   Offset sealed_compacted_, durable_compacted_;  // compacted_through_ in the newest manifest, and in a durable one
   int compacting_ = 0;                           // new files that are being synced
   Pass pass_;
+  Offset shed_through_;  // log start when the oldest segment was last rewritten
 
   std::vector<PendingChunk> pending_;
   RecentBatches recent_;

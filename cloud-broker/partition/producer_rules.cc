@@ -68,9 +68,9 @@ Status PartitionLog::require_features(const record::BatchHeader& header) {
   return header.transactional() ? context_.require_feature(wire::transactions_feature) : Ok{};
 }
 
-// Otherwise a full disk would keep transactions open, and those keep retention from freeing it.
-bool PartitionLog::may_use_reserve(const record::BatchHeader& header) const {
-  return header.control() || id_.topic == wire::transaction_topic_id;
+Purpose PartitionLog::purpose_of(const record::BatchHeader& header) const {
+  if (settings_.uses_reserve) return Purpose::metadata;
+  return header.control() || id_.topic == wire::transaction_topic_id ? Purpose::transaction : Purpose::data;
 }
 
 }  // namespace edgelog::broker

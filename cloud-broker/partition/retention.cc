@@ -1,9 +1,12 @@
 // Retention: segments by age and size, records by request, producers by age and number. The leader decides it;
 // followers take over its log start and its horizons.
 #include <algorithm>
+#include <ranges>
+#include <utility>
 
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/partition/segment_limits.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 
@@ -21,6 +24,11 @@ bool pull_back(std::int64_t& stamp_ms, WallMillis wall) {
 
 }  // namespace
 
+void PartitionLog::set_settings(const TopicSettings& settings) {
+  if (std::exchange(configured_, true) && settings != settings_) context_.retain_soon.insert(id_);
+  settings_ = settings;
+}
+
 void PartitionLog::set_log_start(Offset offset) {
   ASSERT(offset >= log_start_ && offset <= committed_);  // S5
   if (offset == log_start_) return;
@@ -34,6 +42,7 @@ bool PartitionLog::delete_records(Offset offset) {
   if (offset > log_start_) {
     set_log_start(offset);
     trim();
+    if (segments_.front().info.base < log_start_) context_.retain_soon.insert(id_);
   }
   return true;
 }
@@ -45,20 +54,28 @@ bool PartitionLog::compaction_overdue(const disklog::SegmentInfo& segment, WallM
          context_.age_ms(since, wall) >= settings_.max_compaction_lag_ms;
 }
 
+bool PartitionLog::spans_periods(const disklog::SegmentInfo& segment) const {
+  return !same_period(settings_, id_, segment.first_append_ms, segment.last_append_ms);
+}
+
+bool PartitionLog::exceeds_bytes(const disklog::SegmentInfo& segment) const {
+  const std::uint64_t limit = segment_bytes_limit(settings_);
+  return limit < static_cast<std::uint64_t>(settings_.segment_bytes) && segment.size > limit;
+}
+
 // Retention and compaction work on closed segments only.
 bool PartitionLog::closes_active(WallMillis wall) const {
   const auto& info = active().info;
-  if (info.size == 0 || settings_.segment_ms < 0 || !quiet()) return false;
+  if (info.size == 0 || info.last_append_ms < 0 || settings_.segment_ms < 0 || !quiet()) return false;
+  if (context_.age_ms(info.first_append_ms, wall) >= settings_.segment_ms || compaction_overdue(info, wall))
+    return true;
   const bool expired =
       settings_.retention_ms >= 0 && context_.age_ms(info.last_append_ms, wall) > settings_.retention_ms;
-  return context_.age_ms(info.first_append_ms, wall) >= settings_.segment_ms || compaction_overdue(info, wall) ||
-         (settings_.cleanup_delete && (expired || settings_.retention_bytes == 0));
+  return settings_.cleanup_delete && (expired || settings_.retention_bytes == 0 || info.end <= log_start_ ||
+                                      spans_periods(info) || exceeds_bytes(info));
 }
 
-// Age is that of a segment's last append, so a record's own timestamp deletes nothing early or late. While a truncation
-// is on its way nothing is decided about the end that it takes: a start would do it after the truncation.
-void PartitionLog::retain(WallMillis wall) {
-  if (!why_damaged_.empty() || truncating()) return;
+void PartitionLog::correct_stamps(WallMillis wall) {
   // Not after any step back: if it is `wall` that is wrong, its correction would make these records old.
   if (context_.config.clock_jumps != nullptr && context_.config.clock_jumps->undone) {
     bool changed = false;
@@ -69,34 +86,108 @@ void PartitionLog::retain(WallMillis wall) {
     for (auto& mark : marks_) changed |= pull_back(mark.ms, wall);
     if (changed) save_manifest();
   }
-  for (auto& segment : segments_) {
-    // Else a record that was on its way when the process died, and is acknowledged after the start, would be as old
-    // as the time that nobody wrote down, and go at once.
-    if (segment.info.last_append_ms >= 0 || segment.info.size == 0) continue;
-    segment.info.last_append_ms = wall.value();
-    if (segment.info.first_append_ms < 0) segment.info.first_append_ms = wall.value();
-    save_manifest();
-  }
-  if (closes_active(wall)) {
-    if (auto rolled = roll(std::max(wall.value(), active().info.last_append_ms)); !rolled) failed(rolled.error());
-  }
-  if (settings_.cleanup_delete && leading_) {
-    std::uint64_t bytes = size_bytes();
-    Offset start = log_start_;
-    for (std::size_t i = 0; i + 1 < segments_.size(); ++i) {
-      const auto& info = segments_[i].info;
-      const bool expired =
-          settings_.retention_ms >= 0 && context_.age_ms(info.last_append_ms, wall) > settings_.retention_ms;
-      const bool too_much =
-          settings_.retention_bytes >= 0 && bytes - info.size >= static_cast<std::uint64_t>(settings_.retention_bytes);
-      if ((!expired && !too_much) || info.end > settled()) break;
-      if (info.end > last_stable()) break;  // S8
-      bytes -= info.size;
-      start = std::max(start, info.end);
+  // A crash loses the time of the records that were on their way. They are no younger than those that follow them, or
+  // than the present. A copy that is under way waits for the next records, so that it keeps their true age.
+  std::int64_t later_ms = vote_ == observer ? -1 : wall.value();
+  for (auto& segment : segments_ | std::views::reverse) {
+    disklog::SegmentInfo& info = segment.info;
+    if (info.size == 0) continue;
+    if (info.last_append_ms < 0 && later_ms >= 0) {
+      info.last_append_ms = later_ms;
+      if (info.first_append_ms < 0) info.first_append_ms = later_ms;
+      save_manifest();
     }
-    set_log_start(start);
+    later_ms = info.last_append_ms;
   }
+}
+
+// The space that a segment took ahead of its need would stay lost for as long as the segment lives.
+void PartitionLog::release_preallocated() {
+  for (Segment& segment : std::span(segments_).first(segments_.size() - 1)) {
+    if (segment.reserved <= segment.info.size || segment.info.end > flushed_) continue;
+    segment.reserved = segment.info.size;
+    const auto opened = file(segment);
+    const Status released = opened ? context_.disk.truncate(*opened, segment.info.size) : opened.error();
+    if (!released) LOG(warning, "{}", released.error().what);
+  }
+}
+
+// Below the result, everything has outlived retention.ms and may go. The age of a segment is that of its last append,
+// so a record's own timestamp deletes nothing early or late.
+Offset PartitionLog::expired_end(WallMillis wall, const ClockJumps* jumps) {
+  const auto expired = [&](std::int64_t stamp_ms) {
+    return stamp_ms >= 0 &&
+           without_jumps(jumps, WallMillis{stamp_ms}, wall).value() - stamp_ms > settings_.retention_ms;
+  };
+  Offset end = log_start_;
+  if (settings_.retention_ms < 0) return end;
+  const Offset decided = std::min(settled(), last_stable());  // S8
+  for (const Segment& segment : segments_) {
+    const disklog::SegmentInfo& info = segment.info;
+    const bool never_written = info.size == 0 && info.last_append_ms < 0;
+    if ((never_written || expired(info.last_append_ms)) && info.end <= decided) {
+      end = std::max(end, info.end);
+      continue;
+    }
+    if (!spans_periods(info)) break;
+    for (const disklog::TimeMark& mark : marks_)
+      if (mark.offset <= decided && expired(mark.ms)) end = std::max(end, mark.offset);
+    break;
+  }
+  return end;
+}
+
+// Below the result, everything may go because what follows it fills retention.bytes.
+Offset PartitionLog::surplus_end() {
+  Offset end = log_start_;
+  if (settings_.retention_bytes < 0) return end;
+  const Offset decided = std::min(settled(), last_stable());  // S8
+  const auto wanted = static_cast<std::uint64_t>(settings_.retention_bytes);
+  std::uint64_t bytes = size_bytes();
+  for (Segment& segment : std::span(segments_).first(segments_.size() - 1)) {
+    const disklog::SegmentInfo& info = segment.info;
+    if (info.end > decided) break;
+    if (bytes - info.size >= wanted) {
+      bytes -= info.size;
+      end = std::max(end, info.end);
+      continue;
+    }
+    if (bytes <= wanted || !exceeds_bytes(info)) break;
+    const auto index = index_of(segment);
+    if (!index) failed(index.error());
+    return index ? std::max(end, (*index)->find_position(bytes - wanted).offset) : end;
+  }
+  return end;
+}
+
+// While a truncation is on its way nothing is decided about the end that it takes: a start would do it after the
+// truncation.
+void PartitionLog::retain(WallMillis wall) {
+  if (!why_damaged_.empty() || truncating()) return;
+  correct_stamps(wall);
+  if (closes_active(wall)) {
+    if (auto rolled = roll(active().info.last_append_ms, Purpose::retention); !rolled) failed(rolled.error());
+  }
+  if (settings_.cleanup_delete && leading_)
+    set_log_start(std::max(expired_end(wall, context_.config.clock_jumps), surplus_end()));
+  if (!why_damaged_.empty()) return;
   trim();
+  release_preallocated();
+}
+
+std::int64_t PartitionLog::overdue(WallMillis wall) {
+  const ClockJumps* const jumps = context_.config.clock_jumps;
+  if (jumps == nullptr || !why_damaged_.empty() || !leading_ || !settings_.cleanup_delete) return 0;
+  return std::max<std::int64_t>(0, expired_end(wall, nullptr) - expired_end(wall, jumps));
+}
+
+PartitionLog::Stamp PartitionLog::stamp_at(Offset batch) const {
+  const disklog::SegmentInfo& info = segments_[segment_holding(batch)].info;
+  if (spans_periods(info)) {
+    const auto mark = std::ranges::upper_bound(marks_, batch, {}, &disklog::TimeMark::offset);
+    if (mark != marks_.end() && mark->offset < info.end) return {mark->offset, mark->ms};
+  }
+  return {info.end, info.last_append_ms};
 }
 
 // A segment below log start goes once a durable snapshot remembers its producers, and no truncation can take that.
@@ -162,15 +253,17 @@ void PartitionLog::expire_producers(WallMillis wall) {
     forget_producers(ProducerKind::handed_out, expiry_horizon(context_.config.producer_memory, wall));
     forget_producers(ProducerKind::agent, expiry_horizon(context_.config.agent_producer_memory, wall));
   }
-  // Marks that no horizon needs any more, and fewer of those that are days old.
+  // Marks that no horizon needs any more, and fewer of those that are days old: a tenth of their age apart at most,
+  // since expired_end() may need them.
   const std::int64_t age_max = to_millis(context_.config.agent_producer_memory);
   const std::int64_t dense_age_max = 2 * to_millis(context_.config.producer_memory);
   std::size_t kept = 0;
   for (std::size_t i = 0; i < marks_.size(); ++i) {
     const bool last = i + 1 == marks_.size();
     if (!last && context_.age_ms(marks_[i + 1].ms, wall) >= age_max) continue;
-    const bool sparse = context_.age_ms(marks_[i].ms, wall) > dense_age_max;
-    if (!last && kept > 0 && sparse && marks_[i].ms - marks_[kept - 1].ms < 86'400'000) continue;
+    const std::int64_t age_ms = context_.age_ms(marks_[i].ms, wall);
+    const std::int64_t spacing_ms = std::min<std::int64_t>(age_ms / 20, 86'400'000);
+    if (!last && kept > 0 && age_ms > dense_age_max && marks_[i].ms - marks_[kept - 1].ms < spacing_ms) continue;
     marks_[kept++] = marks_[i];
   }
   marks_.resize(kept);

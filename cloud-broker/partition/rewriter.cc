@@ -56,6 +56,11 @@ void Rewriter::take(const record::BatchHeader& header, Bytes batch, WallMillis w
   rewrite(header, *reader, past, tombstones);
 }
 
+void Rewriter::take_from(Offset start, const record::BatchHeader& header, Bytes batch) {
+  if (header.control() || header.next_offset() > start) return put(batch);
+  keep_if_needed(header, batch);
+}
+
 // S10. A marker outlives its transaction's records by delete.retention.ms, for consumers that have read those.
 void Rewriter::take_marker(const record::BatchHeader& header, Bytes batch) {
   if (transactions_.ends_records(header)) return put(batch);

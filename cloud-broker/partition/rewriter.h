@@ -23,6 +23,8 @@ class Rewriter {
 
   // The next batch of the old segments.
   void take(const record::BatchHeader& header, Bytes batch, WallMillis wall);
+  // Instead of take(): drops the records of a batch that ends at or before `start`, and keeps all others as they are.
+  void take_from(Offset start, const record::BatchHeader& header, Bytes batch);
   // What was kept since the previous call. It ends at size().
   Buffer output() { return std::exchange(out_, {}); }
   std::uint64_t size() const { return size_; }

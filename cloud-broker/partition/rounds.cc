@@ -118,7 +118,8 @@ void StoreState::start_round() {
     return;
   }
   const Buffer contents = encode(plan.contents);
-  auto room = journal_->make_room(disklog::frame_head_bytes + contents.size() + plan.inline_bytes);
+  auto room = journal_->make_room(disklog::frame_head_bytes + contents.size() + plan.inline_bytes,
+                                  context.config.free_bytes_min);
   if (!room) return trouble(room.error());
   blocked_ = !*room;
   if (blocked_ || (journal_->half_used() && !checkpoint_)) begin_checkpoint();

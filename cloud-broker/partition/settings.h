@@ -30,6 +30,9 @@ struct TopicSettings {
   std::int32_t min_insync_replicas = 1;
   std::int64_t max_compaction_lag_ms = std::numeric_limits<std::int64_t>::max();
   std::optional<std::int32_t> compression_level = {};  // of `compression`; none: the codec's default
+  // The topic sets no segment.ms, or no segment.bytes, so its retention decides that limit (segment_limits.h).
+  bool derives_segment_ms = false, derives_segment_bytes = false;
+  bool uses_reserve = false;  // the log records deletions, so it takes appends on a full disk
   bool operator==(const TopicSettings&) const = default;
 };
 

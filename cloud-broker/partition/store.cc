@@ -4,16 +4,12 @@
 #include <utility>
 
 #include "cloud-broker/partition/compaction_pass.h"
+#include "cloud-broker/partition/forecast.h"
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker {
-
-// A full disk has space again when the largest usual batch fits, and what is reserved with it: less would be full
-// again with the next append, and say so only then.
-constexpr std::uint64_t room_again = (1 << 20) + (256 << 10);
-constexpr Duration compaction_pause = milliseconds(1);  // from the beginning of one step to the next
 
 StoreState::StoreState(port::Disk& disk, StoreConfig config, StoreEvents events)
     : context(disk, std::move(config)), disk_(disk), events_(std::move(events)) {
@@ -28,6 +24,7 @@ Status StoreState::open(Instant now) {
   TRY(disk_.lock(disklog::lock_file));
   TRY(open_identity());
   TRY(recover());
+  context.watch_space();
   next_idle_check_ = now + context.config.checkpoint_idle;
   next_maintenance_ = now + context.config.maintenance_interval;
   std::size_t producers = 0;
@@ -90,79 +87,6 @@ void StoreState::trouble(const Error& error) {
   context.set_full(true);
 }
 
-void StoreState::maintain(WallMillis wall) {
-  std::size_t producers = 0;
-  PartitionLog* most = nullptr;
-  bool trim_waits = false;
-  const bool begins_compactions = to_compact_.empty();
-  for (auto& [id, partition] : partitions) {
-    PartitionLog& log = partition->log();
-    log.retain(wall);
-    log.expire_producers(wall);
-    trim_waits |= log.trim_waits();
-    producers += log.producers().size();
-    if (most == nullptr || log.producers().size() > most->producers().size()) most = &log;
-    if (begins_compactions && log.settings().cleanup_compact) to_compact_.push_back(id);
-  }
-  // Of the partition with the most, a sixteenth of all at once, so that it does not happen with every id.
-  if (producers > context.config.producer_ids_max) {
-    most->evict_producers(producers - context.config.producer_ids_max + context.config.producer_ids_max / 16);
-  }
-  // Under a steady small load neither the journal nor idleness asks for one.
-  if (trim_waits && !checkpoint_) begin_checkpoint();
-  context.metrics.producer_ids.set(static_cast<std::int64_t>(producers));
-  context.metrics.pending_bytes.set(static_cast<std::int64_t>(context.pending_bytes));
-}
-
-void StoreState::compact(Instant now, WallMillis wall) {
-  // Steps grow with what was appended since the previous one, or a busy loop would leave compaction behind.
-  const std::uint64_t appended = context.metrics.appended_bytes.value();
-  const std::uint64_t step = context.config.compaction_step_bytes;
-  std::uint64_t budget = std::clamp(2 * (appended - std::exchange(bytes_at_compaction_, appended)), step, 16 * step);
-  while (budget > 0 && !failed_ && (compaction_ || !to_compact_.empty())) {
-    if (compaction_) {
-      if (!compaction_->step(budget, wall)) compaction_.reset();
-      continue;
-    }
-    Partition* const partition = find(to_compact_.front());
-    to_compact_.pop_front();
-    if (const auto end = partition != nullptr ? partition->log().compaction_due(wall) : std::nullopt)
-      compaction_ = std::make_unique<CompactionPass>(context, partition->log(), *end);
-  }
-  compact_at_ = compaction_ || !to_compact_.empty() ? now + compaction_pause : never;
-}
-
-void StoreState::stop_compacting() {
-  if (compaction_) compaction_->abandon();
-  compaction_.reset();
-}
-
-void StoreState::tick(Instant now, WallMillis wall) {
-  if (failed_ || closing_) return;
-  if (context.full && context.has_room(room_again)) {
-    context.set_full(false);
-    LOG(info, "disk space available; accepting writes");
-  }
-  if (now >= next_maintenance_) {
-    next_maintenance_ = now + context.config.maintenance_interval;
-    maintain(wall);
-    compact_at_ = now;
-  }
-  if (now >= compact_at_) compact(now, wall);
-  if (now >= next_idle_check_) {
-    next_idle_check_ = now + context.config.checkpoint_idle;
-    if (!checkpoint_ && anything_dirty() && context.metrics.rounds.value() == rounds_at_tick_) begin_checkpoint();
-    rounds_at_tick_ = context.metrics.rounds.value();
-  }
-  start_round();
-}
-
-Instant StoreState::deadline() const {
-  if (failed_ || closing_) return never;
-  const bool watch = context.full || anything_dirty();
-  return std::min({watch ? next_idle_check_ : never, next_maintenance_, compact_at_});
-}
-
 Store::Store(std::unique_ptr<StoreState> state) : state_(std::move(state)) {}
 Store::~Store() = default;
 
@@ -200,6 +124,24 @@ void Store::restart(const PartitionId& id, Offset base, std::function<void()> do
 }
 void Store::save() { state_->save(); }
 bool Store::full() const { return state_->context.full; }
+
+std::optional<Duration> Store::time_until_full(WallMillis wall) {
+  state_->context.watch_space();
+  const auto reserve = static_cast<std::int64_t>(state_->context.config.free_bytes_min);
+  std::vector<Growth> growths;
+  for (auto& [id, partition] : state_->partitions)
+    growths.push_back(growth_of(partition->log().segments(), partition->settings(), wall));
+  return time_to_fill(growths, full() ? 0 : metrics().free_bytes.value() - reserve);
+}
+
+std::optional<WallMillis> Store::newest_append() const {
+  std::int64_t newest_ms = -1;
+  for (const auto& [id, partition] : state_->partitions)
+    for (const Segment& segment : partition->log().segments())
+      newest_ms = std::max(newest_ms, segment.info.last_append_ms);
+  return newest_ms >= 0 ? std::optional(WallMillis{newest_ms}) : std::nullopt;
+}
+
 bool Store::failed() const { return state_->failed(); }
 const StoreMetrics& Store::metrics() const { return state_->context.metrics; }
 

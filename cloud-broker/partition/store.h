@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -49,7 +50,7 @@ struct StoreConfig {
   bool replicated = false;
   // Only to be looked at: opening does not count as a start. Nothing may be changed, and close() is not called.
   bool inspect = false;
-  const ClockJumps* clock_jumps = nullptr;  // of a single broker; outlives the store
+  const ClockJumps* clock_jumps = nullptr;  // outlives the store
 };
 
 struct StoreIdentity {
@@ -58,6 +59,7 @@ struct StoreIdentity {
   Uuid directory{};
   LeaderEpoch epoch;                                 // number of this start, above every leader epoch in the directory
   std::set<std::string, std::less<>> features = {};  // whose data it may hold (common/wire/features.h)
+  bool restored = false;                             // this is the first start of a copy of the directory
 };
 
 struct StoreEvents {
@@ -126,8 +128,11 @@ class Store {
   // Begins a checkpoint: Partition::remembers().
   void save();
 
-  bool full() const;    // appends are refused for space
-  bool failed() const;  // after on_fatal
+  bool full() const;  // appends are refused for space
+  // At the present rates of writing, and with what retention will delete. None: not within a year.
+  std::optional<Duration> time_until_full(WallMillis wall);
+  std::optional<WallMillis> newest_append() const;  // none: no partition holds a record
+  bool failed() const;                              // after on_fatal
   const StoreMetrics& metrics() const;
 
  private:

@@ -136,7 +136,11 @@ class StoreState {
   Status write_recovered(Unsynced unsynced);
   Status write_manifests(Unsynced unsynced);
 
-  void maintain(WallMillis wall);
+  // Maintenance (maintenance.cc).
+  void maintain();  // begins a pass over all partitions
+  void limit_producers();
+  void look_around(Instant now);
+  void retain(Instant now, WallMillis wall);   // one step
   void compact(Instant now, WallMillis wall);  // one step
   void stop_compacting();
 
@@ -152,6 +156,10 @@ class StoreState {
   std::unique_ptr<disklog::Journal> journal_;
   std::vector<std::unique_ptr<Partition>> graveyard_;
   std::map<PartitionId, Removal> removed_;
+  std::deque<PartitionId> to_retain_;
+  Instant retain_at_ = never;
+  std::size_t skipped_spans_ = 0;               // of the clock, at the latest look
+  bool trim_waits_ = false;                     // for a checkpoint, in a partition that retention has looked at
   std::deque<PartitionId> to_compact_;          // each may be due
   std::unique_ptr<CompactionPass> compaction_;  // one at a time, which bounds the memory of keys
   Instant compact_at_ = never;

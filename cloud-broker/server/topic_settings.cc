@@ -16,6 +16,8 @@ TopicSettings settings_of(const TopicConfig& config) {
   made.retention_bytes = int64("retention.bytes");
   made.segment_bytes = int32("segment.bytes");
   made.segment_ms = int64("segment.ms");
+  made.derives_segment_ms = !config.contains("segment.ms");
+  made.derives_segment_bytes = !config.contains("segment.bytes");
   made.max_message_bytes = int32("max.message.bytes");
   if (config_text(config, "message.timestamp.type") == "LogAppendTime")
     made.timestamp_type = TimestampType::log_append_time;

@@ -84,7 +84,7 @@ TEST(Store, WhenDurableIsCalledWhileMoreIsAppendedThanARoundTakes) {
   for (const Offset offset : committed) EXPECT_GE(offset, Offset{1});
 }
 
-TEST(Store, IsWokenForMaintenanceOnlyOnceItsSegmentsAreSynced) {
+TEST(Store, OnlyLooksAtTheFreeSpaceOnceItsSegmentsAreSynced) {
   StoreWorld world;
   world.config.maintenance_interval = seconds(1000);
   world.open();
@@ -93,7 +93,10 @@ TEST(Store, IsWokenForMaintenanceOnlyOnceItsSegmentsAreSynced) {
   EXPECT_LE(world.store->deadline(), world.now + world.config.checkpoint_idle);
   world.idle_checkpoint();
   world.tick(seconds(3));
-  EXPECT_GT(world.store->deadline(), world.now + seconds(900));
+  const std::uint64_t checkpoints = world.store->metrics().checkpoints.value();
+  world.tick(seconds(3));
+  EXPECT_EQ(world.store->deadline(), world.now + world.config.checkpoint_idle);
+  EXPECT_EQ(world.store->metrics().checkpoints.value(), checkpoints);
 }
 
 TEST(Store, TheEpochGoesUpWithEveryStart) {
