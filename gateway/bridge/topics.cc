@@ -134,6 +134,10 @@ void Topics::create_missing() {
   ExpectedSettings wanted = expected();
   if (wanted.replication < 1 && client_.metadata().brokers().size() >= safe_replication)
     wanted.replication = safe_replication;
+  // Apache Kafka's default is one replica. Our own broker's is three, or five among five brokers, whether they run or
+  // not.
+  const bool chosen_here = wanted.replication != config_.replication;
+  const bool broker_chooses = chosen_here && broker_settings_.contains(memory_of_cloud_broker);
   wire::CreateTopicsRequest request;
   request.timeout_ms = wire::Millis{static_cast<std::int32_t>(to_millis(step_timeout))};
   const auto add = [&](const std::string& name, std::int32_t partitions, bool compacted) {
@@ -141,13 +145,14 @@ void Topics::create_missing() {
     auto& topic = request.topics.emplace_back();
     topic.name = name;
     topic.num_partitions = partitions;
-    topic.replication_factor = wanted.replication;
+    topic.replication_factor = broker_chooses ? std::int16_t{-1} : wanted.replication;
     for (auto& [key, value] : settings_to_create(compacted, wanted)) topic.configs.push_back({key, value});
   };
   for (const auto& [name, partitions] : missing_topics())
     if (const auto former = events_.former_partitions(name)) add(name, std::max(partitions, *former), false);
   if (!there.contains(uplink::fleet_topic)) add(std::string(uplink::fleet_topic), 1, true);
   if (!enough_brokers(missing)) return describe();
+  if (chosen_here && !broker_asked_) return ask_for_broker_settings();
   const NodeId controller = client_.metadata().controller();
   client_.ask<wire::CreateTopicsResponse>(
       client_.metadata().brokers().contains(controller) ? std::optional(controller) : std::nullopt,
@@ -156,6 +161,21 @@ void Topics::create_missing() {
         if (error != ErrorCode::none) return end_cycle(false);
         created(response);
       });
+}
+
+void Topics::ask_for_broker_settings() {
+  const NodeId broker = client_.metadata().brokers().begin()->first;
+  wire::DescribeConfigsRequest request;
+  request.resources.push_back({broker_resource, std::to_string(broker.value()), judged_broker_settings()});
+  const auto take = [this](ErrorCode error, wire::DescribeConfigsResponse& response) {
+    if (error != ErrorCode::none) return end_cycle(false);
+    for (const auto& resource : response.results)
+      for (const auto& config : resource.configs)
+        if (config.value) broker_settings_[config.name] = *config.value;
+    broker_asked_ = true;
+    create_missing();
+  };
+  client_.ask<wire::DescribeConfigsResponse>(broker, client::Way::control, std::move(request), step_timeout, take);
 }
 
 void Topics::created(const wire::CreateTopicsResponse& response) {

@@ -71,6 +71,7 @@ class Topics {
   TopicShape told_shape(const std::string& name) const;
   void begin();
   void create_missing();
+  void ask_for_broker_settings();                                      // and then creates
   std::vector<std::pair<std::string, std::int32_t>> missing_topics();  // with their partitions
   void created(const wire::CreateTopicsResponse& response);
   bool enough_brokers(const std::vector<std::string>& missing);
@@ -101,6 +102,7 @@ class Topics {
   std::set<std::string> denied_;    // to create, in this cycle
   std::set<std::string> existing_;  // said the last CreateTopics, while metadata did not
   bool settings_denied_ = false;
+  bool broker_asked_ = false;  // for `broker_settings_`
   std::vector<std::string> findings_;
   Shape shape_;  // of what was told last: as it was when the ends were asked for, since no end is of a later leader
   struct Missing {

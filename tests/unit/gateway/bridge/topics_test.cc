@@ -183,6 +183,24 @@ TEST_F(TopicsTest, TakesThreeReplicasWhereThreeBrokersAre) {
   EXPECT_THAT(made["doors"].second, Contains("min.insync.replicas"));
 }
 
+TEST_F(TopicsTest, LeavesTheReplicasToOurOwnBrokersWhichMayBeFive) {
+  log.add_broker();
+  log.add_broker();
+  log.on<wire::DescribeConfigsRequest>([this](LinkId link, const client::Asked&) {
+    wire::DescribeConfigsResponse response;
+    response.results.emplace_back().resource_type = 4;
+    auto& memory = response.results.back().configs.emplace_back();
+    memory.name = memory_of_cloud_broker;
+    memory.value = "7776000000";
+    log.links.answer(link, response);
+  });
+  start(replication_of_cluster);
+  run(seconds(3));
+  ASSERT_EQ(made.size(), 4u);
+  EXPECT_EQ(made["doors"].first, -1);
+  EXPECT_THAT(made["doors"].second, Contains("min.insync.replicas"));
+}
+
 // The first of three brokers is there a second before the others; what is made then stays as it is.
 TEST_F(TopicsTest, WaitsForTheBrokersThatItsReplicasNeed) {
   start(3);
