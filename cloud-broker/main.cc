@@ -16,6 +16,7 @@
 #include "cloud-broker/adapters/metrics.h"
 #include "cloud-broker/adapters/shard_loop.h"
 #include "cloud-broker/adapters/stall_watch.h"
+#include "cloud-broker/log/reserve_disk.h"
 #include "cloud-broker/server/handlers/table.h"
 #include "common/base/log.h"
 #include "common/config/settings.h"
@@ -155,7 +156,7 @@ void describe(config::Settings& settings, Config& config) {
       .range = {1 << 20, 1LL << 40};
   settings.add("idle_max", config.idle_max, "time without traffic after which a connection is closed", "as Kafka");
   settings
-      .add("disk_reserve", config.disk_reserve, "disk space kept free; with less, writes are refused",
+      .add("disk_reserve", config.disk_reserve, "disk space kept for deleting; with less, writes are refused",
            "deleting needs some space")
       .range = {1 << 20, 1LL << 40};
   settings.add("group.rebalance_delay", config.rebalance_delay,
@@ -252,39 +253,39 @@ void stop_at_once(const Error& error) {
 
 int serve(const Config& config, const Endpoints& where, const Cluster& cluster) {
   io::Loop loop;
-  auto disk = io::PosixDisk::open(config.data, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
-  if (!disk) return fail("data directory", disk.error());
+  auto files = io::PosixDisk::open(config.data, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
+  if (!files) return fail("data directory", files.error());
+  const auto reserve_bytes = static_cast<std::uint64_t>(config.disk_reserve.value());
+  broker::disklog::ReserveDisk disk(**files, reserve_bytes);
   http::Readiness readiness;
-  std::optional<broker::ClockWatch> clock;  // the brokers of a cluster compare their clocks instead
-  if (!cluster) clock.emplace(loop, **disk, readiness);
+  using ClockMode = broker::cluster::ClockGuard::Mode;
+  broker::ClockWatch clock(loop, disk, readiness, cluster ? ClockMode::cluster : ClockMode::single);
   std::optional<broker::ClusterLoop> peers;
-  if (cluster) peers.emplace(loop, **disk, *cluster, where.clients, config.request_bytes_max);
+  if (cluster) peers.emplace(loop, disk, *cluster, where.clients, config.request_bytes_max, clock);
   const auto descriptors = broker::raise_descriptors(static_cast<std::size_t>(config.connections_max));
   broker::ShardLoop node(loop, where.clients, server_options(config, where.clients, descriptors.connections));
   broker::StoreConfig store;
   store.open_files_max = static_cast<std::uint32_t>(descriptors.segments);
   if (peers) store.cluster_id = peers->cluster().id();
-  store.free_bytes_min = static_cast<std::uint64_t>(config.disk_reserve.value());
+  store.free_bytes_min = reserve_bytes;
   broker::BrokerSettings settings = broker_settings(config, where, cluster);
   if (peers) settings.controller.reachable = [&peers](NodeId id) { return peers->cluster().member(id).has_value(); };
-  if (clock) {
-    store.clock_jumps = settings.groups.clock_jumps = settings.transactions.clock_jumps = &clock->jumps();
-    node.guard_clock(std::bind_front(&broker::ClockWatch::read, &*clock));
-  }
-  const Status recovered = node.recover(**disk, std::move(settings), store, broker::handler_table(), io::random_seed(),
+  store.clock_jumps = settings.groups.clock_jumps = &clock.jumps();
+  if (!cluster) settings.transactions.clock_jumps = &clock.jumps();
+  settings.count_skipped_time = [&clock] { clock.count_except({}); };
+  node.guard_clock(std::bind_front(&broker::ClockWatch::read, &clock));
+  const Status recovered = node.recover(disk, std::move(settings), store, broker::handler_table(), io::random_seed(),
                                         stop_at_once, peers ? &peers->cluster() : nullptr);
   if (!recovered) {
     const int code = fail("start", recovered.error());
-    return (*disk)->sync_failed() ? exit_sync_failed : code;
+    return (*files)->sync_failed() ? exit_sync_failed : code;
   }
 
-  if (clock) clock->start();
-  if (Status removed = clock ? Ok{} : broker::cluster::ClockFile::remove(**disk); !removed)
-    return fail("start", removed.error());
+  clock.start(node.shard().store());
 
   MetricList metrics;
-  if (clock) clock->list_metrics(metrics);
-  broker::list_metrics(metrics, node, (*disk)->syncs());
+  if (!cluster) clock.list_metrics(metrics);
+  broker::list_metrics(metrics, node, (*files)->syncs());
   if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
   broker::ListenerWatch listeners(loop, where.clients, node, readiness);
   listeners.list_metrics(metrics);

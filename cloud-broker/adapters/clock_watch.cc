@@ -1,5 +1,7 @@
 #include "cloud-broker/adapters/clock_watch.h"
 
+#include <sys/timex.h>
+
 #include <utility>
 
 #include "common/base/log.h"
@@ -10,6 +12,14 @@ namespace {
 
 constexpr Duration clock_store_interval = seconds(300);  // well below ClockGuard::large_jump
 constexpr Duration clock_note_time = seconds(86'400);
+constexpr Duration clock_look_interval = seconds(10);
+
+// The same test as timedatectl's "System clock synchronized": a time daemon keeps the error below the kernel's maximum.
+bool kernel_clock_synchronised() {
+  constexpr long error_us_max = 16'000'000;
+  timex state{};
+  return adjtimex(&state) >= 0 && state.maxerror < error_us_max;
+}
 
 // A lost history is no reason to refuse the start. With one that ends in 1970, ages begin again and nothing goes early.
 std::optional<cluster::ClockHistory> load_clock_history(cluster::ClockFile& file) {
@@ -21,28 +31,50 @@ std::optional<cluster::ClockHistory> load_clock_history(cluster::ClockFile& file
 
 }  // namespace
 
-ClockWatch::ClockWatch(io::Loop& loop, port::Disk& disk, http::Readiness& readiness)
+ClockWatch::ClockWatch(io::Loop& loop, port::Disk& disk, http::Readiness& readiness, cluster::ClockGuard::Mode mode)
     : file_(disk),
-      guard_(load_clock_history(file_)),
+      guard_(load_clock_history(file_), mode),
       readiness_(readiness),
       next_store_(loop, [this] { store(); }),
-      note_ends_(loop, [this] { readiness_.note("clock", {}); }) {}
+      note_ends_(loop, [this] { readiness_.note("clock", {}); }),
+      next_look_(loop, [this] { await_synchronisation(); }) {}
 
-void ClockWatch::start() {
+void ClockWatch::start(Store& opened) {
+  guard_.opened({opened.identity().restored, opened.newest_append()});
+  await_synchronisation();
   started_ = true;
+  report(io::boottime_now());
   store();
+}
+
+// A machine that has just booted starts the broker before its time daemon has an answer.
+void ClockWatch::await_synchronisation() {
+  if (!kernel_clock_synchronised()) return next_look_.wake_at(io::boottime_now() + clock_look_interval);
+  read(io::boottime_now(), io::wall_now());  // with the step that synchronising made
+  guard_.synchronised();
+  if (started_) store();
 }
 
 WallMillis ClockWatch::read(Instant now, WallMillis wall) {
   const WallMillis time = guard_.read(now, wall);
-  if (const auto news = guard_.take_news()) {
-    LOG(warning, "{}", *news);
-    readiness_.note("clock", {*news});
-    note_ends_.wake_at(now + clock_note_time);
-    notices_.add();
-    if (started_) store();
-  }
+  if (started_) report(now);
   return time;
+}
+
+void ClockWatch::report(Instant now) {
+  const auto news = guard_.take_news();
+  if (!news) return;
+  LOG(warning, "{}", *news);
+  readiness_.note("clock", {*news});
+  note_ends_.wake_at(now + clock_note_time);
+  notices_.add();
+  store();
+}
+
+void ClockWatch::count_except(std::span<const ClockJump> skipped) {
+  if (!guard_.count_except(skipped)) return;
+  if (skipped.empty()) readiness_.note("clock", {});
+  store();
 }
 
 void ClockWatch::store() {

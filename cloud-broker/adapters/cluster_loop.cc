@@ -42,7 +42,7 @@ const Address& own_address(const ClusterConfig& config) {
       ->second;
 }
 
-cluster::Self self_of(const ClusterConfig& config, const Listeners& clients) {
+cluster::Self self_of(const ClusterConfig& config, const Listeners& clients, ClockWatch& clock) {
   cluster::Self self;
   // Only an empty directory uses it. Two clusters that were formed with the same settings must not mix their logs.
   self.cluster_id =
@@ -63,6 +63,8 @@ cluster::Self self_of(const ClusterConfig& config, const Listeners& clients) {
   self.secret = config.secret;
   self.scrub_bytes_per_second = config.scrub_bytes_per_second;
   self.fresh_nonce = fresh_nonce;
+  self.clock_jumps = &clock.jumps();
+  self.count_time_except = std::bind_front(&ClockWatch::count_except, &clock);
   for (const auto& [node, address] : config.brokers)
     if (node != config.node) self.peers.emplace(node, address);
   return self;
@@ -135,11 +137,11 @@ void ClusterLoop::report(http::Readiness& readiness) {
 }
 
 ClusterLoop::ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const Listeners& clients,
-                         config::ByteSize request_bytes_max)
+                         config::ByteSize request_bytes_max, ClockWatch& clock)
     : links_(loop, {.frame_bytes_max = frame_bytes(request_bytes_max), .tls = config.key}),
       timer_(loop, [this] { cluster_.on_alarm(); }),
       server_(loop, cluster_, server_options(config, frame_bytes(request_bytes_max))),
-      cluster_(self_of(config, clients), {links_, server_, timer_, io::wall_now, disk},
+      cluster_(self_of(config, clients, clock), {links_, server_, timer_, io::wall_now, disk},
                load_big<std::uint64_t>(fresh_nonce().data())) {}
 
 }  // namespace edgelog::broker

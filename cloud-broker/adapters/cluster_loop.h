@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cloud-broker/adapters/clock_watch.h"
 #include "cloud-broker/adapters/listeners.h"
 #include "cloud-broker/cluster/cluster.h"
 #include "common/config/quantity.h"
@@ -35,7 +36,7 @@ class ClusterLoop {
  public:
   // `clients`: where clients reach this broker. A request of theirs may be passed on.
   ClusterLoop(io::Loop& loop, port::Disk& disk, const ClusterConfig& config, const Listeners& clients,
-              config::ByteSize request_bytes_max);
+              config::ByteSize request_bytes_max, ClockWatch& clock);
   ~ClusterLoop() { server_.close_all(); }  // while there is a cluster that can be told
   ClusterLoop(const ClusterLoop&) = delete;
   ClusterLoop& operator=(const ClusterLoop&) = delete;

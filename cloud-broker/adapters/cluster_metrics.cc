@@ -1,18 +1,26 @@
 #include "cloud-broker/adapters/cluster_metrics.h"
 
+#include <limits>
+
 namespace edgelog::broker {
 
 namespace {
 
+// A peer that was removed has no figures, so no rule raises an alert for it.
 void list_peer(MetricList& list, NodeId node, const cluster::HealthMetrics::Peer& peer) {
-  const MetricList::Labels labels{{"peer", std::to_string(node.value())}};
-  list.add("edgelog_cluster_peer_up", "1 while this broker reaches the peer", peer.up, labels);
-  list.add("edgelog_cluster_peer_unreachable_seconds", "time since the peer was lost; 0 while it is up",
-           peer.unreachable_seconds, labels);
-  list.add("edgelog_cluster_peer_lag_bytes", "bytes that the peer lacks of partitions that this broker leads",
-           peer.lag_bytes, labels);
-  list.add({"edgelog_cluster_peer_round_trip_seconds", "round-trip time of the latest ping", labels, false,
-            [&peer] { return static_cast<double>(peer.round_trip_ns.value()) / 1e9; }});
+  const auto add = [&](const char* name, const char* help, const Gauge& gauge, double unit = 1) {
+    const auto read = [&peer, &gauge, unit] {
+      return peer.removed.value() != 0 ? std::numeric_limits<double>::quiet_NaN()
+                                       : static_cast<double>(gauge.value()) / unit;
+    };
+    list.add({name, help, {{"peer", std::to_string(node.value())}}, false, read});
+  };
+  add("edgelog_cluster_peer_up", "1 while this broker reaches the peer", peer.up);
+  add("edgelog_cluster_peer_unreachable_seconds", "time since the peer was lost; 0 while it is up",
+      peer.unreachable_seconds);
+  add("edgelog_cluster_peer_lag_bytes", "bytes that the peer lacks of partitions that this broker leads",
+      peer.lag_bytes);
+  add("edgelog_cluster_peer_round_trip_seconds", "round-trip time of the latest ping", peer.round_trip_ns, 1e9);
 }
 
 }  // namespace

@@ -107,7 +107,9 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 
 void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
-  readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns" : "");
+  readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns. Add space, shorten a "
+                                                  "retention with `edgelog topic set`, or delete a topic."
+                                                : "");
   const auto damaged = shard.store().metrics().damaged_partitions.value();
   readiness.report("partitions", damaged > 0 ? std::to_string(damaged) + " damaged; the log names them" : "");
 }

@@ -21,7 +21,7 @@ constexpr std::uint64_t clock_bytes_max = 64 << 10;
 std::string clock_text(const ClockHistory& history) {
   std::string text = fmt::format("{}\n{}\n", clock_heading, history.last.value());
   for (const ClockJump& jump : history.jumps.skipped)
-    text += fmt::format("{} {}\n", jump.from.value(), jump.to.value());
+    if (jump.to <= history.last) text += fmt::format("{} {}\n", jump.from.value(), jump.to.value());
   return text;
 }
 
@@ -48,8 +48,6 @@ Result<std::optional<ClockHistory>> ClockFile::load() {
   if (auto history = parse_clock(as_text(*bytes))) return history;
   return Error{Code::corrupt, fmt::format("{}: damaged, or written by a newer version", clock_name)};
 }
-
-Status ClockFile::remove(port::Disk& disk) { return disk.remove(clock_name); }
 
 void ClockFile::store(const ClockHistory& history) {
   next_ = history;

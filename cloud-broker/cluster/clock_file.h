@@ -16,8 +16,6 @@ class ClockFile {
   Result<std::optional<ClockHistory>> load();
   // In the background. A failure is logged and does no harm: an older file makes the next start count less time.
   void store(const ClockHistory& history);
-  // For a broker that joins a cluster, where the file would become outdated.
-  static Status remove(port::Disk& disk);
 
  private:
   void write_next();

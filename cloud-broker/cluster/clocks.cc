@@ -22,14 +22,21 @@ std::string clock_difference(std::int64_t ms_ahead) {
 
 Clocks::Clocks(std::size_t brokers) : brokers_(brokers) { ASSERT(brokers >= 1 && brokers <= brokers_max); }
 
+void Clocks::leave_out(std::set<NodeId> peers) {
+  ASSERT(peers.size() < brokers_);
+  left_out_ = std::move(peers);
+  for (const NodeId peer : left_out_) readings_.erase(peer);
+}
+
 WallMillis Clocks::agreed(Instant now, WallMillis own) const {
   std::array<std::int64_t, brokers_max> ahead{};  // a clock that is unknown counts like this broker's
   std::size_t known = 0;
   for (const auto& [peer, reading] : readings_) ahead.at(known++) = reading.ms_ahead_of(now, own);
   if (std::ranges::none_of(ahead, clocks_differ)) return own;
-  std::vector<std::int64_t> sorted(ahead.begin(), ahead.begin() + static_cast<std::ptrdiff_t>(brokers_));
+  const std::size_t count = brokers_ - left_out_.size();
+  std::vector<std::int64_t> sorted(ahead.begin(), ahead.begin() + static_cast<std::ptrdiff_t>(count));
   std::ranges::sort(sorted);
-  const std::int64_t median = std::clamp<std::int64_t>(0, sorted[(brokers_ - 1) / 2], sorted[brokers_ / 2]);
+  const std::int64_t median = std::clamp<std::int64_t>(0, sorted[(count - 1) / 2], sorted[count / 2]);
   return clocks_differ(median) ? WallMillis{own.value() + median} : own;
 }
 

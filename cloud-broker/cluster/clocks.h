@@ -2,6 +2,7 @@
 // The time of day that a broker works with (K25). Retention, the expiry of offsets and producers, and transaction
 // timeouts all delete by it, on every replica, so one broker's wrong clock must not count. Shard thread only.
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,11 @@ class Clocks {
   explicit Clocks(std::size_t brokers);
 
   // A peer's clock showed `wall` at `at`. The reading runs on while that peer is unreachable.
-  void heard(NodeId peer, Instant at, WallMillis wall) { readings_[peer] = {at, wall}; }
+  void heard(NodeId peer, Instant at, WallMillis wall) {
+    if (!left_out_.contains(peer)) readings_[peer] = {at, wall};
+  }
+  // These peers were removed from the cluster, so their clocks do not count.
+  void leave_out(std::set<NodeId> peers);
   // `own`, unless a majority of the brokers is ahead of it or behind it: then the median of their clocks.
   WallMillis agreed(Instant now, WallMillis own) const;
   // For operators; empty while the clocks agree.
@@ -35,6 +40,7 @@ class Clocks {
 
   const std::size_t brokers_;
   std::map<NodeId, Reading> readings_;
+  std::set<NodeId> left_out_;
 };
 
 }  // namespace edgelog::broker::cluster

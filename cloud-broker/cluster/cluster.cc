@@ -45,8 +45,19 @@ Status Cluster::start(Store& store, Partition& metadata, Events events) {
 std::vector<NodeId> Cluster::brokers() const {
   std::vector<NodeId> all{self_.node};
   for (const auto& [node, address] : self_.peers) all.push_back(node);
+  std::erase_if(all, [this](NodeId node) { return self_.removed.contains(node); });
   std::sort(all.begin(), all.end());
   return all;
+}
+
+// K30. Their connections stay, so that one that was down learns of its removal and deletes its replicas.
+void Cluster::set_removed(const std::set<NodeId>& removed) {
+  self_.removed = removed;
+  std::set<NodeId> peers = removed;
+  peers.erase(self_.node);
+  state_->clocks.leave_out(std::move(peers));
+  if (Replica* const metadata = state_->replicas.find(state_->metadata_id))
+    open(*metadata->partition, {brokers(), true});
 }
 
 Peers::Events Cluster::peer_events() {
@@ -118,7 +129,7 @@ ProveResponse Cluster::admit(const Introduction& peer) {
 // What it has stays, and is compared with the others' logs. But it may have voted and acknowledged more than it knows.
 // Where each says so of the other, whoever has a majority against it gives in.
 void Cluster::outdated(NodeId by, bool both) {
-  if (self_.observes || stopped_ || self_.stage != Stage::active) return;
+  if (self_.observes || stopped_ || self_.stage != Stage::active || (both && retired(by))) return;
   if (both) state_->accusers.insert(by);
   if (both && 2 * state_->accusers.size() <= brokers().size()) return;
   LOG(error,

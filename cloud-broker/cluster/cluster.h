@@ -41,6 +41,8 @@ class Cluster final : public Replication, public Service {
   void end_of_turn() override;
   void forward(const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
+  void set_removed(const std::set<NodeId>& removed) override;
+  bool disk_full(NodeId node) const override;
   bool supports(NodeId peer, std::string_view feature) const override;
   void leave(std::function<void()> done) override;
   void prefer(const std::vector<PartitionId>& partitions) override;
@@ -85,9 +87,10 @@ class Cluster final : public Replication, public Service {
   Peers::Events peer_events();
   Listener::Events listener_events();
   Replicas::Events replica_events();
-  std::vector<NodeId> brokers() const;  // all of them; each keeps the metadata
+  std::vector<NodeId> brokers() const;  // all that were not removed; each keeps the metadata
   std::vector<NodeId> voters() const;   // of the metadata: fewer while one broker grows to three
   bool lone_voter() const;              // of the metadata
+  bool retired(NodeId node) const;      // it was removed, and votes nowhere any more
   void schedule();
   void assign();
   void stage_changed();

@@ -14,8 +14,8 @@ bool cuts_committed(const Partition& partition, const raft::Position& to) {
              [&](const auto& marker) { return marker.epoch > to.epoch && marker.start < partition.committed(); });
 }
 
-// The voters of the metadata never shrink, except by one whose marker was not committed. Other partitions do shrink,
-// and earlier versions dropped the markers of the steps between.
+// The voters of the metadata shrink only by one with each marker. In other partitions, earlier versions dropped the
+// markers of the steps between.
 bool ousts_voters(const Partition& partition, const std::vector<disklog::EpochStart>& markers) {
   if (partition.id().topic != metadata_topic_id) return false;
   std::size_t voters = partition.epochs().empty() ? 0 : partition.epochs().back().voters.size();

@@ -302,9 +302,16 @@ void Followers::add_data(Partition& partition, Follower& follower, const Portion
     for (; next != epochs.end() && next->start <= at; ++next) out.markers.push_back(*next);
     fetch();
   }
+  out.append_ms = portion.wall.value();
+  if (!read.batches.empty()) {
+    // K28. The batches of one answer share a time, so they must not reach into a later segment.
+    const auto stamp = partition.log().stamp_at(record::parse_header(read.batches)->base_offset);
+    if (read.next > stamp.end) read = partition.read_kept(from, portion.bytes_max, stamp.end);
+    if (read.error != 0) out.verdict = Verdict::unavailable;
+    if (stamp.append_ms >= 0) out.append_ms = std::min(out.append_ms, stamp.append_ms);
+  }
   batches = std::move(read.batches);
   out.batches = batches;
-  out.append_ms = portion.wall.value();
   const Offset until = batches.empty() ? follower.position.end : read.next;
   for (const auto& horizon : partition.horizons())
     if (horizon.at > follower.horizon && horizon.at <= until) out.horizons.push_back(horizon);

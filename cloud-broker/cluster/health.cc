@@ -113,6 +113,7 @@ void Health::publish(Instant now, Survey& survey) {
     lags.bytes = survey.bytes[node];
     if (news) peers_.report(node, lags);
     HealthMetrics::Peer& metrics = metrics_.peers.at(node);
+    metrics.removed.set(peers_.removed(node) ? 1 : 0);
     metrics.up.set(peer.heard ? 1 : 0);
     metrics.unreachable_seconds.set(peer.heard ? 0 : to_millis(now - peer.since) / 1000);
     metrics.round_trip_ns.set(peer.round_trip.value());

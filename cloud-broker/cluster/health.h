@@ -15,6 +15,7 @@ struct HealthMetrics {
   struct Peer {
     Gauge up, unreachable_seconds, round_trip_ns;
     Gauge lag_bytes;  // in partitions that this broker leads
+    Gauge removed;    // 1: the others mean nothing
   };
   Gauge led, leaderless, under_replicated;  // partitions
   Gauge lagging, lag_bytes;                 // this broker's own replicas, as their leaders report them

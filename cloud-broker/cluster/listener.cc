@@ -12,6 +12,13 @@ namespace {
 constexpr std::array apis{&hello_api,     &prove_api, &ping_api,  &votes_api,        &replicate_api, &forward_api,
                           &producers_api, &lag_api,   &about_api, &transactions_api, &reach_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
+
+PingResponse ping_response(const Self& self) {
+  PingResponse response{self.stage, self.full, self.wall()};
+  if (self.clock_jumps != nullptr)
+    for (const ClockJump& each : self.clock_jumps->skipped) response.skipped.push_back({each.from, each.to});
+  return response;
+}
 }  // namespace
 
 Listener::Listener(const Self& self, Clients& clients, const Timer& timer, Events events)
@@ -125,7 +132,7 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
       return take<PingRequest>(asked, body, [&](const PingRequest& ping) {
         connections_.at(asked.connection).pinged = timer_.now();
         events_.stage(asked.peer, ping.stage);
-        answer(asked, PingResponse{self_.stage, self_.full, self_.wall()});
+        answer(asked, ping_response(self_));
       });
     case reach_api.key:
       return take<ReachRequest>(

@@ -16,7 +16,7 @@ namespace edgelog::broker::cluster {
 
 inline constexpr wire::Api hello_api{.key = 1000, .name = "Hello", .first = 1, .last = 1};
 inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .last = 1};
-inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 1};
+inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 2};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
 inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
@@ -98,10 +98,19 @@ struct PingResponse {
   Stage stage{};
   bool full = false;  // its disk is full or hangs: it should lead nothing
   WallMillis wall{-1};
+  struct Span {
+    WallMillis from, to;
+    static void describe(auto& v, auto& m) {
+      v.field(m.from);
+      v.field(m.to);
+    }
+  };
+  std::vector<Span> skipped = {};  // time that it leaves out of ages (K29); older versions count all
   static void describe(auto& v, auto& m) {
     v.field(m.stage);
     v.field(m.full);
     v.field(m.wall, wire::since(1));
+    v.field(m.skipped, wire::since(2));
   }
 };
 

@@ -63,16 +63,25 @@ void Peers::ping(Peer& peer) {
   peer.ping_at = never;
   peer.control->call<PingRequest, PingResponse>({self_.stage}, asked + ping_timeout,
                                                 [this, &peer, asked](const PingResponse* answer) {
-                                                  if (answer == nullptr) return;
-                                                  peer.pinging = false;
-                                                  peer.full = answer->full;
-                                                  peer.wall = answer->wall;
-                                                  peer.round_trip = timer_.now() - asked;
-                                                  peer.asked = asked;
-                                                  peer.ping_at = asked + ping_interval;
-                                                  events_.stage(peer.known.node, answer->stage);
-                                                  events_.moved();
+                                                  if (answer != nullptr) answered(peer, asked, *answer);
                                                 });
+}
+
+void Peers::answered(Peer& peer, Instant asked, const PingResponse& answer) {
+  peer.pinging = false;
+  peer.full = answer.full;
+  peer.wall = answer.wall;
+  peer.round_trip = timer_.now() - asked;
+  peer.asked = asked;
+  peer.ping_at = asked + ping_interval;
+  if (self_.count_time_except && answer.stage == Stage::active) {
+    std::vector<ClockJump> skipped;
+    skipped.reserve(answer.skipped.size());
+    for (const auto& span : answer.skipped) skipped.push_back({span.from, span.to});
+    self_.count_time_except(skipped);
+  }
+  events_.stage(peer.known.node, answer.stage);
+  events_.moved();
 }
 
 void Peers::ping_now() {

@@ -40,6 +40,7 @@ class Peers {
   const std::map<NodeId, Peer>& all() const { return peers_; }
   Peer& at(NodeId node) { return peers_.at(node); }
   bool heard(NodeId node) const;
+  bool removed(NodeId node) const { return self_.removed.contains(node); }
 
   // Lost where the peer is not heard: Raft asks again.
   void send(NodeId to, const VotesRequest& votes);
@@ -52,6 +53,7 @@ class Peers {
   void control_ready(Peer& peer, const Introduction& introduction);
   void control_lost(Peer& peer);
   void ping(Peer& peer);
+  void answered(Peer& peer, Instant asked, const PingResponse& answer);
 
   const Self& self_;
   Timer& timer_;

@@ -46,6 +46,9 @@ std::string leaderless_cause(const Replica& replica, const Peers& peers) {
 std::string Cluster::trouble() {
   if (self_.stage != Stage::active)
     return "The cluster has not formed yet: it needs all of its brokers once." + refusals();
+  if (retired(self_.node))
+    return fmt::format("This broker was removed from the cluster. Stop it, or run `edgelog broker readmit {}`.",
+                       self_.node.value());
   if (alone()) return "This broker cannot reach a majority of the cluster and accepts no writes." + refusals();
   const auto refused = [](const auto& each) { return !each.second.control->complaint().empty(); };
   if (std::ranges::all_of(state_->peers.all(), refused)) return "This broker runs apart from all others." + refusals();
@@ -58,7 +61,7 @@ std::string Cluster::trouble() {
 // Replication works, but clients that are sent to this broker arrive at another one, or nowhere.
 std::string Cluster::wrong_address() const {
   for (const auto& [node, peer] : state_->peers.all()) {
-    if (!peer.heard || self_.client_port == 0) continue;
+    if (!peer.heard || self_.client_port == 0 || retired(node)) continue;
     const Introduction& other = peer.known;
     if (other.client_host == self_.client_host && other.client_port == self_.client_port)
       return fmt::format(
@@ -131,14 +134,16 @@ std::vector<std::string> Cluster::notes() const {
                     node.value(), partitions, bytes > 0 ? ", and lacks " + size_text(bytes) + " or more" : ""));
   }
   for (const auto& [node, peer] : state_->peers.all()) {
-    if (peer.heard) continue;
+    if (peer.heard || retired(node)) continue;
     const std::int64_t since = to_millis(ports_.timer.now() - peer.since) / 1000;
     out.push_back("Broker " + std::to_string(node.value()) + " has been unreachable for " + std::to_string(since) +
                   " seconds." + refusal_text(peer));
   }
   for (const auto& [node, detour] : state_->detours.all())
-    out.push_back(fmt::format("Broker {} reaches broker {}, but this one does not: check the network between the two.",
-                              detour.via.value(), node.value()));
+    if (!retired(node))
+      out.push_back(
+          fmt::format("Broker {} reaches broker {}, but this one does not: check the network between the two.",
+                      detour.via.value(), node.value()));
   if (state_->salvager.consented())
     out.emplace_back("Recovering: each partition continues from its best replica once all of its brokers run.");
   return out;

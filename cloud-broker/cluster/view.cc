@@ -14,6 +14,15 @@ std::vector<NodeId> Cluster::voters() const {
 
 bool Cluster::lone_voter() const { return voters() == std::vector<NodeId>{self_.node}; }
 
+bool Cluster::retired(NodeId node) const {
+  return self_.removed.contains(node) && std::ranges::count(voters(), node) == 0;
+}
+
+bool Cluster::disk_full(NodeId node) const {
+  const auto found = state_->peers.all().find(node);
+  return found != state_->peers.all().end() ? found->second.full : node == self_.node && self_.full;
+}
+
 bool Cluster::alone() const {
   const std::vector<NodeId> all = voters();
   const auto reached = std::count_if(
@@ -70,7 +79,7 @@ std::set<NodeId> Cluster::silent_minority() const {
   const Instant now = ports_.timer.now();
   if (self_.peers.size() < 4 || state_->answered + lease < now) return silent;
   for (const auto& [node, peer] : state_->peers.all())
-    if (peer.asked + lease < now) silent.insert(node);
+    if (peer.asked + lease < now && !retired(node)) silent.insert(node);
   if (silent.size() < 2) silent.clear();
   return silent;
 }
@@ -119,6 +128,7 @@ std::vector<Member> Cluster::members() const {
   std::vector<Member> out{*member(self_.node)};
   for (const auto& [node, peer] : state_->peers.all())
     if (auto reachable = member(node)) out.push_back(std::move(*reachable));
+  std::erase_if(out, [this](const Member& each) { return retired(each.node); });
   std::sort(out.begin(), out.end(), [](const Member& a, const Member& b) { return a.node < b.node; });
   return out;
 }
@@ -127,7 +137,8 @@ std::vector<Member> Cluster::departed() const {
   constexpr Duration remembered_for = seconds(20);  // librdkafka caches a coordinator for 15 s
   std::vector<Member> out;
   for (const auto& [node, peer] : state_->peers.all())
-    if (!member(node) && !peer.known.cluster_id.empty() && ports_.timer.now() < peer.since + remembered_for)
+    if (!member(node) && !retired(node) && !peer.known.cluster_id.empty() &&
+        ports_.timer.now() < peer.since + remembered_for)
       out.push_back({node, peer.known.client_host, peer.known.client_port, peer.known.listeners});
   return out;
 }

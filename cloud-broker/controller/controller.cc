@@ -79,7 +79,7 @@ MetadataDecision Controller::create(const NewTopic& wanted, const Uuid& fresh) c
   }
   if (const auto why = refuse_config(wanted.config)) return refuse(ErrorCode::invalid_config, *why);
   const std::int32_t partitions = wanted.partitions == -1 ? settings_.default_partitions : wanted.partitions;
-  const std::size_t brokers = std::max<std::size_t>(1, settings_.nodes.size());
+  const std::size_t brokers = std::max<std::size_t>(1, staying().size());
   if (wanted.replication_factor != -1 &&
       (wanted.replication_factor < 1 || static_cast<std::size_t>(wanted.replication_factor) > brokers)) {
     return refuse(ErrorCode::invalid_replication_factor,
@@ -102,13 +102,39 @@ MetadataDecision Controller::create(const NewTopic& wanted, const Uuid& fresh) c
                                                       settings_.nodes.empty() ? Replicas{} : replicas}}};
 }
 
-Replicas Controller::place(const Uuid& id, std::int32_t first, std::int32_t count, std::int16_t factor) const {
+// Records count only while they leave a cluster. The survivor of a recovery may grow one with the same numbers.
+Membership Controller::membership(NodeId node) const {
+  const auto found = departures_.find(node);
+  if (found == departures_.end()) return Membership::member;
+  const auto members =
+      std::ranges::count_if(settings_.nodes, [this](NodeId each) { return !departures_.contains(each); });
+  return static_cast<std::size_t>(members) >= cluster_brokers_min ? found->second : Membership::member;
+}
+
+std::vector<NodeId> Controller::brokers_up_to(Membership last) const {
   std::vector<NodeId> nodes = settings_.nodes;
-  if (nodes.empty()) return {};
-  const std::size_t usual_factor = nodes.size() < 5 ? 3 : 5;  // survives as many failures as the controller
-  const std::size_t copies = factor > 0 ? static_cast<std::size_t>(factor) : std::min(usual_factor, nodes.size());
-  if (settings_.reachable) std::erase_if(nodes, std::not_fn(settings_.reachable));
-  if (nodes.size() < copies) nodes = settings_.nodes;
+  std::erase_if(nodes, [&](NodeId node) { return membership(node) > last; });
+  return nodes;
+}
+
+// At least `copies` brokers for new partitions. One that has not joined cannot vote in them, so it comes last (C5).
+std::vector<NodeId> Controller::candidates(std::size_t copies) const {
+  std::vector<NodeId> joined, others;
+  for (const NodeId node : staying()) (!settings_.joined || settings_.joined(node) ? joined : others).push_back(node);
+  std::vector<NodeId> reachable = joined;
+  if (settings_.reachable) std::erase_if(reachable, std::not_fn(settings_.reachable));
+  if (reachable.size() >= copies) return reachable;
+  for (const NodeId node : others)
+    if (joined.size() < copies) joined.push_back(node);
+  return joined;
+}
+
+Replicas Controller::place(const Uuid& id, std::int32_t first, std::int32_t count, std::int16_t factor) const {
+  const std::size_t brokers = staying().size();
+  if (brokers == 0) return {};
+  const std::size_t usual_factor = brokers < 5 ? 3 : 5;  // survives as many failures as the controller
+  const std::size_t copies = std::min(factor > 0 ? static_cast<std::size_t>(factor) : usual_factor, brokers);
+  const std::vector<NodeId> nodes = candidates(copies);
   const std::size_t from = load_big<std::uint32_t>(id.data()) + static_cast<std::size_t>(first);
   Replicas placed(static_cast<std::size_t>(count));
   for (std::size_t i = 0; i < placed.size(); ++i)
@@ -277,6 +303,11 @@ MetadataRecord Controller::claim_producer_ids() const {
 void Controller::replay(const MetadataRecord& record) {
   if (std::holds_alternative<AccessRecord>(record)) return;
   if (const auto* feature = std::get_if<FeatureRecord>(&record)) return void(features_.insert(feature->name));
+  if (const auto* broker = std::get_if<BrokerRecord>(&record)) {
+    departures_[broker->node] = broker->membership;
+    if (broker->membership == Membership::member) departures_.erase(broker->node);
+    return;
+  }
   if (const auto* ids = std::get_if<ProducerIdsRecord>(&record)) {
     next_id_ = std::max(next_id_, claimed_);
     claimed_ = ids->next;

@@ -35,7 +35,10 @@ struct ControllerSettings {
   std::int64_t producer_id_block = 1000;       // as Kafka
   std::vector<NodeId> nodes = {};              // of the cluster; empty: this broker is alone
   std::function<bool(NodeId)> reachable = {};  // new partitions avoid the others; none: all are
+  std::function<bool(NodeId)> joined = {};     // it votes in the metadata; likewise
 };
+
+inline constexpr std::size_t cluster_brokers_min = 3;
 
 struct Topic : TopicRecord::Value {
   std::string name;
@@ -101,10 +104,16 @@ class Controller {
   const std::set<std::string, std::less<>>& features() const { return features_; }
   const std::map<std::string, Topic>& topics() const { return topics_; }
   const ControllerSettings& settings() const { return settings_; }
+  Membership membership(NodeId node) const;
+  // Of ControllerSettings::nodes, those that were not removed, and those that are not leaving either.
+  std::vector<NodeId> brokers() const { return brokers_up_to(Membership::leaving); }
+  std::vector<NodeId> staying() const { return brokers_up_to(Membership::member); }
 
  private:
   // Replicas of `count` more partitions: leaders take turns over the brokers, from a place that the topic's id gives.
   Replicas place(const Uuid& id, std::int32_t first, std::int32_t count, std::int16_t factor) const;
+  std::vector<NodeId> candidates(std::size_t copies) const;
+  std::vector<NodeId> brokers_up_to(Membership last) const;
   MetadataDecision refuse_alteration(const std::string& topic) const;
   MetadataDecision with_config(const Topic& topic, TopicConfig config) const;
 
@@ -113,6 +122,7 @@ class Controller {
   std::map<Uuid, std::string> names_;
   std::set<std::string, std::less<>> features_;
   std::map<std::string, std::string> collisions_;  // what a topic's name may not collide with, to the name
+  std::map<NodeId, Membership> departures_;        // all but members
   std::int64_t partitions_ = 0;
   ProducerId next_id_{0}, claimed_{0};  // [next_id_, claimed_) is ours to hand out
 };

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "common/text/numbers.h"
 #include "common/wire/codec.h"
 #include "common/wire/features.h"
 
@@ -9,7 +10,7 @@ namespace edgelog::broker {
 
 namespace {
 
-enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3, credential = 4, acl = 5 };
+enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3, credential = 4, acl = 5, broker = 6 };
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
 constexpr std::uint8_t assigned_version = 3;    // and got them later
@@ -80,6 +81,17 @@ struct ProducerIdsMessage {
   }
 };
 
+struct BrokerMessage {
+  static constexpr wire::Api api{0, "MetadataBroker", 1, 1};
+  std::uint8_t version = format_version;
+  Membership membership = Membership::member;
+  template <class V>
+  static void describe(V& v, auto& m) {
+    v.field(m.version);
+    v.field(m.membership);
+  }
+};
+
 template <class M>
 Buffer bytes_of(const M& message) {
   Buffer out;
@@ -133,6 +145,9 @@ EncodedMetadata encode(const MetadataRecord& record) {
   }
   if (const auto* feature = std::get_if<FeatureRecord>(&record))
     return {bytes_of(KeyMessage{format_version, Kind::feature, feature->name}), Buffer(1, std::byte{format_version})};
+  if (const auto* broker = std::get_if<BrokerRecord>(&record))
+    return {bytes_of(KeyMessage{format_version, Kind::broker, std::to_string(broker->node.value())}),
+            bytes_of(BrokerMessage{format_version, broker->membership})};
   const auto& ids = std::get<ProducerIdsRecord>(record);
   return {bytes_of(KeyMessage{format_version, Kind::producer_ids, {}}),
           bytes_of(ProducerIdsMessage{format_version, ids.next})};
@@ -153,6 +168,12 @@ std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> va
       ProducerIdsMessage message;
       if (!value || !parse(*value, message)) return std::nullopt;
       return ProducerIdsRecord{message.next};
+    }
+    case Kind::broker: {
+      BrokerMessage message;
+      const auto node = text::to_number<std::int32_t>(parsed.name);
+      if (!node || !value || !parse(*value, message) || message.membership > Membership::removed) return std::nullopt;
+      return BrokerRecord{NodeId{*node}, message.membership};
     }
     default: break;
   }

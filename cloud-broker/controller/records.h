@@ -55,12 +55,24 @@ struct FeatureRecord {
   bool operator==(const FeatureRecord&) const = default;
 };
 
+// The values are stored. A broker without a record is a member.
+enum class Membership : std::uint8_t {
+  member = 0,
+  leaving = 1,  // its replicas move to the others
+  removed = 2,  // it keeps none, and shall not vote in the metadata
+};
+struct BrokerRecord {
+  NodeId node;
+  Membership membership = Membership::member;
+  bool operator==(const BrokerRecord&) const = default;
+};
+
 // A user or an ACL: cloud-broker/access reads and writes those.
 struct AccessRecord {
   bool operator==(const AccessRecord&) const = default;
 };
 
-using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord>;
+using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord, BrokerRecord>;
 
 struct EncodedMetadata {
   Buffer key;

@@ -76,7 +76,7 @@ void AccessLog::enable_if_wanted(At at) {
 
 std::string AccessLog::obstacle() const {
   if (enabled()) return "this broker has yet to get the current users and ACLs from the controller";
-  for (const NodeId node : world_.settings.controller.nodes)
+  for (const NodeId node : world_.controller.brokers())
     if (const Status fit = gate_.check(node, wire::security_feature); !fit) return fit.error().what;
   return refusal_.empty() ? "the controller has yet to enable the feature `security`" : refusal_;
 }

@@ -14,9 +14,9 @@ Status FeatureGate::check(NodeId node, std::string_view feature) const {
   return Error{Code::unsupported, fmt::format("broker {} runs an older version; upgrade it", node.value())};
 }
 
-Status FeatureGate::enable(std::string_view feature, WallMillis wall) {
+Status FeatureGate::enable(std::string_view feature, WallMillis wall, const std::vector<NodeId>& brokers) {
   if (world_.controller.features().contains(feature)) return Ok{};
-  for (const NodeId node : world_.settings.controller.nodes) TRY(check(node, feature));
+  for (const NodeId node : brokers) TRY(check(node, feature));
   TRY(world_.store.require_feature(feature));
   TRY(world_.metadata.enable(feature, wall));
   LOG(info, "feature {} enabled: versions without it can no longer use this data", feature);
@@ -28,7 +28,7 @@ void FeatureGate::end_of_turn(At at) {
   const Partition& metadata = world_.metadata.partition();
   bool done = true;
   if (metadata.end() == Offset{0} && cluster_->leading(metadata.id()) == Leading::yes)
-    for (const std::string_view feature : wire::supported_features) done = enable(feature, at.wall) && done;
+    for (const std::string_view feature : wire::initial_features) done = enable(feature, at.wall) && done;
   for (const std::string& feature : world_.controller.features()) done = world_.store.require_feature(feature) && done;
   if (!done) retry_at_ = at.now + milliseconds(100);
 }

@@ -16,7 +16,10 @@ class FeatureGate {
   // Whether that broker is known to support it.
   Status check(NodeId node, std::string_view feature) const;
   // On the controller. Metadata that is appended afterwards may depend on the feature. The error is for operators.
-  Status enable(std::string_view feature, WallMillis wall);
+  Status enable(std::string_view feature, WallMillis wall) {
+    return enable(feature, wall, world_.controller.brokers());
+  }
+  Status enable(std::string_view feature, WallMillis wall, const std::vector<NodeId>& brokers);  // if these have it
   void end_of_turn(At at);
 
  private:

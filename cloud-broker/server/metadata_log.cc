@@ -18,10 +18,19 @@ constexpr int removals_per_turn = 32;  // a third of a millisecond
 // Compacted, so that it holds what is, not what was. But for a year it remembers that a topic was deleted: a broker
 // that is started from an old disk or a backup would bring it back.
 TopicSettings metadata_settings() {
-  return settings_of({{"cleanup.policy", "compact"},
-                      {"delete.retention.ms", "31536000000"},
-                      {"segment.bytes", "16777216"},
-                      {"max.message.bytes", "16777216"}});
+  TopicSettings settings = settings_of({{"cleanup.policy", "compact"},
+                                        {"delete.retention.ms", "31536000000"},
+                                        {"segment.bytes", "16777216"},
+                                        {"max.message.bytes", "16777216"}});
+  settings.uses_reserve = true;
+  return settings;
+}
+
+std::string unwritten_text(const Store& store) {
+  return store.full()
+             ? "The cluster metadata could not be written: the disk is full, and its reserve is used up. Free a "
+               "few megabytes there."
+             : "The cluster metadata could not be written.";
 }
 }  // namespace
 
@@ -176,6 +185,7 @@ void MetadataLog::lead(bool leads) {
     leading_ = false;
     controller_ = Controller(controller_.settings());
     uncommitted_.clear();
+    brokers_changed_at_ = Offset{0};
     leaving_.clear();
     applied_ = partition_->log_start();
     for (Postponed& each : std::exchange(postponed_, {})) each.done(ErrorCode::not_controller, {});
@@ -210,6 +220,10 @@ Status MetadataLog::create_partitions(const Topic& topic, std::int32_t from) {
     const PartitionId id{topic.id, PartitionIndex{index}};
     if (replicas_ && !replicas_->keeps(topic, id.index)) continue;
     Partition* partition = store_.find(id);
+    if (partition != nullptr && replicas_ && !opened_.contains(id) && founded_in_vain(topic, *partition)) {
+      store_.remove(id);
+      partition = nullptr;
+    }
     if (partition == nullptr) {
       auto made = store_.create(id, settings);
       if (!made && replicas_) {  // the others have theirs
@@ -305,7 +319,7 @@ void MetadataLog::write(const TopicRecord& record, WallMillis wall, Done done) {
   Offset commit_at;
   if (const ErrorCode error = append(record, wall, commit_at); error != ErrorCode::none) {
     if (record.value) remove_partitions(after, had);
-    return done(error, "The cluster metadata could not be written.");
+    return done(error, unwritten_text(store_));
   }
   controller_.replay(record);
   const bool changes = record.value && known != nullptr, removes = !record.value;
@@ -321,11 +335,57 @@ void MetadataLog::write(const TopicRecord& record, WallMillis wall, Done done) {
   });
 }
 
-void MetadataLog::write_replicated(const TopicRecord& record, WallMillis wall, Done done) {
-  Offset commit_at;
-  const ErrorCode error = leading_ ? append(record, wall, commit_at) : ErrorCode::not_controller;
-  if (error != ErrorCode::none) return done(error, "The cluster metadata could not be written.");
+bool MetadataLog::votes(NodeId node) const {
+  const auto epochs = partition_->epochs();
+  if (epochs.empty() || epochs.back().voters.empty()) return node == store_.identity().node;
+  return std::ranges::count(epochs.back().voters, node) > 0;
+}
+
+// C5. A broker that joins cannot know whether it replaces one that has voted, so it elects nobody in a partition that
+// is older than its membership. The only member of a growing cluster therefore begins new partitions by itself, and the
+// others copy them like its older ones. The marker is durable before the record is.
+Refusal MetadataLog::provide_voters(TopicRecord::Value& topic, std::int32_t from) {
+  const NodeId self = store_.identity().node;
+  const auto added =
+      std::span(topic.replicas).subspan(std::min<std::size_t>(static_cast<std::size_t>(from), topic.replicas.size()));
+  const auto can_elect = [this](const std::vector<NodeId>& replicas) {
+    return 2 * std::ranges::count_if(replicas, [this](NodeId node) { return votes(node); }) > std::ssize(replicas);
+  };
+  if (std::ranges::all_of(added, can_elect)) return {};
+  const bool lone =
+      std::ranges::none_of(controller_.settings().nodes, [&](NodeId node) { return node != self && votes(node); });
+  if (!lone ||
+      std::ranges::any_of(added, [self](const auto& replicas) { return std::ranges::count(replicas, self) == 0; }))
+    return {ErrorCode::leader_not_available,
+            "Most brokers of the new partitions have not joined the cluster yet. Try again when they have."};
+  for (std::int32_t index = from; index < topic.partitions; ++index) {
+    const PartitionId id{topic.id, PartitionIndex{index}};
+    Result<Partition*> partition = store_.find(id);
+    if (*partition == nullptr) partition = store_.create(id, settings_of(topic.config));
+    if (!partition) return {ErrorCode::kafka_storage_error, partition.error().what};
+    if ((*partition)->epochs().empty()) (*partition)->begin_epoch(LeaderEpoch{0}, {self});
+  }
+  topic.assigned = topic.partitions;
+  return {};
+}
+
+// provide_voters() began it, a crash took the record, and a later one has given the same id to several voters.
+bool MetadataLog::founded_in_vain(const Topic& topic, const Partition& partition) const {
+  const std::vector<NodeId> alone{store_.identity().node};
+  const auto epochs = partition.epochs();
+  return epochs.size() == 1 && epochs.front() == disklog::EpochStart{LeaderEpoch{0}, Offset{0}, alone} &&
+         partition.end() == Offset{0} && founded(topic, partition.id().index) &&
+         wanted_voters(topic, partition.id().index) != alone;
+}
+
+void MetadataLog::write_replicated(TopicRecord record, WallMillis wall, Done done) {
+  if (!leading_) return done(ErrorCode::not_controller, "This broker is not the controller any more.");
   const Topic* const known = controller_.find(record.name);
+  Refusal refusal = record.value ? provide_voters(*record.value, known != nullptr ? known->partitions : 0) : Refusal{};
+  if (refusal.error != ErrorCode::none) return done(refusal.error, std::move(refusal.message));
+  Offset commit_at;
+  if (const ErrorCode error = append(record, wall, commit_at); error != ErrorCode::none)
+    return done(error, unwritten_text(store_));
   const std::optional<Topic> before = known != nullptr ? std::optional(*known) : std::nullopt;
   controller_.replay(record);
   uncommitted_[record.name] = commit_at;
@@ -363,6 +423,16 @@ Status MetadataLog::enable(std::string_view feature, WallMillis wall) {
     return Error{Code::io, "the cluster metadata cannot be written"};
   controller_.replay(record);
   return Ok{};
+}
+
+void MetadataLog::change_brokers(const std::vector<BrokerRecord>& records, WallMillis wall, Done done) {
+  if (!leading_) return done(ErrorCode::not_controller, {});
+  for (const BrokerRecord& record : records) {
+    if (const ErrorCode error = append(record, wall, brokers_changed_at_); error != ErrorCode::none)
+      return done(error, unwritten_text(store_));
+    controller_.replay(record);
+  }
+  perform({}, wall, std::move(done));
 }
 
 void MetadataLog::producer_id(WallMillis wall, std::function<void(ErrorCode, ProducerId)> done) {

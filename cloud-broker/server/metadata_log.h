@@ -67,6 +67,12 @@ class MetadataLog {
   void perform(MetadataDecision decision, WallMillis wall, Done done);
   // On the controller: appends the record that enables a feature.
   Status enable(std::string_view feature, WallMillis wall);
+  // On the controller: appends the records, and calls `done` once they are committed.
+  void change_brokers(const std::vector<BrokerRecord>& records, WallMillis wall, Done done);
+  // Whether what the controller's state says of the brokers' membership is committed.
+  bool brokers_committed() const { return partition_->committed() >= brokers_changed_at_; }
+  // Whether the broker votes in this log, by its latest marker.
+  bool votes(NodeId node) const;
   // Set once the committed metadata holds a record that only a newer version understands.
   const std::optional<Error>& unsupported() const { return unsupported_; }
   // A producer id, once it is certain never to be given out again.
@@ -100,7 +106,9 @@ class MetadataLog {
   Status carry_out(const std::string& name, const TopicRecord::Value& committed);
   void drop_copies();
   void drop_copy(const PartitionId& partition);
-  void write_replicated(const TopicRecord& record, WallMillis wall, Done done);
+  void write_replicated(TopicRecord record, WallMillis wall, Done done);
+  Refusal provide_voters(TopicRecord::Value& topic, std::int32_t from);
+  bool founded_in_vain(const Topic& topic, const Partition& partition) const;
   void apply_settings(const Topic& topic);
   wire::ErrorCode append(const MetadataRecord& record, WallMillis wall, Offset& commit_at);
 
@@ -121,6 +129,7 @@ class MetadataLog {
   bool to_place_ = false;          // it began to lead: topics may lack replicas
   Offset applied_{0};              // in a cluster: up to there the controller's state has the log, while others lead
   Offset ids_claimed_at_{0};       // commit_at of the last claim of producer ids
+  Offset brokers_changed_at_{0};   // and of the last record of a broker
   // A deposed controller replays the log, but must not repeat the deletions below this offset: it would erase those
   // offsets of a successor that have no topic id.
   Offset carried_out_{0};

@@ -3,6 +3,7 @@
 // is committed and who leads. cloud-broker/cluster implements it; a broker that is alone has none. Shard thread only.
 #include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -54,6 +55,9 @@ class Replication : public ClusterView {
   virtual void forward(const Caller& caller, Bytes frame, Answer answer) = 0;
   // Lost if that broker is unreachable.
   virtual void send(NodeId to, const TransactionMail& mail) = 0;
+  // These are no members any more, although the settings name them. They cease to vote in the metadata.
+  virtual void set_removed(const std::set<NodeId>& removed) = 0;
+  virtual bool disk_full(NodeId node) const = 0;  // or it hangs; of another broker, when it last answered
   // Whether another broker had the feature (common/wire/features.h) when it was last reached.
   virtual bool supports(NodeId peer, std::string_view feature) const = 0;
   // Whether it has all metadata that was committed when it last heard of the controller.

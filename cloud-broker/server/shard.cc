@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cloud-broker/server/new_leaders.h"
+#include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/sessions.h"
 #include "cloud-broker/server/stable_offset_watch.h"
 #include "cloud-broker/server/transaction_service.h"
@@ -56,7 +57,13 @@ struct Shard::State {
         settings(std::move(given)),
         routes(served),
         prng(seed),
-        controller(settings.controller) {}
+        controller(controller_settings()) {}
+
+  ControllerSettings controller_settings() const {
+    ControllerSettings made = settings.controller;
+    made.joined = [this](NodeId node) { return metadata->votes(node); };
+    return made;
+  }
 
   // What needs the store comes once it is open.
   void assemble() {
@@ -75,6 +82,7 @@ struct Shard::State {
     stable_offsets.emplace(*world);
     const AccessLog::Events changes{[this] { sessions->close_outdated(); }, [this] { fetches.answer_all(); }};  // A7
     world->access = &access.emplace(*world, log, ports.cluster, changes);
+    world->removals = &removals.emplace(*world, ports.cluster);
     sessions.emplace(*world, ports.clients, ports.offload);
   }
 
@@ -147,6 +155,7 @@ struct Shard::State {
   std::optional<LoneBroker> lone;
   std::optional<World> world;
   std::optional<AccessLog> access;
+  std::optional<Removals> removals;
   std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
   std::optional<StableOffsetWatch> stable_offsets;
@@ -367,6 +376,7 @@ void Shard::end_of_turn(At at) {
   if (const auto& unsupported = state.metadata->unsupported()) return state.ports.fatal(*unsupported);
   state.metadata->end_of_turn(at.wall);
   if (state.metadata->remove_some()) state.store->when_durable(state.ports.turn_soon);
+  state.removals->end_of_turn(at);
   state.load_groups();
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.access->end_of_turn(at);

@@ -19,6 +19,7 @@
 namespace edgelog::broker {
 
 class AccessLog;
+class Removals;
 class TransactionService;
 struct World;
 
@@ -51,6 +52,7 @@ struct World {
   // Set before the first request; they refer to this World.
   TransactionService* transactions = nullptr;
   AccessLog* access = nullptr;
+  Removals* removals = nullptr;
 
   // Whether the cluster has this partition, on any broker.
   bool exists(const std::string& topic, PartitionIndex index) const {

@@ -9,7 +9,10 @@ namespace edgelog::wire {
 
 inline constexpr std::string_view transactions_feature = "transactions";
 inline constexpr std::string_view security_feature = "security";
-inline constexpr std::array supported_features{transactions_feature, security_feature};
+inline constexpr std::string_view removal_feature = "removal";  // of brokers from a cluster
+inline constexpr std::array supported_features{transactions_feature, security_feature, removal_feature};
+// A new cluster enables these at once. The others wait for their first use, so that 0.3 can open its data until then.
+inline constexpr std::array initial_features{transactions_feature, security_feature};
 
 constexpr bool supports_feature(std::string_view name) {
   return std::find(supported_features.begin(), supported_features.end(), name) != supported_features.end();

@@ -6,10 +6,13 @@
 #include "common/wire/describe_configs.h"
 
 #include <algorithm>
+#include <set>
 
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
+#include "cloud-broker/server/handlers/operator_configs.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "common/wire/operator_configs.h"
 
 namespace edgelog::broker {
 
@@ -136,11 +139,31 @@ void describe_broker(const World& world, const Request::Resource& wanted, bool s
   }
 }
 
+// A request gets each state once, since it may look at every partition. `told` has the names so far.
+void describe_states(World& world, const Request::Resource& wanted, WallMillis wall, std::set<std::string_view>& told,
+                     Response::Resource& out) {
+  if (!wanted.configuration_keys || out.error_code != ErrorCode::none || wanted.resource_name.empty()) return;
+  // Among other keys they would come without the right that they need.
+  const auto is_state = [](const std::string& key) { return key.starts_with(wire::state_prefix); };
+  if (!std::ranges::all_of(*wanted.configuration_keys, is_state)) return;
+  for (const std::string& name : *wanted.configuration_keys) {
+    if (!told.insert(name).second) continue;
+    Entry entry;
+    entry.name = name;
+    entry.value = operator_state(world, name, wall);
+    entry.read_only = true;
+    entry.config_source = static_broker_source;
+    entry.config_type = static_cast<std::int8_t>(ConfigType::string);
+    if (entry.value) out.configs.push_back(std::move(entry));
+  }
+}
+
 }  // namespace
 
 void handle_describe_configs(World& world, const Context& context, const wire::DescribeConfigsRequest& request) {
   const auto collected = collect<wire::DescribeConfigsResponse>(world, context);
   auto& response = collected->response;
+  std::set<std::string_view> states;
   for (const auto& wanted : request.resources) {
     auto& out = response.results.emplace_back();
     out.resource_type = wanted.resource_type;
@@ -152,6 +175,7 @@ void handle_describe_configs(World& world, const Context& context, const wire::D
       describe_topic(world, wanted, request.include_synonyms, out);
     } else if (wanted.resource_type == broker_resource) {
       describe_broker(world, wanted, request.include_synonyms, out);
+      describe_states(world, wanted, context.at.wall, states, out);
     } else if (wanted.resource_type == logger_resource) {
       if (wanted.resource_name != std::to_string(world.settings.node.value()))
         out.error_code = ErrorCode::invalid_request;

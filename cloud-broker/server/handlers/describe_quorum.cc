@@ -20,9 +20,9 @@ void describe_metadata_quorum(World& world, WallMillis wall, wire::DescribeQuoru
   out.leader_epoch = log.leader_epoch();
   out.high_watermark = log.committed();
   out.voters.push_back({self, log.end(), wall.value(), wall.value()});
-  for (const NodeId node : brokers_of(world)) {
-    if (node == self) continue;
-    const bool votes = std::ranges::count(log.epochs().back().voters, node) > 0;
+  for (const NodeId node : world.settings.controller.nodes) {
+    const bool votes = world.metadata.votes(node);
+    if (node == self || (!votes && world.controller.membership(node) == Membership::removed)) continue;
     (votes ? out.voters : out.observers).push_back({node, world.cluster.follower_end(log.id(), node)});
   }
 }

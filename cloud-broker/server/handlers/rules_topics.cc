@@ -8,6 +8,7 @@
 #include "common/wire/describe_configs.h"
 #include "common/wire/incremental_alter_configs.h"
 #include "common/wire/metadata.h"
+#include "common/wire/operator_configs.h"
 
 namespace edgelog::broker::rules {
 
@@ -140,8 +141,17 @@ bool admit(Guard& guard, wire::CreatePartitionsRequest& request) {
 }
 
 bool admit(Guard& guard, wire::DescribeConfigsRequest& request) {
-  return guard.filter(request.resources, &wire::DescribeConfigsResponse::results,
-                      config_denial<wire::DescribeConfigsResponse::Resource>(guard, Operation::describe_configs));
+  // A broker's states are like the sizes that DescribeLogDirs tells, and need the same right.
+  const auto asks_for_states = [](const wire::DescribeConfigsRequest::Resource& wanted) {
+    constexpr std::int8_t broker_type = 4;
+    const auto& keys = wanted.configuration_keys;
+    return wanted.resource_type == broker_type && keys && !keys->empty() &&
+           std::ranges::all_of(*keys, [](const std::string& key) { return key.starts_with(wire::state_prefix); });
+  };
+  return guard.filter(request.resources, &wire::DescribeConfigsResponse::results, [&](const auto& wanted) {
+    const Operation needed = asks_for_states(wanted) ? Operation::describe : Operation::describe_configs;
+    return config_denial<wire::DescribeConfigsResponse::Resource>(guard, needed)(wanted);
+  });
 }
 
 bool admit(Guard& guard, wire::AlterConfigsRequest& request) {

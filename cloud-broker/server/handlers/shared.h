@@ -15,9 +15,9 @@ inline bool controls(const World& world) {
   return world.cluster.leading(world.metadata.partition().id()) == Leading::yes;
 }
 
-// All that there are, reachable or not.
+// All that may be given replicas, reachable or not.
 inline std::vector<NodeId> brokers_of(const World& world) {
-  const std::vector<NodeId>& nodes = world.settings.controller.nodes;
+  const std::vector<NodeId> nodes = world.controller.staying();
   return nodes.empty() ? std::vector<NodeId>{world.settings.node} : nodes;
 }
 

@@ -28,18 +28,33 @@ enum class Check : unsigned char {
   progress,
   equal,
   deleted,
+  freed,
+  aged,
+  removed,
   aborted,
   atomic,
   stable,
   ended
 };
-inline constexpr std::array<std::string_view, 16> check_names{
-    "committed prefixes are equal",     "an epoch has one leader",         "a new leader has all that was committed",
-    "no data is damaged without cause", "acknowledged records are there",  "each record once, in order",
-    "the last value of each key stays", "committed offsets never go back", "topics stay",
-    "two of three make progress",       "replicas become equal",           "deleted records stay deleted",
-    "aborted records are never read",   "transactions are atomic",         "last stable offsets never go back",
-    "no transaction stays open"};
+inline constexpr std::array<std::string_view, 19> check_names{"committed prefixes are equal",
+                                                              "an epoch has one leader",
+                                                              "a new leader has all that was committed",
+                                                              "no data is damaged without cause",
+                                                              "acknowledged records are there",
+                                                              "each record once, in order",
+                                                              "the last value of each key stays",
+                                                              "committed offsets never go back",
+                                                              "topics stay",
+                                                              "two of three make progress",
+                                                              "replicas become equal",
+                                                              "deleted records stay deleted",
+                                                              "a full disk can be freed",
+                                                              "a copy keeps its age",
+                                                              "brokers can be removed",
+                                                              "aborted records are never read",
+                                                              "transactions are atomic",
+                                                              "last stable offsets never go back",
+                                                              "no transaction stays open"};
 
 class Checker {
  public:

@@ -7,6 +7,10 @@ namespace edgelog::sim::cluster {
 
 namespace shard = edgelog::broker;
 
+namespace {
+constexpr std::uint64_t reserve_bytes = 256 << 10;
+}  // namespace
+
 // Clients' requests, with the time that they come.
 class Node::Serve final : public Service {
  public:
@@ -36,10 +40,12 @@ Node::Node(int machine, Events& events, Net& net, Prng& random, Told told)
 
 void Node::lose_disk() {
   old_disk_ = std::exchange(disk_, std::make_unique<testing::SimDisk>());
+  old_clock_file_ = std::exchange(clock_file_, std::nullopt);
   watch_disk();
 }
 
 void Node::back_up() {
+  old_clock_file_ = clock_file_;
   old_disk_ = std::make_unique<testing::SimDisk>();
   for (const std::string& path : disk_->files()) {
     for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
@@ -51,6 +57,7 @@ void Node::back_up() {
 bool Node::return_disk() {
   if (!old_disk_) return false;
   disk_ = std::move(old_disk_);
+  clock_file_ = old_clock_file_;
   empty_disk();
   watch_disk();
   return true;
@@ -86,12 +93,7 @@ void Node::watch_disk() {
   });
 }
 
-void Node::start() {
-  net_.start(machine_);
-  seen.clear();
-  dying_ = turn_ = stopping_ = false;
-  clients_.accepts = true;
-  syncing_ = 0;
+void Node::make_cluster() {
   shard::cluster::Self self;
   self.cluster_id = cluster_id;
   self.node = id();
@@ -100,6 +102,8 @@ void Node::start() {
   self.secret = "not a secret";
   for (int other = 0; other < net_.size(); ++other)
     if (other != machine_) self.peers[NodeId{other + 1}] = {std::to_string(other), peer_port};
+  self.clock_jumps = &clock_->history().jumps;
+  self.count_time_except = [this](std::span<const ClockJump> skipped) { clock_->count_except(skipped); };
   self.fresh_nonce = [this] {
     Uuid nonce;
     store_big(nonce.data(), random_.next());
@@ -107,14 +111,13 @@ void Node::start() {
     return nonce;
   };
   cluster_alarm_ = std::make_unique<SimTimer>(events_, net_, machine_, [this] { cluster_->on_alarm(); });
-  alarm_ = std::make_unique<SimTimer>(events_, net_, machine_, [this] {
-    shard_->wake(at());
-    turn_soon();
-  });
   cluster_ = std::make_unique<shard::cluster::Cluster>(
       std::move(self),
-      shard::cluster::ClusterPorts{links_, peers_, *cluster_alarm_, [this] { return at().wall; }, *disk_},
+      shard::cluster::ClusterPorts{links_, peers_, *cluster_alarm_, [this] { return wall(); }, *reserve_},
       random_.next());
+}
+
+shard::BrokerSettings Node::broker_settings() {
   shard::BrokerSettings settings;
   settings.node = id();
   settings.advertised_host = std::to_string(machine_);
@@ -122,23 +125,43 @@ void Node::start() {
   settings.auto_create_topics = false;
   settings.controller.offsets_partitions = 2;
   settings.controller.producer_id_block = 3;
-  for (int each = 0; each < net_.size(); ++each) settings.controller.nodes.emplace_back(each + 1);
+  for (int each = 0; each < net_.size() && !single; ++each) settings.controller.nodes.emplace_back(each + 1);
   settings.controller.reachable = [this](NodeId node) { return cluster_->member(node).has_value(); };
+  settings.count_skipped_time = [this] { clock_->count_except({}); };
+  return settings;
+}
+
+void Node::start() {
+  net_.start(machine_);
+  seen.clear();
+  dying_ = turn_ = stopping_ = false;
+  clients_.accepts = true;
+  syncing_ = 0;
+  reserve_ = std::make_unique<shard::disklog::ReserveDisk>(*disk_, reserve_bytes);
+  clock_.emplace(clock_file_, shard::cluster::ClockGuard::Mode::cluster);
+  make_cluster();
+  alarm_ = std::make_unique<SimTimer>(events_, net_, machine_, [this] {
+    shard_->wake(at());
+    turn_soon();
+  });
   shard::StoreConfig store;
+  store.clock_jumps = &clock_->history().jumps;
   store.cluster_id = cluster_->id();
   store.journal_file_bytes = 64 << 10;
   store.journal_files = 3;
   store.direct_bytes = 10'000;
-  store.free_bytes_min = 256 << 10;
+  store.free_bytes_min = reserve_bytes;
   store.checkpoint_idle = milliseconds(500);
   store.maintenance_interval = seconds(1);
   store.compaction_step_bytes = 200;  // so that faults come within a pass
-  shard::ShardPorts ports{*disk_, clients_, [this] { turn_soon(); },
-                          [this](const Error& error) { refused("goes on", error); }, cluster_.get()};
-  auto made = shard::Shard::start(std::move(ports), settings, store, shard::handler_table(), random_.next(), at());
+  shard::ShardPorts ports{*reserve_, clients_, [this] { turn_soon(); },
+                          [this](const Error& error) { refused("goes on", error); }, single ? nullptr : cluster_.get()};
+  auto made =
+      shard::Shard::start(std::move(ports), broker_settings(), store, shard::handler_table(), random_.next(), at());
   if (dying_) return;  // while it started
   if (!made) return refused("starts", made.error());
   shard_ = std::move(*made);
+  clock_->opened({std::exchange(restored, false), shard_->store().newest_append()});
   clients_.service = service_.get();
   peers_.service = cluster_.get();
   turn_soon();
@@ -239,6 +262,7 @@ void Node::die(bool power) {
   clients_.service = peers_.service = nullptr;
   dying_ = true;
   net_.kill(machine_, power);
+  if (shard_ != nullptr) clock_file_ = clock_->history();
   shard_.reset();
   cluster_.reset();
   alarm_.reset();

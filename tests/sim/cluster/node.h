@@ -5,7 +5,9 @@
 #include <optional>
 #include <set>
 
+#include "cloud-broker/cluster/clock_guard.h"
 #include "cloud-broker/cluster/cluster.h"
+#include "cloud-broker/log/reserve_disk.h"
 #include "cloud-broker/server/shard.h"
 #include "common/port/timer.h"
 #include "tests/sim/cluster/net.h"
@@ -78,6 +80,7 @@ class Node {
   void fill_disk(std::uint64_t room);
   void empty_disk();  // there is room again, and no sync fails
 
+  WallMillis wall() const { return WallMillis{1'700'000'000'000} + (events_.now() - Instant{}) + weather.clock_error; }
   int machine() const { return machine_; }
   NodeId id() const { return NodeId{machine_ + 1}; }
   bool running() const { return shard_ != nullptr && !dying_; }
@@ -87,14 +90,16 @@ class Node {
   NodeWeather weather;
   std::optional<std::string> advertised;              // instead of its own address
   std::string cluster_id = "simulated-cluster-0000";  // as derived from its settings
+  bool single = false;                                // it starts without `cluster`
+  bool restored = false;                              // its next start is the first one after a restore
   // Up to where the checker has seen what this process takes for committed.
   std::map<PartitionId, Offset> seen;
 
  private:
   class Serve;
-  edgelog::broker::At at() const {
-    return {events_.now(), WallMillis{1'700'000'000'000} + (events_.now() - Instant{}) + weather.clock_error};
-  }
+  edgelog::broker::At at() { return {events_.now(), clock_->read(events_.now(), wall())}; }
+  void make_cluster();
+  edgelog::broker::BrokerSettings broker_settings();
   void turn_soon();
   void turn();
   void tend_disk();
@@ -112,6 +117,9 @@ class Node {
   Prng& random_;
   Told told_;
   std::unique_ptr<testing::SimDisk> disk_ = std::make_unique<testing::SimDisk>(), old_disk_;
+  std::unique_ptr<edgelog::broker::disklog::ReserveDisk> reserve_;  // on `disk_`, while the process runs
+  std::optional<edgelog::broker::cluster::ClockGuard> clock_;
+  std::optional<edgelog::broker::cluster::ClockHistory> clock_file_, old_clock_file_;
   ServerPort clients_, peers_;
   LinkPort links_;
   std::unique_ptr<Service> service_;

@@ -184,6 +184,8 @@ SeedResult World::run() {
   calm();
   if (checker_.failure.empty()) two_of_three();
   if (checker_.failure.empty()) all_three();
+  if (checker_.failure.empty() && weather(Fault::full_disk) && chance(1, 2)) fill_and_free();
+  if (checker_.failure.empty() && nodes_.size() > brokers) shrink();
   if (!checker_.failure.empty()) say("failed: {}", checker_.failure);
   if (!checker_.failure.empty()) explain();
   say("{} messages, {} batches", net_.messages, checker_.batches());

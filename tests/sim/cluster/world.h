@@ -187,6 +187,29 @@ class World {
   void delete_records();
   void watch_skips(Node& node);
 
+  // space.cc
+  void fill_and_free();
+  std::vector<Node*> fill_topic();
+  void copy_later(Node& node);
+  bool free_space();
+
+  // shrinking.cc
+  void shrink();
+  bool has_voters(std::size_t count);
+
+  // Asks any broker, again and again, until `good` holds of an answer. False: that takes too long.
+  template <class Response, class Request>
+  bool insist(const Request& request, wire::Version version, std::function<bool(const Response&)> good) {
+    const auto done = std::make_shared<bool>(false);
+    for (int tries = 0; tries < 20 && !*done && checker_.failure.empty(); ++tries) {
+      mover_->call<Response>(some_broker(), request, version, patience, [done, good](const Response* response) {
+        *done = *done || (response != nullptr && good(*response));
+      });
+      pass_until(seconds(2), [&] { return *done; });
+    }
+    return *done;
+  }
+
   // latest.cc
   void make_latest();
   Buffer next_latest(Producer& producer, Lane& lane);

@@ -131,12 +131,12 @@ TEST_F(Damage, TheScrubRepairsWhatNobodyReads) {
   expect_whole({first, second, third}, 10);
 }
 
-// The active segment stays although all its records are deleted, and a start reads it.
+// The active segment keeps its deleted records, and a start reads them.
 TEST_F(Damage, TheScrubRepairsASegmentBelowLogStart) {
-  ASSERT_EQ(delete_before(Offset{10}), wire::ErrorCode::none);
+  ASSERT_EQ(delete_before(Offset{9}), wire::ErrorCode::none);
   cluster.pass(seconds(2));
-  ASSERT_EQ(log(second).log_start(), Offset{10});
-  ASSERT_LT(log(second).log().segments().front().info.base, Offset{10});
+  ASSERT_EQ(log(second).log_start(), Offset{9});
+  ASSERT_LT(log(second).log().segments().front().info.base, Offset{9});
   rot(second, 0);
   cluster.pass(seconds(20));
   ASSERT_EQ(second->cluster().metrics().scrub_passes.value(), 1U);

@@ -42,15 +42,15 @@ TEST_F(LogStart, ADeletionIsNotConfirmedWithoutAMajority) {
 
 TEST_F(LogStart, ADeletionFreesTheDiskOfAFollowerThatCannotAppend) {
   create();
-  write(100);
+  write(200);
   cluster.pass(seconds(3));
   third->fill_disk(100'000);  // less than its reserve
   write(1);
   cluster.pass(seconds(3));
-  ASSERT_EQ(log(third).end(), Offset{100});
-  ASSERT_EQ(delete_before(Offset{101}), ErrorCode::none);
+  ASSERT_EQ(log(third).end(), Offset{200});
+  ASSERT_EQ(delete_before(Offset{201}), ErrorCode::none);
   cluster.pass(seconds(10));
-  EXPECT_EQ(log(third).end(), Offset{101});
+  EXPECT_EQ(log(third).end(), Offset{201});
   EXPECT_FALSE(third->shard().store().full());
 }
 

@@ -14,12 +14,16 @@ class OnePartition : public ::testing::Test {
   static constexpr const char* topic = "events";
   static constexpr int record_bytes = 10'000;  // two fill a segment
 
-  explicit OnePartition(int size = brokers) : cluster(size) {}
+  explicit OnePartition(int size = brokers, ThreeBrokers::Start start = ThreeBrokers::Start::together)
+      : cluster(size, start) {}
 
   // `first` leads.
   void create(const std::string& retention_ms = "-1", std::int16_t replicas = brokers) {
     cluster.create_topic(topic, 1, {{"segment.bytes", "25000"}, {"retention.ms", retention_ms}}, replicas);
     cluster.pass(seconds(15));  // until the preferred replica leads
+    locate();
+  }
+  void locate() {
     const auto described = describe(cluster.at(0));
     id = {described.topic_id, PartitionIndex{0}};
     const int leads = described.partitions.at(0).leader_id.value() - 1;

@@ -39,6 +39,7 @@ TEST(Restore, AFullDiskIsNotTriedWithoutAPause) {
   };
   for (int turns = 0; turns < 1'000'000 && !has_all(); ++turns) cluster.pass(microseconds(10));
   ASSERT_TRUE(has_all());
+  ASSERT_TRUE(empty.disk().truncate(*empty.disk().open("reserve", port::OpenMode::existing), 0));
   empty.fill_disk(0);
   cluster.pass(seconds(5));
   ASSERT_TRUE(empty.cluster().observes());

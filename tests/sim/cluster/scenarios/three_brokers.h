@@ -10,13 +10,17 @@ namespace edgelog::sim::cluster {
 
 class ThreeBrokers {
  public:
-  explicit ThreeBrokers(int size = brokers) : net_(events_, random_, size), nodes_(static_cast<std::size_t>(size)) {
+  enum class Start : unsigned char { together, first_alone };
+  explicit ThreeBrokers(int size = brokers, Start start = Start::together)
+      : net_(events_, random_, size), nodes_(static_cast<std::size_t>(size)) {
     net_.start(outside);
     const Node::Told told{[](Node&) {}, [](Node&) {}, [](const std::string& why) { ADD_FAILURE() << why; },
                           [](const std::string&) {}};
     for (int each = 0; each < size; ++each)
       nodes_[static_cast<std::size_t>(each)] = std::make_unique<Node>(each, events_, net_, random_, told);
-    for (auto& node : nodes_) node->start();
+    at(0).single = start == Start::first_alone;
+    for (auto& node : nodes_)
+      if (start == Start::together || node->single) node->start();
     client_ = std::make_unique<Caller>(events_, net_, random_);
     pass(seconds(2));
   }

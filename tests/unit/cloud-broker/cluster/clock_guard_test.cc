@@ -73,6 +73,71 @@ TEST_F(ClockGuardTest, RecordsOnBothSidesOfAJumpStayForTheirRetention) {
   EXPECT_EQ(kept(), 0);
 }
 
+TEST_F(ClockGuardTest, AStopOfUpToADayCountsOnceTheClockIsSynchronised) {
+  const TopicSettings settings{.retention_ms = to_millis(hours(10))};
+  start(settings);
+  write();
+  stop();
+  clock = clock + hours(14);
+  start(settings);
+  pass(seconds(600));
+  EXPECT_EQ(kept(), 1);
+  EXPECT_EQ(partition().overdue(world.wall), 1);
+  guard->synchronised();
+  pass(seconds(600));
+  EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(ClockGuardTest, AMachineWithoutAClockIsJudgedByTheStepThatSynchronisesIt) {
+  const TopicSettings settings{.retention_ms = to_millis(hours(10))};
+  for (const auto& [step, left] : {std::pair{hours(14), 0}, std::pair{days(7), 1}}) {
+    start(settings);
+    write();
+    stop();
+    start(settings);
+    set_clock(clock + step);
+    guard->synchronised();
+    pass(seconds(600));
+    EXPECT_EQ(kept(), left);
+    stop();
+  }
+}
+
+TEST_F(ClockGuardTest, TheTimeSinceABackupNeverCountsByItself) {
+  const TopicSettings settings{.retention_ms = 600'000};
+  start(settings);
+  write();
+  stop();
+  ASSERT_TRUE(world.disk.remove("clock"));
+  clock = clock + seconds(1800);
+  start(settings);
+  guard->opened({true, world.store->newest_append()});
+  guard->synchronised();
+  pass(seconds(120));
+  EXPECT_EQ(partition().overdue(world.wall), 1);
+  EXPECT_TRUE(guard->count_except({}));
+  pass(seconds(60));
+  EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(ClockGuardTest, ABrokerOfAClusterSkipsTheTimeThatItCannotJudge) {
+  const auto counted = [&](const ClockGuard& of, WallMillis since, WallMillis until) {
+    return without_jumps(&of.history().jumps, since, until).value() - since.value();
+  };
+  ClockGuard unset(ClockHistory{clock, {}}, ClockGuard::Mode::cluster);
+  unset.read(world.now, WallMillis{0});
+  EXPECT_EQ(counted(unset, clock, clock + days(30)), 0);
+  unset.read(world.now, clock + days(30));
+  EXPECT_EQ(counted(unset, clock, clock + days(31)), to_millis(days(1)));
+
+  ClockGuard empty(std::nullopt, ClockGuard::Mode::cluster);
+  empty.read(world.now, clock);
+  empty.opened({});
+  empty.read(world.now, clock + days(30));
+  empty.count_except(unset.history().jumps.skipped);
+  EXPECT_EQ(empty.history().jumps.skipped, unset.history().jumps.skipped);
+}
+
 TEST_F(ClockGuardTest, AMonthOffDoesNotCountButAShortStopDoes) {
   const TopicSettings settings{.retention_ms = to_millis(hours(1))};
   start(settings);

@@ -54,6 +54,7 @@ TEST_F(ClusterGolden, Handshake) {
   expect("PingRequest", 0, PingRequest{Stage::active});
   expect("PingResponse", 0, PingResponse{Stage::active, true});
   expect("PingResponse", 1, PingResponse{Stage::active, true, WallMillis{9}});
+  expect("PingResponse", 2, PingResponse{Stage::active, true, WallMillis{9}, {{WallMillis{3}, WallMillis{5}}}});
   expect_bytes("key", derive_key("secret"));
   expect_bytes("id", as_bytes(derive_cluster_id("secret", "1=a:1,2=b:1,3=c:1,")));
 }

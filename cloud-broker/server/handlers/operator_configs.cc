@@ -1,0 +1,109 @@
+// The states and actions of the `edgelog` command. Actions reach the controller like all changes of configuration.
+// Refuses an action: 31, 40 (unknown name, bad value), 44 (unsafe, with the reason), 56.
+#include "cloud-broker/server/handlers/operator_configs.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "cloud-broker/server/handlers/collect.h"
+#include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/removals.h"
+#include "common/base/log.h"
+#include "common/wire/operator_configs.h"
+
+namespace edgelog::broker {
+
+namespace {
+
+using wire::ErrorCode;
+
+std::string overdue_text(const World& world, WallMillis wall) {
+  constexpr std::size_t text_bytes_max = 30'000;  // of a string in the protocol's older versions
+  std::string text;
+  for (const auto& [name, topic] : world.controller.topics()) {
+    std::int64_t offsets = 0;
+    for (std::int32_t index = 0; index < topic.partitions; ++index)
+      if (const Partition* const partition = world.find(topic, PartitionIndex{index}))
+        offsets += partition->overdue(wall);
+    if (offsets > 0 && text.size() < text_bytes_max)
+      text += fmt::format("{}{}:{}", text.empty() ? "" : ",", name, offsets);
+  }
+  return text;
+}
+
+// A broker is removed when it has left the voters of the metadata, and the controller has committed that.
+std::string memberships_text(const World& world) {
+  std::string text;
+  for (const NodeId node : world.settings.controller.nodes) {
+    const Membership membership = world.controller.membership(node);
+    const bool gone = membership == Membership::removed && !world.metadata.votes(node) &&
+                      world.cluster.leading(world.metadata.partition().id()) != Leading::starting;
+    const char* const word = membership == Membership::member ? "member" : gone ? "removed" : "leaving";
+    text += fmt::format("{}{}:{}", text.empty() ? "" : ",", node.value(), word);
+  }
+  return text;
+}
+
+// Empty: it is no such list.
+std::vector<NodeId> parse_brokers(std::string_view list) {
+  constexpr std::size_t listed_max = 16;
+  std::vector<NodeId> nodes;
+  while (!list.empty() && nodes.size() < listed_max) {
+    const std::string_view word = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), word.size() + 1));
+    std::int32_t number = 0;
+    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+    if (error != std::errc{} || end != word.data() + word.size()) return {};
+    if (std::ranges::count(nodes, NodeId{number}) == 0) nodes.emplace_back(number);
+  }
+  return list.empty() ? nodes : std::vector<NodeId>{};
+}
+
+void perform_action(World& world, const Context& context, const wire::IncrementalAlterConfigsRequest& request,
+                    MetadataLog::Done done) {
+  const auto& action = request.resources.front().configs.front();
+  const bool sets = static_cast<ConfigOp>(action.config_operation) == ConfigOp::set;
+  const std::string value = sets ? action.value.value_or("") : "";
+  const std::vector<NodeId> nodes = parse_brokers(value);
+  if (action.name == wire::remove_action && !nodes.empty())
+    return world.removals->remove(nodes, request.validate_only, context.at.wall, std::move(done));
+  if (action.name == wire::readmit_action && !nodes.empty())
+    return world.removals->readmit(nodes, request.validate_only, context.at.wall, std::move(done));
+  if (action.name != wire::expire_action || value != "overdue")
+    return done(ErrorCode::invalid_config, "Unknown action, or a wrong value for it: " + action.name);
+  if (!request.validate_only && world.settings.count_skipped_time) {
+    LOG(info, "{} asks to erase what is overdue; all time counts towards retention now", context.caller->principal);
+    world.settings.count_skipped_time();
+  }
+  done(ErrorCode::none, {});
+}
+
+}  // namespace
+
+std::optional<std::string> operator_state(World& world, std::string_view name, WallMillis wall) {
+  if (name == wire::overdue_state) return overdue_text(world, wall);
+  if (name == wire::brokers_state) return memberships_text(world);
+  if (name != wire::disk_seconds_state) return std::nullopt;
+  const auto left = world.store.time_until_full(wall);
+  return std::to_string(left ? to_millis(*left) / 1000 : -1);
+}
+
+bool take_operator_action(World& world, const Context& context, const wire::IncrementalAlterConfigsRequest& request) {
+  constexpr std::int8_t broker_type = 4;
+  if (request.resources.size() != 1) return false;
+  const auto& wanted = request.resources.front();
+  if (wanted.resource_type != broker_type || !wanted.resource_name.empty() || wanted.configs.size() != 1 ||
+      !wanted.configs.front().name.starts_with(wire::action_prefix))
+    return false;
+  const auto collected = collect<wire::IncrementalAlterConfigsResponse>(world, context);
+  collected->response.topics.emplace_back().resource_type = broker_type;
+  perform_action(world, context, request, [collected](ErrorCode error, std::string why) {
+    collected->response.topics.front().error_code = error;
+    collected->response.topics.front().error_message = text_or_null(std::move(why));
+    collected->arrive();
+  });
+  return true;
+}
+
+}  // namespace edgelog::broker
