@@ -65,6 +65,8 @@ std::vector<Command> log_commands() {
      {{"partitions", "N", "raise the number of partitions"}, retention_flag, yes_flag},
      {"doors --retention 30d", "doors retention.bytes=1000000000 segment.ms="}},
     {"topic delete", "TOPIC", "Delete a topic and its events", topic_delete, {yes_flag}, {"lifts"}},
+    {"topic expire", "", "Erase the events that outlived their retention in a long stop or a backup", topic_expire,
+     {{"dry-run", "", "only tell what would happen"}, yes_flag}, {"--dry-run", "--yes"}},
     {"group list", "", "List consumer groups with their lag in events and in time", group_list,
      list_flags("consumers|all|attention|empty", "name|lag|time_lag|members"), {"--show attention"}},
     {"group describe", "GROUP", "Show a group's lag and member for each partition", group_describe, {}, {"billing"}},
@@ -89,6 +91,16 @@ std::vector<Command> log_commands() {
       {"header", "NAME=VALUE", "a header of every event; may be repeated"},
       {"partition", "N", "default: by the key, as Kafka's Java client chooses; without a key, 0"}},
      {"doors --key ams/front < events.jsonl"}},
+  };
+}
+
+std::vector<Command> broker_commands() {
+  return {
+    {"broker list", "", "List the brokers with their replicas and disks", broker_list, {}, {""}},
+    {"broker remove", "BROKER [BROKER...]", "Move a broker's replicas away and take it out of the cluster",
+     broker_remove, {{"dry-run", "", "only tell what would happen"}, yes_flag}, {"4 --dry-run", "4 5"}},
+    {"broker readmit", "BROKER [BROKER...]", "Cancel a removal, or let a removed broker join again", broker_readmit,
+     {}, {"4"}},
   };
 }
 
@@ -129,7 +141,7 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), log_commands(), user_commands()})
+    for (const auto& family : {fleet_commands(), log_commands(), broker_commands(), user_commands()})
       all.insert(all.end(), family.begin(), family.end());
     all.push_back({"completion",
                    "bash|zsh|fish",

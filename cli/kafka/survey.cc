@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/kafka/brokers.h"
 #include "cli/kafka/topics.h"
 #include "common/http/client.h"
 #include "common/uplink/names.h"
@@ -42,6 +43,8 @@ Result<Snapshot> Survey::take() {
   if (!parts_.sizes) return snapshot;
   add_retention(cluster_, snapshot.topics);
   snapshot.nodes = add_sizes(cluster_, snapshot.topics);
+  // Apache Kafka and earlier versions do not tell them.
+  std::ignore = add_broker_states(cluster_, snapshot.nodes, snapshot.topics);
   if (std::ranges::none_of(snapshot.nodes, &Node::online))
     return Error{Code::timeout, fmt::format("no broker answers at its advertised address, such as {}",
                                             address_text(cluster_.brokers().begin()->second))};

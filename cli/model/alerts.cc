@@ -21,6 +21,8 @@ constexpr Rule critical_rules[] = {
      "Start the brokers that hold them. Sites keep their events meanwhile."},
     {"node_offline", "{} offline", "broker", "",
      "Start the broker, or check that its advertised address can be reached from here."},
+    {"disk_full", "Disk full on {}", "broker", "topics?sort=-bytes",
+     "It refuses writes. Add space, shorten a retention with `edgelog topic set`, or delete a topic."},
     {"log_full", "Log full on {}", "agent", "agents?show=attention",
      "New events are being rejected. Free disk space at the site or raise the stream's limit."},
     {"blocked", "{} blocked", "agent", "agents?show=attention",
@@ -43,6 +45,10 @@ constexpr Rule warning_rules[] = {
      "Restart no further broker until the replicas are in sync."},
     {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
      "Add space, or shorten the retention with `edgelog topic set`."},
+    {"overdue", "Events past their retention in {}", "topic", "topics",
+     "A long stop, a restore or a jump of the clock did not count. `edgelog topic expire` erases them."},
+    {"leaving", "{} being removed", "broker", "",
+     "`edgelog broker remove` shows the progress; `edgelog broker readmit` cancels it."},
     {"group_lag", "{} more than 5 min behind", "consumer group", "groups?show=attention",
      "Start or add consumers. `edgelog group delete` removes an unused group."},
     {"dead_letters", "Dead letters in the last 24 h", "", "losses?show=dead_letters",
@@ -85,14 +91,29 @@ std::string with_note(const std::string& name, const std::string& note) {
   return note.empty() ? name : fmt::format("{} ({})", name, note);
 }
 
+void examine_disk(const Node& node, const std::string& name, Findings& findings) {
+  constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
+  if (node.disk_free_bytes < 0) return;
+  const std::string free = size_text(node.disk_free_bytes) + " free";
+  if (node.disk_full_in_ms == 0) return findings.add("disk_full", with_note(name, free));
+  const bool fills = node.disk_full_in_ms > 0;
+  const bool scarce = node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30);
+  if (!scarce && (!fills || node.disk_full_in_ms >= notice_ms)) return;
+  const std::string left =
+      node.disk_full_in_ms < day_ms ? "less than a day" : plural(node.disk_full_in_ms / day_ms, "day");
+  findings.add("disk", with_note(name, fills ? fmt::format("{}, {} left at the present rate", free, left) : free));
+}
+
 void examine_log(const Snapshot& snapshot, Findings& findings) {
   for (const Node& node : snapshot.nodes) {
     const std::string name = fmt::format("node {}", node.id.value());
     if (!node.online) findings.add("node_offline", with_note(name, node.address));
-    if (node.disk_free_bytes >= 0 && node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30))
-      findings.add("disk", with_note(name, size_text(node.disk_free_bytes) + " free"));
+    if (node.membership == "leaving")
+      findings.add("leaving", with_note(name, plural(node.replicas, "replica") + " left"));
+    examine_disk(node, name, findings);
   }
   for (const Topic& topic : snapshot.topics) {
+    if (topic.overdue > 0) findings.add("overdue", with_note(topic.name, plural(topic.overdue, "event")));
     if (topic.sum(&Partition::offline) > 0) findings.add("partition_offline", topic.name);
     if (topic.sum(&Partition::under_replicated) > 0) findings.add("under_replicated", topic.name);
   }

@@ -65,16 +65,20 @@ void describe(Document& out, const Snapshot& snapshot) {
     out.put("since_ms", alert.since_ms);
   });
   put_totals(out, snapshot);
-  out.put_rows("nodes", snapshot.nodes, [&](const Node& node) {
-    out.put("node", node.id.value());
-    out.put("address", node.address);
-    out.put("online", node.online);
-    out.put("leaders", node.leaders);
-    out.put("replicas", node.replicas);
-    out.put("in_sync", node.in_sync);
-    out.put("log_bytes", node.log_bytes);
-    out.put("disk_free_bytes", node.disk_free_bytes);
-  });
+  out.put_rows("nodes", snapshot.nodes, [&](const Node& node) { describe(out, node); });
+}
+
+void describe(Document& out, const Node& node) {
+  out.put("node", node.id.value());
+  out.put("address", node.address);
+  out.put("online", node.online);
+  out.put("leaders", node.leaders);
+  out.put("replicas", node.replicas);
+  out.put("in_sync", node.in_sync);
+  out.put("log_bytes", node.log_bytes);
+  out.put("disk_free_bytes", node.disk_free_bytes);
+  out.put("disk_full_in_ms", node.disk_full_in_ms);
+  out.put("leaving", node.membership == "leaving");
 }
 
 void describe(Document& out, const Agent& agent) {

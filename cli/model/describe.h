@@ -8,6 +8,7 @@ namespace edgelog::cli {
 
 // Alerts, totals and nodes.
 void describe(Document& out, const Snapshot& snapshot);
+void describe(Document& out, const Node& node);
 void describe(Document& out, const Agent& agent);
 void describe(Document& out, const Topic& topic);
 void describe(Document& out, const TopicSetting& setting);

@@ -33,6 +33,8 @@ struct Node {
   bool online = false;
   std::int64_t leaders = 0, replicas = 0, in_sync = 0;
   std::int64_t log_bytes = unknown, disk_free_bytes = unknown;
+  std::int64_t disk_full_in_ms = unknown;  // 0: it is full. Also unknown if that takes more than a year
+  std::string membership = {};             // member or leaving; empty: the log does not tell
 };
 
 struct Partition {
@@ -55,6 +57,7 @@ struct Topic {
   std::int64_t retention_ms = unknown;  // also -1 if unlimited
   double events_per_s = unknown;
   std::vector<std::string> groups;
+  std::int64_t overdue = 0;  // events past their retention, which stay because a stop or a restore did not count
 
   bool internal() const { return name.starts_with("__") || name.starts_with("edgelog."); }
   std::int64_t replicas() const { return partitions.empty() ? 0 : std::ssize(partitions[0].replicas); }

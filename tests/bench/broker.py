@@ -7,7 +7,9 @@
 
 partitions  with 100 and with 10,000 partitions: how long creating them takes, and how long another client had to wait for
             an answer meanwhile and afterwards; processor time while idle; processor time of a batch of one small record
-            where each request has a hundred partitions; the start after kill -9, all partitions written
+            where each request has a hundred partitions; the start after kill -9, all partitions written.
+            Then the same with full partitions, which have the eleven segments that retention leaves; and how long
+            another client had to wait while all of those expired at once
 producer    1 KiB records with acks=all into one partition; the broker syncs before it answers. One client is librdkafka.
             The other, `sealed`, sends one finished batch of 1 MB again and again, so that the broker is the limit.
             Before each round, the earlier ones are flushed and leave the page cache. Otherwise the cache grows into memory
@@ -56,6 +58,7 @@ CLIENTS = ('librdkafka', 'sealed')
 PARTITIONS = (100, 10_000)
 OF_A_REQUEST = 100  # partitions
 IN_FLIGHT = 5
+FULL_SEGMENTS = 11
 KAFKA_JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC']  # as Kafka's own start script
 TICKS = os.sysconf('SC_CLK_TCK')
 
@@ -147,6 +150,51 @@ def send_all(port, requests, count):
         return time.monotonic() - began
 
 
+def idle_busy_and_start(broker, count, batches):
+    before = broker.cpu()
+    time.sleep(20)
+    idle = broker.cpu() - before
+    requests = frames('many', count)
+    send_all(broker.port, requests, len(requests))  # the first batch of a partition costs more
+    before, stored = broker.cpu(), metrics(broker.admin)['edgelog_broker_produced_batches_total']
+    took = send_all(broker.port, requests, batches // OF_A_REQUEST)
+    used = broker.cpu() - before
+    stored = metrics(broker.admin)['edgelog_broker_produced_batches_total'] - stored
+    if stored != batches:
+        raise Trouble(f'{batches - stored:.0f} of {batches} batches were refused')
+    return {'idle_cpu_ms_per_s': round(idle * 1000 / 20, 2), 'cpu_us_per_batch': round(used * 1e6 / batches, 1),
+            'batches_per_s': round(batches / took), 'start_after_kill_s': round(broker.killed_start(), 2)}
+
+
+def configure(broker, name, value):
+    """Changes a setting of the topic; None restores its default."""
+    with Connection(broker.port) as client:
+        answer = client.call('IncrementalAlterConfigs', 0, resources=[{'type': 2, 'name': 'many', 'configs': [
+            {'name': name, 'operation': 1 if value is None else 0, 'value': value}]}])['resources'][0]
+    if answer['error']:
+        raise Trouble(f'IncrementalAlterConfigs: error {answer["error"]}')
+
+
+def fill_partitions(broker, count):
+    """Gives each partition its segments, with one batch in each, and waits until the broker has synced them."""
+    configure(broker, 'segment.bytes', str(len(batch([b'x' * 100]))))
+    requests = frames('many', count)
+    send_all(broker.port, requests, (FULL_SEGMENTS - 1) * len(requests))
+    configure(broker, 'segment.bytes', None)
+    checkpoints = None
+    while checkpoints != (now := (metrics(broker.admin)['edgelog_broker_checkpoints_total'], round(broker.cpu(), 1))):
+        checkpoints = now
+        time.sleep(5)
+
+
+def expire_partitions(broker, count):
+    watch, began = Watch(broker.port), time.monotonic()
+    configure(broker, 'retention.ms', '1')
+    wait_until(lambda: metrics(broker.admin)['edgelog_broker_segments_deleted_total'] >= FULL_SEGMENTS * count,
+               'all segments are deleted', 1800, [broker.process])
+    return {'expire_s': round(time.monotonic() - began, 1), 'longest_wait_in_expiry_ms': round(watch.end() * 1000, 1)}
+
+
 class Bench:
     def __init__(self, args):
         self.args, self.figures = args, {}
@@ -170,21 +218,11 @@ class Bench:
                 created = time.monotonic() - began
                 time.sleep(10)  # the checkpoint that follows is a part of it
                 waited = watch.end()
-                before = broker.cpu()
-                time.sleep(20)
-                idle = broker.cpu() - before
-                requests = frames('many', count)
-                send_all(broker.port, requests, len(requests))  # the first batch of a partition costs more
-                before, stored = broker.cpu(), metrics(broker.admin)['edgelog_broker_produced_batches_total']
-                took = send_all(broker.port, requests, batches // OF_A_REQUEST)
-                used = broker.cpu() - before
-                stored = metrics(broker.admin)['edgelog_broker_produced_batches_total'] - stored
-                if stored != batches:
-                    raise Trouble(f'{batches - stored:.0f} of {batches} batches were refused')
-                start = broker.killed_start()
                 self.note(f'{count} partitions', create_s=round(created, 2), longest_wait_ms=round(waited * 1000, 1),
-                          idle_cpu_ms_per_s=round(idle * 1000 / 20, 2), cpu_us_per_batch=round(used * 1e6 / batches, 1),
-                          batches_per_s=round(batches / took), start_after_kill_s=round(start, 2))
+                          **idle_busy_and_start(broker, count, batches))
+                fill_partitions(broker, count)
+                self.note(f'{count} full partitions', **idle_busy_and_start(broker, count, batches),
+                          **expire_partitions(broker, count))
 
     # ---- producers --------------------------------------------------------------------------------------------------
 

@@ -1,0 +1,83 @@
+// edgelog topic expire.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/brokers.h"
+#include "cli/kafka/topics.h"
+#include "common/wire/operator_configs.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr Duration expiry_patience = seconds(120);  // several rounds of a broker's maintenance
+
+// All topics, with their offsets and what is overdue. Fails unless every partition's leader has told that.
+Result<std::vector<Topic>> survey_overdue(Cluster& cluster) {
+  std::vector<Topic> topics;
+  const auto attempt = [&]() -> Status {
+    TRY(cluster.refresh());
+    topics = cluster.topics();
+    std::vector<Node> nodes;
+    for (const auto& [id, address] : cluster.brokers()) nodes.push_back({id, address_text(address), true});
+    TRY(add_broker_states(cluster, nodes, topics));
+    add_offsets(cluster, topics);
+    for (const Topic& topic : topics)
+      if (topic.sum(&Partition::offline) > 0)
+        return Error{Code::timeout,
+                     fmt::format("topic {} has a partition without a leader; see `edgelog status`", topic.name)};
+    return Ok{};
+  };
+  TRY(cluster.retrying(attempt));
+  return topics;
+}
+
+// Whether the events that were overdue in `before` are gone.
+bool overdue_erased(const std::vector<Topic>& before, const std::vector<Topic>& now) {
+  return std::ranges::all_of(now, [&](const Topic& topic) {
+    const Topic* const old = find_named(before, topic.name);
+    if (old == nullptr || old->id != topic.id) return topic.overdue == 0;
+    return topic.overdue == 0 && topic.sum(&Partition::start) >= old->sum(&Partition::start) + old->overdue;
+  });
+}
+
+Status await_erasure(Cluster& cluster, const std::vector<Topic>& before) {
+  for (const Instant until = io::boottime_now() + expiry_patience; io::boottime_now() < until;) {
+    const auto now = survey_overdue(cluster);
+    if (!now) return now.error();
+    if (overdue_erased(before, *now)) return Ok{};
+    show_progress("Waiting for the brokers to erase");
+    cluster.pause(milliseconds(500));
+  }
+  return Error{Code::timeout, "the brokers count the time now, but have not erased everything yet; see their logs"};
+}
+
+}  // namespace
+
+Status topic_expire(Call& call) {
+  TRY(call.connect());
+  const auto topics = survey_overdue(call.cluster());
+  if (!topics) return topics.error();
+  std::int64_t events = 0;
+  std::vector<std::string> parts;
+  for (const Topic& topic : *topics) {
+    events += topic.overdue;
+    if (topic.overdue > 0)
+      parts.push_back(fmt::format("{} of {} in {}", count_text(topic.overdue),
+                                  plural(topic.sum(&Partition::events), "event"), topic.name));
+  }
+  if (call.has("dry-run"))
+    return call.done(events > 0 ? "Overdue: " + joined(parts) : "Nothing is overdue", {{"events", events}});
+  // With nothing overdue yet, counting the time still lets later events go when they are due.
+  if (events > 0 && !call.has("yes"))
+    TRY(confirm(fmt::format("This erases {}, and lets the offsets of idle groups expire. That cannot be undone, so "
+                            "check the brokers' clocks first.",
+                            joined(parts)),
+                "erase"));
+  TRY(perform(call.cluster(), {wire::expire_action, "overdue"}));
+  TRY(await_erasure(call.cluster(), *topics));
+  return call.done(events > 0 ? "Erased " + joined(parts) : "Nothing is overdue, and all time counts towards retention",
+                   {{"events", events}});
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,118 @@
+#include "cli/kafka/brokers.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "common/config/quantity.h"
+#include "common/text/strings.h"
+#include "common/wire/describe_configs.h"
+#include "common/wire/incremental_alter_configs.h"
+#include "common/wire/operator_configs.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::int8_t broker_resource_type = 4;
+constexpr const char* needs_edgelog = "this needs edgelog's own brokers, of version 0.4 or later";
+
+using BrokerStates = std::map<std::string, std::string, std::less<>>;
+
+Result<BrokerStates> ask_states(Cluster& cluster, NodeId node, const std::vector<std::string_view>& names) {
+  wire::DescribeConfigsRequest request;
+  request.resources.push_back(
+      {broker_resource_type, std::to_string(node.value()), std::vector<std::string>(names.begin(), names.end())});
+  const auto response = cluster.ask<wire::DescribeConfigsResponse>(node, request);
+  if (!response) return response.error();
+  BrokerStates states;
+  for (const auto& resource : response->results) {
+    TRY(check(resource.error_code, fmt::format("broker {}", node.value()), resource.error_message));
+    for (const auto& entry : resource.configs) states[entry.name] = entry.value.value_or("");
+  }
+  if (!std::ranges::all_of(names, [&](std::string_view name) { return states.contains(name); }))
+    return Error{Code::unsupported, fmt::format("broker {}: {}", node.value(), needs_edgelog)};
+  return states;
+}
+
+// Of a list such as "doors:12,lifts:3".
+std::vector<std::pair<std::string, std::string>> listed_pairs(std::string_view list) {
+  std::vector<std::pair<std::string, std::string>> pairs;
+  while (!list.empty()) {
+    std::string_view item = text::take_until(list, ',');
+    const std::string_view name = text::take_until(item, ':');
+    pairs.emplace_back(name, item);
+  }
+  return pairs;
+}
+
+std::int64_t state_number(const std::string& text) {
+  const auto number = config::parse_integer(text);
+  return number && *number >= 0 && *number < INT64_MAX / 1000 ? *number : unknown;
+}
+
+std::map<NodeId, std::string> parse_memberships(std::string_view list) {
+  std::map<NodeId, std::string> all;
+  for (auto& [node, word] : listed_pairs(list))
+    if (const std::int64_t number = state_number(node); number >= 0 && number <= INT32_MAX)
+      all[NodeId{static_cast<std::int32_t>(number)}] = std::move(word);
+  return all;
+}
+
+void add_memberships(const std::map<NodeId, std::string>& all, std::vector<Node>& nodes) {
+  for (const auto& [id, word] : all) {
+    if (word == "removed") continue;
+    auto node = std::ranges::lower_bound(nodes, id, {}, &Node::id);
+    if (node == nodes.end() || node->id != id) node = nodes.insert(node, Node{id});
+    node->membership = word;
+  }
+}
+
+}  // namespace
+
+Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics) {
+  Status status = Ok{};
+  std::map<NodeId, std::string> members;
+  for (Node& node : nodes) {
+    if (!node.online) continue;
+    auto states = ask_states(cluster, node.id, {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state});
+    if (!states) {
+      status = states.error();
+      continue;
+    }
+    if (const std::int64_t left = state_number(states->find(wire::disk_seconds_state)->second); left >= 0)
+      node.disk_full_in_ms = 1000 * left;
+    for (const auto& [name, events] : listed_pairs(states->find(wire::overdue_state)->second))
+      if (Topic* const topic = find_named(topics, name)) add_known(topic->overdue, state_number(events));
+    if (members.empty() || node.id == cluster.controller())
+      members = parse_memberships(states->find(wire::brokers_state)->second);
+  }
+  add_memberships(members, nodes);
+  return status;
+}
+
+Result<std::map<NodeId, std::string>> memberships(Cluster& cluster) {
+  if (cluster.controller() == Cluster::any_node) return Error{Code::timeout, "the cluster has no controller now"};
+  const auto states = ask_states(cluster, cluster.controller(), {wire::brokers_state});
+  if (!states) return states.error();
+  return parse_memberships(states->begin()->second);
+}
+
+Status perform(Cluster& cluster, const BrokerAction& action) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({broker_resource_type, "", {{std::string(action.name), 0, action.value}}});
+  request.validate_only = action.validate_only;
+  return cluster.retrying([&]() -> Status {
+    // Apache Kafka would store the action as a setting.
+    if (const auto known = memberships(cluster); !known) return known.error();
+    const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request);
+    if (!response) return response.error();
+    for (const auto& result : response->topics) {
+      if (result.error_code == wire::ErrorCode::policy_violation)
+        return Error{Code::io, "nothing was changed. " + result.error_message.value_or("")};
+      TRY(check(result.error_code, "the controller", result.error_message));
+    }
+    return Ok{};
+  });
+}
+
+}  // namespace edgelog::cli

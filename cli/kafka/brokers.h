@@ -1,0 +1,21 @@
+#pragma once
+// What only edgelog's own brokers tell and do (common/wire/operator_configs.h).
+#include "cli/kafka/cluster.h"
+
+namespace edgelog::cli {
+
+// After add_sizes(): adds each broker's membership and disk forecast, members that do not answer, and what is overdue
+// in each topic. Fails if a broker does not tell them; what the others told is there all the same.
+Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics);
+
+// By broker: member, leaving or removed, as the controller knows it. Empty for a single broker.
+Result<std::map<NodeId, std::string>> memberships(Cluster& cluster);
+
+struct BrokerAction {
+  std::string_view name;
+  std::string value;
+  bool validate_only = false;
+};
+Status perform(Cluster& cluster, const BrokerAction& action);
+
+}  // namespace edgelog::cli
