@@ -6,26 +6,15 @@
 #include <future>
 #include <thread>
 
-#include "common/base/client_names.h"
 #include "common/base/log.h"
 #include "common/rdkafka/remedy.h"
+#include "common/rdkafka/replaced_topics.h"
 
 namespace edgelog::rdkafka {
 namespace {
 
 void write_log(const rd_kafka_t*, int, const char* facility, const char* text) {
   LOG(debug, "librdkafka {}: {}", facility, text);
-}
-
-// When the id of a topic changes between two answers, librdkafka 2.4 to 2.8 keeps a pointer to freed memory in its
-// metadata cache, and later crashes or hangs (https://github.com/confluentinc/librdkafka/issues/4964). Our broker tells
-// a client of this name no ids. With other brokers, frequent refreshes let the client see that the topic was gone in
-// between, and the cache forgets a topic that three refreshes have not confirmed.
-KafkaProperties survive_replaced_topics() {
-  constexpr int first_affected = 0x02040000, first_repaired = 0x020a0000;
-  if (rd_kafka_version() < first_affected || rd_kafka_version() >= first_repaired) return {};
-  return {{"client.software.name", std::string(software_without_topic_ids)},
-          {"topic.metadata.refresh.interval.ms", "1000"}};
 }
 
 }  // namespace
@@ -71,7 +60,7 @@ Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& setti
   };
   bool good = set("client.id", settings.client_id) &&
               set("bootstrap.servers", fmt::format("{}", fmt::join(settings.brokers, ",")));
-  const KafkaProperties workaround = survive_replaced_topics();
+  const KafkaProperties workaround = survive_replaced_topics(settings);
   for (const auto* properties : {&defaults, &workaround, &settings.properties, &fixed})
     for (const auto& [key, value] : *properties) good = good && set(key, value);
   if (!good) {
