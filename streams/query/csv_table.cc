@@ -106,7 +106,8 @@ std::vector<Field> csv_fields(const TableSpec& spec, const std::vector<std::stri
 
 }  // namespace
 
-Status read_csv(const TableSpec& spec, const std::function<Status(const std::vector<Field>&)>& begin,
+Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
+                const std::function<Status(const std::vector<Field>&)>& begin,
                 const std::function<Status(std::string_view cells)>& add) {
   std::optional<text::Encoding> encoding;
   if (!spec.encoding.empty()) {
@@ -125,15 +126,26 @@ Status read_csv(const TableSpec& spec, const std::function<Status(const std::vec
 
   const csv::Decimal declared = spec.decimal == "," ? csv::Decimal::comma : csv::Decimal::point;
   std::vector columns(first->columns().size(), CsvColumn(spec.decimal.empty() ? csv::Decimal::unknown : declared));
+  std::vector<DateColumn> dates(columns.size());
   TRY(each_csv_row(*first, [&](const auto& cells) -> Status {
-    for (std::size_t i = 0; i < cells.size(); ++i) columns[i].survey(cells[i]);
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      columns[i].survey(cells[i]);
+      dates[i].survey(cells[i]);
+    }
     return Ok{};
   }));
   const std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const bool declared_as_text = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
+    dates[i].decide(fields[i].type != Type::text || declared_as_text ? DateUse::as_text : use_of(fields[i].name),
+                    spec.dates);
+  }
   TRY(begin(fields));
   return each_csv_row(*second, [&](const auto& cells) -> Status {
     std::string row;
-    for (std::size_t i = 0; i < cells.size(); ++i) TRY(columns[i].convert(cells[i], fields[i], row));
+    for (std::size_t i = 0; i < cells.size(); ++i)
+      TRY(dates[i].converts() && !cells[i].empty() ? dates[i].convert(cells[i], fields[i].name, row)
+                                                   : columns[i].convert(cells[i], fields[i], row));
     return add(row);
   });
 }

@@ -4,12 +4,14 @@
 #include <string_view>
 #include <vector>
 
+#include "streams/query/csv_dates.h"
 #include "streams/query/query.h"
 
 namespace edgelog::streams {
 
 // Calls `begin` with the columns, then `add` with the packed cells of each row. Errors name file and line.
-Status read_csv(const TableSpec& spec, const std::function<Status(const std::vector<Field>&)>& begin,
+Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_view column)>& use_of,
+                const std::function<Status(const std::vector<Field>&)>& begin,
                 const std::function<Status(std::string_view cells)>& add);
 
 }  // namespace edgelog::streams

@@ -28,6 +28,13 @@ bool add_integer(std::string& row, std::string_view text) {
   return true;
 }
 
+// Some devices send their readings as text, such as "21.5".
+bool add_real(std::string& row, const json::Value& value) {
+  if (value.kind == json::Kind::number) return add_parsed<double>(row, value.raw);
+  return value.kind == json::Kind::string && text::is_json_number(text::trim(value.text), true) &&
+         add_parsed<double>(row, text::trim(value.text));
+}
+
 // A comparison in another query gives 1 or 0.
 bool add_boolean(std::string& row, const json::Value& value) {
   add_cell(row, std::int64_t{value.raw == "true" || value.raw == "1"});
@@ -36,7 +43,7 @@ bool add_boolean(std::string& row, const json::Value& value) {
 
 bool add_value(std::string& row, Type type, const json::Value& value) {
   switch (type) {
-    case Type::number: return value.kind == json::Kind::number && add_parsed<double>(row, value.raw);
+    case Type::number: return add_real(row, value);
     case Type::integer: return value.kind == json::Kind::number && add_integer(row, value.raw);
     case Type::boolean: return add_boolean(row, value);
     case Type::text: add_cell(row, value.text); return value.kind == json::Kind::string;

@@ -27,6 +27,7 @@ TableSpec read_table(const config::Table& tables, const std::string& name, const
     spec.table = table.text("table", name);
     spec.encoding = table.text("encoding", "");
     if (table.has("decimal")) spec.decimal = table.choice("decimal", ".", {".", ","});
+    if (table.has("dates")) spec.dates = table.choice("dates", "day-first", {"day-first", "month-first"});
   } else {
     spec.file = tables.required_text(name);
   }

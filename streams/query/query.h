@@ -57,6 +57,7 @@ struct TableSpec {
   std::string file, topic;        // one of the two
   std::string table;              // its name in an SQLite file
   std::string encoding, decimal;  // of a CSV file
+  std::string dates;              // of a CSV file: "day-first", "month-first", or empty
   std::vector<Field> fields;      // of a topic; for a CSV file, types that are not to be inferred
   std::string place;              // "FILE:LINE: tables.NAME"
 };

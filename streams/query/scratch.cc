@@ -36,12 +36,16 @@ Error scratch_error(const std::string& what) {
 }  // namespace
 
 Result<std::string_view> Bucket::chunk(std::size_t index, std::string& buffer) const {
-  if (index == extents_.size()) return std::string_view(tail);
-  const Extent& extent = extents_[index];
-  buffer.resize(extent.size);
-  for (std::size_t done = 0; done < extent.size;) {
-    const ssize_t got = ::pread(extent.file->descriptor, buffer.data() + done, extent.size - done,
-                                static_cast<off_t>(extent.at + done));
+  return part({index, 0, index == extents_.size() ? tail.size() : extents_[index].size}, buffer);
+}
+
+Result<std::string_view> Bucket::part(Part part, std::string& buffer) const {
+  if (part.chunk == extents_.size()) return std::string_view(tail).substr(part.at, part.size);
+  const Extent& extent = extents_[part.chunk];
+  buffer.resize(part.size);
+  for (std::size_t done = 0; done < part.size;) {
+    const ssize_t got = ::pread(extent.file->descriptor, buffer.data() + done, part.size - done,
+                                static_cast<off_t>(extent.at + part.at + done));
     if (got <= 0) return scratch_error("read a scratch file");
     done += static_cast<std::size_t>(got);
   }

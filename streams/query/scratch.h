@@ -21,6 +21,10 @@ class Bucket {
   std::size_t chunks() const { return extents_.size() + 1; }
   // A view of `buffer` or of `tail`.
   Result<std::string_view> chunk(std::size_t index, std::string& buffer) const;
+  struct Part {
+    std::size_t chunk = 0, at = 0, size = 0;
+  };
+  Result<std::string_view> part(Part part, std::string& buffer) const;
 
   // Calls `take` with the unread bytes until it has removed them all.
   template <class Take>

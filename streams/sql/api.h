@@ -26,6 +26,21 @@ inline void return_cell(sqlite3_context* context, const Cell& cell) {
   if (cell.tag == Cell::is_text) return_text(context, cell.text);
 }
 
+inline bool any_null(int count, sqlite3_value** values) {
+  for (int i = 0; i < count; ++i)
+    if (sqlite3_value_type(values[i]) == SQLITE_NULL) return true;
+  return false;
+}
+
+using SqlFunction = void (*)(sqlite3_context*, int, sqlite3_value**);
+
+// For a function whose result depends only on its arguments.
+inline void add_function(sqlite::Database& database, const char* name, int arguments, SqlFunction call,
+                         void* data = nullptr) {
+  sqlite3_create_function(database.handle(), name, arguments, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS,
+                          data, call, nullptr, nullptr);
+}
+
 using sqlite::identifier;
 
 inline constexpr std::string_view json_column_type = "JSON_TEXT";  // SQLite treats it as TEXT

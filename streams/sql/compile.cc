@@ -5,8 +5,10 @@
 #include <map>
 #include <utility>
 
+#include "common/base/log.h"
 #include "streams/sql/api.h"
 #include "streams/sql/pitfalls.h"
+#include "streams/sql/rewrite.h"
 #include "streams/sql/source_table.h"
 
 namespace edgelog::streams {
@@ -39,7 +41,9 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
   if (message.starts_with("no such table"))
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
-  if (message.starts_with("no such function")) return "a query has SQLite's functions, previous() and split_part()";
+  if (message.starts_with("no such function"))
+    return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, local_time, local_hour, "
+           "previous and split_part";
   return "the dialect is SQLite's; a name with '-' or '.', or that is a keyword, needs \"double quotes\"";
 }
 
@@ -124,6 +128,37 @@ Status check_without_window(sqlite::Database& database, const Query& query, cons
   return Ok{};
 }
 
+std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
+  std::vector<ResultField> results;
+  for (int column = 0; column < sqlite3_column_count(statement); ++column) {
+    const char* const type = sqlite3_column_decltype(statement, column);
+    results.push_back({sqlite3_column_name(statement, column), type != nullptr && type == json_column_type,
+                       sqlite3_stricmp(type, boolean_column_type) == 0});
+  }
+  return results;
+}
+
+// A SELECT that SQLite accepts and the rewriter does not understand has run in earlier releases, so it still does.
+Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& compiled) {
+  auto rewritten = rewrite(database, query);
+  if (!rewritten && rewritten.error().code != Code::unsupported) return rewritten.error();
+  auto statement = rewritten ? database.prepare(rewritten->sql) : Result<sqlite::Statement>(rewritten.error());
+  if (!statement || rewritten->kinds.size() != compiled.results.size()) {
+    LOG(warning,
+        "{}: the SELECT runs as it is written, so texts are not converted to numbers, and dates and bare "
+        "columns are not checked: {}",
+        query.path, statement ? "its columns are unknown" : statement.error().what);
+    return Ok{};
+  }
+  compiled.statement = std::move(*statement);
+  compiled.compared_as_numbers = std::move(rewritten->compared_as_numbers);
+  for (std::size_t i = 0; i < compiled.results.size(); ++i) {
+    compiled.results[i].json |= rewritten->kinds[i] == Kind::json;
+    compiled.results[i].boolean |= rewritten->kinds[i] == Kind::boolean;
+  }
+  return Ok{};
+}
+
 }  // namespace
 
 Error needs_window(const Query& query, std::string_view action) {
@@ -150,6 +185,8 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
                            "a parameter such as ? or :name would be NULL; write its value, or join a table");
   if (!query.windows) TRY(check_without_window(database, query, compiled.reads));
   TRY(check_pitfalls(database, query));
+  compiled.results = declared_results(compiled.statement.handle());
+  TRY(use_rewritten(database, query, compiled));
   return compiled;
 }
 

@@ -1,19 +1,23 @@
 #pragma once
 // Prepares a query's SELECT, and refuses with line and hint what cannot work.
-#include <set>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "common/sqlite/database.h"
 #include "streams/query/query.h"
+#include "streams/sql/draft.h"
 
 namespace edgelog::streams {
 
-using ColumnNames = std::set<std::pair<std::string, std::string>>;  // table, column
+struct ResultField {
+  std::string name;
+  bool json = false, boolean = false;
+};
 
 struct Compiled {
-  sqlite::Statement statement;
-  ColumnNames reads;
+  sqlite::Statement statement;  // as it was rewritten
+  std::vector<ResultField> results;
+  ColumnNames reads, compared_as_numbers;
   bool uses_previous = false;
 };
 

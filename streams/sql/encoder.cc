@@ -11,6 +11,7 @@
 #include "common/text/base64.h"
 #include "streams/query/decoder.h"
 #include "streams/sql/api.h"
+#include "streams/sql/conversions.h"
 
 namespace edgelog::streams {
 namespace {
@@ -22,18 +23,6 @@ void append_number(std::string& to, Number number) {
   std::array<char, 32> digits;
   to.append(digits.data(),
             static_cast<std::size_t>(std::to_chars(digits.begin(), digits.end(), number).ptr - digits.data()));
-}
-
-// 21.0 keeps its fraction, so that a consumer which infers types does not take the field for an integer.
-void append_real(std::string& to, double real) {
-  if (!std::isfinite(real)) {
-    to += "null";
-  } else if (real == std::trunc(real) && std::abs(real) < 1e15) {
-    append_number(to, static_cast<std::int64_t>(real));
-    to += ".0";
-  } else {
-    append_number(to, real);
-  }
 }
 
 void append_value(std::string& to, sqlite3_value* value) {
@@ -60,13 +49,13 @@ bool is_one_json_value(std::string_view text) {
 
 }  // namespace
 
-Result<Encoder> Encoder::of(const sqlite::Statement& statement, const Query& query) {
+Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query& query) {
   Encoder encoder;
   encoder.windowed_ = static_cast<bool>(query.windows);
   auto& fields = encoder.fields_;
   if (query.windows) fields.emplace_back("window_start_ms");
-  for (int column = 0; column < sqlite3_column_count(statement.handle()); ++column) {
-    const std::string name = sqlite3_column_name(statement.handle(), column);
+  for (int column = 0; column < std::ssize(results); ++column) {
+    const auto& [name, is_json, is_boolean] = results[static_cast<std::size_t>(column)];
     const bool key = sqlite3_stricmp(name.c_str(), "key") == 0;
     if (query.windows && name == "window_start_ms") continue;
     if (name == "retracted" || (key ? encoder.has_key() : std::count(fields.begin(), fields.end(), name) > 0))
@@ -76,21 +65,19 @@ Result<Encoder> Encoder::of(const sqlite::Statement& statement, const Query& que
       encoder.key_ = column;
       continue;
     }
-    const char* const type = sqlite3_column_decltype(statement.handle(), column);
-    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':',
-                                type != nullptr && type == json_column_type,
-                                sqlite3_stricmp(type, boolean_column_type) == 0});
+    encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', is_json, is_boolean});
     fields.push_back(name);
   }
   return encoder;
 }
 
-void Encoder::encode(const sqlite::Statement& statement, Output& result) {
-  if (has_key()) result.key = statement.text(key_);
+bool Encoder::encode(const sqlite::Statement& statement, Output& result) {
+  if (has_key()) result.key = key_text(sqlite3_column_value(statement.handle(), key_), text_);
   text_ = windowed_ ? window_member : "{";
   if (windowed_) append_number(text_, result.time);
   for (const Member& member : members_) {
     sqlite3_value* const value = sqlite3_column_value(statement.handle(), member.column);
+    if (sqlite3_value_type(value) == SQLITE_FLOAT && !std::isfinite(sqlite3_value_double(value))) return false;
     text_ += member.label;
     if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value)))
       text_ += text_of(value);
@@ -100,6 +87,7 @@ void Encoder::encode(const sqlite::Statement& statement, Output& result) {
       append_value(text_, value);
   }
   result.value = text_ += '}';
+  return true;
 }
 
 }  // namespace edgelog::streams

@@ -5,22 +5,24 @@
 
 #include "common/sqlite/database.h"
 #include "streams/query/output.h"
+#include "streams/sql/compile.h"
 
 namespace edgelog::streams {
 
 class Encoder {
  public:
-  static Result<Encoder> of(const sqlite::Statement& statement, const Query& query);
+  static Result<Encoder> of(const std::vector<ResultField>& results, const Query& query);
 
-  void encode(const sqlite::Statement& statement, Output& result);  // `result.time` is set
+  // `result.time` is set. False if a number is infinite, which JSON cannot say.
+  bool encode(const sqlite::Statement& statement, Output& result);
   bool has_key() const { return key_ >= 0; }
   const std::vector<std::string>& fields() const { return fields_; }
 
  private:
   struct Member {
     int column = 0;
-    std::string label;                   // "name":
-    bool json = false, boolean = false;  // as its column is declared
+    std::string label;  // "name":
+    bool json = false, boolean = false;
   };
   int key_ = -1;
   bool windowed_ = false;

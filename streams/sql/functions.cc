@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "streams/sql/api.h"
+#include "streams/sql/conversions.h"
 
 namespace edgelog::streams {
 namespace {
@@ -21,7 +22,10 @@ void call_previous(sqlite3_context* context, int, sqlite3_value** arguments) {
     sqlite3_result_error(context, message.c_str(), -1);
     return sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the query is wrong, not the record
   }
-  const json::Value value = previous.find(text_of(arguments[0]), field);
+  std::string buffer;
+  json::Value value = previous.find(key_text(arguments[0], buffer), field);
+  // Up to 0.3, the key of a number had a fraction, as in 4711.0.
+  if (!buffer.empty() && !previous.knows(buffer)) value = previous.find(text_of(arguments[0]), field);
   if (std::string cell; value.kind == json::Kind::number && add_number(cell, value.raw)) {
     std::string_view packed = cell;
     return_cell(context, take_cell(packed));
@@ -34,9 +38,7 @@ void call_previous(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 // As in PostgreSQL: parts count from 1, or from -1 at the end; a part that does not exist is ''.
 void call_split_part(sqlite3_context* context, int, sqlite3_value** arguments) {
-  if (std::any_of(arguments, arguments + 3,
-                  [](sqlite3_value* value) { return sqlite3_value_type(value) == SQLITE_NULL; }))
-    return;
+  if (any_null(3, arguments)) return;
   const std::string_view text = text_of(arguments[0]), separator = text_of(arguments[1]);
   const auto end_of = [&](std::size_t begin) {
     return separator.empty() ? text.size() : std::min(text.find(separator, begin), text.size());
@@ -74,8 +76,10 @@ json::Value Previous::find(std::string_view key, std::string_view field) {
 
 void add_functions(sqlite::Database& database, Previous& previous) {
   sqlite3_create_function(database.handle(), "previous", 2, SQLITE_UTF8, &previous, call_previous, nullptr, nullptr);
-  sqlite3_create_function(database.handle(), "split_part", 3, SQLITE_UTF8 | SQLITE_DETERMINISTIC, nullptr,
-                          call_split_part, nullptr, nullptr);
+  add_function(database, "split_part", 3, call_split_part);
+  add_aggregates(database);
+  add_portable_functions(database);
+  add_time_functions(database);
 }
 
 }  // namespace edgelog::streams

@@ -1,5 +1,5 @@
 #pragma once
-// The functions that we add to SQLite's: previous() and split_part().
+// The functions that we add to SQLite's, and those of its own that we replace.
 #include <string>
 #include <unordered_map>
 
@@ -18,6 +18,7 @@ class Previous {
   Status remember(const Output& result);
   // Valid until the next call; null if there is none.
   json::Value find(std::string_view key, std::string_view field);
+  bool knows(const std::string& key) const { return values_.contains(key); }
 
   std::vector<std::string> fields;  // that results have
 
@@ -28,7 +29,10 @@ class Previous {
   Decoder decoder_;
 };
 
-// `previous` outlives the database.
+// Adds previous(), split_part() and all that follow. `previous` outlives the database.
 void add_functions(sqlite::Database& database, Previous& previous);
+void add_aggregates(sqlite::Database& database);
+void add_portable_functions(sqlite::Database& database);
+void add_time_functions(sqlite::Database& database);
 
 }  // namespace edgelog::streams

@@ -14,14 +14,10 @@ namespace {
 
 using Tokens = std::span<const Token>;
 
-bool is_any(const Token& token, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
-}
-
 bool calls_aggregate(Tokens rest) {
   return rest.size() > 1 && rest[1].is("(") &&
-         is_any(rest[0], {"avg", "count", "group_concat", "json_group_array", "json_group_object", "max", "min",
-                          "string_agg", "sum", "total"});
+         rest[0].is_any({"avg", "count", "group_concat", "json_group_array", "json_group_object", "max", "min",
+                         "string_agg", "sum", "total", "latest", "earliest", "median", "percentile", "stddev"});
 }
 
 // The tokens before the first one outside parentheses for which `ends` is true.
@@ -56,10 +52,8 @@ bool is_column(Tokens expression) {
 class Clauses {
  public:
   explicit Clauses(Tokens rest) {
-    const auto ends = [](const Token& t) { return is_any(t, {")", ";", "union", "except", "intersect"}); };
-    const auto begins = [](const Token& t) {
-      return is_any(t, {"from", "where", "group", "having", "order", "limit"});
-    };
+    const auto ends = [](const Token& t) { return t.is_any({")", ";", "union", "except", "intersect"}); };
+    const auto begins = [](const Token& t) { return t.is_any({"from", "where", "group", "having", "order", "limit"}); };
     for (rest = tokens_until(rest, ends); !rest.empty();) {
       const Tokens body = tokens_until(rest.subspan(1), begins);
       bodies_.emplace(rest[0].text, body.subspan(rest[0].is("group") && !body.empty() ? 1 : 0));
@@ -103,7 +97,7 @@ const Token* find_bare(Tokens rest, const std::string& name) {
     else if (!last && rest[i].is("(") && rest[i + 1].is("select"))
       i += parenthesised_size(rest.subspan(i)) - 1;
     else if (rest[i].is_name && rest[i].text == name && (i == 0 || !rest[i - 1].is(".")) &&
-             (last || !is_any(rest[i + 1], {".", "("})))
+             (last || !rest[i + 1].is_any({".", "("})))
       return &rest[i];
   }
   return nullptr;
@@ -130,24 +124,6 @@ Status check_alias(sqlite::Database& database, const Query& query, const Clauses
                                      "input; repeat the result's expression here, or write TABLE.{0}",
                                      name),
                          use->at);
-}
-
-// Without GROUP BY, the total of all keys would appear under one of them. With min() or max(), it is that row's key.
-Status check_key(const Query& query, const Clauses& clauses, const ResultColumn& column) {
-  if (column.name == nullptr || column.name->text != "key" || !clauses["group"].empty()) return Ok{};
-  if (column.expression[0].is("null")) return Ok{};
-  if (!is_column(column.expression) && find_bare(column.expression, "key") == nullptr) return Ok{};
-  const Tokens list = clauses["select"];
-  bool aggregates = false;
-  for (std::size_t i = 0; i < list.size(); ++i) {
-    if (is_any(list[i], {"min", "max", "over", "select"})) return Ok{};
-    aggregates |= calls_aggregate(list.subspan(i));
-  }
-  if (!aggregates) return Ok{};
-  return query.sql_error(Code::invalid,
-                         "the SELECT aggregates all records of a window, but would give the result the key of only "
-                         "one; add GROUP BY, or a constant such as 'all' AS key",
-                         column.name->at);
 }
 
 // A window function with an empty OVER () needs no sorting, so the query plan does not show it.
@@ -177,7 +153,6 @@ Status check_pitfalls(sqlite::Database& database, const Query& query) {
         return query.sql_error(Code::invalid, "each result gets its window's window_start_ms; choose another name",
                                column.name->at);
       TRY(check_alias(database, query, clauses, column));
-      TRY(check_key(query, clauses, column));
     }
   }
   return Ok{};

@@ -16,7 +16,7 @@ constexpr int value_bytes_max = 16 << 20;
 
 Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::string& directory,
                                              const std::atomic<bool>& stop) {
-  std::unique_ptr<Select> select(new Select(query, stop));
+  std::unique_ptr<Select> select(new Select(query, directory, stop));
   TRY(select->set_up(directory));
   TRY(select->prepare());
   TRY(select->check_without_rows());
@@ -24,7 +24,7 @@ Result<std::unique_ptr<Select>> Select::open(const Query& query, const std::stri
 }
 
 Status Select::set_up(const std::string& directory) {
-  auto database = sqlite::Database::open(":memory:");
+  auto database = sqlite::Database::open(":memory:", {.vfs = files_.vfs()});
   if (!database) return database.error();
   database_ = std::move(*database);
   // By default, SQLite takes a misspelled "name" for the text 'name'.
@@ -34,6 +34,7 @@ Status Select::set_up(const std::string& directory) {
   // One endless transaction saves starting one for each record.
   TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
   add_functions(database_, previous_);
+  add_conversions(database_, non_numbers_);
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
       return Error{Code::invalid,
@@ -46,13 +47,13 @@ Status Select::prepare() {
   auto compiled = compile(database_, query_);
   if (!compiled) return compiled.error();
   compiled_ = std::move(*compiled);
-  auto encoder = Encoder::of(compiled_.statement, query_);
+  auto encoder = Encoder::of(compiled_.results, query_);
   if (!encoder) return encoder.error();
   encoder_ = std::move(*encoder);
   if (uses_previous() && !encoder_.has_key())
     return query_.sql_error(Code::invalid, "previous() needs a result column named key");
   previous_.fields = encoder_.fields();
-  for (Table& table : tables_) TRY(table.index(compiled_.reads));
+  for (Table& table : tables_) TRY(table.index(compiled_.reads, compiled_.compared_as_numbers));
   return Ok{};
 }
 
@@ -97,7 +98,7 @@ Status Select::run(Millis time, std::vector<Output>& results) {
   Status status = collect(time, results);
   running_ = false;
   sqlite3_reset(compiled_.statement.handle());
-  for (SourceTable& source : sources_) source.rows.clear();
+  for (SourceTable& source : sources_) source.clear();
   if (!status) results.resize(before);
   return status;
 }
@@ -109,7 +110,8 @@ Status Select::collect(Millis time, std::vector<Output>& results) {
     if (code != SQLITE_ROW) return explain(code);
     Output& result = results.emplace_back();
     result.time = time;
-    encoder_.encode(compiled_.statement, result);
+    if (!encoder_.encode(compiled_.statement, result))
+      return query_.sql_error(Code::invalid, "a result is beyond the range of numbers, which ends at 1.8e308");
     const std::size_t size = result.key.size() + result.value.size();
     // In a window, it is the sum of the rows that is too large, and dropping some would falsify it.
     if (size > result_bytes_max)
@@ -126,6 +128,11 @@ Status Select::collect(Millis time, std::vector<Output>& results) {
 
 Error Select::explain(int code) {
   if (code == SQLITE_NOMEM) return query_.out_of_memory("the SELECT and its tables", "use a shorter window");
+  if (code == SQLITE_FULL)
+    return query_.sql_error(Code::full,
+                            fmt::format("the SELECT's sorting and DISTINCT exceeded scratch = \"{}MiB\", or the disk "
+                                        "is full; raise it, or use a shorter window",
+                                        query_.scratch >> 20));
   if (code == SQLITE_TOOBIG)
     return query_.sql_error(Code::full, "a value needs more than 16 MiB of memory; build shorter texts");
   if (code == SQLITE_INTERRUPT)

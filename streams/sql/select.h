@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "streams/sql/compile.h"
+#include "streams/sql/conversions.h"
 #include "streams/sql/encoder.h"
 #include "streams/sql/functions.h"
 #include "streams/sql/heap.h"
 #include "streams/sql/source_table.h"
 #include "streams/sql/table.h"
+#include "streams/sql/temporary_files.h"
 
 namespace edgelog::streams {
 
@@ -34,8 +36,13 @@ class Select {
   Previous& previous() { return previous_; }
 
  private:
-  Select(const Query& query, const std::atomic<bool>& stop)
-      : query_(query), stop_(stop), heap_(query.memory), previous_(query) {}
+  Select(const Query& query, const std::string& directory, const std::atomic<bool>& stop)
+      : query_(query),
+        stop_(stop),
+        heap_(query.memory),
+        files_(directory, query.scratch),
+        previous_(query),
+        non_numbers_(query) {}
   Status set_up(const std::string& directory);
   Status prepare();
   Status check_without_rows();
@@ -46,7 +53,9 @@ class Select {
   const Query& query_;
   const std::atomic<bool>& stop_;
   HeapLimit heap_;
+  TemporaryFiles files_;
   Previous previous_;
+  NonNumbers non_numbers_;
   std::deque<SourceTable> sources_;
   sqlite::Database database_;
   std::deque<Table> tables_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 
 #include "streams/sql/api.h"
@@ -9,21 +10,31 @@
 namespace edgelog::streams {
 namespace {
 
-enum SourceColumn { key_column, window_column, first_cell_column };
+// The number of a plan. Higher ones stand for the table's indexes.
+enum Lookup { by_scan, by_key, by_first_index };
 
 class SourceCursor : public sqlite3_vtab_cursor {
  public:
-  explicit SourceCursor(const SourceTable& table)
+  explicit SourceCursor(SourceTable& table)
       : sqlite3_vtab_cursor{}, table_(table), cells_(table.source.fields.size() + 1) {}
 
-  int start(sqlite3_value* key) {
-    groups_ = key == nullptr ? table_.rows.all() : candidates(key);
+  int start(int lookup, std::span<sqlite3_value*> wanted) {
     rest_ = {};
     chunk_ = row_ = 0;
+    indexed_ = lookup >= by_first_index;
+    if (!indexed_) {
+      groups_ = lookup == by_scan ? table_.rows.all() : candidates(wanted[0]);
+      return next();
+    }
+    RowIndex& index = table_.indexes[static_cast<std::size_t>(lookup - by_first_index)];
+    if (const Status built = index.build(table_.rows, cells_.size(), table_.memory); !built)
+      return built.error().code == Code::full ? SQLITE_NOMEM : SQLITE_IOERR;
+    matches_ = index.find(wanted);
     return next();
   }
 
   int next() {
+    if (indexed_) return next_match();
     while (rest_.empty()) {
       if (groups_.empty()) return SQLITE_OK;
       if (chunk_ == groups_.front()->cells.chunks()) {
@@ -59,6 +70,19 @@ class SourceCursor : public sqlite3_vtab_cursor {
   int ended() const { return groups_.empty(); }
 
  private:
+  int next_match() {
+    groups_ = {};
+    if (matches_.empty()) return SQLITE_OK;
+    const RowIndex::Entry& match = matches_.front();
+    matches_ = matches_.subspan(1);
+    groups_ = table_.rows.all().subspan(match.group, 1);
+    row_ = match.row;
+    auto bytes = groups_.front()->cells.part({match.chunk, match.at, match.size}, buffer_);
+    if (!bytes) return SQLITE_IOERR;
+    for (Cell& cell : cells_) cell = take_cell(*bytes);
+    return SQLITE_OK;
+  }
+
   // Whether a number is compared as a number or as text depends on the other operand, so SQLite checks each row again.
   KeyedRows::Groups candidates(sqlite3_value* key) const {
     const int type = sqlite3_value_type(key);
@@ -66,8 +90,10 @@ class SourceCursor : public sqlite3_vtab_cursor {
     return text_of(key).empty() ? KeyedRows::Groups() : table_.rows.find(text_of(key));
   }
 
-  const SourceTable& table_;
-  KeyedRows::Groups groups_;  // the current one and those after it
+  SourceTable& table_;
+  bool indexed_ = false;
+  std::span<const RowIndex::Entry> matches_;  // those after the current row
+  KeyedRows::Groups groups_;                  // the current one and those after it
   std::size_t chunk_ = 0, row_ = 0;
   std::string buffer_;
   std::string_view rest_;
@@ -75,7 +101,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
 };
 
 struct ConnectedSource : sqlite3_vtab {
-  const SourceTable& table;
+  SourceTable& table;
   std::unique_ptr<SourceCursor> spare = {};  // a query without windows opens a cursor for each record
 };
 
@@ -83,7 +109,7 @@ ConnectedSource& connected(sqlite3_vtab* base) { return *static_cast<ConnectedSo
 SourceCursor& cursor_of(sqlite3_vtab_cursor* base) { return *static_cast<SourceCursor*>(base); }
 
 int connect_source(sqlite3* database, void* data, int, const char* const*, sqlite3_vtab** out, char** error) {
-  const auto& table = *static_cast<const SourceTable*>(data);
+  auto& table = *static_cast<SourceTable*>(data);
   // HIDDEN keeps a column out of SELECT *; the results of a window get this one anyway.
   std::string schema = "CREATE TABLE x(key TEXT, window_start_ms INTEGER HIDDEN, time_ms INTEGER";
   for (const Field& field : table.source.fields) schema += ", " + column_definition(field);
@@ -100,22 +126,49 @@ int disconnect_source(sqlite3_vtab* base) {
   return SQLITE_OK;
 }
 
-bool use_key_constraint(sqlite3_index_info* plan) {
+// A constant would use an index only once, and IN would change the order of the rows.
+bool joins_with_equals(sqlite3_index_info* plan, int i) {
+  const auto& constraint = plan->aConstraint[i];
+  sqlite3_value* constant = nullptr;
+  return constraint.usable &&
+         (constraint.op == SQLITE_INDEX_CONSTRAINT_EQ || constraint.op == SQLITE_INDEX_CONSTRAINT_IS) &&
+         (constraint.iColumn == key_column || constraint.iColumn >= first_cell_column) &&
+         sqlite3_vtab_rhs_value(plan, i, &constant) != SQLITE_OK && sqlite3_vtab_in(plan, i, -1) == 0;
+}
+
+bool finds_key(sqlite3_index_info* plan, int i) {
+  const auto& constraint = plan->aConstraint[i];
+  return constraint.usable && constraint.iColumn == key_column && constraint.op == SQLITE_INDEX_CONSTRAINT_EQ &&
+         sqlite3_stricmp(sqlite3_vtab_collation(plan, i), "BINARY") == 0;
+}
+
+// SQLite checks each row that a lookup finds.
+int choose_lookup(SourceTable& table, sqlite3_index_info* plan) {
+  std::vector<int> constraints, columns;
+  int key = -1;
   for (int i = 0; i < plan->nConstraint; ++i) {
-    const auto& constraint = plan->aConstraint[i];
-    if (!constraint.usable || constraint.iColumn != key_column || constraint.op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
-    if (sqlite3_stricmp(sqlite3_vtab_collation(plan, i), "BINARY") != 0) continue;
-    plan->aConstraintUsage[i] = {.argvIndex = 1, .omit = 0};
-    return true;
+    if (finds_key(plan, i)) key = i;
+    if (!joins_with_equals(plan, i)) continue;
+    constraints.push_back(i);
+    columns.push_back(plan->aConstraint[i].iColumn);
   }
-  return false;
+  if (key >= 0 && std::ranges::count(columns, key_column) == std::ssize(columns)) {
+    plan->aConstraintUsage[key].argvIndex = 1;
+    return by_key;
+  }
+  if (columns.empty()) return by_scan;
+  for (int argument = 0; const int i : constraints) plan->aConstraintUsage[i].argvIndex = ++argument;
+  const auto place = std::ranges::find(table.indexes, columns, &RowIndex::columns) - table.indexes.begin();
+  if (place == std::ssize(table.indexes)) table.indexes.emplace_back(columns);
+  return by_first_index + static_cast<int>(place);
 }
 
 int plan_source(sqlite3_vtab* base, sqlite3_index_info* plan) {
   plan->idxStr = const_cast<char*>(source_plan_mark);
   plan->estimatedRows = 1;
   if (connected(base).table.windowed) {
-    plan->estimatedRows = use_key_constraint(plan) ? 10 : 100'000;
+    plan->idxNum = choose_lookup(connected(base).table, plan);
+    plan->estimatedRows = plan->idxNum == by_scan ? 100'000 : 10;
     plan->orderByConsumed = plan->nOrderBy == 1 && plan->aOrderBy[0].iColumn == key_column && !plan->aOrderBy[0].desc;
   }
   plan->estimatedCost = static_cast<double>(plan->estimatedRows);
@@ -141,8 +194,8 @@ sqlite3_module source_module() {
   calls.xBestIndex = plan_source;
   calls.xOpen = open_source;
   calls.xClose = close_source;
-  calls.xFilter = [](Cursor cursor, int, const char*, int count, sqlite3_value** keys) {
-    return cursor_of(cursor).start(count > 0 ? keys[0] : nullptr);
+  calls.xFilter = [](Cursor cursor, int lookup, const char*, int count, sqlite3_value** wanted) {
+    return cursor_of(cursor).start(lookup, {wanted, static_cast<std::size_t>(count)});
   };
   calls.xNext = [](Cursor cursor) { return cursor_of(cursor).next(); };
   calls.xEof = [](Cursor cursor) { return cursor_of(cursor).ended(); };
@@ -154,6 +207,11 @@ sqlite3_module source_module() {
 }
 
 }  // namespace
+
+void SourceTable::clear() {
+  rows.clear();
+  for (RowIndex& index : indexes) index.clear();
+}
 
 Status SourceTable::create(sqlite::Database& database) {
   static const sqlite3_module calls = source_module();

@@ -1,9 +1,10 @@
 #pragma once
 // Shows the rows of an input topic to SQLite as a virtual table (https://sqlite.org/vtab.html).
-#include <optional>
+#include <deque>
 
 #include "common/sqlite/database.h"
 #include "streams/query/keyed_rows.h"
+#include "streams/sql/row_index.h"
 
 namespace edgelog::streams {
 
@@ -11,14 +12,17 @@ inline constexpr const char* source_plan_mark = "input topic";  // ends this tab
 
 struct SourceTable {
   SourceTable(const Query& query, const Source& of, const std::string& directory)
-      : source(of), windowed(query.windows), rows(query, directory) {}
+      : source(of), windowed(query.windows), memory(query.memory), rows(query, directory) {}
 
   // This object outlives the database.
   Status create(sqlite::Database& database);
+  void clear();  // after each run
 
   const Source& source;
   const bool windowed;
+  const std::size_t memory;
   KeyedRows rows;
+  std::deque<RowIndex> indexes;  // that the query planner has asked for
   Millis window = 0;
 };
 

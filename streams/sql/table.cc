@@ -8,32 +8,10 @@
 
 #include "streams/query/csv_table.h"
 #include "streams/sql/api.h"
+#include "streams/sql/date_use.h"
+#include "streams/sql/table_file.h"
 
 namespace edgelog::streams {
-namespace {
-
-// Only SQLite may open a database: closing any other descriptor of the file drops the POSIX locks that other tasks hold
-// on it (https://sqlite.org/howtocorrupt.html).
-bool is_sqlite_file(const std::string& path, std::int64_t size) {
-  constexpr std::int64_t page_bytes_min = 512;
-  if (size < page_bytes_min) return false;
-  const auto file = sqlite::Database::open(path, {.access = sqlite::Access::read});
-  return file && sqlite3_exec(file->handle(), "PRAGMA schema_version", nullptr, nullptr, nullptr) != SQLITE_NOTADB;
-}
-
-// The copy must compare as the original does. An application's own collations are not available here.
-std::string collation_of(sqlite3_stmt* rows, int column) {
-  const char* const table = sqlite3_column_table_name(rows, column);
-  const char* name = nullptr;
-  if (table != nullptr)
-    sqlite3_table_column_metadata(sqlite3_db_handle(rows), nullptr, table, sqlite3_column_origin_name(rows, column),
-                                  nullptr, &name, nullptr, nullptr, nullptr);
-  for (const char* known : {"NOCASE", "RTRIM"})
-    if (sqlite3_stricmp(name, known) == 0) return fmt::format(" COLLATE {}", known);
-  return {};
-}
-
-}  // namespace
 
 Status Table::located(Status status) const {
   if (status) return status;
@@ -45,11 +23,12 @@ Status Table::located(Status status) const {
 Status Table::load() {
   if (!spec_.topic.empty()) return located(load_topic());
   file_.reset();
+  unlocked_ = false;
   version_ = file_version();
   if (is_sqlite_file(spec_.file, version_[1])) return located(load_sqlite());
   return located(read_csv(
-      spec_, [&](const auto& fields) { return create_keyed(fields); },
-      [&](std::string_view cells) { return insert(cells); }));
+      spec_, [&](std::string_view column) { return use_of_dates(query_.sql, column); },
+      [&](const auto& fields) { return create_keyed(fields); }, [&](std::string_view cells) { return insert(cells); }));
 }
 
 // A commit in WAL mode leaves the file's time unchanged; data_version shows it.
@@ -57,8 +36,8 @@ Table::Version Table::file_version() {
   struct stat file{};
   if (::stat(spec_.file.c_str(), &file) != 0) return {};
   const auto commits = file_ ? file_->pragma("PRAGMA data_version") : 0;
-  return {static_cast<std::int64_t>(file.st_ino), file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec,
-          commits ? *commits : -1};
+  return {static_cast<std::int64_t>(file.st_ino), file.st_size,           file.st_mtim.tv_sec, file.st_mtim.tv_nsec,
+          unlocked_ ? wal_bytes(spec_.file) : 0,  commits ? *commits : -1};
 }
 
 bool Table::file_changed() { return spec_.topic.empty() && file_version() != version_; }
@@ -100,24 +79,29 @@ Status Table::insert(std::string_view cells) {
 }
 
 Status Table::load_sqlite() {
-  auto file = sqlite::Database::open(spec_.file, {.access = sqlite::Access::read, .busy_timeout_ms = 5'000});
+  auto file = open_table_file(spec_.file);
   if (!file) return file.error();
-  file_.emplace(std::move(*file));
+  file_.emplace(std::move(file->database));
+  unlocked_ = file->unlocked;
   version_.back() = file_version().back();
+  TRY(file_->execute("BEGIN"));  // both passes see the same rows
+  TRY(copy_rows());
+  TRY(file_->execute("COMMIT"));
+  if (unlocked_ && file_changed()) return Error{Code::io, spec_.file + " changed while it was read"};
+  return Ok{};
+}
+
+Status Table::copy_rows() {
   auto rows = file_->prepare("SELECT * FROM " + identifier(spec_.table));
   if (!rows)
     return Error{Code::invalid,
                  fmt::format(R"({}: {}; for a table of another name write {{ file = "...", table = "NAME" }})",
                              spec_.file, sqlite3_errmsg(file_->handle()))};
   const int count = sqlite3_column_count(rows->handle());
-  std::vector<std::string> columns;
-  for (int i = 0; i < count; ++i) {
-    const char* const type = sqlite3_column_decltype(rows->handle(), i);
-    columns.push_back(identifier(sqlite3_column_name(rows->handle(), i)) + ' ' +
-                      (type == nullptr ? "" : identifier(type)) + collation_of(rows->handle(), i));
-  }
+  const auto columns = columns_for_copy(*rows);
+  if (!columns) return columns.error();
   key_column_.clear();
-  TRY(create(columns, false));
+  TRY(create(*columns, false));
   for (auto more = rows->step(); !more || *more; more = rows->step()) {
     if (!more) return more.error();
     for (int i = 0; i < count; ++i)
@@ -151,7 +135,12 @@ Status Table::apply(std::string_view key, std::optional<std::string_view> value)
   return std::has_single_bit(++applied_) ? analyze() : Ok{};
 }
 
-Status Table::index(const ColumnNames& reads) {
+Status Table::index(const ColumnNames& reads, const ColumnNames& compared_as_numbers) {
+  for (const auto& [table, column] : compared_as_numbers)
+    if (table == spec_.name)
+      TRY(located(database_.execute(fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} (comparable({}))",
+                                                identifier(fmt::format("{} by number in {}", table, column)),
+                                                identifier(table), identifier(column)))));
   for (const auto& [table, column] : reads) {
     if (table != spec_.name || column.empty() || column == key_column_ || column == "ROWID") continue;
     const std::string sql = fmt::format("CREATE INDEX IF NOT EXISTS {} ON {} ({})", identifier(table + " by " + column),

@@ -19,17 +19,18 @@ class Table {
   // Replaces the copy. That of a topic starts empty.
   Status load();
   bool file_changed();
-  Status index(const ColumnNames& reads);
+  Status index(const ColumnNames& reads, const ColumnNames& compared_as_numbers);
   // Applies a record of the table's topic; no value deletes the row. So does a bad one, with Code::invalid.
   Status apply(std::string_view key, std::optional<std::string_view> value);
 
  private:
-  using Version = std::array<std::int64_t, 5>;
+  using Version = std::array<std::int64_t, 6>;
   Version file_version();
   Status create(const std::vector<std::string>& columns, bool keyed);
   Status create_keyed(const std::vector<Field>& fields);
   Status insert(std::string_view cells);
   Status load_sqlite();
+  Status copy_rows();
   Status load_topic();
   Status analyze();
   Status located(Status status) const;
@@ -38,6 +39,7 @@ class Table {
   const Query& query_;
   const TableSpec& spec_;
   std::optional<sqlite::Database> file_;
+  bool unlocked_ = false;  // see TableFile
   Version version_{};
   std::string key_column_;
   sqlite::Statement insert_, erase_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,13 +10,15 @@
 namespace edgelog::streams {
 
 struct Token {
-  std::string text;    // a name or keyword in lower case and without quotes; otherwise its first character
-  std::size_t at = 0;  // in the SQL
+  // A name or keyword in lower case and without quotes, or an operator. A text is ', a blob x', and a number 0.
+  std::string text;
+  std::size_t at = 0, end = 0;  // in the SQL
   bool is_name = false;
   bool is_quoted = false;
 
   // A keyword or a punctuation mark.
   bool is(std::string_view word) const { return !is_quoted && text == word; }
+  bool is_any(std::initializer_list<std::string_view> words) const;
 };
 
 // The last token is always a ";".

@@ -1,0 +1,34 @@
+#pragma once
+// Dates and times in a CSV table, as spreadsheets write them. They become texts such as 2026-03-01 08:30:00, which sort
+// in the order of time and which SQLite's functions take.
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "common/base/result.h"
+
+namespace edgelog::streams {
+
+enum class DateUse : unsigned char {
+  none,     // the SELECT only shows the column, or ignores it
+  as_date,  // it compares the column, so a doubtful cell is an error
+  as_text   // it takes the text apart by itself, so the cells stay as they are
+};
+
+// Sees all cells of a column once to learn whether day or month comes first, then converts them.
+class DateColumn {
+ public:
+  void survey(std::string_view cell);
+  // `order` is the table's setting `dates`.
+  void decide(DateUse use, std::string_view order);
+  bool converts() const { return converts_; }
+  Status convert(std::string_view cell, std::string_view column, std::string& row) const;
+
+ private:
+  std::size_t dates_ = 0, others_ = 0;
+  bool day_first_ = false, month_first_ = false;  // some cell can only be read so
+  bool has_doubtful_ = false, has_short_years_ = false, has_dots_ = false, has_other_form_ = false;
+  bool converts_ = false;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,223 @@
+// The aggregate functions that we add to SQLite's, and sums that are the same in all its versions. SQLite allocates
+// each state, filled with zeros, so states count against a query's `memory`.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <span>
+
+#include "streams/sql/api.h"
+#include "streams/sql/functions.h"
+
+namespace edgelog::streams {
+namespace {
+
+__extension__ using WideInteger = __int128;
+
+template <class State>
+State* state_of(sqlite3_context* context) {
+  return static_cast<State*>(sqlite3_aggregate_context(context, sizeof(State)));
+}
+
+// Integers are added exactly, and reals with Neumaier's compensation for the digits that each addition loses.
+struct [[gnu::packed]] Sum {  // SQLite aligns a state to only 8 bytes
+  WideInteger integers;
+  double reals, lost;
+  std::int64_t count, count_of_reals;
+
+  double value() const { return static_cast<double>(integers) + (std::isfinite(reals) ? reals + lost : reals); }
+};
+
+// A window function removes a row with the sign -1.
+template <int sign>
+void step_sum(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const int type = sqlite3_value_numeric_type(arguments[0]);
+  Sum* const sum = state_of<Sum>(context);
+  if (sum == nullptr || (type != SQLITE_INTEGER && type != SQLITE_FLOAT)) return;
+  sum->count += sign;
+  if (type == SQLITE_INTEGER) {
+    sum->integers += WideInteger{sqlite3_value_int64(arguments[0])} * sign;
+    return;
+  }
+  sum->count_of_reals += sign;
+  const double before = sum->reals, added = sign * sqlite3_value_double(arguments[0]), after = before + added;
+  sum->lost += std::abs(before) > std::abs(added) ? (before - after) + added : (added - after) + before;
+  sum->reals = after;
+}
+
+// A sum beyond 64 bits becomes a real, as the result of + does.
+void finish_sum(sqlite3_context* context) {
+  const Sum* const sum = state_of<Sum>(context);
+  if (sum == nullptr || sum->count == 0) return;
+  const auto narrow = static_cast<std::int64_t>(sum->integers);
+  sum->count_of_reals == 0 && narrow == sum->integers ? sqlite3_result_int64(context, narrow)
+                                                      : sqlite3_result_double(context, sum->value());
+}
+
+void finish_total(sqlite3_context* context) {
+  if (const Sum* sum = state_of<Sum>(context)) sqlite3_result_double(context, sum->value());
+}
+
+void finish_average(sqlite3_context* context) {
+  if (const Sum* sum = state_of<Sum>(context); sum != nullptr && sum->count > 0)
+    sqlite3_result_double(context, sum->value() / static_cast<double>(sum->count));
+}
+
+// The numbers of a group. Those before `first` have left the frame of a window function.
+struct Sample {
+  double* numbers;
+  std::size_t first, end, capacity;
+  double percent;
+
+  std::span<double> all() const { return {numbers + first, end - first}; }
+};
+
+bool is_number(sqlite3_value* value) {
+  const int type = sqlite3_value_numeric_type(value);
+  return type == SQLITE_INTEGER || type == SQLITE_FLOAT;
+}
+
+void add_to_sample(sqlite3_context* context, int count, sqlite3_value** arguments) {
+  Sample* const sample = state_of<Sample>(context);
+  if (sample == nullptr || !is_number(arguments[0])) return;
+  sample->percent = count == 2 ? sqlite3_value_double(arguments[1]) : 50;
+  if (count == 2 && (!is_number(arguments[1]) || sample->percent < 0 || sample->percent > 100))
+    return sqlite3_result_error(context, "percentile() takes a percentage from 0 to 100", -1);
+  if (sample->end == sample->capacity) {
+    const std::size_t capacity = sample->capacity + sample->capacity / 2 + 16;
+    void* const grown = sqlite3_realloc64(sample->numbers, capacity * sizeof(double));
+    if (grown == nullptr) return sqlite3_result_error_nomem(context);
+    sample->numbers = static_cast<double*>(grown);
+    sample->capacity = capacity;
+  }
+  sample->numbers[sample->end++] = sqlite3_value_double(arguments[0]);
+}
+
+void remove_from_sample(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (Sample* sample = state_of<Sample>(context); sample != nullptr && is_number(arguments[0])) ++sample->first;
+}
+
+// Interpolates between the two nearest numbers, as spreadsheets and NumPy do. It reorders them.
+double percentile_of(std::span<double> numbers, double percent) {
+  const double place = percent * static_cast<double>(numbers.size() - 1) / 100, fraction = place - std::floor(place);
+  const auto below = numbers.begin() + static_cast<std::ptrdiff_t>(place);
+  std::nth_element(numbers.begin(), below, numbers.end());
+  return fraction == 0 ? *below : *below + fraction * (*std::min_element(below + 1, numbers.end()) - *below);
+}
+
+void report_percentile(sqlite3_context* context) {
+  const Sample* const sample = state_of<Sample>(context);
+  if (sample == nullptr || sample->all().empty()) return;
+  std::vector copy(sample->all().begin(), sample->all().end());
+  sqlite3_result_double(context, percentile_of(copy, sample->percent));
+}
+
+// Of a sample, so it divides by n - 1, and one number has none.
+void report_deviation(sqlite3_context* context) {
+  const Sample* const sample = state_of<Sample>(context);
+  if (sample == nullptr || sample->all().size() < 2) return;
+  double count = 0, mean = 0, squares = 0;
+  for (const double number : sample->all()) {  // Welford's method
+    const double distance = number - mean;
+    mean += distance / ++count;
+    squares += distance * (number - mean);
+  }
+  sqlite3_result_double(
+      context, std::isnan(squares) ? std::numeric_limits<double>::infinity() : std::sqrt(squares / (count - 1)));
+}
+
+template <void (*report)(sqlite3_context*)>
+void finish_sample(sqlite3_context* context) {
+  report(context);
+  if (const Sample* sample = state_of<Sample>(context)) sqlite3_free(sample->numbers);
+}
+
+// A value and what it was chosen by.
+struct Choice {
+  sqlite3_value *value, *order;
+};
+
+bool keep_copy(sqlite3_context* context, sqlite3_value*& kept, sqlite3_value* value) {
+  sqlite3_value_free(kept);
+  kept = sqlite3_value_dup(value);
+  if (kept == nullptr) sqlite3_result_error_nomem(context);
+  return kept != nullptr;
+}
+
+// As SQLite sorts values that are not NULL: numbers come before texts.
+std::partial_ordering compare_values(sqlite3_value* one, sqlite3_value* other) {
+  const int one_type = sqlite3_value_type(one), other_type = sqlite3_value_type(other);
+  if (one_type == SQLITE_INTEGER && other_type == SQLITE_INTEGER)
+    return sqlite3_value_int64(one) <=> sqlite3_value_int64(other);
+  if (one_type <= SQLITE_FLOAT && other_type <= SQLITE_FLOAT)
+    return sqlite3_value_double(one) <=> sqlite3_value_double(other);
+  return one_type == other_type ? text_of(one) <=> text_of(other) : one_type <=> other_type;
+}
+
+// The records of one key and millisecond come in the order of the log.
+template <bool greatest, bool skips_null>
+void step_choice(sqlite3_context* context, int, sqlite3_value** arguments) {
+  auto* const choice = state_of<Choice>(context);
+  if (choice == nullptr || (skips_null && any_null(2, arguments))) return;
+  if (choice->order != nullptr && !any_null(1, &choice->order) &&
+      (any_null(1, arguments + 1) || (compare_values(arguments[1], choice->order) < 0) == greatest))
+    return;
+  if (keep_copy(context, choice->value, arguments[0])) keep_copy(context, choice->order, arguments[1]);
+}
+
+// The second argument names the column.
+void step_only_value(sqlite3_context* context, int, sqlite3_value** arguments) {
+  auto* const choice = state_of<Choice>(context);
+  if (choice == nullptr || any_null(1, arguments)) return;
+  if (choice->value == nullptr) {
+    keep_copy(context, choice->value, arguments[0]);
+  } else if (compare_values(arguments[0], choice->value) != 0) {
+    const std::string message = fmt::format(
+        "the column {0} has several values in one group; add it to GROUP BY, or "
+        "choose one, as with max({0})",
+        text_of(arguments[1]));
+    sqlite3_result_error(context, message.c_str(), -1);
+    sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the query is wrong, not a record
+  }
+}
+
+void finish_choice(sqlite3_context* context) {
+  const auto* const choice = state_of<Choice>(context);
+  if (choice == nullptr) return;
+  if (choice->value != nullptr) sqlite3_result_value(context, choice->value);
+  sqlite3_value_free(choice->value);
+  sqlite3_value_free(choice->order);
+}
+
+// The rewriter adds time_ms to every such call.
+void step_without_time(sqlite3_context* context, int, sqlite3_value**) {
+  sqlite3_result_error(context, "write latest(VALUE, time_ms) or earliest(VALUE, time_ms) here", -1);
+  sqlite3_result_error_code(context, SQLITE_NOTFOUND);
+}
+
+}  // namespace
+
+void add_aggregates(sqlite::Database& database) {
+  using Report = void (*)(sqlite3_context*);
+  const auto add = [&](const char* name, int arguments, SqlFunction step, Report finish, Report report = nullptr,
+                       SqlFunction remove = nullptr) {
+    sqlite3_create_window_function(database.handle(), name, arguments, SQLITE_UTF8, nullptr, step, finish, report,
+                                   remove, nullptr);
+  };
+  add("sum", 1, step_sum<1>, finish_sum, finish_sum, step_sum<-1>);
+  add("total", 1, step_sum<1>, finish_total, finish_total, step_sum<-1>);
+  add("avg", 1, step_sum<1>, finish_average, finish_average, step_sum<-1>);
+  add("median", 1, add_to_sample, finish_sample<report_percentile>, report_percentile, remove_from_sample);
+  add("percentile", 2, add_to_sample, finish_sample<report_percentile>, report_percentile, remove_from_sample);
+  add("stddev", 1, add_to_sample, finish_sample<report_deviation>, report_deviation, remove_from_sample);
+  add("latest", 1, step_without_time, finish_choice);
+  add("earliest", 1, step_without_time, finish_choice);
+  add("latest", 2, step_choice<true, true>, finish_choice);
+  add("earliest", 2, step_choice<false, true>, finish_choice);
+  add("value_at_max", 2, step_choice<true, false>, finish_choice);
+  add("value_at_min", 2, step_choice<false, false>, finish_choice);
+  add("only_value", 2, step_only_value, finish_choice);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,254 @@
+// SQLite holds every text to be greater than every number, and takes a text that is no number for 0. These rules put
+// the functions of conversions.h where that would happen.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/text/iso8601.h"
+#include "streams/sql/conversions.h"
+#include "streams/sql/kinds.h"
+#include "streams/sql/rules.h"
+
+namespace edgelog::streams {
+namespace {
+
+bool is_text_literal(const Expression& expression) { return plain(expression).form == Expression::Form::text; }
+
+bool is_stored_in(const Expression& expression, Column::Origin origin) {
+  const Column* const column = plain(expression).column;
+  return column != nullptr && column->origin == origin;
+}
+
+// One subject and what it is compared with: the other operand, the bounds of BETWEEN, or a list.
+class Comparison {
+ public:
+  Comparison(Draft& draft, const Expression& whole, std::vector<const Expression*> operands, bool orders)
+      : draft_(draft), whole_(whole), operands_(std::move(operands)), orders_(orders) {}
+
+  Status align() {
+    if (const Expression* number = find(is_numeric)) {
+      for (const Expression* operand : operands_)
+        if (!is_numeric(operand->kind) && operand->kind != Kind::null) TRY(with_number(*operand, *number));
+      return Ok{};
+    }
+    if (const Expression* time = find([](Kind kind) { return kind == Kind::time; })) return with_time(*time);
+    if (find([](Kind kind) { return kind == Kind::unknown; }) == nullptr) orders_ ? order_texts() : unquote_json();
+    return Ok{};
+  }
+
+ private:
+  const Expression* find(bool (*wanted)(Kind)) const {
+    const auto found = std::ranges::find_if(operands_, [&](const Expression* each) { return wanted(each->kind); });
+    return found == operands_.end() ? nullptr : *found;
+  }
+
+  // The values of `IN (SELECT ...)` are converted inside it.
+  void convert(std::string_view function, const Expression& operand) {
+    if (whole_.name != "in" || &operand != &whole_.operands[1]) return draft_.call(function, operand);
+    draft_.wrap(operand, "(WITH edgelog_list(item) AS ", fmt::format(" SELECT {}(item) FROM edgelog_list)", function));
+  }
+
+  Status with_number(const Expression& operand, const Expression& number) {
+    if (operand.kind == Kind::time)
+      return draft_.refuse(operand,
+                           fmt::format("{} is a date or time as text, and {} is a number; compare it with a text "
+                                       "such as '06:00', or use local_hour() or unixepoch()",
+                                       draft_.written(operand), draft_.written(number)));
+    if (is_text_literal(operand)) return literal_with_number(operand, number);
+    if (orders_) {
+      convert("as_number", operand);
+    } else if (!leaves_index_usable(operand, number)) {
+      convert("comparable", operand);
+      if (is_stored_in(operand, Column::Origin::table)) index_table(operand, number);
+    }
+    return Ok{};
+  }
+
+  // An index on an expression serves only a value without a declared type, which + makes. The first condition stays,
+  // because only that can look up the number's own table.
+  void index_table(const Expression& operand, const Expression& number) {
+    const Column& column = *plain(operand).column;
+    draft_.compared_as_numbers.emplace(column.table, column.stored_name);
+    if (whole_.name == "=" && !whole_.negated && plain(number).column != nullptr)
+      draft_.wrap(whole_, "(", fmt::format(" AND {} = +{})", draft_.text(operand), draft_.text(number)));
+  }
+
+  // SQLite converts the text by itself if the number is a column or a CAST, and can then look up a topic's rows. A key
+  // is a name, so `key = 7` does not find 007.
+  bool leaves_index_usable(const Expression& operand, const Expression& number) {
+    if (operand.kind == Kind::json || !is_stored_in(operand, Column::Origin::topic)) return false;
+    if (plain(number).form == Expression::Form::number) return operand.kind == Kind::name;
+    if (whole_.name != "=" || number.kind == Kind::boolean) return false;
+    if (!is_stored_in(number, Column::Origin::topic) && !is_stored_in(number, Column::Origin::table))
+      draft_.wrap(number, "CAST(", " AS NUMERIC)");
+    return true;
+  }
+
+  Status literal_with_number(const Expression& literal, const Expression& number) {
+    const std::string_view text = literal_text(plain(literal));
+    if (spelled_number(text).tag != Cell::is_null) {
+      draft_.call("comparable", literal);
+      return Ok{};
+    }
+    // An SQLite file may have texts in a column of numbers.
+    const bool never_equal =
+        whole_.name == "=" && !whole_.negated && !text.empty() && !is_stored_in(number, Column::Origin::table);
+    if (!orders_ && !never_equal) return Ok{};
+    return draft_.refuse(
+        literal, fmt::format("{} is a number, and {} is not; write a number such as 21.5, true or false, or for a "
+                             "time unixepoch('2026-03-01 08:00') * 1000",
+                             draft_.written(number), draft_.written(literal)));
+  }
+
+  // SQLite's dates compare rightly only with texts of the same form.
+  Status with_time(const Expression& time) {
+    if (!calls(plain(time), {"date", "time", "datetime", "local_time"})) return Ok{};
+    for (const Expression* operand : operands_) {
+      if (operand->kind == Kind::time || operand->kind == Kind::unknown || operand->kind == Kind::null) continue;
+      if (orders_ && is_text_literal(*operand) && !is_time_for(plain(time).name, literal_text(plain(*operand))))
+        return draft_.refuse(
+            *operand, fmt::format("{} cannot be compared with {}; write it like {}", draft_.written(*operand),
+                                  draft_.written(time), plain(time).name == "time" ? "'08:30'" : "'2026-03-01 08:30'"));
+      if (plain(time).name != "date") convert("comparable_time", *operand);
+    }
+    return Ok{};
+  }
+
+  // A beginning such as '2026-03' sorts rightly too.
+  static bool is_time_for(std::string_view function, std::string_view text) {
+    const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+    if (function == "time")
+      return digits > 0 && digits <= 2 && text.find_first_not_of("0123456789:.") == std::string_view::npos;
+    return digits == 4 && (text.size() == 4 || (text.size() == 7 && text[4] == '-') || text::parse_iso8601(text));
+  }
+
+  void order_texts() {
+    if (find([](Kind kind) { return kind == Kind::name; }) != nullptr &&
+        std::ranges::none_of(
+            operands_, [](const Expression* each) { return each->kind != Kind::name && !is_text_literal(*each); }))
+      return;
+    bool has_literal = false;
+    for (const Expression* operand : operands_) {
+      if (!is_text_literal(*operand)) continue;
+      if (spelled_number(literal_text(plain(*operand))).tag == Cell::is_null) return unquote_json();
+      has_literal = true;
+    }
+    // With '2026' as a number, every date would be greater.
+    for (const Expression* operand : operands_)
+      if (has_literal)
+        draft_.wrap(*operand, "CAST(", " AS TEXT) COLLATE by_value");
+      else
+        draft_.call("comparable", *operand);
+  }
+
+  // A "json" field keeps the quotes of a string.
+  void unquote_json() {
+    const bool with_text = std::ranges::any_of(operands_, [](const Expression* each) {
+      return each->kind != Kind::json && each->kind != Kind::null &&
+             !(is_text_literal(*each) && literal_text(plain(*each)).starts_with('"'));
+    });
+    for (const Expression* operand : operands_)
+      if (with_text && operand->kind == Kind::json) convert("unquoted", *operand);
+  }
+
+  Draft& draft_;
+  const Expression& whole_;
+  std::vector<const Expression*> operands_;
+  bool orders_;
+};
+
+std::vector<const Expression*> addresses_of(const std::vector<Expression>& expressions) {
+  std::vector<const Expression*> all;
+  all.reserve(expressions.size());
+  for (const Expression& each : expressions) all.push_back(&each);
+  return all;
+}
+
+bool is_row_value(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  return inner.select ? inner.select->columns.size() > 1 : inner.form == Expression::Form::list;
+}
+
+// The subject comes first. Empty if the expression compares nothing.
+std::vector<const Expression*> compared_operands(const Expression& expression) {
+  const auto& operands = expression.operands;
+  if (operands.empty() || is_row_value(operands[0])) return {};
+  if (is_operation(expression, {"=", "is", "<", "<=", ">", ">=", "between"})) return addresses_of(operands);
+  std::vector<const Expression*> all{operands.data()};
+  if (expression.is(Expression::Form::choice, "case of"))
+    for (std::size_t i = 1; i + 1 < operands.size(); i += 2) all.push_back(&operands[i]);
+  if (is_operation(expression, {"in"})) {
+    if (operands[1].select) all.push_back(&operands[1]);
+    for (const Expression& item : operands[1].operands) all.push_back(&item);
+  }
+  if (all.size() == 1) all.clear();
+  return all;
+}
+
+}  // namespace
+
+Status compare_like_with_like(Draft& draft, const Expression& expression) {
+  if (auto operands = compared_operands(expression); !operands.empty())
+    return Comparison(draft, expression, std::move(operands),
+                      is_operation(expression, {"<", "<=", ">", ">=", "between"}))
+        .align();
+  if (is_operation(expression, {"-"}) && expression.operands.size() == 2 && expression.operands[0].kind == Kind::time &&
+      expression.operands[1].kind == Kind::time)
+    return draft.refuse(expression,
+                        "dates and times are texts, and cannot be subtracted; use unixepoch(a) - unixepoch(b)");
+  return Ok{};
+}
+
+void compute_with_numbers(Draft& draft, const Expression& expression) {
+  const auto& operands = expression.operands;
+  const auto has = [&](auto wanted) { return std::ranges::any_of(operands, wanted, &Expression::kind); };
+  const bool extreme = calls(expression, {"min", "max"});
+  for (std::size_t i = 0; i < operands.size(); ++i) {
+    const Expression& operand = operands[i];
+    const bool is_condition =
+        is_operation(expression, {"and", "or", "not"}) || (i == 0 && calls(expression, {"iif"})) ||
+        (expression.is(Expression::Form::choice, "case") && i % 2 == 0 && i + 1 < operands.size());
+    const bool is_sign = is_operation(expression, {"+"}) && operands.size() == 1;
+    if (!may_spell_number(operand.kind) || is_sign) continue;
+    if (is_condition || takes_numbers(expression) || (extreme && has(is_numeric))) {
+      draft.call("as_number", operand);
+    } else if (is_cast_to_number(expression)) {
+      draft.call("castable", operand);
+    } else if (extreme && operand.kind != Kind::name) {
+      // One "n/a" among a device's readings is neither their maximum nor their minimum.
+      draft.wrap(operand, "(", expression.name == "max" ? ") COLLATE numbers_last" : ") COLLATE numbers_first");
+      if (operand.kind == Kind::from_json) draft.call("comparable", operand);
+    }
+  }
+  // SQLite's % cuts off fractions.
+  if (is_operation(expression, {"%"}) && has([](Kind kind) { return kind == Kind::real; })) {
+    draft.replace(operands[0].last + 1, ",");
+    draft.call("mod", expression);
+  }
+}
+
+void test_as_number(Draft& draft, const Expression& condition) {
+  if (may_spell_number(condition.kind)) draft.call("as_number", condition);
+}
+
+void sort_numbers_by_value(Draft& draft, const Expression& term) {
+  const Kind kind = plain(term).kind;
+  if (kind == Kind::text || kind == Kind::json || kind == Kind::from_json)
+    draft.wrap(term, "(", ") COLLATE numbers_first");
+}
+
+// SQLite marks a text as JSON only until it is stored, sorted or leaves a subquery. It also has no booleans, and writes
+// only 15 digits of a number.
+void nest_json(Draft& draft, const Expression& expression) {
+  const bool pairs = calls(expression, {"json_object", "json_group_object"});
+  const bool paths = calls(expression, {"json_set", "json_insert", "json_replace"});
+  if (!pairs && !paths && !calls(expression, {"json_array", "json_group_array", "json_quote"})) return;
+  for (std::size_t i = paths ? 2 : std::size_t{pairs}; i < expression.operands.size(); i += pairs || paths ? 2 : 1) {
+    const Expression& value = expression.operands[i];
+    if (value.kind == Kind::json) draft.call("json", value);
+    if (value.kind == Kind::real) draft.wrap(value, "json(json_of_number(", "))");
+    if (value.kind == Kind::boolean) draft.wrap(value, "json(json_of_boolean(", "))");
+  }
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,111 @@
+// SQLite's date functions answer every mistake with NULL. A mistake in the SELECT refuses the query here; a bad date in
+// a record makes that record a dead letter.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <span>
+
+#include "common/text/strings.h"
+#include "streams/query/zone.h"
+#include "streams/sql/kinds.h"
+#include "streams/sql/rules.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::string_view use_local_time = "for a time zone, write local_time(time_ms, 'Europe/Amsterdam')";
+
+bool yields_null(sqlite::Database& database, const std::string& expression) {
+  auto statement = database.prepare("SELECT " + expression);
+  return statement && statement->step() && statement->is_null(0);
+}
+
+// Whether it is a column such as time_ms, perhaps with an offset, that nothing divides.
+bool is_milliseconds(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  if (inner.form == Expression::Form::column) return inner.name == "time_ms" || inner.name == "window_start_ms";
+  if (is_operation(inner, {"+", "-"})) return is_milliseconds(inner.operands[0]);
+  return calls(inner, {"min", "max"}) && is_milliseconds(inner.operands[0]);
+}
+
+bool is_seconds(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  return is_operation(inner, {"/"}) && is_milliseconds(inner.operands[0]);
+}
+
+// Whoever sets TZ, even to UTC, has chosen the zone.
+bool has_local_zone(sqlite::Database& database) {
+  return std::getenv("TZ") != nullptr ||  // NOLINT(concurrency-mt-unsafe): it is set only before threads start
+         !yields_null(database,
+                      "nullif(datetime('2026-01-01', 'localtime') || datetime('2026-07-01', 'localtime'), "
+                      "'2026-01-01 00:00:002026-07-01 00:00:00')");
+}
+
+Status check_modifier(const Draft& draft, sqlite::Database& database, const Expression& modifier) {
+  if (modifier.form != Expression::Form::text) return Ok{};
+  if (text::lower_case(literal_text(modifier)) == "localtime" && !has_local_zone(database))
+    return draft.refuse(modifier,
+                        fmt::format("'localtime' is the zone of this machine, which is UTC; {}", use_local_time));
+  if (!yields_null(database, fmt::format("datetime(2460000, {})", modifier.name))) return Ok{};
+  return draft.refuse(modifier,
+                      fmt::format("{} is not a modifier that this SQLite knows, such as 'unixepoch', '-1 day' or "
+                                  "'start of month'; {}",
+                                  modifier.name, use_local_time));
+}
+
+Status check_time_value(const Draft& draft, sqlite::Database& database, std::span<const Expression> arguments) {
+  const Expression& value = arguments[0];
+  if (is_milliseconds(value) || (is_seconds(value) && arguments.size() == 1))
+    return draft.refuse(value,
+                        "SQLite's date functions take no milliseconds; write datetime(time_ms / 1000, "
+                        "'unixepoch') for UTC, or local_time(time_ms, 'Europe/Amsterdam')");
+  if (value.form == Expression::Form::text && arguments.size() == 1 &&
+      yields_null(database, "julianday(" + value.name + ")"))
+    return draft.refuse(value, fmt::format("{} is not a date; write it like '2026-03-01 08:30'", value.name));
+  for (const Expression& modifier : arguments.subspan(1)) TRY(check_modifier(draft, database, modifier));
+  return Ok{};
+}
+
+Status check_zone(const Draft& draft, const Expression& call) {
+  if (call.operands.size() < 2 || call.operands[1].form != Expression::Form::text) return Ok{};
+  const Expression& zone = call.operands[1];
+  if (Zone::named(std::string(literal_text(zone)))) return Ok{};
+  return draft.refuse(
+      zone, fmt::format("{} is not a time zone; expected a name such as 'Europe/Amsterdam' or 'UTC'", zone.name));
+}
+
+}  // namespace
+
+Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected) {
+  if (calls(expression, {"local_time", "local_hour"})) {
+    if (is_seconds(expression.operands[0]) && draft.written(plain(expression.operands[0]).operands[1]) == "1000")
+      return draft.refuse(expression, fmt::format("{}() takes milliseconds; remove the division", expression.name));
+    return check_zone(draft, expression);
+  }
+  if (!is_date_function(expression) || expression.operands.empty()) return Ok{};
+  std::span arguments(expression.operands);
+  if (expression.name == "strftime") {
+    const Expression& format = arguments[0];
+    if (format.form == Expression::Form::text &&
+        yields_null(database, fmt::format("strftime({}, 2460000)", format.name)))
+      return draft.refuse(format,
+                          fmt::format("this SQLite does not know a part of the format {}; every version has %Y %m %d "
+                                      "%H %M %S %f %j %w %W %s",
+                                      format.name));
+    arguments = arguments.subspan(1);
+  }
+  if (arguments.empty()) return Ok{};
+  TRY(check_time_value(draft, database, arguments));
+  if (arguments[0].kind == Kind::json) draft.call("unquoted", arguments[0]);
+  if (null_expected) return Ok{};
+  // Only a text can name a day that does not exist, so a number is looked at only after a failure.
+  const std::string value = draft.text(arguments[0]);
+  if (is_numeric(arguments[0].kind))
+    draft.wrap(expression, "coalesce(", fmt::format(", checked_date(NULL, {}))", value));
+  else
+    draft.wrap(expression, "checked_date(", fmt::format(", {})", value));
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

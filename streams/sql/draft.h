@@ -1,0 +1,45 @@
+#pragma once
+// The text of a SELECT while it is rewritten. Changes are attached to tokens, so comments and lines stay as they are.
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "streams/query/query.h"
+#include "streams/sql/syntax.h"
+
+namespace edgelog::streams {
+
+using ColumnNames = std::set<std::pair<std::string, std::string>>;  // table, column
+
+class Draft {
+ public:
+  explicit Draft(const Query& of) : query(of), tokens(tokens_of(of.sql)), changes_(tokens.size()) {}
+
+  // A later call encloses what earlier ones have added.
+  void wrap(const Expression& expression, std::string_view before, std::string_view after);
+  void call(std::string_view function, const Expression& argument);
+  void replace(std::size_t token, std::string text) { changes_[token].instead = std::move(text); }
+
+  std::string_view written(std::size_t first, std::size_t last) const;  // by the query's author
+  std::string_view written(const Expression& expression) const { return written(expression.first, expression.last); }
+  std::string text(const Expression& expression) const { return text(expression.first, expression.last); }
+  std::string text() const { return text(0, tokens.size() - 1); }
+
+  Error refuse(const Expression& expression, std::string_view why) const;
+
+  const Query& query;
+  const std::vector<Token> tokens;
+  ColumnNames compared_as_numbers;  // columns of tables that need an index on comparable()
+
+ private:
+  struct Change {
+    std::string before, instead, after;
+  };
+  std::string text(std::size_t first, std::size_t last) const;
+
+  std::vector<Change> changes_;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,140 @@
+#include "streams/sql/kinds.h"
+
+#include <algorithm>
+
+namespace edgelog::streams {
+namespace {
+
+// '%H' and '%Y%m%d' give numbers in all but type; '%H:%M' does not.
+Kind kind_of_strftime(const Expression& call) {
+  if (call.operands.empty() || call.operands[0].form != Expression::Form::text) return Kind::text;
+  const std::string_view format = literal_text(call.operands[0]);
+  for (std::size_t i = 0; i < format.size(); ++i)
+    if (format[i] == '%')
+      ++i;
+    else if (format[i] != '.')
+      return Kind::time;
+  return Kind::text;
+}
+
+Kind kind_of_call(const Expression& call) {
+  if (call.name == "strftime") return kind_of_strftime(call);
+  if (calls(call, {"date", "time", "datetime", "local_time"})) return Kind::time;
+  if (calls(call, {"count", "length", "instr", "unicode", "random", "unixepoch", "julianday", "local_hour", "pi",
+                   "row_number", "rank", "dense_rank", "ntile", "percent_rank", "cume_dist", "json_valid",
+                   "json_array_length"}))
+    return Kind::number;
+  if (calls(call, {"substr", "substring", "split_part", "trim", "ltrim", "rtrim", "replace", "lower", "upper", "printf",
+                   "format", "concat", "concat_ws", "group_concat", "string_agg", "hex", "char", "typeof"}))
+    return Kind::text;
+  if (calls(call, {"json", "json_object", "json_array", "json_group_array", "json_group_object", "json_set",
+                   "json_insert", "json_replace", "json_remove", "json_patch", "json_quote"}))
+    return Kind::json;
+  return calls(call, {"json_extract", "previous"}) ? Kind::from_json : Kind::unknown;
+}
+
+Kind kind_of_operation(const Expression& operation) {
+  if (operation.name == "||") return Kind::text;
+  if (operation.name == "->") return Kind::json;
+  if (operation.name == "->>") return Kind::from_json;
+  return operation.name == "collate" ? Kind::unknown : Kind::number;
+}
+
+// The '{}' in coalesce(position, '{}').
+bool looks_nested(const Expression& expression) {
+  return expression.form == Expression::Form::text && literal_text(expression).find_first_of("{[") == 0;
+}
+
+}  // namespace
+
+bool calls(const Expression& expression, std::initializer_list<std::string_view> functions) {
+  return expression.form == Expression::Form::call && std::ranges::count(functions, expression.name) > 0;
+}
+
+bool is_operation(const Expression& expression, std::initializer_list<std::string_view> operators) {
+  return expression.form == Expression::Form::operation && std::ranges::count(operators, expression.name) > 0;
+}
+
+bool is_aggregate(const Expression& expression) {
+  if (expression.over) return false;
+  if (calls(expression, {"min", "max"})) return expression.operands.size() == 1;
+  return calls(expression,
+               {"avg", "count", "sum", "total", "group_concat", "string_agg", "json_group_array", "json_group_object",
+                "jsonb_group_array", "jsonb_group_object", "latest", "earliest", "median", "percentile", "stddev"});
+}
+
+bool takes_numbers(const Expression& expression) {
+  return is_operation(expression, {"+", "-", "*", "/", "%", "&", "|", "<<", ">>", "~"}) ||
+         calls(expression, {"avg",  "sum",  "total",   "median", "percentile", "stddev",  "abs",    "round",
+                            "sign", "ceil", "ceiling", "floor",  "trunc",      "mod",     "pow",    "power",
+                            "sqrt", "exp",  "ln",      "log",    "log2",       "log10",   "sin",    "cos",
+                            "tan",  "asin", "acos",    "atan",   "atan2",      "radians", "degrees"});
+}
+
+bool is_date_function(const Expression& expression) {
+  return calls(expression, {"date", "time", "datetime", "julianday", "unixepoch", "strftime"});
+}
+
+// https://sqlite.org/datatype3.html#determination_of_column_affinity
+bool is_cast_to_number(const Expression& expression) {
+  const auto has = [&](std::string_view part) { return expression.name.find(part) != std::string::npos; };
+  return expression.form == Expression::Form::cast && !has("char") && !has("clob") && !has("text") && !has("blob");
+}
+
+const Expression& plain(const Expression& expression) {
+  if (expression.aliased != nullptr) return plain(*expression.aliased);
+  const bool enclosed = expression.form == Expression::Form::list && expression.operands.size() == 1;
+  return enclosed ? plain(expression.operands[0]) : expression;
+}
+
+std::string_view literal_text(const Expression& literal) {
+  return std::string_view(literal.name).substr(1, literal.name.size() - 2);
+}
+
+std::vector<const Expression*> alternatives(const Expression& expression) {
+  std::vector<const Expression*> all;
+  const std::size_t count = expression.operands.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    bool chosen = calls(expression, {"coalesce", "ifnull", "min", "max"}) || (i > 0 && calls(expression, {"iif"}));
+    chosen |= i == 0 && calls(expression, {"nullif", "latest", "earliest", "first_value", "last_value", "nth_value"});
+    chosen |= i != 1 && calls(expression, {"lag", "lead"});
+    chosen |= count == 1 && expression.form == Expression::Form::list;
+    if (expression.form == Expression::Form::choice)
+      chosen = i + 1 == count || (expression.name == "case" ? i % 2 == 1 : i > 0 && i % 2 == 0);
+    if (chosen) all.push_back(&expression.operands[i]);
+  }
+  return all;
+}
+
+Kind common_kind(Kind one, Kind other) {
+  if (one == other || other == Kind::null) return one;
+  if (one == Kind::null) return other;
+  if (is_numeric(one) && is_numeric(other)) return Kind::number;
+  if (one == Kind::unknown || other == Kind::unknown) return Kind::unknown;
+  const auto is_text = [](Kind kind) { return kind == Kind::text || kind == Kind::name || kind == Kind::time; };
+  return is_text(one) && is_text(other) ? Kind::text : Kind::from_json;
+}
+
+Kind infer_kind(const Expression& expression) {
+  if (const auto chosen = alternatives(expression); !chosen.empty()) {
+    Kind kind = Kind::null;
+    const bool has_json = std::ranges::count(chosen, Kind::json, &Expression::kind) > 0;
+    for (const Expression* each : chosen)
+      kind = common_kind(kind, has_json && looks_nested(*each) ? Kind::json : each->kind);
+    // As the result of a comparison, that of max() or CASE is written as 1 or 0.
+    const bool keeps_boolean = expression.form == Expression::Form::list || calls(expression, {"latest", "earliest"});
+    return kind == Kind::boolean && !keeps_boolean ? Kind::number : kind;
+  }
+  if (takes_numbers(expression) || is_cast_to_number(expression)) return Kind::number;
+  switch (expression.form) {
+    case Expression::Form::number: return Kind::number;
+    case Expression::Form::null: return Kind::null;
+    case Expression::Form::text: return Kind::text;
+    case Expression::Form::cast: return Kind::name;  // its author asks for text
+    case Expression::Form::call: return kind_of_call(expression);
+    case Expression::Form::operation: return kind_of_operation(expression);
+    default: return Kind::unknown;
+  }
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,33 @@
+#pragma once
+// What kind of value an expression has, given the kinds of its operands.
+#include <initializer_list>
+#include <string_view>
+#include <vector>
+
+#include "streams/sql/syntax.h"
+
+namespace edgelog::streams {
+
+inline bool is_numeric(Kind kind) { return kind == Kind::number || kind == Kind::real || kind == Kind::boolean; }
+// Whether a value of this kind can be a text that spells a number.
+inline bool may_spell_number(Kind kind) {
+  return kind == Kind::text || kind == Kind::name || kind == Kind::json || kind == Kind::from_json;
+}
+
+bool calls(const Expression& expression, std::initializer_list<std::string_view> functions);
+bool is_operation(const Expression& expression, std::initializer_list<std::string_view> operators);
+bool is_aggregate(const Expression& expression);
+bool takes_numbers(const Expression& expression);  // such as +, abs() and avg()
+bool is_date_function(const Expression& expression);
+bool is_cast_to_number(const Expression& expression);
+// Without the parentheses around it, and the expression behind a result's name.
+const Expression& plain(const Expression& expression);
+// The text between the quotes of a literal.
+std::string_view literal_text(const Expression& literal);
+// The operands that a CASE, coalesce() or the like chooses from. Other expressions have none.
+std::vector<const Expression*> alternatives(const Expression& expression);
+
+Kind common_kind(Kind one, Kind other);
+Kind infer_kind(const Expression& expression);  // not for columns and subqueries
+
+}  // namespace edgelog::streams

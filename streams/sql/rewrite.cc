@@ -1,0 +1,242 @@
+#include "streams/sql/rewrite.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "streams/sql/api.h"
+#include "streams/sql/kinds.h"
+#include "streams/sql/rules.h"
+
+namespace edgelog::streams {
+namespace {
+
+// https://sqlite.org/datatype3.html#determination_of_column_affinity
+Kind kind_of_declared(std::string_view declared, Column::Origin origin) {
+  const std::string type = text::upper_case(declared);
+  const auto has = [&](std::string_view part) { return type.find(part) != std::string::npos; };
+  const bool topic = origin == Column::Origin::topic;
+  if (type == json_column_type) return Kind::json;
+  if (type == boolean_column_type) return Kind::boolean;
+  if (has("INT")) return Kind::number;
+  if (has("CHAR") || has("CLOB") || has("TEXT")) return topic ? Kind::text : Kind::name;
+  return has("REAL") || has("FLOA") || has("DOUB") ? Kind::real : Kind::unknown;
+}
+
+std::vector<Column> stored_columns(sqlite::Database& database, const Query& query, const std::string& name) {
+  const auto named = [&](const auto& each) { return text::lower_case(each.name) == name; };
+  const auto table = std::ranges::find_if(query.tables, named);
+  Column::Origin origin = table == query.tables.end() ? Column::Origin::computed : Column::Origin::table;
+  if (std::ranges::any_of(query.sources, named)) origin = Column::Origin::topic;
+  std::vector<Column> columns;
+  auto list = database.prepare("SELECT name, type, hidden FROM pragma_table_xinfo(?)");
+  if (!list) return columns;
+  list->bind(1, std::string_view(name));
+  for (auto row = list->step(); row && *row; row = list->step()) {
+    Column& column =
+        columns.emplace_back(Column{std::string(list->text(0)), kind_of_declared(list->text(1), origin), origin});
+    column.table = origin == Column::Origin::table ? table->name : name;
+    column.stored_name = column.name;
+    column.hidden = list->integer(2) != 0;
+    if (origin == Column::Origin::topic && column.name == "key") column.kind = Kind::name;
+    if (origin == Column::Origin::computed && column.name == "value") column.kind = Kind::from_json;  // json_each()
+  }
+  return columns;
+}
+
+// The names that an expression can see.
+struct Scope {
+  const Scope* outer = nullptr;
+  const SelectTree* tree = nullptr;
+  const SelectCore* core = nullptr;
+  enum class Aliases : unsigned char { hidden, after_columns, before_columns } aliases = Aliases::hidden;
+};
+
+class Resolver {
+ public:
+  Resolver(Draft& draft, sqlite::Database& database) : draft_(draft), database_(database) {}
+
+  Status visit(SelectTree& tree, const Scope* outer) {
+    const Scope scope{outer, &tree};
+    for (SelectTree::With& with : tree.with) TRY(visit(*with.select, &scope));
+    std::vector<Expression> no_order;
+    for (SelectCore& core : tree.cores) {
+      TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
+      add_columns(tree, core);
+    }
+    return Ok{};
+  }
+
+ private:
+  Status visit(SelectCore& core, std::vector<Expression>& order, Scope scope) {
+    for (FromItem& item : core.from) TRY(visit(item, scope));
+    for (ResultItem& result : core.results) TRY(visit(result.expression, scope));
+    scope.aliases = Scope::Aliases::after_columns;
+    for (auto* clause : {&core.conditions, &core.group, &core.having, &core.windows})
+      for (Expression& expression : *clause) TRY(visit(expression, scope));
+    for (Expression& term : order) {
+      scope.aliases =
+          term.form == Expression::Form::column ? Scope::Aliases::before_columns : Scope::Aliases::after_columns;
+      TRY(visit(term, scope));
+      if (const std::size_t place = text::number_in<std::size_t>(term.name);
+          term.form == Expression::Form::number && place > 0 && place <= core.results.size())
+        term.aliased = &core.results[place - 1].expression;
+    }
+    TRY(settle_bare_columns(draft_, core, order));
+    for (const Expression& term : order) sort_numbers_by_value(draft_, term);
+    for (const auto* clause : {&core.conditions, &core.having})
+      for (const Expression& condition : *clause) test_as_number(draft_, condition);
+    keep_names(core);
+    return Ok{};
+  }
+
+  Status visit(FromItem& item, const Scope& scope) {
+    for (Expression& argument : item.arguments) TRY(visit(argument, scope));
+    if (item.select) {
+      TRY(visit(*item.select, scope.outer));
+      item.columns = item.select->columns;
+    } else if (const SelectTree::With* with = find_with(item.name, &scope)) {
+      item.columns = with->select->columns;
+      if (!with->columns.empty()) item.columns.resize(with->columns.size());
+      for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
+    } else {
+      item.columns = stored_columns(database_, draft_.query, item.name);
+    }
+    return Ok{};
+  }
+
+  Status visit(Expression& expression, const Scope& scope, bool null_expected = false) {
+    const bool tests_null = calls(expression, {"coalesce", "ifnull"}) || is_operation(expression, {"isnull"}) ||
+                            (is_operation(expression, {"is"}) && expression.operands[1].form == Expression::Form::null);
+    for (auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
+      for (Expression& each : *list) TRY(visit(each, scope, tests_null));
+    if (expression.select) {
+      TRY(visit(*expression.select, &scope));
+      if (!expression.select->columns.empty()) expression.kind = expression.select->columns[0].kind;
+    } else if (expression.form == Expression::Form::column) {
+      resolve(expression, scope);
+    } else {
+      expression.kind = infer_kind(expression);
+    }
+    return apply_rules(expression, *scope.core, null_expected);
+  }
+
+  Status apply_rules(const Expression& expression, const SelectCore& core, bool null_expected) {
+    TRY(compare_like_with_like(draft_, expression));
+    compute_with_numbers(draft_, expression);
+    nest_json(draft_, expression);
+    for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
+    for (const Expression& term : expression.order) sort_numbers_by_value(draft_, term);
+    TRY(check_dates(draft_, database_, expression, null_expected));
+    return complete_aggregate(draft_, core, expression);
+  }
+
+  static const SelectTree::With* find_with(const std::string& name, const Scope* scope) {
+    for (; scope != nullptr; scope = scope->outer)
+      for (std::size_t i = 0; scope->tree != nullptr && i < scope->tree->with.size(); ++i)
+        if (scope->tree->with[i].name == name) return &scope->tree->with[i];
+    return nullptr;
+  }
+
+  void resolve(Expression& name, const Scope& innermost) const {
+    for (const Scope* scope = &innermost; scope != nullptr; scope = scope->outer) {
+      if (scope->core == nullptr) continue;
+      if (scope->aliases == Scope::Aliases::before_columns && resolve_alias(name, *scope->core)) return;
+      for (const FromItem& item : scope->core->from) {
+        name.column = name.table.empty() || name.table == item.alias ? find_column(item, name.name) : nullptr;
+        if (name.column == nullptr) continue;
+        name.item = &item;
+        name.kind = name.column->kind;
+        return;
+      }
+      if (scope->aliases != Scope::Aliases::hidden && resolve_alias(name, *scope->core)) return;
+    }
+    if (name.name == "true" || name.name == "false" || name.name == "rowid") name.kind = Kind::number;
+  }
+
+  bool resolve_alias(Expression& name, const SelectCore& core) const {
+    for (const ResultItem& result : core.results) {
+      if (!name.table.empty() || !result.alias || draft_.tokens[*result.alias].text != name.name) continue;
+      name.aliased = &result.expression;
+      name.kind = result.expression.kind;
+      return true;
+    }
+    return false;
+  }
+
+  std::string name_of(const ResultItem& result) const {
+    if (result.alias) return draft_.tokens[*result.alias].text;
+    const Column* const column = plain(result.expression).column;
+    return column != nullptr ? column->name : std::string(draft_.written(result.expression));
+  }
+
+  // SQLite names a result after its text.
+  void keep_names(const SelectCore& core) {
+    for (const ResultItem& result : core.results) {
+      const Expression& expression = result.expression;
+      if (core.is_values || result.alias || expression.form == Expression::Form::star) continue;
+      if (draft_.text(expression) != draft_.written(expression))
+        draft_.wrap(expression, "", " AS " + identifier(name_of(result)));
+    }
+  }
+
+  void add_columns(SelectTree& tree, const SelectCore& core) const {
+    std::vector<Column> columns;
+    for (const ResultItem& result : core.results) {
+      if (result.expression.form == Expression::Form::star) {
+        for (const auto& [item, column] : columns_of_star(core, result.expression)) columns.push_back(*column);
+        continue;
+      }
+      const Column* const source = plain(result.expression).column;
+      Column& column = columns.emplace_back(source == nullptr ? Column{"", result.expression.kind} : *source);
+      column.name = core.is_values ? fmt::format("column{}", columns.size()) : name_of(result);
+      column.hidden = false;
+    }
+    if (&core == tree.cores.data()) tree.columns = columns;
+    for (std::size_t i = 0; i < std::min(columns.size(), tree.columns.size()); ++i) {
+      tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
+      if (tree.columns[i].origin != columns[i].origin) tree.columns[i].origin = Column::Origin::computed;
+    }
+  }
+
+  Draft& draft_;
+  sqlite::Database& database_;
+};
+
+}  // namespace
+
+const Column* find_column(const FromItem& item, std::string_view name) {
+  const std::string wanted = text::lower_case(name);
+  const auto found =
+      std::ranges::find(item.columns, wanted, [](const Column& each) { return text::lower_case(each.name); });
+  return found == item.columns.end() ? nullptr : &*found;
+}
+
+std::vector<std::pair<const FromItem*, const Column*>> columns_of_star(const SelectCore& core, const Expression& star) {
+  std::vector<std::pair<const FromItem*, const Column*>> all;
+  for (const FromItem& item : core.from) {
+    if (!star.table.empty() && star.table != item.alias) continue;
+    for (const Column& column : item.columns) {
+      const bool joined =
+          item.natural ? std::any_of(core.from.data(), &item,
+                                     [&](const FromItem& left) { return find_column(left, column.name) != nullptr; })
+                       : std::ranges::count(item.joined_on, text::lower_case(column.name)) > 0;
+      if (!column.hidden && !(joined && star.table.empty())) all.emplace_back(&item, &column);
+    }
+  }
+  return all;
+}
+
+Result<Rewritten> rewrite(sqlite::Database& database, const Query& query) {
+  Draft draft(query);
+  auto tree = parse_select(query.sql, draft.tokens);
+  if (!tree) return query.sql_error(Code::unsupported, "the SELECT has a syntax that cannot be checked");
+  TRY(Resolver(draft, database).visit(*tree, nullptr));
+  Rewritten rewritten{draft.text(), {}, std::move(draft.compared_as_numbers)};
+  for (const Column& column : tree->columns) rewritten.kinds.push_back(column.kind);
+  return rewritten;
+}
+
+}  // namespace edgelog::streams

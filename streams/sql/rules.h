@@ -1,0 +1,28 @@
+#pragma once
+// The rules by which a SELECT is made to mean what it says. Each one rewrites the draft or refuses the query with a
+// remedy. It is given an expression whose names and kinds are resolved, and whose operands are rewritten already.
+#include "common/sqlite/database.h"
+#include "streams/sql/draft.h"
+
+namespace edgelog::streams {
+
+// conversion_rules.cc
+Status compare_like_with_like(Draft& draft, const Expression& expression);
+void compute_with_numbers(Draft& draft, const Expression& expression);
+void test_as_number(Draft& draft, const Expression& condition);
+void sort_numbers_by_value(Draft& draft, const Expression& term);
+void nest_json(Draft& draft, const Expression& expression);
+
+// date_rules.cc. `null_expected`: the query tests the result for NULL.
+Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected);
+
+// group_rules.cc
+Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression& expression);
+// `order` is the ORDER BY that belongs to `core` alone.
+Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order);
+
+// The columns that `*` or `TABLE.*` stands for; rewrite.cc.
+std::vector<std::pair<const FromItem*, const Column*>> columns_of_star(const SelectCore& core, const Expression& star);
+const Column* find_column(const FromItem& item, std::string_view name);
+
+}  // namespace edgelog::streams

@@ -1,0 +1,102 @@
+#pragma once
+// The tree of a SELECT in SQLite's grammar (https://sqlite.org/lang_select.html). SQLite shows no tree of its own, and
+// has judged the text before, so this parser only takes it apart and reports no errors.
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "streams/sql/tokens.h"
+
+namespace edgelog::streams {
+
+// What the values of an expression are, as far as that is known before it runs.
+enum class Kind : unsigned char {
+  unknown,
+  null,
+  number,
+  real,  // a field that is declared as "number"
+  boolean,
+  text,      // may spell a number
+  name,      // a key, or text of a table: it sorts as text
+  time,      // what date() or local_time() gives
+  json,      // JSON as text
+  from_json  // a number or a text, whichever the device sent
+};
+
+struct FromItem;
+struct SelectTree;
+
+struct Column {
+  std::string name;  // as SQLite spells it
+  Kind kind = Kind::unknown;
+  enum class Origin : unsigned char { computed, topic, table } origin = Origin::computed;
+  std::string table = {}, stored_name = {};  // where it is stored, unless it is computed
+  bool hidden = false;                       // from SELECT *
+};
+
+struct Expression {
+  enum class Form : unsigned char { number, text, null, column, star, call, operation, cast, choice, subquery, list };
+
+  Form form = Form::null;
+  // In lower case: the column, function, operator or type. Negations such as NOT IN and IS NOT have `negated` instead.
+  // The name of a CASE is "case of" if it has a subject. A literal has its text here, as it was written.
+  std::string name;
+  std::string table;  // before a column or a star
+  std::vector<Expression> operands;
+  std::vector<Expression> filter, partition, order;  // the clauses of a call
+  std::unique_ptr<SelectTree> select;                // of a subquery
+  bool negated = false, over = false;
+  std::size_t first = 0, last = 0;  // tokens
+
+  // The resolver fills in the rest.
+  Kind kind = Kind::unknown;
+  const FromItem* item = nullptr;
+  const Column* column = nullptr;
+  const Expression* aliased = nullptr;  // if a column's name is that of a result
+
+  bool is(Form wanted, std::string_view called) const { return form == wanted && name == called; }
+};
+
+struct FromItem {
+  std::string name, alias;  // the alias is the name if there is none
+  std::unique_ptr<SelectTree> select;
+  std::vector<Expression> arguments;   // of a function such as json_each()
+  std::vector<std::string> joined_on;  // the names in USING
+  bool natural = false;
+  std::vector<Column> columns;  // the resolver fills them in
+};
+
+struct ResultItem {
+  Expression expression;
+  std::optional<std::size_t> alias;  // its token
+};
+
+// A SELECT without WITH, UNION and ORDER BY, or one row of VALUES.
+struct SelectCore {
+  std::vector<ResultItem> results;
+  std::vector<FromItem> from;
+  std::vector<Expression> conditions;  // ON and WHERE
+  std::vector<Expression> group, having;
+  std::vector<Expression> windows;  // the definitions in WINDOW, each as a call without a name
+  bool is_values = false;
+};
+
+struct SelectTree {
+  struct With {
+    std::string name;
+    std::vector<std::string> columns;  // empty: those of its SELECT
+    std::unique_ptr<SelectTree> select;
+  };
+  std::vector<With> with;
+  std::vector<SelectCore> cores;
+  std::vector<Expression> order;
+  std::vector<Column> columns;  // the resolver fills them in
+};
+
+// Nothing if the parser does not know the statement's syntax.
+std::optional<SelectTree> parse_select(std::string_view sql, const std::vector<Token>& tokens);
+
+}  // namespace edgelog::streams

@@ -1,0 +1,93 @@
+// local_time() and local_hour(), and the checks that a rewritten SELECT makes on dates.
+#include <fmt/format.h>
+
+#include <memory>
+
+#include "common/text/iso8601.h"
+#include "common/text/numbers.h"
+#include "streams/query/zone.h"
+#include "streams/sql/api.h"
+#include "streams/sql/conversions.h"
+#include "streams/sql/functions.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Nothing if the result is NULL or an error. Messages appear on /readyz, so they quote no value.
+std::optional<Millis> local_millis(sqlite3_context* context, sqlite3_value** arguments) {
+  constexpr double year_10000 = 253'402'300'800'000, year_1 = -62'135'596'800'000;
+  if (any_null(2, arguments)) return std::nullopt;
+  const bool is_text = sqlite3_value_type(arguments[0]) == SQLITE_TEXT;
+  const Cell time =
+      is_text ? spelled_number(text_of(arguments[0])) : Cell{Cell::is_real, 0, sqlite3_value_double(arguments[0])};
+  if (time.tag == Cell::is_null || time.real <= year_1 || time.real >= year_10000) {
+    sqlite3_result_error(context, "a local time needs the milliseconds since 1970, such as time_ms", -1);
+    return std::nullopt;
+  }
+  if (const auto* known = static_cast<const Zone*>(sqlite3_get_auxdata(context, 1)))
+    return known->to_local(static_cast<Millis>(time.real));
+  const auto zone = Zone::named(std::string(text_of(arguments[1])));
+  if (!zone) {
+    sqlite3_result_error(context, "unknown time zone; expected a name such as Europe/Amsterdam", -1);
+    return std::nullopt;
+  }
+  sqlite3_set_auxdata(context, 1, new Zone(*zone), [](void* kept) { delete static_cast<Zone*>(kept); });
+  return zone->to_local(static_cast<Millis>(time.real));
+}
+
+// In the form of datetime(), so that date() and strftime() take it.
+void call_local_time(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const auto local = local_millis(context, arguments);
+  if (!local) return;
+  const std::string iso = text::format_iso8601(WallMillis{*local});
+  return_text(context, iso.substr(0, 10) + ' ' + iso.substr(11, 8));
+}
+
+void call_local_hour(sqlite3_context* context, int, sqlite3_value** arguments) {
+  constexpr Millis hour = 3'600'000;
+  if (const auto local = local_millis(context, arguments))
+    sqlite3_result_int64(context, divide_down(*local, hour) - 24 * divide_down(*local, 24 * hour));
+}
+
+// SQLite takes 30 February for a day in March.
+bool names_missing_day(std::string_view text) {
+  if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
+  const auto part = [&](std::size_t at) { return text::number_in<std::int64_t>(text.substr(at)); };
+  return !text::exists({part(0), part(5), part(8)});
+}
+
+// Its arguments are the result of a date function and the time that this was given.
+void call_checked_date(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const std::string_view given = text_of(arguments[1]);
+  if (given.empty() || (!any_null(1, arguments) && !names_missing_day(given)))
+    return sqlite3_result_value(context, arguments[0]);
+  sqlite3_result_error(context,
+                       "a date function got no valid date or modifier; it takes a text such as "
+                       "2026-03-01 08:30, or seconds since 1970 and 'unixepoch'",
+                       -1);
+}
+
+// Gives 2026-03-01T08:30 and 8:30 the form of datetime() and time(). A time with an offset becomes UTC.
+void call_comparable_time(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) != SQLITE_TEXT) return sqlite3_result_value(context, arguments[0]);
+  const std::string_view given = text_of(arguments[0]);
+  const std::size_t colon = given.find(':');
+  const bool clock_only = colon == 1 || colon == 2;
+  const std::string whole = fmt::format("{}{}{}", clock_only ? "2000-01-01 " : "", colon == 1 ? "0" : "", given);
+  const auto time = text::parse_iso8601(whole);
+  if (!time || !time->has_time || time->hour == 24) return sqlite3_result_value(context, arguments[0]);
+  const std::string iso = text::format_iso8601(time->wall());
+  const std::string clock = iso.substr(11, iso.ends_with(".000Z") ? 8 : 12);
+  return_text(context, clock_only ? clock : iso.substr(0, 10) + ' ' + clock);
+}
+
+}  // namespace
+
+void add_time_functions(sqlite::Database& database) {
+  add_function(database, "local_time", 2, call_local_time);
+  add_function(database, "local_hour", 2, call_local_hour);
+  add_function(database, "checked_date", 2, call_checked_date);
+  add_function(database, "comparable_time", 1, call_comparable_time);
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,480 @@
+#!/usr/bin/env python3
+"""A query gives the answer that its author means, or is refused with the remedy, whatever SQLite's habits are."""
+
+import contextlib
+import json
+import os
+import random
+import shutil
+import sqlite3
+import statistics
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+START, HOUR = 1767225600000, 3_600_000  # 2026-01-01
+WINDOW = 'window = "1d"\n'
+NOBODY = 65534
+
+
+def record(key='a', at=0, **fields):
+    return {'key': key, 'time_ms': START + at, **fields}
+
+
+def readings(*values):
+    return [record(f'k{n}', v=value) for n, value in enumerate(values)]
+
+
+class Queries(harness.TestCase):
+    def query(self, sql, records, fields='', more='', *, code=0, **options):
+        (self.folder / 'q.toml').write_text(f"to = 'out'\nsql = '''\n{sql}\n'''\nfrom.t = {{ {fields} }}\n{more}")
+        done = subprocess.run(
+            [self.bin / 'edgelog-streams', 'try', self.folder / 'q.toml'],
+            input=''.join(json.dumps(each) + '\n' for each in records),
+            capture_output=True,
+            text=True,
+            timeout=200,
+            check=False,
+            **{'env': {name: value for name, value in os.environ.items() if name != 'TZ'}, **options},
+        )
+        self.stderr = done.stderr
+        self.assertEqual(done.returncode, code, f'{sql}\n{done.stderr}')
+        self.assertNotIn('runs as it is written', done.stderr)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def column(self, sql, *arguments, **options):
+        """The result column r, as JSON would show it, so that 1, 1.0 and true differ."""
+        return json.dumps([row['r'] for row in self.query(sql, *arguments, **options)])
+
+    def expect(self, cases, *arguments):
+        for sql, wanted in cases:
+            with self.subTest(sql):
+                self.assertEqual(self.column(sql, *arguments), json.dumps(wanted))
+
+    def refused(self, cases, *arguments, code=2):
+        for sql, remedy in cases:
+            with self.subTest(sql):
+                self.query(sql, *arguments, code=code)
+                self.assertRegex(self.stderr, r'q\.toml:\d+: sql: .*' + remedy)
+
+    def database(self, script, name='b.db'):
+        with contextlib.closing(sqlite3.connect(self.folder / name)) as database:
+            database.executescript(script)
+
+
+class TextsAndNumbers(Queries):
+    def test_a_text_is_compared_by_its_value(self):
+        for declared, values in [
+            ('text', ['9.5', '100.5', '21.0', 'n/a']),
+            ('json', [9.5, 100.5, 21, None]),
+            ('json', ['9.5', '100.5', 21.0, 'n/a']),
+            ('number', ['9.5', ' 100.5', 21, 'n/a']),
+        ]:
+            cases = [
+                ('v > 26', [1]),
+                ('26 < v', [1]),
+                ('v BETWEEN 10 AND 99', [2]),
+                ('NOT v >= 10', [0]),
+                ('v = 21', [2]),
+                ('v = 20 + 1', [2]),
+                ('v IN (21, 9.5)', [0, 2]),
+                ('v IN (SELECT 21)', [2]),
+                ('CASE v WHEN 21 THEN 1 END', [2]),
+                ("v ->> '$' > 26" if declared == 'json' else 'trim(v) > 26', [1]),
+                ("v > '26' AND v < '500'", [1]),
+                ('v * 2 < 20', [0]),
+                ('CAST(v AS REAL) < 10', [0]),
+                ('max(v, 10) = 10', [0]),
+            ]
+            self.expect(
+                [(f'SELECT substr(key, 2) + 0 AS r FROM (SELECT * FROM t) WHERE {test}', keys) for test, keys in cases],
+                readings(*values),
+                f'v = "{declared}?"',
+            )
+
+    def test_aggregates_and_sorting_take_texts_by_value(self):
+        self.expect(
+            [
+                ('SELECT avg(v) AS r FROM t', [44.0]),
+                ('SELECT json_array(min(v), max(v)) AS r FROM t', [['9.5', '100.5']]),
+                ('SELECT v AS r FROM t ORDER BY v', ['9.5', '22', '100.5', 'n/a']),
+                ('SELECT v AS r FROM t ORDER BY 1 LIMIT 1', ['9.5']),
+                ('SELECT count(*) AS r FROM t a JOIN t b ON a.v < b.v WHERE b.v = 100.5', [2]),
+                ('SELECT sum(v > 26) AS r FROM t', [1]),
+            ],
+            readings('9.5', '100.5', 'n/a', '22'),
+            'v = "text"',
+            WINDOW,
+        )
+        self.assertIn('counts as NULL', self.stderr)
+
+    def test_texts_that_are_no_numbers_compare_as_before(self):
+        self.expect(
+            [
+                ("SELECT v AS r FROM t WHERE v >= '2026'", ['2026-03-01', '21.5 C', 'open']),
+                ("SELECT v AS r FROM t WHERE v < 'b' AND v > '2025-12'", ['2026-03-01', '21.5 C']),
+                ('SELECT v + 0 AS r FROM t', [None, None, 21.5, None, None]),
+                ('SELECT CAST(v AS INTEGER) AS r FROM t', [2025, 2026, 21, None, None]),
+                ('SELECT count(*) AS r FROM t WHERE v != 5', [5]),
+            ],
+            readings('2025-03-01', '2026-03-01', '21.5 C', 'open', '1,5'),
+            'v = "text"',
+            WINDOW,
+        )
+
+    def test_json_strings_and_booleans(self):
+        self.expect(
+            [
+                ("SELECT key AS r FROM t WHERE v = 'on'", ['k0']),
+                ("SELECT key AS r FROM t WHERE v = '\"on\"'", ['k0']),
+                ('SELECT key AS r FROM t WHERE v', ['k1']),
+                ('SELECT key AS r FROM t WHERE v = false', ['k2']),
+            ],
+            readings('on', True, False),
+            'v = "json"',
+        )
+        self.expect([("SELECT key AS r FROM t WHERE v = 'true'", ['k0'])], readings(True, False), 'v = "boolean"')
+
+    def test_what_can_never_compare_is_refused(self):
+        self.refused(
+            [
+                ("SELECT key FROM t WHERE time_ms > '2026-01-01'", 'unixepoch'),
+                ("SELECT key FROM t WHERE v = 'open'", 'true or false'),
+                ("SELECT key FROM t WHERE time(time_ms / 1000, 'unixepoch') < 6", 'local_hour'),
+                ("SELECT key FROM t WHERE local_time(time_ms, 'UTC') > '01.03.2026'", 'write it like'),
+                ("SELECT date('2026-03-01') - date('2026-02-01') FROM t", 'unixepoch'),
+            ],
+            readings(True),
+            'v = "boolean"',
+        )
+
+    def test_results_keep_their_names(self):
+        found = self.query('SELECT *, v + 1 FROM (SELECT v AS V, v * 2 FROM t) WHERE "v * 2" = 4', readings('2'), 'v = "text"')
+        self.assertEqual(found, [{'key': None, 'time_ms': START, 'V': '2', 'v * 2': 4, 'v + 1': 3}])
+
+    def test_the_whole_grammar_is_understood(self):
+        self.expect(
+            [
+                (
+                    'WITH RECURSIVE c(i) AS NOT MATERIALIZED (VALUES (1), (2) UNION ALL SELECT i + 2 FROM c WHERE i < 3), '
+                    "d AS (SELECT v \"w\" FROM main.t NOT INDEXED) SELECT ALL count(*) 'r' FROM (c CROSS JOIN d) "
+                    'WHERE(w)>.9e+1 AND i NOT BETWEEN 2 AND 0x3 AND w IS NOT DISTINCT FROM w AND w NOTNULL -- end',
+                    [2],
+                ),
+                (
+                    'SELECT sum(v) FILTER (WHERE v > 9) OVER w AS r FROM t a NATURAL LEFT OUTER JOIN (SELECT 1 one) '
+                    "WHERE NOT EXISTS (SELECT * FROM t WHERE (key, v) = ('x', x'00')) AND v NOT LIKE '%!_' ESCAPE '!' "
+                    'WINDOW w AS (ORDER BY v DESC NULLS LAST ROWS BETWEEN 1 PRECEDING AND CURRENT ROW) LIMIT 5 OFFSET 0;',
+                    [10, 10],
+                ),
+                ("SELECT j.value AS r FROM t, json_each('[\"9\",\"30\"]') j WHERE j.value > 26 AND -v < -9", ['30']),
+            ],
+            readings('9', '10'),
+            'v = "text"',
+            WINDOW,
+        )
+
+
+class Numbers(Queries):
+    def test_round_and_sum_are_the_same_in_every_sqlite(self):
+        self.expect(
+            [
+                (
+                    'SELECT json_array(round(2.675, 2), round(-2.5), round(0.049, 1), round(9.96, 1), round(1250, -2), '
+                    'round(1e300, 2), round(0.5), round(0.004, 1), round(NULL)) AS r FROM t LIMIT 1',
+                    [[2.68, -3.0, 0.0, 10.0, 1300.0, 1e300, 1.0, 0.0, None]],
+                ),
+                ('SELECT sum(v) AS r FROM t', [1.0]),
+                ("SELECT concat(1, NULL, upper('küche'), concat_ws('-', lower('É'), NULL, 2)) AS r FROM t LIMIT 1", ['1KÜCHEé-2']),
+                ('SELECT v % 0.75 AS r FROM t WHERE v = 1', [0.25]),
+            ],
+            readings(1e16, 1, -1e16),
+            'v = "number"',
+            WINDOW,
+        )
+
+    def test_a_sum_beyond_64_bits_loses_no_record(self):
+        records = [record('a', v=2**63 - 1)] * 2 + [record('b', v=n) for n in (2**63 - 1, 5, -9)]
+        self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [2**64, 2**63 - 5])], records, 'v = "integer"', WINDOW)
+
+    def test_an_infinite_result_is_a_dead_letter(self):
+        self.expect([('SELECT v * v AS r FROM t', [4.0])], readings(1e200, 2), 'v = "number"')
+        self.assertIn('beyond the range of numbers', self.stderr)
+
+    def test_a_whole_number_as_key_has_no_fraction(self):
+        sql = "SELECT v AS key, coalesce(previous(v, 'r'), 0) + 1 AS r FROM t"
+        found = self.query(sql, readings(4711, 4711, 1.5), 'v = "number"')
+        self.assertEqual([(row['key'], row['r']) for row in found], [('4711', 1), ('4711', 2), ('1.5', 1)])
+
+
+class Groups(Queries):
+    RECORDS = (record(at=2000, x=21, on=True), record(at=0, x=20), record(at=1000, x=29, on=False), record(at=2000, x=22))
+    FIELDS = 'x = "integer", on = "boolean?"'
+
+    def test_bare_columns_come_from_the_row_that_is_meant(self):
+        self.expect(
+            [
+                (f'SELECT key, {columns} FROM t GROUP BY key {rest}', [wanted])
+                for columns, rest, wanted in [
+                    ('x AS r, max(time_ms)', '', 22),
+                    ('x AS r, max(time_ms), max(x)', '', 22),
+                    ('x AS r, max(time_ms), min(time_ms)', '', 22),
+                    ('x AS r, max(x), min(time_ms)', '', 20),
+                    ('x AS r, max(time_ms) FILTER (WHERE x > 25)', '', 29),
+                    ('x AS r, max(rowid)', '', 22),
+                    ('x AS r, avg(x)', '', 22),
+                    ('x + 1 AS r, max(time_ms)', 'HAVING max(x) > 25 AND x < 25 ORDER BY min(x)', 23),
+                    (f'time_ms - {START} AS r, max(x)', '', 1000),
+                    ('latest(x) AS r', '', 22),
+                    ('earliest(x) AS r', '', 20),
+                    ('latest("on") AS r', '', True),
+                    ('earliest(x, -x) AS r', '', 29),
+                    ('latest(x) FILTER (WHERE x > 99) AS r', '', None),
+                ]
+            ]
+            + [
+                ('SELECT x AS r FROM (SELECT *, max(time_ms) FROM t GROUP BY key)', [22]),
+                ('SELECT latest(y) AS r FROM (SELECT x AS y, time_ms FROM t) GROUP BY y > 0', [22]),
+            ],
+            self.RECORDS,
+            self.FIELDS,
+            WINDOW,
+        )
+
+    def test_a_doubtful_bare_column_is_refused(self):
+        self.refused(
+            [
+                ('SELECT key, avg(x), max(x) FROM t', 'add GROUP BY'),
+                ('SELECT key, median(x) FROM t', 'add GROUP BY'),
+                ('SELECT key, time_ms, min(x), max(x) FROM t GROUP BY key', r'latest\(time_ms, x\)'),
+                ('SELECT latest(x) FROM (SELECT x FROM t)', 'needs the column time_ms'),
+                ('SELECT percentile(x, 0.95) FROM t', 'write 95'),
+            ],
+            self.RECORDS,
+            self.FIELDS,
+            WINDOW,
+        )
+
+    def test_a_column_of_a_table_must_be_the_same_in_its_group(self):
+        (self.folder / 'r.csv').write_text('key,name,floor\nk0,Hall,1\nk1,Hall,1\nk2,Hall,2\n')
+        sql, more = 'SELECT floor AS r, avg(v) FROM t JOIN r USING (key) GROUP BY name', WINDOW + 'tables.r = "r.csv"'
+        self.expect([(sql, [1])], readings(1, 2), 'v = "number"', more)
+        self.refused([(sql, 'floor has several values.*GROUP BY')], readings(1, 2, 3), 'v = "number"', more, code=1)
+
+    def test_statistics_equal_pythons(self):
+        chance = random.Random(1)
+        values = {f'k{size:03}': [1e6 + chance.gauss(0, 3) for _ in range(size)] for size in (2, 3, 10, 101, 500)}
+        records = [record(key, v=value) for key, some in values.items() for value in [*some, None]]
+        sql = 'SELECT key, median(v) m, percentile(v, 95) p, percentile(v, 100) top, stddev(v) s FROM t GROUP BY key'
+        found = self.query(sql, records, 'v = "number?"', WINDOW)
+        self.assertEqual([row['key'] for row in found], list(values))
+        for row in found:
+            some = values[row['key']]
+            wanted = statistics.median(some), statistics.quantiles(some, n=20, method='inclusive')[18], max(some)
+            for name, value in zip(('m', 'p', 'top', 's'), (*wanted, statistics.stdev(some)), strict=True):
+                self.assertAlmostEqual(row[name], value, 7)
+        self.expect(
+            [
+                ('SELECT median(v) OVER (ORDER BY key ROWS 2 PRECEDING) AS r FROM t', [9.0, 5.0, 4.0, 2.0]),
+                ('SELECT stddev(v) AS r FROM t WHERE v = 9', [None]),
+            ],
+            readings(9, 1, 4, 2),
+            'v = "number"',
+            WINDOW,
+        )
+
+
+class Dates(Queries):
+    def test_local_time_follows_the_clock_change(self):
+        change = 87 * 24 * HOUR + HOUR  # 2026-03-29 01:00 UTC
+        self.expect(
+            [
+                ("SELECT local_time(time_ms, 'Europe/Amsterdam') AS r FROM t", ['2026-03-29 01:59:59', '2026-03-29 03:00:00']),
+                ('SELECT local_hour(time_ms, zone) AS r FROM t', [20, 6]),
+                ("SELECT date(local_time(time_ms, zone)) AS r FROM t WHERE strftime('%H', local_time(time_ms, zone)) < 7", ['2026-03-29']),
+                ("SELECT key AS r FROM t WHERE local_time(time_ms, 'UTC') >= '2026-03-29T01:00'", ['b']),
+                ("SELECT key AS r FROM t WHERE time(local_time(time_ms, zone)) < '8:00'", ['b']),
+            ],
+            [record('a', change - 1, zone='America/New_York'), record('b', change, zone='Asia/Kolkata')],
+            'zone = "text"',
+        )
+
+    def test_mistakes_in_the_select_are_refused(self):
+        self.refused(
+            [
+                (f'SELECT {expression} FROM t', remedy)
+                for expression, remedy in [
+                    ("date(time_ms / 1000, 'unixepoch', 'Europe/Amsterdam')", 'local_time'),
+                    ('datetime(time_ms)', 'time_ms / 1000'),
+                    ("datetime(time_ms, 'unixepoch')", 'time_ms / 1000'),
+                    ("strftime('%H', time_ms / 1000)", 'unixepoch'),
+                    ("strftime('%Q', time_ms / 1000, 'unixepoch')", 'format'),
+                    ("unixepoch('01.03.2026')", 'not a date'),
+                    ("local_hour(time_ms, 'Europe/Amsterdm')", 'not a time zone'),
+                    ("local_hour(time_ms / 1000, 'UTC')", 'milliseconds'),
+                ]
+            ],
+            [record()],
+        )
+
+    def test_localtime_works_where_somebody_chose_a_zone(self):
+        sql = "SELECT time(time_ms / 1000, 'unixepoch', 'localtime') AS r FROM t"
+        self.assertEqual(self.column(sql, [record()], env={**os.environ, 'TZ': 'Asia/Tokyo'}), '["09:00:00"]')
+        zone = subprocess.run(['date', '+%Z'], env={'PATH': os.defpath}, capture_output=True, text=True, check=True).stdout
+        self.query(sql, [record()], code=2 if zone == 'UTC\n' else 0)
+
+    def test_a_bad_date_in_a_record_is_a_dead_letter(self):
+        records = readings('2026-03-01T08:00Z', '01.03.2026', '2026-02-30', None)
+        self.expect([('SELECT date(v) AS r FROM t', ['2026-03-01', None])], records, 'v = "text?"')
+        self.assertIn('2 dead letters', self.stderr)
+        self.expect([("SELECT coalesce(date(v), 'none') AS r FROM t", ['none'])], readings('soon'), 'v = "text"')
+
+    def dated(self, cells, sql, settings='', code=0):
+        (self.folder / 'r.csv').write_text('id;day\n' + ''.join(f'{n};{cell}\n' for n, cell in enumerate(cells)))
+        return [row['r'] for row in self.query(sql, [record()], '', f'tables.r = {{ file = "r.csv"{settings} }}', code=code)]
+
+    def test_dates_in_a_table_compare_in_the_order_of_time(self):
+        sql = "SELECT day AS r FROM t, r WHERE day < '2026-01-01'"
+        for cells in [
+            ('01.03.2024', '2.1.2026', ''),
+            ('01/03/2024', '25/01/2026'),
+            ('3/1/2024', '1/25/2026'),
+            ('2024/03/01', '2026/1/2'),
+            ('1 March 2024', 'Jan 2, 2026'),
+            ('01-Mar-24', '02-Jan-26'),
+            ('01.03.24', '02.01.26'),
+            ('2024-03-01', '2026-01-02'),
+        ]:
+            with self.subTest(cells):
+                self.assertEqual(self.dated(cells, sql), ['2024-03-01'])
+        self.assertEqual(self.dated(['3/1/2024 1:05:00 PM'], sql, ', dates = "month-first"'), ['2024-03-01 13:05:00'])
+        self.assertEqual(self.dated(['8:00', '17:30'], "SELECT day AS r FROM t, r WHERE day < '12:00'"), ['08:00'])
+        for cells, remedy in [
+            (('01/03/2024', '02/01/2026'), 'r.csv:2: .*two readings.*day-first'),
+            (('13/03/2024', '02/13/2026'), 'both orders'),
+            (('01.03.2024', '02.03.2024', '31.02.2024'), 'r.csv:4: .*expected a date'),
+        ]:
+            self.dated(cells, sql, code=2)
+            self.assertRegex(self.stderr, remedy)
+
+    def test_texts_that_only_look_like_dates_stay(self):
+        for cell, sql, wanted in [
+            ('01.03.12', 'SELECT day AS r FROM t, r', '01.03.12'),
+            ('01/03/2024', 'SELECT day AS r FROM t, r', '01/03/2024'),
+            ('01.03.2024', 'SELECT substr(r.day, 7) AS r FROM t, r', '2024'),
+            ('01.01.2026', "SELECT day AS r FROM t, r WHERE day = strftime('%d.%m.%Y', time_ms / 1000, 'unixepoch')", '01.01.2026'),
+        ]:
+            self.assertEqual(self.dated([cell], sql), [wanted])
+
+
+class Json(Queries):
+    def test_json_stays_json(self):
+        self.expect(
+            [
+                ("SELECT json_object('max', max(v)) AS r FROM t GROUP BY key ORDER BY max(v)", [{'max': 21.5}]),
+                ("WITH s AS MATERIALIZED (SELECT json_group_array(v) AS l FROM t) SELECT json_object('l', l) AS r FROM s", [{'l': [21.5]}]),
+                ("SELECT DISTINCT json_object('j', j, 'on', b, 's', s) AS r FROM t ORDER BY 1", [{'j': {'a': [1]}, 'on': True, 's': '[2]'}]),
+                ("SELECT * FROM (SELECT j -> 'a' AS r FROM t UNION SELECT json_array(2)) ORDER BY 1", [[1], [2]]),
+                ("SELECT coalesce(latest(j), '{}') AS r FROM t", [{'a': [1]}]),
+                ('SELECT latest(s) AS r FROM t', ['[2]']),
+                ('SELECT json_array(big) AS r FROM t', [[1767225600123456]]),
+            ],
+            [record(v=21.5, j={'a': [1]}, b=True, s='[2]', big=1767225600123456)],
+            'v = "number", j = "json", b = "boolean", s = "text", big = "number"',
+            WINDOW,
+        )
+
+
+class Tables(Queries):
+    def test_a_copy_has_the_values_of_the_file(self):
+        self.database(
+            "CREATE TABLE s (r ANY) STRICT; INSERT INTO s VALUES ('007'), ('1.10'), (2.0);"
+            "CREATE TABLE a (r INTEGER); INSERT INTO a VALUES (8); CREATE TABLE b (r TEXT); INSERT INTO b VALUES ('007');"
+            'CREATE VIEW u AS SELECT r FROM a UNION ALL SELECT r FROM b; CREATE VIEW w AS SELECT r FROM b UNION ALL SELECT r FROM a'
+        )
+        self.expect(
+            [
+                ('SELECT r FROM t, s ORDER BY s.rowid', ['007', '1.10', 2.0]),
+                ('SELECT r FROM t, u ORDER BY u.rowid', [8, '007']),
+                ('SELECT r FROM t, w ORDER BY w.rowid', ['007', 8]),
+            ],
+            [record()],
+            '',
+            WINDOW + 'tables = { s = "b.db", u = "b.db", w = "b.db" }',
+        )
+
+    def test_a_database_in_wal_mode_is_read_from_a_read_only_folder(self):
+        closed = self.folder / 'read only?'
+        closed.mkdir()
+        self.database('PRAGMA journal_mode = WAL; CREATE TABLE r AS SELECT 7 AS r', closed / 'w.db')
+        self.bin = self.folder  # where another user can run it
+        shutil.copy(harness.TestCase.bin / 'edgelog-streams', self.folder)
+        self.folder.chmod(0o755)
+        closed.chmod(0o555)
+        self.addCleanup(closed.chmod, 0o755)
+        user = {'user': NOBODY} if os.geteuid() == 0 else {}
+        self.assertEqual(self.column('SELECT r FROM t, r', [record()], '', f'tables.r = "{closed}/w.db"', **user), '[7]')
+        self.assertEqual([each.name for each in closed.iterdir()], ['w.db'])
+
+    def test_temporary_files_stay_within_scratch(self):
+        sql = (
+            'WITH RECURSIVE c(i) AS (SELECT 1 FROM t UNION ALL SELECT i + 1 FROM c WHERE i < 50000) '
+            "SELECT count(DISTINCT printf('%0200d', i)) AS r FROM c"
+        )
+        self.expect([(sql, [50_000])], [record()], '', WINDOW + 'memory = "16MiB"')
+        self.refused([(sql, 'exceeded scratch = "1MiB"')], [record()], '', WINDOW + 'memory = "16MiB"\nscratch = "1MiB"', code=1)
+
+
+class Joins(Queries):
+    """Without an index, each of these compares 900 million pairs, and stops at the query's timeout."""
+
+    COUNT = 30_000
+
+    def test_a_join_on_any_field_uses_an_index(self):
+        records = [record(f'door-{n % 3}', n, person=f'p{n}', n=n, s=f'{n:06}', x=n) for n in range(self.COUNT)]
+        for condition, more in [
+            ('a.person = b.person', ''),
+            ('a.person = b.person', 'memory = "4MiB"'),
+            ('a.person IS b.person AND a.key = b.key', ''),
+            ('upper(a.person) = b.person COLLATE NOCASE', ''),
+            ('a.time_ms = b.time_ms', ''),
+            ('a.n = b.x', ''),
+            ('a.n = b.s', ''),
+            ('a.x + 0 = b.s', ''),
+        ]:
+            self.expect(
+                [(f'SELECT count(b.n) AS r FROM t a LEFT JOIN t b ON {condition} WHERE a.n = b.n + 0 OR b.n IS NULL', [self.COUNT])],
+                records,
+                'person = "text", n = "integer", s = "text", x = "number"',
+                WINDOW + more,
+            )
+
+    def test_a_number_finds_the_key_of_a_csv_table(self):
+        (self.folder / 'r.csv').write_text('id,name\n' + ''.join(f'{n},room {n}\n' for n in range(self.COUNT)))
+        self.expect(
+            [
+                (f'SELECT count(name) AS r FROM t LEFT JOIN r ON {condition}', [self.COUNT])
+                for condition in ('mod(v, 100000) = r.id', 'r.id = v')
+            ],
+            readings(*range(self.COUNT)),
+            'v = "integer"',
+            WINDOW + 'tables.r = "r.csv"',
+        )
+
+    def test_an_index_finds_what_a_plain_table_does(self):
+        texts = ['7', '007', '7.0', ' 7', '+7', 'a', 'A', 'a ', '', None, '-0', '9007199254740993']
+        rows = [(f'k{i}', text, [7, 0, None, 2**53 + 1, 2**53][i % 5]) for i, text in enumerate(texts)]
+        with contextlib.closing(sqlite3.connect(':memory:')) as plain:
+            plain.execute('CREATE TABLE t (key TEXT, s TEXT, n INTEGER)')
+            plain.executemany('INSERT INTO t VALUES (?, ?, ?)', rows)
+            for condition in ('a.s = b.s', 'a.s IS b.s', 'a.n = b.s', 'a.s = b.n', 'a.n IS b.n', 'a.s = b.s COLLATE RTRIM'):
+                sql = f'SELECT a.key || b.key AS r FROM t a CROSS JOIN t b ON {condition} ORDER BY a.key, b.key'
+                records = [record(key, s=s, n=n) for key, s, n in rows]
+                self.expect([(sql, [r for (r,) in plain.execute(sql)])], records, 's = "text?", n = "integer?"', WINDOW)
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
