@@ -15,7 +15,7 @@ namespace {
 // Whether each cluster has given topic ids, by its bootstrap servers. Never destroyed: a client's threads may outlive
 // main().
 struct KnownClusters {
-  std::mutex mutex;
+  std::mutex mutex;  // allow: mutex, because every thread that opens a client asks
   std::map<std::string, std::optional<bool>> gives_ids;
 };
 
