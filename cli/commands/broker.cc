@@ -7,7 +7,6 @@
 #include "cli/kafka/topics.h"
 #include "cli/model/drain.h"
 #include "common/config/quantity.h"
-#include "common/wire/operator_configs.h"
 
 namespace edgelog::cli {
 namespace {
@@ -112,7 +111,7 @@ Status broker_remove(Call& call) {
   if (!leavers) return leavers.error();
   const auto snapshot = call.survey({.sizes = true});
   if (!snapshot) return snapshot.error();
-  TRY(perform(call.cluster(), {wire::remove_action, nodes_text(*leavers), true}));
+  TRY(remove_brokers(call.cluster(), *leavers, true));
   const auto begins = [&](const Node& node) {
     return node.membership == "member" && std::ranges::count(*leavers, node.id) > 0;
   };
@@ -121,7 +120,7 @@ Status broker_remove(Call& call) {
   if (!begun) TRY(check_space(drain, snapshot->nodes));
   if (call.has("dry-run")) return call.done(consequence_text(drain, *leavers) + " Nothing was changed.");
   if (!begun) TRY(call.confirmed(consequence_text(drain, *leavers)));
-  TRY(perform(call.cluster(), {wire::remove_action, nodes_text(*leavers)}));
+  TRY(remove_brokers(call.cluster(), *leavers, false));
   TRY(await_removal(call.cluster(), *leavers));
   return call.done(
       fmt::format("Removed {0}. Next: stop {0}, and shorten `cluster` on the others.", brokers_text(*leavers)),
@@ -132,7 +131,7 @@ Status broker_readmit(Call& call) {
   const auto nodes = named_brokers(call);
   if (!nodes) return nodes.error();
   TRY(call.connect());
-  TRY(perform(call.cluster(), {wire::readmit_action, nodes_text(*nodes)}));
+  TRY(readmit_brokers(call.cluster(), *nodes));
   return call.done(fmt::format("Readmitted {}. Replicas that have moved stay where they are.", brokers_text(*nodes)));
 }
 

@@ -5,7 +5,6 @@
 #include "cli/commands/commands.h"
 #include "cli/kafka/brokers.h"
 #include "cli/kafka/topics.h"
-#include "common/wire/operator_configs.h"
 
 namespace edgelog::cli {
 namespace {
@@ -74,7 +73,7 @@ Status topic_expire(Call& call) {
                             "check the brokers' clocks first.",
                             joined(parts)),
                 "erase"));
-  TRY(perform(call.cluster(), {wire::expire_action, "overdue"}));
+  TRY(count_skipped_time(call.cluster()));
   TRY(await_erasure(call.cluster(), *topics));
   return call.done(events > 0 ? "Erased " + joined(parts) : "Nothing is overdue, and all time counts towards retention",
                    {{"events", events}});

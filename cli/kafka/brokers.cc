@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cli/model/format.h"
 #include "common/config/quantity.h"
 #include "common/text/strings.h"
 #include "common/wire/describe_configs.h"
@@ -67,6 +68,24 @@ void add_memberships(const std::map<NodeId, std::string>& all, std::vector<Node>
   }
 }
 
+Status perform_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only = false) {
+  wire::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({broker_resource_type, "", {{std::string(name), 0, value}}});
+  request.validate_only = validate_only;
+  return cluster.retrying([&]() -> Status {
+    // Apache Kafka would store the action as a setting.
+    if (const auto known = memberships(cluster); !known) return known.error();
+    const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request);
+    if (!response) return response.error();
+    for (const auto& result : response->topics) {
+      if (result.error_code == wire::ErrorCode::policy_violation)
+        return Error{Code::io, "nothing was changed. " + result.error_message.value_or("")};
+      TRY(check(result.error_code, "the controller", result.error_message));
+    }
+    return Ok{};
+  });
+}
+
 }  // namespace
 
 Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics) {
@@ -97,22 +116,14 @@ Result<std::map<NodeId, std::string>> memberships(Cluster& cluster) {
   return parse_memberships(states->begin()->second);
 }
 
-Status perform(Cluster& cluster, const BrokerAction& action) {
-  wire::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({broker_resource_type, "", {{std::string(action.name), 0, action.value}}});
-  request.validate_only = action.validate_only;
-  return cluster.retrying([&]() -> Status {
-    // Apache Kafka would store the action as a setting.
-    if (const auto known = memberships(cluster); !known) return known.error();
-    const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request);
-    if (!response) return response.error();
-    for (const auto& result : response->topics) {
-      if (result.error_code == wire::ErrorCode::policy_violation)
-        return Error{Code::io, "nothing was changed. " + result.error_message.value_or("")};
-      TRY(check(result.error_code, "the controller", result.error_message));
-    }
-    return Ok{};
-  });
+Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool validate_only) {
+  return perform_action(cluster, wire::remove_action, nodes_text(nodes), validate_only);
 }
+
+Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes) {
+  return perform_action(cluster, wire::readmit_action, nodes_text(nodes));
+}
+
+Status count_skipped_time(Cluster& cluster) { return perform_action(cluster, wire::expire_action, "overdue"); }
 
 }  // namespace edgelog::cli

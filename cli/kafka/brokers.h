@@ -11,11 +11,10 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
 // By broker: member, leaving or removed, as the controller knows it. Empty for a single broker.
 Result<std::map<NodeId, std::string>> memberships(Cluster& cluster);
 
-struct BrokerAction {
-  std::string_view name;
-  std::string value;
-  bool validate_only = false;
-};
-Status perform(Cluster& cluster, const BrokerAction& action);
+// Returns once the removal has begun, or with `validate_only` once it could.
+Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool validate_only);
+Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes);
+// Makes the brokers count long stops, restores and jumps of the clock towards retention.
+Status count_skipped_time(Cluster& cluster);
 
 }  // namespace edgelog::cli

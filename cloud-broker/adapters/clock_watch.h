@@ -5,7 +5,7 @@
 
 #include "cloud-broker/cluster/clock_file.h"
 #include "cloud-broker/cluster/clock_guard.h"
-#include "cloud-broker/partition/store.h"
+#include "cloud-broker/server/shard.h"
 #include "common/base/metrics.h"
 #include "common/http/admin.h"
 #include "common/io/loop.h"

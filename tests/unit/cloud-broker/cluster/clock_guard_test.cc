@@ -229,7 +229,7 @@ TEST_F(ClockGuardTest, AClockThatWasBehindLeavesNoOldStampsThatOnlyTheHistoryExp
   pass(hours(2));
   set_clock(clock + days(400));
   stop();
-  ASSERT_TRUE(ClockFile::remove(world.disk));  // as when the broker joins a cluster
+  ASSERT_TRUE(world.disk.remove("clock"));  // as when the broker joins a cluster
   start();
   pass(days(1));
   EXPECT_EQ(kept(), 1);
@@ -276,7 +276,7 @@ TEST_F(ClockGuardTest, TheNumberOfJumpsIsBounded) {
 
 TEST_F(ClockGuardTest, ReadsTheFirstFormatAndRefusesDamage) {
   const auto load = [&](std::string_view text) {
-    EXPECT_TRUE(ClockFile::remove(world.disk));
+    EXPECT_TRUE(world.disk.remove("clock"));
     world.disk.close(*disklog::write_file(world.disk, "clock", as_bytes(text)));
     return file.load();
   };
