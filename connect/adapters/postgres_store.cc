@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "connect/adapters/postgres_rows.h"
+#include "connect/core/on_create.h"
 
 namespace edgelog::connect {
 namespace {
@@ -165,9 +166,11 @@ Status PostgresStore::create(const std::string& table) {
       names.add_device_time ? fmt::format(", {} timestamptz, {} text", device_time_column, device_clock_column) : "",
       device_time_comment);
   // EXECUTE refuses a COMMIT, which would make a rehearsal permanent.
-  for (const std::string& more : settings_.on_create)
+  for (const std::string& statement : settings_.on_create) {
+    const std::string more = with_table(statement, table, database_.quoted_table(table));
     sql += rehearses_ ? "; DO " + database_.literal(fmt::format("BEGIN EXECUTE {}; END", database_.literal(more)))
                       : "; " + more;
+  }
   sql += rehearses_ ? "; RELEASE SAVEPOINT edgelog" : "; COMMIT";
   std::string state;
   const auto result = database_.run(sql, &state);

@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/text/strings.h"
 #include "connect/core/fit.h"
+#include "connect/core/on_create.h"
 #include "connect/core/violation.h"
 
 namespace edgelog::connect {
@@ -192,7 +193,7 @@ Status SqliteStore::create(const std::string& table) {
       device_time_comment, sqlite::identifier(names.misfits),
       names.add_device_time ? fmt::format(", {} TEXT, {} TEXT", device_time_column, device_clock_column) : ""));
   for (const std::string& more : settings_.on_create)
-    if (status) status = database_.execute(more);
+    if (status) status = database_.execute(with_table(more, table, sqlite::identifier(table)));
   if (!status) {
     if (!database_.execute("ROLLBACK TO edgelog; RELEASE edgelog")) disconnect();
     return status;

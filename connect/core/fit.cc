@@ -80,6 +80,20 @@ Decimal decimal_of(std::string_view number) {
           static_cast<std::int64_t>(point) - static_cast<std::int64_t>(first) + number_in<std::int32_t>(exponent)};
 }
 
+// Some programs write a double with more digits than it needs, up to its exact value.
+bool is_long_form_of_double(std::string_view number) {
+  constexpr std::size_t digits_max = 767;  // of any double's exact value
+  const Decimal written = decimal_of(number);
+  double value = 0;
+  if (written.digits.empty() || written.places() <= 0 || written.digits.size() > digits_max ||
+      std::from_chars(number.data(), number.data() + number.size(), value).ec != std::errc{})
+    return false;
+  std::array<char, digits_max + 16> text{};
+  const auto end = std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::scientific,
+                                 static_cast<int>(written.digits.size()) - 1);
+  return decimal_of({text.data(), end.ptr}).digits == written.digits;
+}
+
 bool overflows(const Column& column, std::string_view number) {
   if (column.precision == 0) return false;
   const auto [digits, whole] = decimal_of(number);
@@ -111,7 +125,12 @@ std::optional<std::string_view> fit_number(const Column& column, const Value& va
     case Type::int32: return text::to_number<std::int32_t>(whole) ? std::optional(whole) : std::nullopt;
     case Type::int64: return text::to_number<std::int64_t>(whole) ? std::optional(whole) : std::nullopt;
     case Type::float32: return in_range<float>(value.text) ? std::optional(value.text) : std::nullopt;
-    case Type::float64: return double_keeps(value.text) ? std::optional(value.text) : std::nullopt;
+    case Type::float64: {
+      // A fraction is a measurement and may be rounded. A long whole number may be an identifier.
+      const bool fits =
+          double_keeps(value.text) || (in_range<double>(value.text) && decimal_of(value.text).places() > 0);
+      return fits ? std::optional(value.text) : std::nullopt;
+    }
     case Type::number:
       return text::to_number<std::int64_t>(whole) ? std::optional(whole)
              : double_keeps(value.text)           ? std::optional(value.text)
@@ -197,10 +216,12 @@ bool is_uuid(std::string_view text) {
 
 }  // namespace
 
-bool double_keeps(std::string_view number) { return keeps_digits<double>(number); }
+bool double_keeps(std::string_view number) { return keeps_digits<double>(number) || is_long_form_of_double(number); }
 
 bool is_rounded(const Column& column, const Value& value) {
   if (column.type == Type::float32) return !keeps_digits<float>(value.text);
+  if (column.type == Type::float64)
+    return value.text.size() > std::numeric_limits<double>::digits10 && !double_keeps(value.text);
   if (!column.scale) return false;
   if (column.type == Type::interval) return !interval_keeps(column, value.text);
   if (column.type != Type::numeric) return fraction_places(value.text) > *column.scale;

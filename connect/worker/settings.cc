@@ -34,7 +34,7 @@ constexpr const char* sample = R"TOML(
 # device_time = true                       # add edgelog_time and edgelog_clock; default: to new tables only
 # envelope = "none"                        # "kafka-connect": unwrap {"schema": ..., "payload": ...}
 # if_all_refused = "wait"                  # "dead-letter": give records up even if the table accepts none
-# on_create = ["CREATE INDEX ON climate (at)"]     # SQL that runs once, when the table was created
+# on_create = ["CREATE INDEX ON {table} (at)"]     # SQL that runs once, when the table was created
 # batch = 10000                            # records per transaction at most; with rows = "latest" 30000
 # linger = "50ms"                          # how long a batch waits for more records
 

@@ -16,8 +16,20 @@ TEST(Fit, ADoubleTakesOnlyNumbersWhoseDigitsItKeeps) {
   for (const char* good : {"0", "-0.0", "21.50", "0.1", "1e300", "0.30000000000000004", "0.10000000000000001",
                            "9007199254740992", "123456789012345000000", "1.7976931348623157e308"})
     EXPECT_EQ(number(Type::float64, good), good);
-  for (const char* bad : {"9007199254740993", "1e400", "12345678901234567890", "21.123456789012345678"})
+  for (const char* bad : {"9007199254740993", "1e400", "12345678901234567890", "9007199254740993.0", "1e-400"})
     EXPECT_EQ(number(Type::float64, bad), std::nullopt) << bad;
+}
+
+TEST(Fit, ADoubleTakesALongFractionAndSaysWhenItRounds) {
+  const auto rounded = [](const char* text) { return is_rounded({"x", Type::float64}, {Json::number, text, text}); };
+  for (const char* exact : {"805.490000000000009094947017729282379150390625", "-805.49000000000000909495"}) {
+    EXPECT_EQ(number(Type::float64, exact), exact);
+    EXPECT_FALSE(rounded(exact)) << exact;
+  }
+  for (const char* longer : {"21.123456789012345678", "805.490000000000009094947017729282379150390626"}) {
+    EXPECT_EQ(number(Type::float64, longer), longer);
+    EXPECT_TRUE(rounded(longer)) << longer;
+  }
 }
 
 TEST(Fit, AnIntegerColumnRefusesFractionsAndWhatIsTooLarge) {
