@@ -134,7 +134,7 @@ class Trial {
       headers.push_back(edgelog::json::quoted(header.name) + ':' + edgelog::json::quoted(header.value));
     for (const MappedEvent& event : std::span(message.events).first(message.count))
       print(fmt::format(R"("stream":{},"key":{},"value":{},"headers":{{{}}})", edgelog::json::quoted(event.stream),
-                        edgelog::json::quoted(message.key), event.value, fmt::join(headers, ",")));
+                        edgelog::json::quoted(event.key), event.value, fmt::join(headers, ",")));
     events_ += message.count;
   }
 

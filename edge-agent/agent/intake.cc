@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/gap_record.h"
+#include "edge-agent/agent/mapping_secrets.h"
 
 namespace edgelog::agent {
 namespace {
@@ -49,10 +50,10 @@ Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, st
   if (topic == mapping().republished.topic) republished_.watch(as_text(payload), retained, driver_.now());
   const Payload payloads[] = {{payload, whole_bytes}};
   const std::span<Translated> messages = translate(topic, payloads, retained);
-  const bool list = !messages.front().element.empty();
+  const bool list = messages.size() > 1 || !messages.front().element.empty();
   const Outcome outcome = list ? begin_group(messages) : take_single(messages.front());
   if (list && outcome != Outcome::blocked) {
-    for (Translated& message : messages) take(message);
+    take_all(messages);
     driver_.end_group(std::nullopt);
   }
   finish(payloads, outcome);
@@ -70,8 +71,7 @@ bool Intake::deliver_request(std::string_view topic, std::span<const Payload> pa
       if (message.verdict == Mapped::Verdict::refused) note_refusal(message);
     }
   } else if (room != Outcome::blocked) {
-    if (room == Outcome::taken)
-      for (Translated& message : messages) take(message);
+    if (room == Outcome::taken) take_all(messages);
     driver_.end_group(tally_.stored > 0 ? receipt : std::nullopt);
   }
   finish(payloads, room);
@@ -111,7 +111,7 @@ Outcome Intake::begin_group(std::span<const Translated> messages) {
   };
   for (const Translated& message : messages) {
     for (std::size_t i = 0; i < message.count; ++i)
-      add(message.events[i].stream, message.key.size() + message.events[i].value.size());
+      add(message.events[i].stream, message.events[i].key.size() + message.events[i].value.size());
     if (message.verdict == Mapped::Verdict::refused && options_.dead_letters)
       add(uplink::dead_letter_topic, std::min(message.source_bytes().size(), dead_letter_payload_max));
   }
@@ -128,6 +128,18 @@ Outcome Intake::take_single(Translated& message) {
   const Outcome outcome = take(message);
   if (bridged && tally_.stored > 0) republished_.taken(message.device);
   return outcome;
+}
+
+void Intake::take_all(std::span<Translated> messages) {
+  bool repeat = false;
+  for (Translated& message : messages) {
+    if (!message.follows)
+      repeat = take(message) == Outcome::repeat && message.numbered;
+    else if (repeat)
+      tally_.repeated += message.count;
+    else
+      take(message);
+  }
 }
 
 Outcome Intake::take(Translated& message) {
@@ -198,7 +210,7 @@ Outcome Intake::take_events(Translated& message) {
   const auto headers = headers_.of(message);
   contents_.clear();
   for (std::size_t i = 0; i < message.count; ++i)
-    contents_.push_back({message.events[i].stream, message.key, message.events[i].value, headers});
+    contents_.push_back({message.events[i].stream, message.events[i].key, message.events[i].value, headers});
   const Outcome outcome = offer(message, contents_);
   switch (outcome) {
     case Outcome::taken:
@@ -246,8 +258,9 @@ Outcome Intake::take_refused(Translated& message) {
 }
 
 Outcome Intake::offer_dead_letter(Translated& message) {
-  const std::string value = dead_letter_value({options_.agent, options_.input, topic_, message.reason, message.detail,
-                                               message.source_bytes(), message.payload.whole_bytes});
+  const Bytes kept = before_secrets(mapping().secrets, message.source_bytes());
+  const std::string value = dead_letter_value(
+      {options_.agent, options_.input, topic_, message.reason, message.detail, kept, message.payload.whole_bytes});
   message.time = {};
   const Content content{uplink::dead_letter_topic, message.device.empty() ? options_.site : message.key, value,
                         headers_.of(message)};

@@ -86,6 +86,7 @@ class Intake {
   void finish(std::span<const Payload> payloads, Outcome outcome);
   Outcome begin_group(std::span<const Translated> messages);
   Outcome take_single(Translated& message);
+  void take_all(std::span<Translated> messages);
   Outcome take(Translated& message);
   Outcome take_events(Translated& message);
   Outcome take_refused(Translated& message);

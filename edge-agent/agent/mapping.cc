@@ -6,9 +6,8 @@
 #include <charconv>
 #include <iterator>
 
-#include "common/uplink/names.h"
+#include "edge-agent/agent/mapping_events.h"
 #include "edge-agent/agent/mapping_parts.h"
-#include "edge-agent/agent/mapping_value.h"
 #include "edge-agent/agent/topic_filters.h"
 
 namespace edgelog::agent {
@@ -23,31 +22,33 @@ bool read_count(const JsonField& field, std::int64_t& out) {
   return error == std::errc{} && at == text.data() + text.size() && out >= 0;
 }
 
-bool present(const JsonObject& payload, const std::string& name) {
-  const JsonField* field = payload.find(name);
-  return field != nullptr && field->kind != JsonKind::null;
-}
-
-bool applies(const EventRule& rule, const JsonObject& payload) {
-  const auto there = [&](const std::string& name) { return present(payload, name); };
-  if (!std::all_of(rule.has.begin(), rule.has.end(), there)) return false;
-  if (!rule.any.empty() && std::none_of(rule.any.begin(), rule.any.end(), there)) return false;
-  for (const auto& [name, texts] : rule.when) {
-    const JsonField* field = payload.find(name);
-    if (field == nullptr || !listed(texts, field->text)) return false;
-  }
-  return true;
-}
-
 bool refuse(Mapped& out, std::string_view reason, std::string_view detail) {
-  out.verdict = Mapped::Verdict::refused;
-  out.reason = reason;
-  out.detail = detail;
-  out.count = 0;
+  out.refuse(reason, std::string(detail));
   return false;
 }
 
+// {pairs.FIELD}, or with `first_name` {first.FIELD}.
+std::string members_as_text(const JsonObject& payload, const std::string& name, bool first_name) {
+  std::string text;
+  const auto object = std::ranges::find(payload.fields, name, &JsonField::name);
+  if (object == payload.fields.end() || object->kind != JsonKind::object) return text;
+  for (auto member = object + 1; member != payload.fields.end() && member->depth > object->depth; ++member) {
+    if (member->depth > object->depth + 1 || member->name.size() <= name.size()) continue;
+    text.append(text.empty() ? "" : ",").append(member->name.substr(name.size() + 1));
+    if (first_name) break;
+    text.append(1, '=').append(member->text);
+  }
+  return text;
+}
+
 }  // namespace
+
+void Mapped::refuse(std::string_view why, std::string about) {
+  verdict = Verdict::refused;
+  reason = why;
+  detail = std::move(about);
+  count = 0;
+}
 
 Result<Template> Template::parse(std::string_view text) {
   Template result;
@@ -70,6 +71,9 @@ Result<Template> Template::parse(std::string_view text) {
       result.parts_.push_back({Part::Kind::capture, std::string(name.substr(6))});
     } else if (name.starts_with("payload.") && name.size() > 8) {
       result.parts_.push_back({Part::Kind::field, std::string(name.substr(8))});
+    } else if ((name.starts_with("pairs.") || name.starts_with("first.")) && name.size() > 6) {
+      result.parts_.push_back(
+          {name.front() == 'p' ? Part::Kind::pairs : Part::Kind::first, std::string(name.substr(6))});
     } else {
       return Error{Code::invalid, "{site}, {topic}, {topic.NAME} or {payload.FIELD}"};
     }
@@ -78,13 +82,13 @@ Result<Template> Template::parse(std::string_view text) {
 }
 
 bool Template::needs_payload() const {
-  return std::any_of(parts_.begin(), parts_.end(), [](const Part& p) { return p.kind == Part::Kind::field; });
+  return std::any_of(parts_.begin(), parts_.end(), [](const Part& p) { return p.reads_payload(); });
 }
 
 std::vector<std::string> Template::fields() const {
   std::vector<std::string> names;
   for (const Part& part : parts_)
-    if (part.kind == Part::Kind::field) names.push_back(part.text);
+    if (part.reads_payload()) names.push_back(part.text);
   return names;
 }
 
@@ -111,6 +115,11 @@ bool Template::render(const Inputs& inputs, std::string& out) const {
       if (field == nullptr || (field->kind != JsonKind::string && field->kind != JsonKind::number)) return false;
       text = field->text;
     }
+    std::string members;
+    if (part.kind == Part::Kind::pairs || part.kind == Part::Kind::first) {
+      if (inputs.payload == nullptr) return false;
+      text = members = members_as_text(*inputs.payload, part.text, part.kind == Part::Kind::first);
+    }
     if (text.empty()) return false;
     out += text;
   }
@@ -125,8 +134,13 @@ const TopicRule* Mapping::match(std::string_view topic, Captures& captures, bool
 
 void Mapping::name_device(const TopicRule& rule, const Template::Inputs& inputs, Mapped& out) const {
   out.device.clear();
+  bool named = rule.device.render(inputs, out.device);
+  for (auto other = rule.or_device.begin(); !named && other != rule.or_device.end(); ++other) {
+    out.device.clear();
+    named = other->render(inputs, out.device);
+  }
   // Half a name, or one too long, names nobody.
-  if (!rule.device.render(inputs, out.device) || out.device.size() > device_name_max) out.device.clear();
+  if (!named || out.device.size() > device_name_max) out.device.clear();
   out.key.assign(inputs.site).append(1, '/').append(out.device);
 }
 
@@ -143,7 +157,8 @@ bool Mapping::read_source(const Template::Inputs& inputs, Mapped& out) const {
   out.source.number = 0;
   out.source.incarnation.clear();
   out.source.name.clear();
-  if (source.kind == SourceKind::plain) return true;
+  // The number of a payload with a list belongs to the payload itself, not to the elements.
+  if (source.kind == SourceKind::plain || payload.outer != nullptr) return true;
   if (!source.name.render(inputs, out.source.name)) out.source.name.clear();
   const JsonField* number = payload.find(source.number);
   const JsonField* boot = source.incarnation.empty() ? nullptr : payload.find(source.incarnation);
@@ -183,17 +198,19 @@ void Mapping::read_notice(const JsonObject& payload, Mapped& out) const {
     refuse(out, "wrong type", source.lost);
 }
 
-void Mapping::read_time(const JsonObject& payload, WallMillis now, Mapped& out) const {
+const std::vector<std::string>& Mapping::read_time(const JsonObject& payload, WallMillis now, Mapped& out) const {
+  static const std::vector<std::string> none;
   out.time = {};
-  if (time.fields.empty()) return;
+  const auto complete = [&](const std::vector<std::string>& names) {
+    return !names.empty() && std::ranges::all_of(names, [&](const auto& one) { return present(payload, one); });
+  };
+  const std::vector<std::string>* fields = &time.fields;
+  for (auto next = time.or_fields.begin(); !complete(*fields); fields = &*next++)
+    if (next == time.or_fields.end()) return none;
   std::string joined;
-  for (const auto& wanted : time.fields) {
-    const JsonField* field = payload.find(wanted);
-    if (field == nullptr || field->kind == JsonKind::null) return;
-    if (!joined.empty()) joined += ' ';
-    joined += field->text;
-  }
+  for (const auto& wanted : *fields) joined.append(joined.empty() ? "" : " ").append(payload.find(wanted)->text);
   out.time = read_device_time(joined, time.format, time.earliest, now, time.zone.get());
+  return out.time.at ? *fields : none;
 }
 
 void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallMillis now, Mapped& out) const {
@@ -214,36 +231,23 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
   static_cast<void>(rule.confirm.render(inputs, out.confirm));
   if (!read_source(inputs, out)) return;
   if (out.confirm.empty() && out.source.kind == SourceKind::ring) out.source.kind = SourceKind::numbered;
-  read_time(payload, now, out);
+  const std::vector<std::string>& told = read_time(payload, now, out);
   if (is_notice(payload)) return read_notice(payload, out);
+  bool understood = false;
   if (payload.outer != nullptr || (rule.inside.empty() && rule.split.empty())) {
-    make_events(rule, inputs, out);
+    understood = make_events(rule, inputs, told, out);
   } else {
     for (const JsonObject& part : parts_of(rule, payload)) {
-      make_events(rule, {inputs.site, inputs.topic, inputs.captures, &part}, out);
+      understood |= make_events(rule, {inputs.site, inputs.topic, inputs.captures, &part}, told, out);
       if (out.verdict == Mapped::Verdict::refused) return;
     }
   }
-  if (out.verdict != Mapped::Verdict::refused && out.count == 0)
+  if (out.verdict == Mapped::Verdict::refused || out.count > 0) return;
+  // A numbered message that is left out would look like a lost one.
+  if (understood && !out.numbered)
+    out.verdict = Mapped::Verdict::ignored;
+  else
     refuse(out, payload.bare ? not_an_object : "no rule for this payload", inputs.topic);
-}
-
-void Mapping::make_events(const TopicRule& rule, const Template::Inputs& inputs, Mapped& out) const {
-  static const std::vector<std::string> none;
-  const std::vector<std::string>& told = out.time.at ? time.fields : none;
-  for (const EventRule& event : rule.events) {
-    if (!applies(event, *inputs.payload)) continue;
-    if (out.events.size() <= out.count) out.events.emplace_back();
-    MappedEvent& made = out.events[out.count];
-    made.stream.clear();
-    if (!event.stream.render(inputs, made.stream) || !uplink::valid_event_topic(made.stream))
-      return static_cast<void>(refuse(out, "no valid stream", made.stream));
-    if (const ValueFault fault = write_value(event, inputs, told, made.value); !fault.reason.empty())
-      return static_cast<void>(refuse(out, fault.reason, fault.field));
-    if (inputs.payload->bare && made.value == "{}") continue;  // the value is named by no rule
-    ++out.count;
-    if (!event.go_on) break;
-  }
 }
 
 }  // namespace edgelog::agent

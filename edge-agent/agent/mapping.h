@@ -19,7 +19,8 @@
 
 namespace edgelog::agent {
 
-// Text with names in braces: {site}, {topic}, {topic.NAME} (a capture), {payload.FIELD}.
+// Text with names in braces: {site}, {topic}, {topic.NAME} (a capture), {payload.FIELD}; of an object, {pairs.FIELD}
+// (its members as a=1,b=2) and {first.FIELD} (the name of its first member).
 class Template {
  public:
   static Result<Template> parse(std::string_view text);
@@ -41,8 +42,10 @@ class Template {
 
  private:
   struct Part {
-    enum class Kind : unsigned char { literal, site, topic, capture, field } kind;
+    enum class Kind : unsigned char { literal, site, topic, capture, field, pairs, first } kind;
     std::string text;
+
+    bool reads_payload() const { return kind >= Kind::field; }
   };
   std::vector<Part> parts_;
 };
@@ -55,7 +58,12 @@ struct ValueRule {
   std::vector<std::pair<std::string, std::string>> map;  // text -> JSON; what is not listed is refused
   std::string fallback;                                  // JSON, for an absent field; empty: it is left out
   Template text;                                         // instead of a field
+  Template from;                                         // the unit in which the device sends the number
+  std::string stream;                                    // with Others::apart, instead of the rule's
 };
+
+// What becomes of the fields that no ValueRule names. All but the first follow the event model of docs/mappings.md.
+enum class Others : unsigned char { as_rest_says, none, extra, apart };
 
 struct EventRule {
   Template stream;
@@ -67,16 +75,23 @@ struct EventRule {
   bool rest = false;                                                   // with `value`: all other fields too
   std::vector<std::string> drop;                                       // fields that are left out of it
   std::vector<std::string> numeric;  // text fields written as numbers where they are one
+  std::vector<std::pair<std::string, std::vector<std::string>>> like;  // a field, or topic.NAME, fits one of these
+  std::vector<std::string> unless;                                     // none of these fields is there
+  bool ignore = false;                                                 // the message makes no event, and is no fault
+  std::vector<Template> sensor;  // the first that has all of its values continues the key
+  Others others = Others::as_rest_says;
 };
 
 struct TopicRule {
   TopicPattern pattern;
   bool ignore = false;
   Template device;
-  Template confirm;        // MQTT topic on which a ring source is answered
+  std::vector<Template> or_device;  // tried in turn where `device` lacks a value
+  Template confirm;                 // MQTT topic on which a ring source is answered
   Template bare;           // not empty: for payloads that are no object; the name of the field that they become
   bool sparkplug = false;  // the payload is Sparkplug B's, not JSON
   bool binary = false;     // the payload is any bytes; it becomes {"bytes":N,"base64":"..."}
+  bool xml = false;        // the payload may be XML as well as JSON
   std::vector<std::string> columns;  // not empty: the payload is these fields, separated by commas
   std::string each;                  // this list of the payload holds the messages
   std::string inside;                // events are made of this object of the payload
@@ -97,7 +112,8 @@ struct SourceRule {
 };
 
 struct TimeRule {
-  std::vector<std::string> fields;  // joined by a space
+  std::vector<std::string> fields;                  // joined by a space
+  std::vector<std::vector<std::string>> or_fields;  // tried in turn where one of `fields` is absent
   TimeFormat format = TimeFormat::any;
   std::shared_ptr<const TimeZone> zone;  // of times that name none; null: unknown
   WallMillis earliest{0};
@@ -125,7 +141,7 @@ struct SourceMark {
 };
 
 struct MappedEvent {
-  std::string stream, value;
+  std::string stream, key, value;
 };
 
 // What one delivery became. Reused from call to call, so that strings keep their memory.
@@ -133,8 +149,8 @@ struct Mapped {
   enum class Verdict : unsigned char { events, notice, ignored, refused } verdict = Verdict::ignored;
   std::string_view reason;  // of a refusal; static text
   std::string detail;       // the field or topic that it is about
-  std::string device;       // as in the key, which is site/device
-  std::string key;
+  std::string device;
+  std::string key;      // site/device; the key of an event may go on with its sensor
   std::string confirm;  // topic for a ring's confirmation
   SourceMark source;
   bool numbered = false;  // `source` was read, also where the rest was refused
@@ -142,6 +158,8 @@ struct Mapped {
   RingNotice notice;
   std::vector<MappedEvent> events;  // the first `count` are valid
   std::size_t count = 0;
+
+  void refuse(std::string_view why, std::string about = {});
 };
 
 class Mapping {
@@ -151,7 +169,10 @@ class Mapping {
   SourceRule source;
   TimeRule time;
   RepublishRule republished;
-  bool snapshots = false;  // retained deliveries are events too
+  bool snapshots = false;            // retained deliveries are events too
+  bool ignore_empty = false;         // an empty payload only clears a retained message
+  std::vector<std::string> secrets;  // names of fields and topic levels that are never stored: mapping_secrets.h
+  std::string advice;                // added to the reason when a payload is refused
 
   std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
 
@@ -163,15 +184,20 @@ class Mapping {
   std::vector<std::string> filters() const;  // MQTT filters that cover all patterns
 
  private:
-  void make_events(const TopicRule& rule, const Template::Inputs& inputs, Mapped& out) const;
   bool read_source(const Template::Inputs& inputs, Mapped& out) const;
   bool is_notice(const JsonObject& payload) const;
   void read_notice(const JsonObject& payload, Mapped& out) const;
-  void read_time(const JsonObject& payload, WallMillis now, Mapped& out) const;
+  // Returns the fields that the time came from.
+  const std::vector<std::string>& read_time(const JsonObject& payload, WallMillis now, Mapped& out) const;
 };
 
 // Longest names that become part of a record: a device's, and so a source's.
 inline constexpr std::size_t device_name_max = 256;
+
+inline bool present(const JsonObject& payload, std::string_view name) {
+  const JsonField* field = payload.find(name);
+  return field != nullptr && field->kind != JsonKind::null;
+}
 
 inline bool listed(const std::vector<std::string>& names, std::string_view name) {
   return std::find(names.begin(), names.end(), name) != names.end();

@@ -8,6 +8,7 @@
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/mapping_lists.h"
+#include "edge-agent/agent/mapping_types.h"
 
 namespace edgelog::agent {
 namespace {
@@ -26,9 +27,9 @@ std::optional<JsonKind> kind_of(const std::string& name) {
 }
 
 // `pattern`: whose names {topic.NAME} may use; null where no topic is known.
-Template read_template(const Table& table, std::string_view key, const std::string& fallback,
-                       const TopicPattern* pattern) {
-  auto parsed = Template::parse(table.text(key, fallback));
+Template checked_template(const Table& table, std::string_view key, std::string_view text,
+                          const TopicPattern* pattern) {
+  auto parsed = Template::parse(text);
   if (!parsed) {
     table.refuse(key, parsed.error().what);
     return {};
@@ -37,6 +38,17 @@ Template read_template(const Table& table, std::string_view key, const std::stri
     if (const std::string_view name = parsed->unknown_capture(*pattern); !name.empty())
       table.refuse(key, fmt::format("a name that the pattern '{}' has, not {{topic.{}}}", pattern->text(), name));
   return std::move(*parsed);
+}
+
+Template read_template(const Table& table, std::string_view key, const std::string& fallback,
+                       const TopicPattern* pattern) {
+  return checked_template(table, key, table.text(key, fallback), pattern);
+}
+
+std::vector<Template> read_templates(const Table& table, std::string_view key, const TopicPattern* pattern) {
+  std::vector<Template> all;
+  for (const std::string& text : table.texts(key, {})) all.push_back(checked_template(table, key, text, pattern));
+  return all;
 }
 
 std::string to_json(const config::Scalar& scalar) {
@@ -62,6 +74,12 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   if (table.has("default"))
     if (const auto fallback = table.scalar("default")) rule.fallback = to_json(*fallback);
   rule.kind = kind_of(table.choice("kind", "any", kind_names));
+  rule.from = read_template(table, "from", "", pattern);
+  if (!rule.from.empty() && rule.kind != JsonKind::number) table.refuse("from", "kind = \"number\" beside it");
+  if (const std::string unit = table.text("from", ""); unit == rule.from.sample() && !in_model_unit("1", unit))
+    table.refuse("from", fmt::format("one of {}, or a template", model_source_units()));
+  rule.stream = table.text("stream", "");
+  if (!rule.stream.empty() && !uplink::valid_event_topic(rule.stream)) table.refuse("stream", "a Kafka topic");
   const Table map = table.table("map");
   if (map.present())
     for (const auto& from : map.keys())
@@ -69,8 +87,64 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   return rule;
 }
 
-EventRule read_event(const Table& table, const TopicPattern* pattern) {
+// What the rules of a file may refer to.
+struct Shared {
+  std::vector<std::pair<std::string, std::vector<ValueRule>>> values;  // [values.NAME]
+  std::vector<std::pair<std::string, std::vector<Table>>> events;      // of the topics so far, by pattern
+};
+
+std::vector<ValueRule> read_values(const Table& values, const TopicPattern* pattern) {
+  std::vector<ValueRule> rules;
+  if (values.present())
+    for (const auto& name : values.keys()) rules.push_back(read_value(values, name, pattern));
+  return rules;
+}
+
+std::vector<std::pair<std::string, std::vector<std::string>>> read_conditions(const Table& table) {
+  std::vector<std::pair<std::string, std::vector<std::string>>> conditions;
+  if (!table.present()) return conditions;
+  for (const auto& field : table.keys()) {
+    conditions.emplace_back(field, table.texts(field, {}));
+    if (conditions.back().second.empty()) table.refuse(field, "at least one text");
+  }
+  return conditions;
+}
+
+void add_shared_values(const Table& table, const Shared& shared, std::vector<ValueRule>& rules) {
+  const std::string prefix = table.text("prefix", ""), suffix = table.text("suffix", "");
+  for (const std::string& name : table.texts("use", {})) {
+    const auto set = std::ranges::find_if(shared.values, [&](const auto& one) { return one.first == name; });
+    if (set == shared.values.end()) return table.refuse("use", fmt::format("a table [values.{}]", name));
+    for (ValueRule rule : set->second) {
+      for (std::string* field : {&rule.field, &rule.or_field})
+        if (!field->empty()) *field = fmt::format("{}{}{}", prefix, *field, suffix);
+      rules.push_back(std::move(rule));
+    }
+  }
+}
+
+Others read_others(const Table& table, const EventRule& rule) {
+  if (!table.has("others")) {
+    if (table.has("use") || std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.from.empty(); }))
+      table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule with `use` or `from`");
+    return Others::as_rest_says;
+  }
+  if (rule.rest) table.refuse("rest", "either `rest` or `others`");
+  const std::string name = table.choice("others", "extra", {"extra", "apart", "none"});
+  return name == "apart" ? Others::apart : name == "none" ? Others::none : Others::extra;
+}
+
+EventRule read_event(const Table& table, const TopicPattern* pattern, const Shared& shared) {
   EventRule rule;
+  rule.has = table.texts("has", {});
+  rule.any = table.texts("any", {});
+  rule.unless = table.texts("unless", {});
+  rule.when = read_conditions(table.table("when"));
+  rule.like = read_conditions(table.table("like"));
+  for (const auto& [name, texts] : rule.like)
+    if (name.starts_with("topic.")) checked_template(table, "like", fmt::format("{{{}}}", name), pattern);
+  rule.ignore = table.boolean("ignore", false);
+  if (rule.ignore) return rule;
   rule.stream = read_template(table, "stream", "", pattern);
   if (rule.stream.empty())
     table.refuse("stream", "the Kafka topic that the event goes to");
@@ -78,25 +152,31 @@ EventRule read_event(const Table& table, const TopicPattern* pattern) {
     table.refuse("stream", fmt::format("a Kafka topic: a-z A-Z 0-9 . _ -, at most 249, not beginning with edgelog. or "
                                        "__; not '{}'",
                                        table.text("stream", "")));
-  rule.has = table.texts("has", {});
-  rule.any = table.texts("any", {});
+  rule.sensor = read_templates(table, "sensor", pattern);
   rule.rest = table.boolean("rest", false);
   rule.go_on = table.boolean("go_on", false);
   rule.drop = table.texts("drop", {});
   rule.numeric = table.texts("numeric", {});
-  const Table when = table.table("when");
-  if (when.present())
-    for (const auto& field : when.keys()) {
-      rule.when.emplace_back(field, when.texts(field, {}));
-      if (rule.when.back().second.empty()) when.refuse(field, "at least one text");
-    }
-  const Table values = table.table("value");
-  if (values.present())
-    for (const auto& name : values.keys()) rule.value.push_back(read_value(values, name, pattern));
+  rule.value = read_values(table.table("value"), pattern);
+  add_shared_values(table, shared, rule.value);
+  rule.others = read_others(table, rule);
   return rule;
 }
 
-TopicRule read_topic(const Table& table) {
+// The [[topic.event]] tables of a topic: its own, then those of the earlier topic that `same_as` names.
+std::vector<Table> event_tables(const Table& topic, const Shared& shared) {
+  std::vector<Table> tables = topic.tables("event");
+  const std::string other = topic.text("same_as", "");
+  if (other.empty()) return tables;
+  const auto found = std::ranges::find_if(shared.events, [&](const auto& one) { return one.first == other; });
+  if (found == shared.events.end())
+    topic.refuse("same_as", "the pattern of an earlier [[topic]]");
+  else
+    tables.insert(tables.end(), found->second.begin(), found->second.end());
+  return tables;
+}
+
+TopicRule read_topic(const Table& table, Shared& shared) {
   TopicRule rule;
   auto pattern = TopicPattern::parse(table.required_text("pattern"));
   if (pattern)
@@ -107,9 +187,11 @@ TopicRule read_topic(const Table& table) {
   rule.ignore = table.boolean("ignore", false);
   const bool named = pattern && rule.pattern.has("device");
   rule.device = read_template(table, "device", named ? "{topic.device}" : "", known);
+  rule.or_device = read_templates(table, "or_device", known);
   rule.confirm = read_template(table, "confirm", "", known);
   rule.bare = read_template(table, "bare", "", known);
-  const std::string form = table.choice("payload", "json", {"json", "sparkplug", "binary"});
+  const std::string form = table.choice("payload", "json", {"json", "xml", "sparkplug", "binary"});
+  rule.xml = form == "xml";
   rule.sparkplug = form == "sparkplug";
   rule.binary = form == "binary";
   rule.columns = table.texts("columns", {});
@@ -118,7 +200,9 @@ TopicRule read_topic(const Table& table) {
   rule.split = table.text("split", "");
   append_json_string(rule.split_raw, rule.split);
   rule.common = table.texts("common", {});
-  for (const Table& event : table.tables("event")) rule.events.push_back(read_event(event, known));
+  std::vector<Table> events = event_tables(table, shared);
+  for (const Table& event : events) rule.events.push_back(read_event(event, known, shared));
+  shared.events.emplace_back(rule.pattern.text(), std::move(events));
   if (rule.ignore) return rule;
   if (rule.device.empty()) table.refuse("device", "the device's name, as {topic.NAME} or {payload.FIELD}");
   if (rule.confirm.needs_payload()) table.refuse("confirm", "a topic made of {topic} and {topic.NAME} only");
@@ -154,6 +238,7 @@ TimeRule read_time(const Table& table) {
   TimeRule rule;
   if (!table.present()) return rule;
   rule.fields = table.texts("fields", {});
+  for (const std::string& field : table.texts("or", {})) rule.or_fields.push_back({field});
   const std::string format = table.choice("format", "any", names);
   const auto at = std::find(names.begin(), names.end(), format) - names.begin();
   if (static_cast<std::size_t>(at) < formats.size()) rule.format = formats[static_cast<std::size_t>(at)];
@@ -179,11 +264,14 @@ RepublishRule read_republished(const Table& table) {
 void check_whole(const Table& root, const Mapping& mapping) {
   if (mapping.topics.empty()) root.refuse("topic", "at least one [[topic]]");
   for (const TopicRule& rule : mapping.topics) {
-    const bool several =
-        std::any_of(rule.events.begin(), rule.events.end(), [](const EventRule& e) { return e.go_on; });
-    // A numbered source's number stands for one event: two from one delivery could not both be the next.
-    if ((several || rule.takes_lists()) && mapping.source.kind != SourceKind::plain)
-      root.refuse("topic", fmt::format("no each, go_on or split with a numbered source ('{}')", rule.pattern.text()));
+    const bool several = std::any_of(rule.events.begin(), rule.events.end(),
+                                     [](const EventRule& e) { return e.go_on || e.others == Others::apart; });
+    // A numbered source's number stands for one event: two from one delivery could not both be the next. With
+    // Sparkplug's metrics, that event is made of the payload around their list.
+    const bool numbered_list = mapping.source.kind == SourceKind::numbered && rule.sparkplug && rule.split.empty();
+    if ((several || (rule.takes_lists() && !numbered_list)) && mapping.source.kind != SourceKind::plain)
+      root.refuse("topic", fmt::format("no each, go_on or split with a numbered source, nor fields apart ('{}')",
+                                       rule.pattern.text()));
     if (mapping.source.kind == SourceKind::ring && !rule.ignore && rule.confirm.empty())
       root.refuse("topic", fmt::format("a confirm topic for a source with a ring ('{}')", rule.pattern.text()));
   }
@@ -202,7 +290,15 @@ Result<Mapping> read_mapping(const config::Document& document) {
   mapping.source = read_source(root.table("source"));
   mapping.time = read_time(root.table("time"));
   mapping.republished = read_republished(root.table("republished"));
-  for (const Table& topic : root.tables("topic")) mapping.topics.push_back(read_topic(topic));
+  mapping.ignore_empty = root.boolean("ignore_empty", false);
+  mapping.advice = root.text("advice", "");
+  mapping.secrets = root.texts("secrets", {});
+  for (const std::string& secret : mapping.secrets)
+    if (secret.find_first_not_of("*#") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
+  Shared shared;
+  for (const auto& [name, values] : root.named_tables("values"))
+    shared.values.emplace_back(name, read_values(values, nullptr));
+  for (const Table& topic : root.tables("topic")) mapping.topics.push_back(read_topic(topic, shared));
   mapping.positions = named_positions(mapping);
   check_whole(root, mapping);
   TRY(document.finish());

@@ -25,10 +25,14 @@ struct PositionFinder {
     paths(rule.stream.fields());
     paths(rule.has);
     paths(rule.any);
+    paths(rule.unless);
+    for (const Template& sensor : rule.sensor) paths(sensor.fields());
+    for (const auto& [field, texts] : rule.like) path(field);
     for (const auto& [field, texts] : rule.when) path(field);
     for (const ValueRule& value : rule.value) {
       paths({value.field, value.or_field});
       paths(value.text.fields());
+      paths(value.from.fields());
     }
   }
   std::set<std::size_t> found;
@@ -39,11 +43,13 @@ struct PositionFinder {
 std::vector<std::size_t> named_positions(const Mapping& mapping) {
   PositionFinder finder;
   finder.paths(mapping.time.fields);
+  for (const auto& fields : mapping.time.or_fields) finder.paths(fields);
   finder.paths({mapping.source.number, mapping.source.incarnation});
   finder.paths(mapping.source.name.fields());
   for (const TopicRule& topic : mapping.topics) {
     finder.paths({topic.inside, topic.each});
     finder.paths(topic.device.fields());
+    for (const Template& device : topic.or_device) finder.paths(device.fields());
     for (const EventRule& event : topic.events) finder.event(event);
   }
   return {finder.found.begin(), finder.found.end()};

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "edge-agent/agent/json_text.h"
+#include "edge-agent/agent/mapping_types.h"
 
 namespace edgelog::agent {
 namespace {
+
+constexpr std::string_view extra_field = "extra";
 
 class ValueWriter {
  public:
@@ -30,6 +34,57 @@ class ValueWriter {
     begin(part.name);
     value_ += part.fallback;
     return {};
+  }
+
+  // As named(), for the event model: a value of another type is no fault, and stays among the other fields.
+  void typed(const ValueRule& part) {
+    if (listed(written_, part.name)) return;
+    const std::size_t before = value_.size();
+    const bool apart = rule_.others == Others::apart;
+    const bool null = apart && (is_null(part.field) || is_null(part.or_field));
+    if (!part.text.empty()) {
+      named(part);
+    } else if (!write_typed(part, find(part.field)) && !write_typed(part, find(part.or_field))) {
+      // A sensor that reports null has failed, and its last reading no longer holds.
+      if (null) write(part.name, "null");
+      if (!null && !part.fallback.empty() && !present(*inputs_.payload, part.field)) write(part.name, part.fallback);
+    }
+    if (value_.size() > before) written_.push_back(part.name);
+  }
+
+  void extra() {
+    const std::size_t before = value_.size();
+    write(extra_field, "{");
+    const std::size_t empty = value_.size();
+    others(0);
+    close_unless_empty(empty, before);
+  }
+
+  // Each field that is not done yet: a simple one as `state` and `value`, an object or list within `extra`.
+  void others_apart(std::vector<Reading>& readings) {
+    for (std::size_t at = 0; at < fields_.size(); at = end_of(at)) {
+      const JsonField& field = fields_[at];
+      if (done_[at]) continue;
+      if (field.kind == JsonKind::null) {
+        write("state", "null");
+      } else if (const auto state = as_json_text(field)) {
+        write("state", *state);
+        if (const auto number = as_measurement(field.text)) write("value", *number);
+      } else {
+        write(extra_field, "{");
+        const std::size_t empty = value_.size();
+        other(at);
+        close_unless_empty(empty, 1);
+      }
+      hand_over(field.name, {}, readings);
+    }
+  }
+
+  // Makes a reading of what was written since the last one.
+  void hand_over(std::string_view name, std::string_view stream, std::vector<Reading>& readings) {
+    if (value_.size() == 1) return;
+    join_lines(value_ += '}');
+    readings.push_back({name == "state" ? std::string_view() : name, stream, std::exchange(value_, "{")});
   }
 
   ValueFault converted(const ValueRule& part, const JsonField* field) {
@@ -67,26 +122,59 @@ class ValueWriter {
       if (listed(names, field.name)) mark_done(&field);
   }
 
-  // What is not done yet, of the object whose members begin at `at`. Returns where that ends.
-  std::size_t others(std::size_t at) {
+  // What is not done yet, of the object whose members begin at `at`.
+  void others(std::size_t at) {
     const int depth = at < fields_.size() ? fields_[at].depth : 1;
-    while (at < fields_.size() && fields_[at].depth == depth) {
-      const JsonField& field = fields_[at];
-      std::size_t end = at + 1;
-      while (end < fields_.size() && fields_[end].depth > depth) ++end;
-      const auto from = done_.begin() + static_cast<std::ptrdiff_t>(at);
-      const bool touched = std::find(from, done_.begin() + static_cast<std::ptrdiff_t>(end), true) !=
-                           done_.begin() + static_cast<std::ptrdiff_t>(end);
-      if (!touched || (field.kind == JsonKind::array && !done_[at]))  // a list keeps all of its elements
-        whole(field);
-      else if (!done_[at])
-        part_of(field, at + 1);
-      at = end;
-    }
-    return at;
+    for (; at < fields_.size() && fields_[at].depth == depth; at = end_of(at)) other(at);
   }
 
  private:
+  std::size_t end_of(std::size_t at) const {
+    std::size_t end = at + 1;
+    while (end < fields_.size() && fields_[end].depth > fields_[at].depth) ++end;
+    return end;
+  }
+
+  void other(std::size_t at) {
+    const JsonField& field = fields_[at];
+    const auto end = done_.begin() + static_cast<std::ptrdiff_t>(end_of(at));
+    const bool touched = std::find(done_.begin() + static_cast<std::ptrdiff_t>(at), end, true) != end;
+    if (!touched || (field.kind == JsonKind::array && !done_[at]))  // a list keeps all of its elements
+      whole(field);
+    else if (!done_[at])
+      part_of(field, at + 1);
+  }
+
+  bool is_null(std::string_view name) const {
+    const JsonField* field = name.empty() ? nullptr : inputs_.payload->find(name);
+    return field != nullptr && field->kind == JsonKind::null;
+  }
+
+  bool write_typed(const ValueRule& part, const JsonField* field) {
+    if (field == nullptr) return false;
+    std::string unit;
+    if (!part.from.render(inputs_, unit)) unit.clear();
+    const auto json = as_model_type(part, *field, unit);
+    if (!json) return false;
+    write(part.name, *json);
+    mark_done(field);
+    if (!unit.empty())
+      for (const std::string& name : part.from.fields()) mark_done(inputs_.payload->find(name));
+    return true;
+  }
+
+  void write(std::string_view name, std::string_view json) {
+    begin(name);
+    value_ += json;
+  }
+
+  void close_unless_empty(std::size_t size_if_empty, std::size_t size_before) {
+    if (value_.size() == size_if_empty)
+      value_.resize(size_before);
+    else
+      value_ += '}';
+  }
+
   // `field` may belong to the object around a list, which is never written as a whole.
   void mark_done(const JsonField* field) {
     const std::less<> before;
@@ -100,7 +188,7 @@ class ValueWriter {
 
   // Null counts as absent, also for `rest`.
   const JsonField* find(std::string_view name) {
-    const JsonField* field = inputs_.payload->find(name);
+    const JsonField* field = name.empty() ? nullptr : inputs_.payload->find(name);
     if (field == nullptr || field->kind != JsonKind::null) return field;
     mark_done(field);
     return nullptr;
@@ -114,8 +202,9 @@ class ValueWriter {
 
   // A field of the device's may have the name that a rule gave to another one.
   void begin_own(const JsonField& field) {
-    const bool taken = field.depth == 1 && std::any_of(rule_.value.begin(), rule_.value.end(),
-                                                       [&](const ValueRule& v) { return v.name == field.name; });
+    const bool taken =
+        rule_.others == Others::as_rest_says && field.depth == 1 &&
+        std::any_of(rule_.value.begin(), rule_.value.end(), [&](const ValueRule& v) { return v.name == field.name; });
     value_ += value_.back() == '{' ? "" : ",";
     value_.append(taken ? "\"raw_" : "\"").append(field.raw_name.substr(1)).append(1, ':');
   }
@@ -133,16 +222,14 @@ class ValueWriter {
     value_ += '{';
     const std::size_t empty = value_.size();
     others(members);
-    if (value_.size() == empty)
-      value_.resize(before);
-    else
-      value_ += '}';
+    close_unless_empty(empty, before);
   }
 
   const EventRule& rule_;
   const Template::Inputs& inputs_;
   const std::vector<JsonField>& fields_;
   std::vector<bool> done_;
+  std::vector<std::string> written_;  // of several rules for one name, the first with a value counts
   std::string& value_;
 };
 
@@ -151,16 +238,35 @@ class ValueWriter {
 ValueFault write_value(const EventRule& rule, const Template::Inputs& inputs, const std::vector<std::string>& told,
                        std::string& value) {
   ValueWriter writer(rule, inputs, value);
-  for (const ValueRule& part : rule.value)
-    if (const ValueFault fault = writer.named(part); !fault.reason.empty()) return fault;
-  if (rule.value.empty() || rule.rest) {
-    writer.leave_out(rule.drop);
-    if (rule.rest) writer.leave_out(told);
-    writer.others(0);
+  const bool model = rule.others != Others::as_rest_says;
+  for (const ValueRule& part : rule.value) {
+    if (model)
+      writer.typed(part);
+    else if (const ValueFault fault = writer.named(part); !fault.reason.empty())
+      return fault;
   }
+  writer.leave_out(rule.drop);
+  if (model || rule.rest) writer.leave_out(told);
+  if (rule.others == Others::extra) writer.extra();
+  if (!model && (rule.value.empty() || rule.rest)) writer.others(0);
   value += '}';
   join_lines(value);
   return {};
+}
+
+std::vector<Reading> readings_of(const EventRule& rule, const Template::Inputs& inputs,
+                                 const std::vector<std::string>& told) {
+  std::vector<Reading> readings;
+  std::string value;
+  ValueWriter writer(rule, inputs, value);
+  for (const ValueRule& part : rule.value) {
+    writer.typed(part);
+    writer.hand_over(part.name, part.stream, readings);
+  }
+  writer.leave_out(rule.drop);
+  writer.leave_out(told);
+  writer.others_apart(readings);
+  return readings;
 }
 
 }  // namespace edgelog::agent

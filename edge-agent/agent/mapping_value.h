@@ -17,4 +17,15 @@ struct ValueFault {
 ValueFault write_value(const EventRule& rule, const Template::Inputs& inputs, const std::vector<std::string>& told,
                        std::string& value);
 
+// One field of a payload as an event of its own.
+struct Reading {
+  std::string_view name;    // continues the key
+  std::string_view stream;  // empty: the rule's
+  std::string value;
+};
+
+// For a rule with Others::apart: first the fields that it names, then all others.
+std::vector<Reading> readings_of(const EventRule& rule, const Template::Inputs& inputs,
+                                 const std::vector<std::string>& told);
+
 }  // namespace edgelog::agent

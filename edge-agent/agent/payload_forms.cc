@@ -41,4 +41,9 @@ bool calls_it_a_string(const TopicRule& rule, std::string_view field) {
   return called;
 }
 
+bool keeps_text(const TopicRule& rule) {
+  return !rule.bare.empty() &&
+         std::ranges::any_of(rule.events, [](const EventRule& event) { return event.others != Others::as_rest_says; });
+}
+
 }  // namespace edgelog::agent

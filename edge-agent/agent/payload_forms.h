@@ -13,5 +13,7 @@ std::string binary_as_json(Bytes payload);
 std::string columns_as_json(const TopicRule& rule, std::string_view payload);
 // Whether the rule gives `field` the kind "string", and no other kind.
 bool calls_it_a_string(const TopicRule& rule, std::string_view field);
+// Whether the rule is for bare values and follows the event model, in which any text is a state.
+bool keeps_text(const TopicRule& rule);
 
 }  // namespace edgelog::agent

@@ -8,7 +8,9 @@
 #include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/json_text.h"
 #include "edge-agent/agent/mapping_lists.h"
+#include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/payload_forms.h"
+#include "edge-agent/agent/payload_xml.h"
 
 namespace edgelog::agent {
 namespace {
@@ -17,13 +19,6 @@ constexpr std::size_t delivery_topic_bytes_max = 1024;
 constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 << 10;
 
 }  // namespace
-
-void Translated::refuse(std::string_view why, std::string about) {
-  verdict = Verdict::refused;
-  reason = why;
-  detail = std::move(about);
-  count = 0;
-}
 
 Translator::Translator(Mapping mapping, std::string site, std::size_t message_bytes_max, ParseJson parse)
     : mapping_(std::move(mapping)),
@@ -48,6 +43,8 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
         .refuse(reason_too_large, fmt::format("(more than {} messages or {} bytes of events at once)",
                                               messages_per_delivery_max, message_bytes_max_ + list_growth_bytes_max));
   }
+  for (Translated& message : std::span(messages_).first(count_))
+    if (message.verdict == Mapped::Verdict::refused) add_advice(message);
   if (mapping_.republished.topic.empty()) release_parsed();  // nobody asks for last_parsed()
   return {messages_.data(), count_};
 }
@@ -65,6 +62,7 @@ void Translator::release() {
 void Translator::release_parsed() {
   if (bytes_in_ <= reused_delivery_bytes_max) return;
   std::string().swap(decoded_);
+  std::string().swap(without_secrets_);
   parse_({}, object_);  // the parser frees a large buffer when it reads the next document
 }
 
@@ -75,7 +73,7 @@ Translated& Translator::add_message(const Payload& payload) {
   message.reason = {};
   message.count = 0;
   message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
-  message.numbered = message.snapshot = message.restarts = false;
+  message.numbered = message.snapshot = message.restarts = message.follows = false;
   for (std::string* text : {&message.device, &message.confirm, &message.element}) text->clear();
   return message;
 }
@@ -84,21 +82,21 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   Translated& message = add_message(payload);
   if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
     return message.refuse("topic too long or not UTF-8");
+  if (names_a_secret(mapping_.secrets, topic_)) return;
   const TopicRule* rule = mapping_.match(topic_, captures_, true);
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
   message.snapshot = retained && !mapping_.snapshots;
-  const bool cleared = payload.bytes.empty() && (!rule->bare.empty() || !rule->columns.empty() || rule->binary);
+  const bool cleared =
+      payload.bytes.empty() && (mapping_.ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
   if (message.snapshot || cleared) return;
 
   mapping_.name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
   if (!payload.fault.empty()) return message.refuse(payload.fault);
-  const std::size_t bytes = message.payload.whole_bytes;
   decoded_.clear();
+  const TopicRule& first_rule = *rule;
   const std::string_view reason = decode_within_limit(rule, message.payload);
-  if (reason == reason_too_large)
-    return message.refuse(reason, fmt::format("({} bytes{}; message_bytes_max is {})", std::max(bytes, decoded_.size()),
-                                              decoded_.empty() ? "" : " as JSON", message_bytes_max_));
+  if (reason == reason_too_large) return message.refuse(reason, size_fault(first_rule, message.payload));
   if (!reason.empty()) return message.refuse(reason);
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore) return;
@@ -107,16 +105,20 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (payload.json && plain_text) return message.refuse("not valid JSON");
   message.restarts = rule->sparkplug && Sparkplug::is_node_birth(topic_);
   if (const JsonField* list = list_of_messages(*rule, object_)) return translate_list(*rule, *list);
-  apply(*rule, message);
+  apply(*rule);
 }
 
 void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
   Envelope envelope(rule, object_, list);
   const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
-  if (!elements.empty()) --count_;  // they take the place of the payload's own message
+  // The elements take the place of the payload's own message, unless that has a number to carry.
+  const bool numbered = mapping_.source.kind != SourceKind::plain;
+  if (numbered) apply(rule);
+  if (!numbered && !elements.empty()) --count_;
   for (std::size_t position = 0; position < elements.size() && !overflows(); ++position) {
     const std::string_view element = elements[position];
     Translated& message = add_message({{}, element.size()});
+    message.follows = numbered;
     message.element = element.substr(0, dead_letter_payload_max);
     if (element.size() > message_bytes_max_) {
       message.refuse(reason_too_large,
@@ -128,15 +130,44 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
       continue;
     }
     envelope.complete(object_, position);
-    apply(rule, message);
+    apply(rule);
   }
   object_.outer = nullptr;
   object_.fields.clear();  // some point into the envelope
 }
 
-void Translator::apply(const TopicRule& rule, Translated& message) {
-  mapping_.apply(rule, {site_, topic_, &captures_, &object_}, now_, message);
-  for (std::size_t i = 0; i < message.count; ++i) bytes_out_ += message.events[i].value.size();
+void Translator::apply(const TopicRule& rule) {
+  const std::size_t first = count_ - 1;
+  mapping_.apply(rule, {site_, topic_, &captures_, &object_}, now_, messages_[first]);
+  const std::size_t count = messages_[first].count;
+  for (const MappedEvent& event : std::span(messages_[first].events).first(count))
+    bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();
+  for (std::size_t at = events_per_message_max; at < count; at += events_per_message_max) {
+    Translated& more = add_message(Payload(messages_[first].payload));
+    Translated& message = messages_[first];
+    more.verdict = Mapped::Verdict::events;
+    more.device = message.device;
+    more.key = message.key;
+    more.time = message.time;
+    more.count = std::min(count - at, events_per_message_max);
+    const auto events = std::make_move_iterator(message.events.begin() + static_cast<std::ptrdiff_t>(at));
+    more.events.assign(events, events + static_cast<std::ptrdiff_t>(more.count));
+    message.count = events_per_message_max;
+  }
+}
+
+std::string Translator::size_fault(const TopicRule& rule, const Payload& payload) const {
+  const std::size_t list_max = message_bytes_max_ + list_growth_bytes_max;
+  if (rule.takes_lists() && !rule.sparkplug && payload.bytes.size() > list_max)
+    return fmt::format("({} bytes; a list may have {}: message_bytes_max and 4 MiB)", payload.whole_bytes, list_max);
+  return fmt::format("({} bytes{}; message_bytes_max is {})", std::max(payload.whole_bytes, decoded_.size()),
+                     decoded_.empty() ? "" : " as JSON", message_bytes_max_);
+}
+
+void Translator::add_advice(Translated& message) const {
+  const bool malformed = message.reason != reason_too_large && message.reason != reason_no_rule;
+  if (malformed && !mapping_.advice.empty() && (message.detail.empty() || message.detail == topic_))
+    message.detail = fmt::format("({})", mapping_.advice);
 }
 
 // In a list that the input has read whole, the limit applies to each element.
@@ -166,20 +197,30 @@ std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
 }
 
 std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {
-  std::string_view reason = parse_(payload, object_);
-  if (reason.empty() && !object_.bare) {
-    if (!rule->bare.empty()) rule = mapping_.match(topic_, captures_);
-    return {};
+  if (rule->xml && looks_like_xml(as_text(payload))) {
+    if (const auto reason = xml_as_json(as_text(payload), rule->each, decoded_); !reason.empty()) return reason;
+    payload = as_bytes(decoded_);
   }
+  if (remove_secrets(mapping_.secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
+  const std::string_view reason = parse_(payload, object_);
+  if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(as_text(payload)), reason);
+  if (!rule->bare.empty()) rule = mapping_.match(topic_, captures_);
+  return {};
+}
+
+// `text` is no JSON object; `reason` is what the parser said of it.
+std::string_view Translator::decode_bare(const TopicRule& rule, std::string_view text, std::string_view reason) {
   bare_name_.clear();
-  if (rule->bare.empty() || !rule->bare.render({site_, topic_, &captures_, nullptr}, bare_name_)) bare_name_ = "value";
+  if (rule.bare.empty() || !rule.bare.render({site_, topic_, &captures_, nullptr}, bare_name_)) bare_name_ = "value";
   // A badge such as 12E345, NAN, [A1 or a GUID in braces only looks like JSON.
-  const std::string_view text = trim_payload(as_text(payload));
-  const bool understood = reason.empty() && (object_.fields.front().kind == JsonKind::string ||
-                                             list_of_messages(*rule, object_) != nullptr);
-  const bool broken_object =
-      text.starts_with('{') && text.find_first_of("\":") != std::string_view::npos && rule->bare.empty();
-  if (!understood && !broken_object && !text.empty() && calls_it_a_string(*rule, bare_name_) && is_utf8(text)) {
+  const JsonField* parsed = reason.empty() ? &object_.fields.front() : nullptr;
+  const bool understood =
+      parsed != nullptr && (parsed->kind == JsonKind::string || list_of_messages(rule, object_) != nullptr);
+  const bool object = text.starts_with('{') && text.find_first_of("\":") != std::string_view::npos;
+  const bool misread = parsed == nullptr ? !object : parsed->kind == JsonKind::null && text != "null";
+  const bool is_text =
+      keeps_text(rule) ? misread : !(object && rule.bare.empty()) && calls_it_a_string(rule, bare_name_);
+  if (!understood && is_text && !text.empty() && is_utf8(text) && decoded_.empty()) {
     append_json_string(decoded_, text);
     reason = parse_(as_bytes(decoded_), object_);
   }

@@ -37,9 +37,9 @@ struct Translated : Mapped {
   std::string element;    // of a list: the beginning of its text, instead of payload.bytes
   bool snapshot = false;  // ignored because it repeats a state
   bool restarts = false;  // as in Taken
+  bool follows = false;   // it is a repeat if the message before it is one
 
   Bytes source_bytes() const { return element.empty() ? payload.bytes : as_bytes(element); }
-  void refuse(std::string_view why, std::string about = {});
 };
 
 class Translator {
@@ -60,11 +60,15 @@ class Translator {
   Translated& add_message(const Payload& payload);
   void translate_one(const Payload& payload, bool retained);
   void translate_list(const TopicRule& rule, const JsonField& list);
-  void apply(const TopicRule& rule, Translated& message);
+  // Applies the rule to object_, for the last message. Events beyond the limit for one message get further ones.
+  void apply(const TopicRule& rule);
+  std::string size_fault(const TopicRule& rule, const Payload& payload) const;
+  void add_advice(Translated& message) const;
   // These parse into object_, and return the reason for a refusal or an empty view. `rule` may become another, or null.
   std::string_view decode_within_limit(const TopicRule*& rule, const Payload& payload);
   std::string_view decode(const TopicRule*& rule, Bytes payload);
   std::string_view decode_json(const TopicRule*& rule, Bytes payload);
+  std::string_view decode_bare(const TopicRule& rule, std::string_view text, std::string_view reason);
   bool overflows() const;
   void release_parsed();
 
@@ -78,7 +82,7 @@ class Translator {
   WallMillis now_{0};
   Captures captures_;
   JsonObject object_;
-  std::string decoded_, bare_name_, bare_raw_name_;
+  std::string decoded_, without_secrets_, bare_name_, bare_raw_name_;
   std::vector<Translated> messages_;
   std::size_t count_ = 0, bytes_in_ = 0, bytes_out_ = 0;
 };

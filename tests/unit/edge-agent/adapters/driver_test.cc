@@ -13,6 +13,7 @@
 
 #include "common/base/prng.h"
 #include "common/record/batch.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/json_parser.h"
@@ -309,9 +310,9 @@ TEST(Intake, WantsSingleValuesAndTheStartOfABridge) {
   EXPECT_FALSE(zigbee.intake->wants("zigbee2mqtt/bridge/logging"));
 }
 
-// tests/golden/edge-agent/mappings.txt: deliveries, and what each mapping that ships makes of them.
-TEST(Golden, MappingsThatShip) {
-  std::ifstream file("tests/golden/edge-agent/mappings.txt");
+// The file has deliveries, and what each mapping that ships makes of them.
+void check_golden_file(const char* path) {
+  std::ifstream file(path);
   ASSERT_TRUE(file);
   std::string line, mapping, topic, payload, expected, whole;
   int records = 0;
@@ -342,8 +343,10 @@ TEST(Golden, MappingsThatShip) {
       expected.clear();
     } else if (line.starts_with("topic ")) {
       topic = line.substr(6);
-    } else if (line.starts_with("payload ")) {
-      payload = line.substr(8);
+    } else if (line.starts_with("payload_hex ")) {
+      payload = text::from_hex(line.substr(12)).value_or("");
+    } else if (line.starts_with("payload")) {
+      payload = line.substr(std::min<std::size_t>(8, line.size()));
     } else if (!line.empty() && line[0] != '#') {
       expected += line + "\n";
     }
@@ -351,6 +354,9 @@ TEST(Golden, MappingsThatShip) {
   check();
   EXPECT_GE(records, 7);
 }
+
+TEST(Golden, MappingsThatShip) { check_golden_file("tests/golden/edge-agent/mappings.txt"); }
+TEST(Golden, MappingsFollowTheEventModel) { check_golden_file("tests/golden/edge-agent/event_model.txt"); }
 
 }  // namespace
 }  // namespace edgelog::agent

@@ -1,0 +1,104 @@
+#include "edge-agent/agent/mapping_secrets.h"
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "edge-agent/agent/gap_record.h"
+#include "edge-agent/agent/json_text.h"
+
+namespace edgelog::agent {
+namespace {
+
+char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+
+bool fits_pattern(std::string_view pattern, std::string_view text) {
+  std::size_t p = 0, t = 0, after_star = std::string_view::npos, star_took_to = 0;
+  while (t < text.size()) {
+    if (p < pattern.size() && pattern[p] == '*') {
+      after_star = ++p;
+      star_took_to = t;
+    } else if (p < pattern.size() &&
+               (pattern[p] == '#' ? text::is_digit(text[t]) : ascii_lower(pattern[p]) == ascii_lower(text[t]))) {
+      ++p;
+      ++t;
+    } else if (after_star != std::string_view::npos) {
+      p = after_star;
+      t = ++star_took_to;
+    } else {
+      return false;
+    }
+  }
+  return pattern.find_first_not_of('*', p) == std::string_view::npos;
+}
+
+// Where the string that opens at `at` has ended.
+std::size_t behind_string(std::string_view json, std::size_t at) {
+  for (++at; at < json.size() && json[at] != '"';) at += json[at] == '\\' ? 2 : 1;
+  return std::min(at + 1, json.size());
+}
+
+// The comma or bracket that ends the member whose value begins at `at`.
+std::size_t end_of_member(std::string_view json, std::size_t at) {
+  for (JsonNesting nesting; at < json.size(); nesting.step(json[at++]))
+    if (nesting.at_top() && (json[at] == ',' || json[at] == '}' || json[at] == ']')) break;
+  return at;
+}
+
+bool is_name_character(char c) {
+  return text::is_digit(c) || c == '_' || (ascii_lower(c) >= 'a' && ascii_lower(c) <= 'z');
+}
+
+}  // namespace
+
+bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
+  return std::ranges::any_of(patterns, [&](const std::string& pattern) { return fits_pattern(pattern, text); });
+}
+
+bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic) {
+  while (!secrets.empty() && !topic.empty())
+    if (fits_any(secrets, text::take_until(topic, '/'))) return true;
+  return false;
+}
+
+bool remove_secrets(const std::vector<std::string>& secrets, std::string_view json, std::string& out) {
+  if (secrets.empty() || trim_payload(json).substr(0, 1).find_first_of("{[") != 0) return false;
+  out.clear();
+  std::size_t copied = 0;
+  for (std::size_t at = json.find('"'); at != std::string_view::npos; at = json.find('"', at)) {
+    const std::size_t begin = at;
+    at = behind_string(json, at);
+    const std::size_t colon = json.find_first_not_of(json_space, at);
+    if (colon == std::string_view::npos || json[colon] != ':') continue;
+    if (!fits_any(secrets, json.substr(begin + 1, at - begin - 2))) continue;
+    out += json.substr(copied, begin - copied);
+    at = end_of_member(json, colon + 1);
+    // One comma goes with the member: the one behind it, or else the one before it.
+    if (at < json.size() && json[at] == ',')
+      ++at;
+    else if (const std::size_t last = out.find_last_not_of(json_space); last != std::string::npos && out[last] == ',')
+      out.resize(last);
+    copied = at;
+  }
+  if (copied > 0) out += json.substr(copied);
+  return copied > 0;
+}
+
+Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload) {
+  if (secrets.empty()) return payload;
+  const std::string_view text = as_text(payload).substr(0, dead_letter_payload_max);
+  std::size_t at = 0;
+  while (at < text.size()) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    if (byte < ' ' && json_space.find(text[at]) == std::string_view::npos) break;
+    std::size_t end = at;
+    while (end < text.size() && is_name_character(text[end])) ++end;
+    const std::string_view word = text.substr(at, end - at);
+    // The HTTP input has turned a binary body into a field `base64`.
+    if (word == "base64" || fits_any(secrets, word)) break;
+    at = std::max(end, at + 1);
+  }
+  return payload.first(at);
+}
+
+}  // namespace edgelog::agent

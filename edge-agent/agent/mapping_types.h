@@ -1,0 +1,25 @@
+#pragma once
+// A device's value in the type and unit that the event model gives its field. Each result is JSON. Pure.
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "edge-agent/agent/mapping.h"
+
+namespace edgelog::agent {
+
+// A string, number or boolean as a string with exactly its text.
+std::optional<std::string> as_json_text(const JsonField& field);
+
+// The number that `text` stands for, if a double holds it. What may be an identifier is none: 4E123456, 0012, and
+// whole numbers of more than 15 digits.
+std::optional<std::string> as_measurement(std::string_view text);
+
+// Converts a measurement from `unit` to the model's unit of that quantity. Nothing: the unit is unknown.
+std::optional<std::string> in_model_unit(std::string_view number, std::string_view unit);
+std::string model_source_units();  // "C, F, ..."
+
+// The field as `rule` wants it, or nothing if it is of another type. `unit` is empty if it needs no conversion.
+std::optional<std::string> as_model_type(const ValueRule& rule, const JsonField& field, std::string_view unit);
+
+}  // namespace edgelog::agent
