@@ -21,7 +21,7 @@ std::string header_text(const std::string& name, const std::optional<std::string
 class Consumption {
  public:
   explicit Consumption(Call& call)
-      : call_(call), search_{call.words[0], {call.text("key"), false, call.text("text")}} {}
+      : call_(call), search_{call.words[0], {call.text("key"), false, SearchText(call.text("text"))}} {}
   Status run();
 
  private:
@@ -132,8 +132,8 @@ void Consumption::print(const Event& event) {
     })));
   }
   if (call_.has("values")) return print_line(printable(value));
-  std::string line =
-      fmt::format("{}\t{}\t{}", local_time_text(event.time_ms), printable(event.key.value_or("-")), printable(value));
+  std::string line = fmt::format("{}\t{}\t{}", local_time_text(event.time_ms), printable(event.key.value_or("-")),
+                                 printable(readable_json(value)));
   if (!call_.has("headers")) return print_line(line);
   line += fmt::format("\t{}:{}", event.partition.value(), event.offset);
   for (const auto& [name, content] : event.headers) line += "\t" + printable(header_text(name, content));

@@ -56,7 +56,7 @@ void put_progress(Document& out, std::int64_t before, const std::vector<Range>& 
 Result<std::vector<Range>> select_events(const http::Request& request, Cluster& cluster, const std::string& topic,
                                          Filter& filter) {
   filter.key = request.parameter("key");
-  filter.text = request.parameter("text");
+  filter.text = SearchText(request.parameter("text"));
   std::int64_t partition = unknown, offset = 0;
   TRY(read_parameter(request, "from_ms", filter.from_ms, INT64_MAX));
   TRY(read_parameter(request, "to_ms", filter.to_ms, INT64_MAX));

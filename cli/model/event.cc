@@ -45,7 +45,7 @@ Event copy_event(const EventView& view, std::size_t bytes_max) {
 bool Filter::matches(const EventView& event) const {
   if (event.time_ms < from_ms || event.time_ms >= to_ms) return false;
   if (whole_key ? event.key() != key : !event.key().starts_with(key)) return false;
-  return event.value().find(text) != std::string_view::npos || event.key().find(text) != std::string_view::npos;
+  return text.is_in(event.value()) || text.is_in(event.key());
 }
 
 }  // namespace edgelog::cli

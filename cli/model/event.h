@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/model/search_text.h"
 #include "common/record/batch.h"
 
 namespace edgelog::cli {
@@ -41,7 +42,7 @@ Event copy_event(const EventView& view, std::size_t bytes_max);
 struct Filter {
   std::string key;  // the beginning of the key
   bool whole_key = false;
-  std::string text;  // a part of the key or the value
+  SearchText text = {};  // a part of the key or the value
   std::int64_t from_ms = INT64_MIN, to_ms = INT64_MAX;
 
   bool matches(const EventView& event) const;

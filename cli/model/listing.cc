@@ -5,6 +5,7 @@
 #include <cctype>
 
 #include "cli/model/alerts.h"
+#include "cli/model/search_text.h"
 
 namespace edgelog::cli {
 namespace {
@@ -32,14 +33,10 @@ Result<Figure<Row>> choose(Figures<Row> figures, std::string_view wanted, std::s
   return Error{Code::invalid, fmt::format("{} {}got \"{}\"", expected, names, wanted)};
 }
 
-bool contains_in_any_case(std::string_view name, std::string_view part) {
-  const auto same = [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); };
-  return part.empty() || std::search(name.begin(), name.end(), part.begin(), part.end(), same) != name.end();
-}
-
 template <class Row>
 Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Figures<Row> filters,
                        Figures<Row> figures) {
+  const SearchText search(query.text);
   const bool descending = query.sort.starts_with('-');
   const std::string_view sort = std::string_view(query.sort).substr(descending ? 1 : 0);
   const bool by_name = sort.empty() || sort == "name";
@@ -52,7 +49,7 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
   for (const auto& each : filters) listing.counts.emplace_back(each.name, 0);
   std::vector<std::tuple<double, std::string_view, std::size_t>> order;
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    if (!contains_in_any_case(rows[i].name, query.text)) continue;
+    if (!search.is_in(rows[i].name)) continue;
     for (auto count = listing.counts.begin(); const auto& each : filters) (count++)->second += each.of(rows[i]) > 0;
     const double rank = by_name ? 0 : figure->of(rows[i]);
     if (filter->of(rows[i]) > 0) order.emplace_back(descending ? -rank : rank, rows[i].name, i);

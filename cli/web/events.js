@@ -59,11 +59,17 @@ function pretty(value) {
   });
 }
 
+// Shows \u00eb as ë. Escapes that JSON needs stay, and so do those of invisible characters.
+const readable = (value) => (!/^[{["]/.test(value) ? value : value.replace(/\\ud[89ab][\da-f]{2}\\ud[c-f][\da-f]{2}|\\u[\da-f]{4}|\\./gi, (escape) => {
+  const character = escape.length > 2 && !escape.includes('U') ? JSON.parse(`"${escape}"`) : escape === '\\/' ? '/' : escape;
+  return /[\p{C}\p{Zl}\p{Zp}"\\]/u.test(character) ? escape : character;
+}));
+
 const content = (m, part, none) => (m[`${part}_base64`] ? `(base64) ${m[`${part}_base64`]}` : m[part] ?? none);
 const header = ([name, text]) => [name, /^edgelog\.(time|taken)$/.test(name) && /^\d+$/.test(text) ? time.full(Number(text)) : text];
 
 function event(topic, m, redraw) {
-  const id = `${m.partition}:${m.offset}`, open = expanded === id, value = content(m, 'value', '(tombstone)');
+  const id = `${m.partition}:${m.offset}`, open = expanded === id, value = readable(content(m, 'value', '(tombstone)'));
   const reason = m.headers['__connect.errors.exception.message'];
   const onclick = () => {
     expanded = open ? '' : id;
