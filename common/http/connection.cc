@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 
 namespace edgelog::http {
@@ -37,11 +38,30 @@ bool Connection::wait(short event) const {
 
 bool Connection::has_input(Duration time) {
   allow_time(time);
-  return !unread_.empty() || (tls_ && SSL_has_pending(tls_.get())) || wait(POLLIN);
+  return !unread().empty() || has_hidden_input() || wait(POLLIN);
 }
 
+bool Connection::has_hidden_input() const { return tls_ && SSL_pending(tls_.get()) > 0; }
+
+bool Connection::is_in_handshake() const {
+  return tls_ && !SSL_is_init_finished(tls_.get()) && BIO_number_read(SSL_get_rbio(tls_.get())) > 0;
+}
+
+void Connection::rest() {
+  input_ = std::string(unread());
+  input_.shrink_to_fit();
+  taken_ = 0;
+  unsent_.shrink_to_fit();
+}
+
+bool Connection::end_input_if_silent() const {
+  pollfd watched{socket_, POLLIN, 0};
+  return ::poll(&watched, 1, 0) == 0 && ::shutdown(socket_, SHUT_RD) == 0;
+}
+
+// Returns -1 after an error, and 0 where it would have to wait for input but must not.
 template <class Transfer>
-ssize_t Connection::retry(short event, Transfer transfer) {
+ssize_t Connection::retry(short event, Transfer transfer, bool await_input) {
   do {
     if (tls_) ERR_clear_error();
     const ssize_t moved = transfer();
@@ -54,6 +74,7 @@ ssize_t Connection::retry(short event, Transfer transfer) {
     } else if (moved == 0 || (errno != EAGAIN && errno != EINTR)) {
       return -1;
     }
+    if (event == POLLIN && !await_input) return 0;
   } while (wait(event));
   return -1;
 }
@@ -66,27 +87,34 @@ void Connection::note_handshake_fault() {
   handshake_fault_ = reason != nullptr ? reason : "unknown reason";
 }
 
-std::string_view Connection::peek() {
-  if (!unread_.empty()) return unread_;
-  failed_ = failed_ || !flush();
-  if (failed_) return {};
-  const ssize_t received = retry(POLLIN, [this] {
-    return tls_ ? SSL_read(tls_.get(), buffer_.data(), static_cast<int>(buffer_.size()))
-                : ::recv(socket_, buffer_.data(), buffer_.size(), 0);
-  });
+ssize_t Connection::receive(bool await_input) {
+  std::array<char, 4 << 10> piece{};
+  const auto transfer = [&] {
+    return tls_ ? SSL_read(tls_.get(), piece.data(), static_cast<int>(piece.size()))
+                : ::recv(socket_, piece.data(), piece.size(), 0);
+  };
+  const ssize_t received = failed_ ? -1 : retry(POLLIN, transfer, await_input);
   failed_ = received < 0;
-  if (!failed_) unread_ = {buffer_.data(), static_cast<std::size_t>(received)};
-  return unread_;
+  input_.erase(0, std::exchange(taken_, 0));
+  if (!failed_) input_.append(piece.data(), static_cast<std::size_t>(received));
+  return received;
 }
 
-void Connection::skip_empty_lines() {
-  unread_.remove_prefix(std::min(unread_.find_first_not_of("\r\n"), unread_.size()));
+bool Connection::gather() { return receive(false) >= 0; }
+
+std::string_view Connection::peek() {
+  if (!unread().empty()) return unread();
+  failed_ = failed_ || !flush();
+  receive(true);
+  return unread();
 }
+
+void Connection::skip_empty_lines() { taken_ += std::min(unread().find_first_not_of("\r\n"), unread().size()); }
 
 std::string_view Connection::read(std::size_t size) {
   if (bytes_left_ == 0) return {};
   const std::string_view taken = peek().substr(0, std::min(size, bytes_left_));
-  unread_.remove_prefix(taken.size());
+  taken_ += taken.size();
   bytes_left_ -= taken.size();
   return taken;
 }
@@ -119,7 +147,7 @@ void Connection::discard_input() {
   if (tls_ && SSL_is_init_finished(tls_.get())) SSL_shutdown(tls_.get());
   ::shutdown(socket_, SHUT_WR);
   allow_time(seconds(2));
-  while (wait(POLLIN) && ::recv(socket_, buffer_.data(), buffer_.size(), 0) > 0) {
+  while (wait(POLLIN) && ::recv(socket_, nullptr, 1 << 20, MSG_TRUNC) > 0) {
   }
 }
 

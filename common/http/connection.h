@@ -3,7 +3,6 @@
 // that a request takes, and fail for descriptors above 1023; this one has a budget of bytes and a deadline.
 #include <sys/types.h>
 
-#include <array>
 #include <chrono>
 #include <string>
 
@@ -11,6 +10,9 @@
 #include "common/net/tls_context.h"
 
 namespace edgelog::http {
+
+// As much of a request may arrive before it gets a thread to itself.
+inline constexpr std::size_t gathered_bytes_max = 8 << 10;
 
 // Owned by the thread that serves it.
 class Connection {
@@ -20,6 +22,19 @@ class Connection {
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
+
+  int socket() const { return socket_; }
+  // Adds what has arrived to unread(), without waiting for more. False at the end of the input and after an error.
+  bool gather();
+  std::string_view unread() const { return std::string_view(input_).substr(taken_); }
+  // Whether TLS holds input back that the socket no longer shows.
+  bool has_hidden_input() const;
+  // Whether a TLS handshake has begun and not ended.
+  bool is_in_handshake() const;
+  // Frees the buffers that hold nothing.
+  void rest();
+  // Unless input waits in the socket, no more is accepted, and true is returned. Any thread.
+  bool end_input_if_silent() const;
 
   void allow_bytes(std::size_t bytes) { bytes_left_ = bytes; }
   void allow_time(Duration time);
@@ -43,7 +58,8 @@ class Connection {
 
  private:
   template <class Transfer>
-  ssize_t retry(short event, Transfer transfer);
+  ssize_t retry(short event, Transfer transfer, bool await_input = true);
+  ssize_t receive(bool await_input);
   ssize_t send_some(std::string_view bytes);
   void note_handshake_fault();
   bool wait(short event) const;
@@ -54,9 +70,9 @@ class Connection {
   io::TlsSession tls_;
   std::chrono::steady_clock::time_point deadline_;
   std::size_t bytes_left_ = 0;
-  std::array<char, 4 << 10> buffer_;
-  std::string unsent_;
-  std::string_view unread_, handshake_fault_;
+  std::string input_, unsent_;
+  std::size_t taken_ = 0;  // of input_
+  std::string_view handshake_fault_;
   bool failed_ = false;
 };
 

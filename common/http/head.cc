@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
 
 namespace edgelog::http {
@@ -49,7 +50,47 @@ Status add_header(std::string_view line, Request::Fields& headers) {
   return Ok{};
 }
 
+bool is_header(std::string_view line, std::string_view lower_case_name) {
+  return line.size() > lower_case_name.size() && line[lower_case_name.size()] == ':' &&
+         std::ranges::equal(line.substr(0, lower_case_name.size()), lower_case_name,
+                            [](char given, char lower) { return (given | 0x20) == lower; });
+}
+
 }  // namespace
+
+bool holds_whole_request(std::string_view input) {
+  if (!input.empty() && static_cast<unsigned char>(input.front()) < ' ') return true;
+  std::size_t length = 0;
+  bool chunked = false;
+  while (input.find('\n') != std::string_view::npos) {
+    const std::string_view line = text::take_until(input, '\n');
+    if (line.find_first_not_of(" \t\r") == std::string_view::npos)
+      return chunked ? input.find("\r\n\r\n") != std::string_view::npos : input.size() >= length;
+    if (is_header(line, "expect")) return true;
+    if (is_header(line, "transfer-encoding")) chunked = text::lower_case(line).find("chunked") != std::string::npos;
+    if (!is_header(line, "content-length")) continue;
+    length = text::number_in<std::size_t>(line.substr(std::min(line.find_first_of("0123456789"), line.size())));
+    if (length > gathered_bytes_max) return true;
+  }
+  return false;
+}
+
+std::string path_of_target(const std::string& target) {
+  const std::size_t scheme_end = target.find("://");
+  if (target.starts_with('/') || scheme_end == std::string::npos) return target;
+  const std::size_t path = target.find('/', scheme_end + 3);
+  return path == std::string::npos ? "/" : target.substr(path);
+}
+
+Request::Fields parameters_of_query(std::string_view query) {
+  Request::Fields parameters;
+  while (!query.empty()) {
+    std::string_view value = text::take_until(query, '&');
+    if (const std::string_view name = text::take_until(value, '='); !name.empty())
+      parameters.emplace(text::percent_decoded(name), text::percent_decoded(value));
+  }
+  return parameters;
+}
 
 Result<std::string> read_head(Connection& connection, Request::Fields& headers) {
   std::string first, line;

@@ -14,4 +14,13 @@ namespace edgelog::http {
 // alone (RFC 9112, 2.2). Code::invalid: the head is incomplete, or leaves open where the body ends.
 Result<std::string> read_head(Connection& connection, Request::Fields& headers);
 
+// Whether read_head() and read_body() would find their request in `input` without waiting. It is also true where
+// gathering more would not help: the body is too large for that, the client waits itself, or it does not speak HTTP.
+bool holds_whole_request(std::string_view input);
+
+// A target may be a whole URL (RFC 9112, 3.2.2).
+std::string path_of_target(const std::string& target);
+// Percent-decoded. cpp-httplib 0.11 cuts a value at its second =.
+Request::Fields parameters_of_query(std::string_view query);
+
 }  // namespace edgelog::http

@@ -23,6 +23,7 @@ struct Request {
   std::string body;  // after Content-Encoding was undone; forms are not taken apart
 
   std::string raw_query = {};  // as it was sent, without the ?
+  std::string raw_path = {};
 
   // Empty if absent.
   std::string_view parameter(std::string_view name) const;

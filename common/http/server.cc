@@ -2,7 +2,9 @@
 
 #include <fmt/core.h>
 #include <httplib.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <cstring>
@@ -11,8 +13,9 @@
 #include "common/http/body.h"
 #include "common/http/body_budget.h"
 #include "common/http/connection.h"
+#include "common/http/digest.h"
+#include "common/http/dispatcher.h"
 #include "common/http/head.h"
-#include "common/http/pool.h"
 #include "common/text/host.h"
 #include "common/text/strings.h"
 
@@ -22,8 +25,7 @@ namespace {
 constexpr std::size_t head_bytes_max = 32 << 10;
 constexpr std::size_t small_body_bytes_max = 64 << 10;  // larger ones need a share of the budget
 constexpr std::chrono::seconds budget_patience{10};
-constexpr Duration idle_step = milliseconds(50);
-constexpr int idle_steps_per_second = 20;
+constexpr Duration unannounced_body_patience = milliseconds(50);
 constexpr char tls_handshake_record = 0x16;
 
 struct Route {
@@ -36,16 +38,14 @@ struct Route {
   }
 };
 
-// cpp-httplib 0.11 returns void from enqueue, 0.18 bool.
-struct PoolQueue final : httplib::TaskQueue {
+// The listener's thread only hands each connection to the dispatcher. cpp-httplib 0.11 returns void here, 0.18 bool.
+struct ImmediateQueue final : httplib::TaskQueue {
   using Enqueued = decltype(std::declval<httplib::TaskQueue&>().enqueue(std::function<void()>{}));
-  explicit PoolQueue(Pool& threads) : pool(threads) {}
   Enqueued enqueue(std::function<void()> task) override {
-    pool.add(std::move(task));
+    task();
     return static_cast<Enqueued>(true);
   }
-  void shutdown() override { pool.finish(); }
-  Pool& pool;
+  void shutdown() override {}
 };
 
 // One request on its way through cpp-httplib.
@@ -71,24 +71,23 @@ struct Exchange final : httplib::Stream {
   const Route* route = nullptr;
   bool read_whole = false;  // otherwise nobody knows where the next request begins
   bool handled = false;     // by its route
+  bool challenged = false;  // see ServerOptions
+  bool surplus = false;     // its connection is beyond the limit
   bool last = false;
 };
 
 thread_local Exchange* current_exchange = nullptr;  // cpp-httplib's callbacks have no argument for it
 
-bool same_secret(std::string_view given, std::string_view secret) {
-  std::size_t difference = given.size() ^ secret.size();
-  for (std::size_t i = 0; i < given.size(); ++i)
-    difference |= static_cast<unsigned char>(given[i] ^ secret[i % secret.size()]);
-  return difference == 0;
+Dispatcher::Time from_now(Duration time) {
+  return std::chrono::steady_clock::now() + std::chrono::nanoseconds(time.value());
 }
 
-// A target may be a whole URL (RFC 9112, 3.2.2).
-std::string path_of_target(const std::string& target) {
-  const std::size_t scheme_end = target.find("://");
-  if (target.starts_with('/') || scheme_end == std::string::npos) return target;
-  const std::size_t path = target.find('/', scheme_end + 3);
-  return path == std::string::npos ? "/" : target.substr(path);
+// The rest of the process needs descriptors too: for its files, its other connections and its other servers.
+std::size_t connections_within_file_limit(std::size_t wanted) {
+  constexpr rlim_t reserved = 192 + Dispatcher::surplus_max, at_least = 16;
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return wanted;
+  return static_cast<std::size_t>(std::min<rlim_t>(wanted, std::max(files.rlim_cur, reserved + at_least) - reserved));
 }
 
 // cpp-httplib gets the request line and Connection. With the other headers it would apply ranges and compress the
@@ -108,9 +107,10 @@ void take_head(httplib::Request& parsed) {
   Request& request = current_exchange->request;
   request.method = parsed.method;
   request.path = path_of_target(parsed.path);
-  request.query.insert(parsed.params.begin(), parsed.params.end());
-  if (const std::size_t mark = parsed.target.find('?'); mark != std::string::npos)
-    request.raw_query = parsed.target.substr(mark + 1);
+  std::string_view target = parsed.target;
+  request.raw_path = path_of_target(std::string(text::take_until(target, '?')));
+  request.raw_query = target;
+  request.query = parameters_of_query(target);
   const std::string_view length = request.header("content-length");
   current_exchange->read_whole = (length.empty() || length == "0") && request.header("transfer-encoding").empty();
   if (text::lower_case(request.header("expect")) == "100-continue") parsed.set_header("Expect", "100-continue");
@@ -120,7 +120,7 @@ void take_head(httplib::Request& parsed) {
 bool has_body_without_length(Exchange& exchange) {
   const Request& request = exchange.request;
   return request.header("content-length").empty() && !request.header("content-type").empty() &&
-         exchange.connection.has_input(idle_step) &&
+         exchange.connection.has_input(unannounced_body_patience) &&
          exchange.connection.peek().find_first_not_of("\r\n") != std::string_view::npos;
 }
 
@@ -147,6 +147,15 @@ std::optional<Answer> find_body_format(const Request& request, BodyFormat& forma
   return std::nullopt;
 }
 
+// Reads past the body of a refused request, so that the client can send its next one or close in peace.
+void skip_body(Exchange& exchange, std::size_t bytes_max) {
+  BodyFormat format;
+  if (exchange.read_whole || find_body_format(exchange.request, format) || format.length > bytes_max) return;
+  format.compressed = false;
+  exchange.connection.allow_bytes(head_bytes_max + bytes_max);
+  exchange.read_whole = read_body(exchange.connection, format, [](std::string_view) { return true; });
+}
+
 std::string content_type_of(std::string_view name) {
   if (name.ends_with(".html")) return "text/html; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
@@ -156,24 +165,6 @@ std::string content_type_of(std::string_view name) {
 
 }  // namespace
 
-bool Login::admits(const Request& request) const {
-  const bool basic = !user.empty() || !password.empty();
-  if (!basic && token.empty()) return true;
-  const std::string_view header = request.header("authorization");
-  const std::string scheme = text::lower_case(header.substr(0, header.find(' ')));
-  const std::string_view given = header.substr(std::min(header.find_first_not_of(' ', scheme.size()), header.size()));
-  if (scheme == "bearer") return !token.empty() && same_secret(given, token);
-  return basic && scheme == "basic" &&
-         same_secret(fmt::format("Basic {}", given), httplib::make_basic_authentication_header(user, password).second);
-}
-
-Answer Login::challenge() const {
-  Answer answer = error(401, "the Authorization header is missing or wrong");
-  if (!user.empty() || !password.empty()) answer.headers.emplace_back("WWW-Authenticate", "Basic realm=\"edgelog\"");
-  if (!token.empty()) answer.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"edgelog\"");
-  return answer;
-}
-
 class Server::Engine final : private httplib::Server {
  public:
   explicit Engine(ServerOptions options);
@@ -182,12 +173,16 @@ class Server::Engine final : private httplib::Server {
 
   std::vector<Route> routes;
   std::uint16_t port = 0;
+  std::size_t connections_max = 0;
 
  private:
   bool process_and_close_socket(socket_t socket) override;
-  Result<io::TlsSession> begin_tls(socket_t socket);
-  bool await_request(Connection& connection, bool first) const;
-  void reject(const Request& request, std::string_view why) const;
+  std::optional<Dispatcher::Time> serve(Dispatcher::Client& client);
+  bool serve_request(Dispatcher::Client& client);
+  void note_end(Dispatcher::Client& client) const;
+  void reject(const Exchange& exchange, std::string_view why) const;
+  std::string why_surplus() const;
+  std::optional<Answer> check_login(Exchange& exchange, const Login& login) const;
   std::optional<Answer> answer_head(Exchange& exchange) const;
   Answer answer_body(Exchange& exchange) const;
   void respond(Answer answer, httplib::Response& response) const;
@@ -203,9 +198,9 @@ class Server::Engine final : private httplib::Server {
 
   const ServerOptions options_;
   mutable BodyBudget budget_{2 * options_.body_bytes_max};
-  std::mutex tls_mutex_;
-  std::optional<io::TlsContext> tls_;
-  Pool pool_{options_.threads};
+  mutable std::optional<Digests> digests_;  // if a route needs them
+  std::optional<io::TlsContext> tls_;       // used by the listener's thread
+  Dispatcher dispatcher_{options_.threads, [this](Dispatcher::Client& client) { return serve(client); }};
   std::thread listener_;
   std::atomic<bool> ended_{false};
 };
@@ -213,7 +208,7 @@ class Server::Engine final : private httplib::Server {
 Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
   if (!options_.certificate_file.empty() || !options_.key_file.empty())
     tls_.emplace(io::TlsOptions{true, "", options_.certificate_file, options_.key_file}, io::TlsSide::server);
-  new_task_queue = [this] { return new PoolQueue(pool_); };
+  new_task_queue = [] { return new ImmediateQueue; };
   set_tcp_nodelay(true);
   // Without this cpp-httplib sets SO_REUSEPORT, and two processes would silently share the port.
   set_socket_options([](socket_t socket) {
@@ -228,72 +223,118 @@ Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
   set_post_routing_handler([this](const httplib::Request&, httplib::Response& response) {
     Exchange& exchange = *current_exchange;
     if (!exchange.handled)
-      reject(exchange.request,
-             fmt::format("{} {}", response.status,
-                         response.body.empty() ? "its first line is malformed or too long" : response.body));
+      reject(exchange, fmt::format("{} {}", response.status,
+                                   response.body.empty() ? "its first line is malformed or too long" : response.body));
     exchange.connection.allow_time(options_.client_timeout);
-    exchange.last = exchange.last || !exchange.read_whole || pool_.crowded();
+    exchange.last = exchange.last || !exchange.read_whole || svr_sock_ == INVALID_SOCKET;
     if (const auto header = response.headers.find("Connection"); header != response.headers.end() && !exchange.last)
       header->second = "keep-alive";
   });
 }
 
-// The first read performs the handshake.
-Result<io::TlsSession> Server::Engine::begin_tls(socket_t socket) {
-  if (!tls_) return io::TlsSession();
-  const std::lock_guard lock(tls_mutex_);
-  return tls_->begin(socket, io::TlsSide::server, "");
-}
-
+// The first read performs the TLS handshake.
 bool Server::Engine::process_and_close_socket(socket_t socket) {
-  auto tls = begin_tls(socket);
-  Connection connection(socket, tls ? std::move(*tls) : nullptr);
-  if (!tls) return false;
-  for (bool first = true; await_request(connection, first); first = false) {
-    connection.allow_time(options_.client_timeout);
-    connection.allow_bytes(head_bytes_max);
-    Exchange exchange(connection);
-    if (!tls_ && connection.peek().starts_with(tls_handshake_record)) {
-      reject(exchange.request, "it speaks TLS, and this port takes HTTP without encryption");
-      break;
-    }
-    begin_exchange(exchange);
-    current_exchange = &exchange;
-    const bool answered = process(*this, exchange) && connection.flush();
-    current_exchange = nullptr;
-    if (answered && !exchange.read_whole) connection.discard_input();
-    if (!answered || exchange.last) break;
-  }
-  if (!connection.handshake_fault().empty())
-    reject(Exchange(connection).request,
-           fmt::format("the TLS handshake failed ({}); this port takes HTTPS only", connection.handshake_fault()));
+  auto tls = tls_ ? tls_->begin(socket, io::TlsSide::server, "") : io::TlsSession();
+  if (!tls) return ::close(socket) == 0;
+  dispatcher_.add(socket, std::move(*tls), options_.idle_timeout);
   return true;
 }
 
-// An idle connection gives its thread to one that waits; a new one has a second to begin.
-bool Server::Engine::await_request(Connection& connection, bool first) const {
-  const std::int64_t steps = options_.idle_timeout.value() / idle_step.value();
-  for (std::int64_t step = 0; step < steps && svr_sock_ != INVALID_SOCKET; ++step) {
-    if (connection.has_input(idle_step)) {
-      connection.allow_time(options_.client_timeout);
-      const std::string_view input = connection.peek();
-      const bool begins = input.find_first_not_of("\r\n") != std::string_view::npos;
-      connection.skip_empty_lines();
-      if (begins || input.empty()) return begins;
+// A small request is gathered first, so that a slow device holds no thread.
+std::optional<Dispatcher::Time> Server::Engine::serve(Dispatcher::Client& client) {
+  Connection& connection = client.connection;
+  connection.allow_time(options_.client_timeout);
+  for (bool open = connection.gather() && !client.expired;;) {
+    connection.skip_empty_lines();
+    const std::string_view input = connection.unread();
+    if (!input.empty() && (!open || input.size() >= gathered_bytes_max || holds_whole_request(input))) {
+      if (!serve_request(client)) return std::nullopt;
+      client.request_due.reset();
+    } else if (!open) {
+      note_end(client);
+      return std::nullopt;
+    } else if (connection.has_hidden_input()) {
+      open = connection.gather();
+    } else {
+      break;
     }
-    if (pool_.crowded() && (!first || step >= idle_steps_per_second)) break;
   }
-  return false;
+  connection.rest();
+  if (!client.request_due && (!connection.unread().empty() || connection.is_in_handshake() || client.surplus))
+    client.request_due = from_now(options_.client_timeout);
+  if (connection.unread().empty() && !connection.is_in_handshake() && !client.surplus) client.request_due.reset();
+  return client.request_due.value_or(from_now(options_.idle_timeout));
 }
 
-void Server::Engine::reject(const Request& request, std::string_view why) const {
+// False if the connection ends with it.
+bool Server::Engine::serve_request(Dispatcher::Client& client) {
+  Connection& connection = client.connection;
+  connection.allow_time(options_.client_timeout);
+  connection.allow_bytes(head_bytes_max);
+  Exchange exchange(connection);
+  if (!tls_ && connection.peek().starts_with(tls_handshake_record)) {
+    reject(exchange, "it speaks TLS, and this port takes HTTP without encryption");
+    return false;
+  }
+  begin_exchange(exchange);
+  exchange.surplus = client.surplus;
+  exchange.last = exchange.last || client.surplus || client.expired;
+  current_exchange = &exchange;
+  const bool answered = process(*this, exchange) && connection.flush();
+  current_exchange = nullptr;
+  if (answered && !exchange.read_whole) connection.discard_input();
+  return answered && !exchange.last;
+}
+
+void Server::Engine::note_end(Dispatcher::Client& client) const {
+  Exchange exchange(client.connection);
+  if (const std::string_view fault = client.connection.handshake_fault(); !fault.empty())
+    reject(exchange, fmt::format("the TLS handshake failed ({}); this port takes HTTPS only", fault));
+  else if (client.surplus && client.expired)
+    reject(exchange, fmt::format("503 {}; closed one that sent nothing", why_surplus()));
+}
+
+void Server::Engine::reject(const Exchange& exchange, std::string_view why) const {
   if (why.ends_with('\n')) why.remove_suffix(1);
-  if (options_.rejected) options_.rejected(request, why);
+  const auto& tell = exchange.challenged && options_.challenged ? options_.challenged : options_.rejected;
+  if (tell) tell(exchange.request, why);
+}
+
+std::string Server::Engine::why_surplus() const {
+  return fmt::format(
+      "{} connections are open, which is {}", connections_max,
+      connections_max < options_.connections_max ? "all that the limit on open files allows" : "the limit");
+}
+
+// Returns the refusal, if there is one.
+std::optional<Answer> Server::Engine::check_login(Exchange& exchange, const Login& login) const {
+  Request& request = exchange.request;
+  const bool offers_digest = login.for_devices && login.has_password();
+  const std::string_view given = request.header("authorization");
+  const Instant now{std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
+  auto verdict = Digests::Verdict::wrong;
+  if (offers_digest && text::lower_case(given.substr(0, given.find(' '))) == "digest")
+    verdict = digests_->judge(request, login.user, login.password, now);
+  const bool has_token = login.for_devices && login.take_token_from_query(request);
+  if (verdict == Digests::Verdict::admitted || has_token || login.admits(request)) return std::nullopt;
+  Answer answer = login.challenge();
+  if (!offers_digest) return answer;
+  const bool stale = verdict == Digests::Verdict::stale;
+  if (stale) answer.body = error(answer.status, "the Digest nonce is used up or too old").body;
+  const Headers challenges = digests_->challenges(now, stale);
+  answer.headers.insert(answer.headers.begin(), challenges.begin(), challenges.end());
+  exchange.challenged = stale || given.empty();
+  if (exchange.challenged) skip_body(exchange, options_.body_bytes_max);
+  return answer;
 }
 
 // Returns nothing if the body must be read first.
 std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
   if (!exchange.fault.empty()) return error(400, exchange.fault);
+  if (exchange.surplus) {
+    skip_body(exchange, gathered_bytes_max);
+    return unavailable(why_surplus());
+  }
   Request& request = exchange.request;
   std::string allowed;
   for (const Route& route : routes) {
@@ -302,7 +343,7 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
       allowed += (allowed.empty() ? "" : ", ") + route.method;
       continue;
     }
-    if (!route.login.admits(request)) return route.login.challenge();
+    if (auto refusal = check_login(exchange, route.login)) return refusal;
     if (route.path.ends_with('*')) request.rest = request.path.substr(route.path.size() - 1);
     if (route.method != "POST" && route.method != "PUT") return run_handler(exchange, route);
     exchange.route = &route;
@@ -352,7 +393,14 @@ void Server::Engine::respond(Answer answer, httplib::Response& response) const {
   if (!answer.content_type.empty()) response.set_header("Content-Type", answer.content_type);
   response.set_header("X-Content-Type-Options", "nosniff");
   for (const auto& [name, value] : options_.headers) response.set_header(name, value);
-  for (const auto& [name, value] : answer.headers) response.set_header(name, value);
+  // cpp-httplib 0.18 does not keep the order of headers with one name, and clients take the first challenge.
+  for (const auto& [name, value] : answer.headers) {
+    if (const auto earlier = response.headers.find(name);
+        name == "WWW-Authenticate" && earlier != response.headers.end())
+      earlier->second += fmt::format("\r\n{}: {}", name, value);
+    else
+      response.set_header(name, value);
+  }
 }
 
 Status Server::Engine::start(const std::string& host, std::uint16_t wanted_port) {
@@ -366,6 +414,11 @@ Status Server::Engine::start(const std::string& host, std::uint16_t wanted_port)
                                            options_.purpose, reason)};
   }
   ::listen(svr_sock_, SOMAXCONN);  // cpp-httplib's backlog is 5
+  if (std::ranges::any_of(routes,
+                          [](const Route& route) { return route.login.for_devices && route.login.has_password(); }))
+    digests_.emplace();
+  connections_max = connections_within_file_limit(options_.connections_max);
+  TRY(dispatcher_.start(connections_max));
   port = static_cast<std::uint16_t>(bound);
   listener_ = std::thread([this] {
     listen_after_bind();
@@ -379,6 +432,7 @@ void Server::Engine::finish() {
   // stop() has no effect until the listener runs; allow: sleep, because cpp-httplib 0.11 has nothing to wait on.
   while (!is_running() && !ended_) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   stop();
+  dispatcher_.finish();
   listener_.join();
 }
 
@@ -411,6 +465,8 @@ void Server::assets(std::span<const Asset> files) {
 Status Server::start(const std::string& host, std::uint16_t port) { return engine_->start(host, port); }
 
 std::uint16_t Server::port() const { return engine_->port; }
+
+std::size_t Server::connections_max() const { return engine_->connections_max; }
 
 void Server::stop() { engine_->finish(); }
 

@@ -1,6 +1,8 @@
 #pragma once
-// The HTTP server of every program. cpp-httplib accepts connections and speaks the protocol. Handlers run on the
-// server's own threads, several at once, and may block; everything else is for the owner's thread.
+// The HTTP server of every program. cpp-httplib listens and accepts, parses the request line, answers Expect and HEAD,
+// and writes each answer. Headers and bodies are read by our own code, and a connection has a thread only while it has
+// a request (docs/decisions/0066). Handlers run on the server's threads, several at once, and may block; everything
+// else is for the owner's thread.
 //
 //   http::Server server({.threads = 8, .body_bytes_max = 1 << 20});
 //   server.post("/events/*", [](const http::Request& request) { return store(request.rest, request.body); },
@@ -15,20 +17,10 @@
 
 #include "common/base/result.h"
 #include "common/base/time.h"
+#include "common/http/login.h"
 #include "common/http/message.h"
 
 namespace edgelog::http {
-
-// Who may use a route: whoever sends the token (Bearer), or the user and password (Basic). With neither, anybody.
-struct Login {
-  std::string user = {}, password = {};
-  std::string token = {};
-
-  // The time that this takes tells nothing about the secret.
-  bool admits(const Request& request) const;
-  // 401, with the schemes that would do.
-  Answer challenge() const;
-};
 
 // A file that is compiled into the program.
 struct Asset {
@@ -37,15 +29,18 @@ struct Asset {
 
 struct ServerOptions {
   std::string purpose = "HTTP";           // names the port in errors
-  std::size_t threads = 3;                // connections served at once; further ones wait
+  std::size_t threads = 3;                // requests served at once; further ones wait
+  std::size_t connections_max = 256;      // or as many as the limit on open files allows; further ones get 503
   std::size_t body_bytes_max = 64 << 10;  // after decompression; beyond it: 413
   Duration client_timeout = seconds(10);  // for sending one whole request, and for taking one whole answer
-  Duration idle_timeout = seconds(5);     // before a request; shorter while other connections wait
+  Duration idle_timeout = seconds(5);     // before a request
   // PEM files; with them the server speaks HTTPS only. A renewed certificate is used from the next connection on.
   std::string certificate_file = {}, key_file = {};
   Headers headers = {};  // added to every answer
   // Told of each request that reached no handler, on the server's threads. Of some, only the peer is known.
   std::function<void(const Request&, std::string_view why)> rejected = {};
+  // Told instead of `rejected` where a Digest client would try again by itself: it sent no login, or a stale one.
+  std::function<void(const Request&, std::string_view why)> challenged = {};
 };
 
 class Server {
@@ -69,6 +64,7 @@ class Server {
   // Code::exists: the address is taken or not ours. Code::invalid: the certificate or its key is unusable.
   Status start(const std::string& host, std::uint16_t port);
   std::uint16_t port() const;
+  std::size_t connections_max() const;  // after start()
   // Ends the threads. Handlers that are running finish, and their answers are sent.
   void stop();
 

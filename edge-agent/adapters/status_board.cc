@@ -112,7 +112,7 @@ void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
 void StatusBoard::add(const Intake& intake, const HttpInput& input) {
   add(intake, nullptr);
   inputs_.back().trouble = &input.trouble();
-  metrics_.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: the log or the disk is full.",
+  metrics_.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: log, disk or input is full.",
                input.turned_away(), {{"input", intake.options().input}});
   metrics_.add("edgelog_agent_http_rejected_total",
                "Requests that never reached the mapping, such as those with a wrong login.", input.rejected(),

@@ -20,7 +20,7 @@ namespace edgelog::enrol {
 namespace {
 
 constexpr Duration upkeep_period = seconds(3);
-constexpr std::size_t service_threads = 64, request_bytes_max = 16 << 10;
+constexpr std::size_t service_threads = 64, service_connections_max = 4096, request_bytes_max = 16 << 10;
 
 // Created, run and destroyed by the main thread; answer() runs on the HTTP threads.
 class RunningService {
@@ -67,6 +67,7 @@ class RunningService {
   Status listen(const std::string& host, std::uint16_t port) {
     http::Server& https = https_.emplace_back(http::ServerOptions{.purpose = "enrolment",
                                                                   .threads = service_threads,
+                                                                  .connections_max = service_connections_max,
                                                                   .body_bytes_max = request_bytes_max,
                                                                   .certificate_file = home_.path("service.pem"),
                                                                   .key_file = home_.path("service.pem")});
@@ -168,6 +169,7 @@ class RunningService {
 }  // namespace
 
 Status run_service(const std::string& folder, const ServiceOptions& options) {
+  io::raise_open_files_limit();
   const io::Signals stop{SIGINT, SIGTERM};
   for (;;) {
     const auto home = Home::open(folder);

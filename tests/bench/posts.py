@@ -3,6 +3,7 @@
 wrk makes the load. Every post has its own Idempotency-Key, and the events go on to a broker on the same machine."""
 import random
 import re
+import resource
 import shutil
 import subprocess
 import time
@@ -14,7 +15,6 @@ from procs import Process, Stack, Trouble, metrics, ready, say, wait_until
 from rounds import Figure, measure
 
 AGENT = 'bench-1'
-CONNECTIONS = 100
 WRK_SCRIPT = '''
 local round, count = 0, 0
 function init(args) round = args[1] end
@@ -66,15 +66,22 @@ class Site:
 
 
 def http(bench):
-    say(f'http: durable posts from {CONNECTIONS} connections')
     if not shutil.which('wrk'):
         raise Trouble('wrk is missing: sudo apt install wrk')
-    with Site(bench, 'http') as site:
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))  # for wrk
+    post_from(bench, 'http', connections=100, megabytes=20)
+    post_from(bench, 'http 2000', connections=2000, megabytes=40)
+
+
+def post_from(bench, name, *, connections, megabytes):
+    say(f'{name}: durable posts from {connections} connections')
+    with Site(bench, name.replace(' ', '-')) as site:
         script, answered = site.dir / 'post.lua', []
         script.write_text(WRK_SCRIPT)
 
         def one_round():
-            report = subprocess.check_output(['wrk', '-t1', f'-c{CONNECTIONS}', '-d1s' if bench.args.quick else '-d5s',
+            report = subprocess.check_output(['wrk', '-t1', f'-c{connections}', '-d1s' if bench.args.quick else '-d5s',
                                               '--timeout', '30s', '-s', script, site.url, str(len(answered))], text=True)
             if 'Non-2xx' in report or 'Socket errors' in report:
                 raise Trouble(f'some posts failed:\n{report}')
@@ -84,9 +91,10 @@ def http(bench):
         idle = site.megabytes('VmRSS')
         rate = Figure([one_round() for _ in range(3)]) if bench.args.quick else measure(one_round)
         site.await_cloud(sum(answered))
-        bench.note('http', '10,000 posts/s', posts_per_s=f'{rate:.0f}', posts=sum(answered),
+        bench.note(name, '10,000 posts/s', posts_per_s=f'{rate:.0f}', posts=sum(answered),
                    processor_us_per_post=round(site.processor_seconds() / sum(answered) * 1e6))
-        bench.note('http memory', 'below 20 MB', idle_mb=idle, peak_mb=site.megabytes('VmHWM'), own_mb=site.megabytes('RssAnon'))
+        bench.note(f'{name} memory', f'below {megabytes} MB', idle_mb=idle, peak_mb=site.megabytes('VmHWM'),
+                   own_mb=site.megabytes('RssAnon'))
 
 
 def picture(bench):

@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/io/process.h"
 #include "common/text/host.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/posted_body.h"
@@ -13,7 +14,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t http_threads_max = 128;
+constexpr std::size_t http_threads_max = 128, http_connections_max = 4096;
 constexpr int status_key_reused = 422;
 constexpr Duration upload_timeout = seconds(60), http_trouble_lasts = seconds(15);
 // A post that crosses our closing is lost to a device that never retries. So this is longer than clients keep idle
@@ -68,14 +69,18 @@ HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, D
       options_(std::move(options)),
       intake_(intake),
       driver_(driver),
+      rejections_(intake.options().input, options_.accept_get),
       server_({.purpose = "input " + intake.options().input,
                .threads = http_threads_max,
+               .connections_max = http_connections_max,
                .body_bytes_max = options_.body_bytes_max,
                .client_timeout = upload_timeout,
                .idle_timeout = http_idle_timeout,
                .certificate_file = options_.certificate_file,
                .key_file = options_.key_file,
-               .rejected = [this](const auto& request, auto why) { note_rejection(request, why); }}) {
+               .rejected = [this](const auto& request, auto why) { note_rejection(request, why); },
+               .challenged = [this](const auto& request,
+                                    auto why) { rejections_.note_challenge(request, why, io::boottime_now()); }}) {
   const auto handler = [this](const http::Request& request) { return handle(request); };
   for (const char* method : {"POST", "PUT"}) server_.route(method, "/*", handler, options_.login);
   if (options_.accept_get) server_.get("/*", handler, options_.login);
@@ -90,10 +95,15 @@ HttpInput::~HttpInput() {
 }
 
 Status HttpInput::start() {
+  const std::uint64_t files = io::raise_open_files_limit();
   TRY(server_.start(options_.host, options_.port));
   const std::string& name = intake_.options().input;
   const bool tls = !options_.certificate_file.empty();
   LOG(info, "input {}: listening for {} on {}:{}", name, tls ? "HTTPS" : "HTTP", options_.host, server_.port());
+  if (server_.connections_max() < http_connections_max)
+    LOG(warning,
+        "input {}: the limit of {} open files leaves room for {} connections; for more, raise LimitNOFILE or ulimit -n",
+        name, files, server_.connections_max());
   if (text::is_loopback(options_.host)) return Ok{};
   if (options_.login.password.empty() && options_.login.token.empty())
     LOG(warning, "input {}: anyone who reaches the port can post events; set token_file, or user and password_file",
@@ -114,6 +124,7 @@ void HttpInput::stop() {
 http::Answer HttpInput::handle(const http::Request& request) {
   const std::string_view topic = topic_of_path(request.path);
   Captures captures;
+  if (options_.login.has_password()) rejections_.note_login(request.peer, io::boottime_now());
   if (request.method == "HEAD") return {};  // a device tests its settings
   PostedBody body({intake_.options().message_bytes_max, options_.keep_files,
                    intake_.mapping().match(topic, captures, true), options_.keep_query});
@@ -130,18 +141,11 @@ http::Answer HttpInput::handle(const http::Request& request) {
   return result;
 }
 
-// Few devices show the answer to anybody.
 void HttpInput::note_rejection(const http::Request& request, std::string_view why) {
+  rejections_.note(request, why, io::boottime_now());
+  if (!why.starts_with("503")) return;
   const std::lock_guard lock(mutex_);
-  rejected_.add();
-  std::uint64_t suppressed = 0;
-  if (!complaints_.pass(io::boottime_now(), suppressed)) return;
-  const std::string what =
-      request.method.empty() ? "a request" : fmt::format("{} {:.128}", request.method, request.path);
-  const bool get = request.method == "GET" && !options_.accept_get;
-  LOG(warning, "input {}: rejected {} from {}: {}{}{}", intake_.options().input, what, request.peer, why,
-      get ? "; set accept_get = true for devices that only send GET" : "",
-      suppressed == 0 ? "" : fmt::format(" ({} more were not logged)", suppressed));
+  if (!stopped_) loop_.post([this] { note_unavailable("it has too many connections or large requests at once"); });
 }
 
 bool HttpInput::enqueue(Post& post) {
@@ -182,11 +186,15 @@ void HttpInput::take(Post& post) {
 }
 
 void HttpInput::turn_away(Post& post, std::string_view why) {
+  note_unavailable(why);
+  post.answer(http::unavailable(why));
+}
+
+void HttpInput::note_unavailable(std::string_view why) {
   if (trouble_.empty()) LOG(warning, "input {}: answering 503: {}", intake_.options().input, why);
   trouble_ = why;
   trouble_until_ = driver_.now().now + http_trouble_lasts;
   turned_away_.add();
-  post.answer(http::unavailable(why));
 }
 
 void HttpInput::durable(std::uint64_t ticket) {
@@ -195,6 +203,7 @@ void HttpInput::durable(std::uint64_t ticket) {
 }
 
 void HttpInput::resume() {
+  rejections_.report_unanswered_challenges(io::boottime_now());
   if (!trouble_.empty() && driver_.now().now >= trouble_until_) trouble_.clear();
   if (driver_.disk_full())
     for (Post* post : std::exchange(committing_, {}))

@@ -1,6 +1,7 @@
 #pragma once
 // Events that devices post over HTTP. The server's threads read and decode requests, hand them to the loop's thread,
-// and sleep until it has an answer. Requests that arrive during one commit share the next.
+// and sleep until it has an answer; a connection between requests has no thread. Requests that arrive during one commit
+// share the next.
 #include <deque>
 #include <memory>
 #include <mutex>
@@ -10,6 +11,7 @@
 #include "common/http/server.h"
 #include "common/io/loop.h"
 #include "edge-agent/adapters/inputs/http_input_options.h"
+#include "edge-agent/adapters/inputs/http_rejections.h"
 #include "edge-agent/agent/intake.h"
 
 namespace edgelog::agent {
@@ -21,9 +23,9 @@ class HttpInput : public Inlet {
   Status start();
   void stop();  // answers further requests with 503
 
-  const Counter& turned_away() const { return turned_away_; }  // requests that found the log full
-  const Counter& rejected() const { return rejected_; }        // requests that never reached the mapping
-  const std::string& trouble() const { return trouble_; }      // empty: none of late
+  const Counter& turned_away() const { return turned_away_; }      // requests answered with 503
+  const Counter& rejected() const { return rejections_.count(); }  // requests that never reached the mapping
+  const std::string& trouble() const { return trouble_; }          // empty: none of late
 
   void durable(std::uint64_t ticket) override;
   void confirm(std::string_view, std::string_view, std::int64_t) override {}
@@ -37,21 +39,22 @@ class HttpInput : public Inlet {
   void take_arrived();
   void take(Post& post);
   void turn_away(Post& post, std::string_view why);
+  void note_unavailable(std::string_view why);
 
   io::Loop& loop_;
   const HttpInputOptions options_;
   Intake& intake_;
   Driver& driver_;
-  Counter turned_away_, rejected_;
+  Counter turned_away_;
+  HttpRejections rejections_;
   std::string trouble_;
   Instant trouble_until_{};
   std::uint64_t last_ticket_ = 0;
   std::deque<Post*> queued_, committing_;  // each lives on its server thread until it is answered
 
-  std::mutex mutex_;  // guards the next three
+  std::mutex mutex_;  // guards the next two
   std::vector<Post*> arrived_;
   bool stopped_ = false;
-  log::RateLimit complaints_{5, seconds(60)};
 
   http::Server server_;
 };

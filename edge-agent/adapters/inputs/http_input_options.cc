@@ -42,6 +42,7 @@ HttpInputOptions read_http_options(const config::Table& table, http::Login login
     table.refuse("listen", "HOST:PORT");
   }
   options.login = std::move(login);
+  options.login.for_devices = true;
   read_http_login(table, options.login);
   read_http_certificate(table, options);
   const auto bytes =

@@ -6,7 +6,9 @@
 #include <set>
 
 #include "common/text/encoding.h"
+#include "common/text/utf8.h"
 #include "edge-agent/adapters/inputs/json_documents.h"
+#include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/payload_forms.h"
 
 namespace edgelog::agent {
@@ -48,15 +50,35 @@ bool is_json_part(const BodyPart& part) {
   return name != std::string_view::npos && text[name] == '"' && text.find('{') < name && is_one_value(text);
 }
 
-void append_file(std::string& json, const BodyPart& file) {
+// The bytes that the text takes inside a JSON string.
+std::size_t bytes_in_json(std::string_view text) {
+  std::size_t bytes = text.size();
+  for (const char c : text)
+    if (c == '"' || c == '\\' || static_cast<unsigned char>(c) < ' ')
+      bytes += std::string_view("\"\\\b\f\n\r\t").find(c) == std::string_view::npos ? 5 : 1;
+  return bytes;
+}
+
+std::size_t bytes_in_json(const BodyPart& file) {
+  return bytes_in_json(file.name) + bytes_in_json(file.filename) + bytes_in_json(file.content_type) +
+         file.content.size() / 3 * 4;
+}
+
+// As much as a dead letter shows.
+std::string_view beginning_of(std::string_view text) { return text.substr(0, dead_letter_payload_max); }
+
+void keep_beginning(std::string& text) { text = text.substr(0, text::valid_utf8(beginning_of(text))); }
+
+// Unless it is `whole`, the JSON has only the beginning of the file.
+void append_file(std::string& json, const BodyPart& file, bool whole) {
   json += '{';
   for (const auto& [name, text] :
        {std::pair{"name", file.name}, {"filename", file.filename}, {"content_type", file.content_type}}) {
-    if (text.empty() || !is_utf8(text)) continue;
+    if (text.empty() || !is_utf8(text) || (!whole && text != beginning_of(text))) continue;
     append_json_string(json += fmt::format("\"{}\":", name), text);
     json += ',';
   }
-  const std::string encoded = base64(as_bytes(file.content));
+  const std::string encoded = base64(as_bytes(whole ? file.content : beginning_of(file.content)));
   json += fmt::format("\"bytes\":{},\"base64\":\"", file.content.size());
   json.reserve(json.size() + encoded.size() + 8);
   json.append(encoded).append("\"}");
@@ -83,6 +105,22 @@ Result<std::string> members_of_form(const FormFields& fields) {
 }  // namespace
 
 Status PostedBody::read(const http::Request& request) {
+  TRY(read_request(request));
+  if (too_large_bytes_ > 0)
+    for (Payload& payload : payloads_) payload.whole_bytes = std::max(too_large_bytes_, payload.bytes.size() + 1);
+  return Ok{};
+}
+
+// Escaping can make text six times as long. So the size is known first, and of a message that the mapping is going to
+// refuse only the beginning is built.
+bool PostedBody::exceeds_limit(std::size_t json_bytes) {
+  const std::size_t for_lists = options_.rule->takes_lists() ? repeated_members_bytes_max : 0;
+  if (json_bytes <= std::max(options_.message_bytes_max, dead_letter_payload_max) + for_lists) return false;
+  too_large_bytes_ = std::max(too_large_bytes_, json_bytes);
+  return true;
+}
+
+Status PostedBody::read_request(const http::Request& request) {
   const std::string_view body = request.body, content_type = request.header("content-type");
   const TopicRule* rule = options_.rule;
   const bool get = request.method == "GET";
@@ -107,7 +145,8 @@ Status PostedBody::read_body(std::string_view body, std::string_view content_typ
   const std::string type = media_type(content_type);
   if (type.starts_with("multipart/")) return read_parts(body, content_type);
   if (is_file(type, body) && !(looks_like_json(body) && is_utf8(body))) {
-    append_file(texts_.emplace_back(), {{}, {}, type == form_media_type ? "" : content_type, body});
+    const BodyPart file{{}, {}, type == form_media_type ? "" : content_type, body};
+    append_file(texts_.emplace_back(), file, !exceeds_limit(bytes_in_json(file)));
     add(texts_.back());
     return Ok{};
   }
@@ -138,7 +177,9 @@ std::string_view PostedBody::in_utf8(std::string_view text, std::string_view con
 }
 
 Status PostedBody::read_fields(std::string_view text, std::string_view content_type) {
-  auto fields = read_form(text);
+  const auto shrinking = static_cast<std::size_t>(2 * std::ranges::count(text, '%') + std::ranges::count(text, '&'));
+  const bool too_large = exceeds_limit(std::max(text.size() / 3, text.size() - std::min(shrinking, text.size())));
+  auto fields = read_form(too_large ? beginning_of(text) : text);
   if (!fields) return Error{Code::invalid, fmt::format("the form has more than {} fields", form_fields_max)};
   for (auto& [name, value] : *fields) {
     name = std::string(in_utf8(name, content_type));
@@ -154,12 +195,21 @@ Status PostedBody::read_parts(std::string_view body, std::string_view content_ty
                  fmt::format("expected 1 to {} parts, each closed by the boundary in Content-Type", form_fields_max)};
   FormFields fields;
   std::vector<BodyPart> files;
+  std::size_t field_bytes = 0;
+  const auto add_field = [&](const BodyPart& part) {
+    const bool too_large = exceeds_limit(field_bytes += part.name.size() + part.content.size());
+    if (too_large && !fields.empty()) return;
+    fields.emplace_back(part.name.empty() ? "value"
+                        : too_large       ? beginning_of(part.name)
+                                          : part.name,
+                        in_utf8(too_large ? beginning_of(part.content) : part.content, part.content_type));
+  };
   for (const BodyPart& part : *parts) {
     const std::string type = media_type(part.content_type);
     if (is_json_part(part))
       TRY(read_json(in_utf8(part.content, part.content_type)));
     else if (type.ends_with("xml") || (part.filename.empty() && !is_file(type, part.content)))
-      fields.emplace_back(part.name.empty() ? "value" : part.name, in_utf8(part.content, part.content_type));
+      add_field(part);
     else
       files.push_back(part);
   }
@@ -170,6 +220,16 @@ Status PostedBody::read_parts(std::string_view body, std::string_view content_ty
 
 // A name that the JSON has already gets a prefix: of two equal names, readers would see only one.
 Status PostedBody::add_fields(FormFields fields, std::span<const BodyPart> files) {
+  std::size_t json_bytes = 0;
+  for (const auto& [name, value] : fields) json_bytes += bytes_in_json(name) + bytes_in_json(value);
+  for (const BodyPart& file : files) json_bytes += bytes_in_json(file);
+  const bool whole = !exceeds_limit(json_bytes) && too_large_bytes_ == 0;
+  if (!whole) {
+    fields.resize(std::min<std::size_t>(fields.size(), 1));
+    files = files.first(std::min<std::size_t>(files.size(), 1));
+    for (auto& field : fields)
+      for (std::string* text : {&field.first, &field.second}) keep_beginning(*text);
+  }
   std::set<std::string_view> taken;
   for (const Payload& payload : payloads_) {
     const std::string_view text = trim_payload(as_text(payload.bytes));
@@ -184,7 +244,7 @@ Status PostedBody::add_fields(FormFields fields, std::span<const BodyPart> files
   if (!members) return std::move(members).error();
   if (files.empty()) return add_members(*members);
   *members += fmt::format("{}\"{}\":[", members->empty() ? "" : ",", files_name);
-  for (const BodyPart& file : files) append_file(*members += members->ends_with('[') ? "" : ",", file);
+  for (const BodyPart& file : files) append_file(*members += members->ends_with('[') ? "" : ",", file, whole);
   return add_members(*members += ']');
 }
 
@@ -194,8 +254,10 @@ Status PostedBody::add_members(const std::string& members) {
   if (members.empty()) return Ok{};
   if ((payloads_.size() - 1) * members.size() > repeated_members_bytes_max)
     return Error{Code::invalid, "the fields and files are too large to be added to each of the JSON objects"};
+  std::size_t text_bytes = 0;
   for (Payload& payload : payloads_) {
     std::string_view open = trim_payload(as_text(payload.bytes));
+    if (!open.starts_with('{') && !is_one_value(open) && exceeds_limit(text_bytes += bytes_in_json(open))) continue;
     if (!open.starts_with('{')) open = keep(as_object(payload));
     if (!open.ends_with('}')) continue;  // it will be refused
     open = trim_payload(open.substr(0, open.size() - 1));

@@ -37,6 +37,7 @@ class PostedBody {
   }
 
  private:
+  Status read_request(const http::Request& request);
   Status read_body(std::string_view body, std::string_view content_type);
   bool is_form(std::string_view body) const;
   Status read_fields(std::string_view text, std::string_view content_type);
@@ -45,6 +46,7 @@ class PostedBody {
   Status split(std::string_view text);
   Status add_fields(FormFields fields, std::span<const BodyPart> files = {});
   Status add_members(const std::string& members);
+  bool exceeds_limit(std::size_t json_bytes);
   std::string as_object(const Payload& payload) const;
   std::string_view keep(std::string text) { return texts_.emplace_back(std::move(text)); }
   void add(std::string_view text) { payloads_.push_back({as_bytes(text)}); }
@@ -54,6 +56,7 @@ class PostedBody {
   std::list<std::string> texts_;  // a deque would allocate for every request
   std::vector<Payload> payloads_;
   std::size_t files_skipped_ = 0;
+  std::size_t too_large_bytes_ = 0;  // if not 0, the payloads are only the beginnings of messages of this size
 };
 
 }  // namespace edgelog::agent

@@ -122,6 +122,30 @@ TEST(HttpServer, HandlersSeeTheRequest) {
   EXPECT_THAT(get(server.port(), "/in/a"), AllOf(StartsWith("HTTP/1.1 405"), HasSubstr("Allow: POST")));
 }
 
+TEST(HttpServer, AParameterKeepsItsEqualsSigns) {
+  Server server;
+  server.get("/in/*", echo);
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(get(server.port(), "/in/a?x&q=a1/room=1+b==&q=2"), EndsWith("a|a1/room=1 b==|127.0.0.1|"));
+}
+
+TEST(HttpServer, ASilentConnectionIsClosed) {
+  Server server({.idle_timeout = milliseconds(50)});
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_EQ(ask(server.port(), ""), "");
+}
+
+TEST(HttpServer, OnlyARouteForDevicesTakesItsTokenFromTheQuery) {
+  Server server;
+  server.get("/in/*", [](const Request& request) { return Answer{.body = "|" + request.raw_query}; },
+             {.token = "t", .for_devices = true});
+  server.get("/other", echo, {.token = "t"});
+  ASSERT_TRUE(server.start("127.0.0.1", 0));
+  EXPECT_THAT(get(server.port(), "/in/a?token=t&q=1"), EndsWith("|q=1"));
+  for (const char* path : {"/in/a?token=u", "/in/a?token=", "/other?token=t"})
+    EXPECT_THAT(get(server.port(), path), StartsWith("HTTP/1.1 401")) << path;
+}
+
 TEST(HttpServer, LimitsHeadAndBody) {
   Server server({.body_bytes_max = 4});
   server.post("/in/*", echo);
