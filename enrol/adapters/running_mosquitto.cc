@@ -43,6 +43,30 @@ std::string reasons_in(std::string_view answer) {
   }
 }
 
+// The payload of the first PUBLISH; empty if there is none.
+std::string_view retained_text_in(std::string_view answer) {
+  for (;;) {
+    const mqtt::Cut cut = mqtt::cut_packet(as_bytes(answer), answer.size());
+    if (cut.result != mqtt::Cut::Result::packet) return {};
+    if (mqtt::Publish publish;
+        cut.frame.type == mqtt::Type::publish && mqtt::decode(cut.frame, mqtt::Version::v5, publish))
+      return as_text(publish.payload);
+    answer.remove_prefix(cut.bytes);
+  }
+}
+
+void add_publication(Buffer& packets, std::uint16_t id, const std::string& topic, std::string_view retained = "") {
+  mqtt::Publish publish;
+  publish.qos = mqtt::Qos::at_least_once;
+  publish.id = id;
+  publish.topic = topic;
+  publish.payload = as_bytes(retained);
+  publish.retain = !retained.empty();
+  mqtt::encode(publish, mqtt::Version::v5, packets);
+}
+
+std::string unused_client_id() { return fmt::format("{}-{}", supervisor_user, text::hex(random_bytes(4))); }
+
 }  // namespace
 
 bool is_listening(const Listener& listener) {
@@ -58,9 +82,10 @@ Result<RunningMosquitto> RunningMosquitto::of_folder(const std::string& folder) 
   return RunningMosquitto(folder, std::move(*conf));
 }
 
-// Logs in, and publishes an empty message to each topic. Code::not_found: nothing listens.
-Result<std::string> RunningMosquitto::reason_codes(const std::string& client_id,
-                                                   const std::vector<std::string>& topics) const {
+// Logs in, sends the packets, and returns all that arrives until each publication among them is answered.
+// Code::not_found: nothing listens.
+Result<std::string> RunningMosquitto::converse(const std::string& client_id, const Buffer& packets,
+                                               std::size_t publications) const {
   const auto listener = find_listener(conf_, false);
   if (!listener) return Error{Code::io, folder_ + "/mosquitto.conf has no listener without TLS"};
   const auto password = config::read_secret(folder_ + "/supervisor.password");
@@ -69,26 +94,21 @@ Result<std::string> RunningMosquitto::reason_codes(const std::string& client_id,
   connect.client_id = client_id;
   connect.user = supervisor_user;
   connect.password = as_bytes(*password);
-  Buffer packets;
-  mqtt::encode(connect, mqtt::Version::v5, packets);
-  mqtt::Publish publish;
-  publish.qos = mqtt::Qos::at_least_once;
-  for (const std::string& topic : topics) {
-    publish.topic = topic;
-    ++publish.id;
-    mqtt::encode(publish, mqtt::Version::v5, packets);
-  }
+  Buffer login;
+  mqtt::encode(connect, mqtt::Version::v5, login);
+  const std::string request = fmt::format("{}{}", as_text(login), as_text(packets));
   const auto is_complete = [&](std::string_view answer) {
     const std::string reasons = reasons_in(answer);
-    return reasons.size() > topics.size() || (!reasons.empty() && is_refusal(reasons[0]));
+    return reasons.size() > publications || (!reasons.empty() && is_refusal(reasons[0]));
   };
   const Address address = address_of(*listener);
-  const auto answer = io::exchange(address, {as_text(packets), is_complete, answer_timeout});
-  if (answer) return reasons_in(*answer);
+  const auto answer = io::exchange(address, {request, is_complete, answer_timeout});
+  if (answer) return *answer;
   const std::string trouble =
       fmt::format("Mosquitto at {}: {}", text::host_and_port(address.host, address.port), answer.error().what);
   if (answer.error().code == Code::closed)
-    return Error{Code::io, trouble + "; is it overloaded, or is max_connections of that listener reached?"};
+    return Error{Code::io,
+                 trouble + "; is it overloaded, is max_connections reached, or does another program have that port?"};
   if (std::ranges::none_of(listeners_of(conf_), is_listening)) return Error{Code::not_found, trouble};
   return Error{Code::io, trouble + "; if mosquitto.conf was changed, restart edgelog-mqtt"};
 }
@@ -96,12 +116,15 @@ Result<std::string> RunningMosquitto::reason_codes(const std::string& client_id,
 Result<Loaded> RunningMosquitto::loaded() const {
   const auto version = read_file(folder_ + "/version");
   if (!version) return Error{Code::io, version.error().what};
-  const auto reasons = reason_codes(fmt::format("{}-{}", supervisor_user, text::hex(random_bytes(4))),
-                                    {version_topic(version->substr(0, version->find('\n'))), version_topic("none")});
-  if (!reasons && reasons.error().code == Code::not_found) return Loaded::stopped;
-  TRY(reasons);
-  if (std::ranges::none_of(*reasons, is_refusal)) return Loaded::no_rules;
-  return is_refusal(reasons->at(0)) || is_refusal(reasons->at(1)) ? Loaded::earlier : Loaded::current;
+  Buffer packets;
+  add_publication(packets, 1, version_topic(version->substr(0, version->find('\n'))));
+  add_publication(packets, 2, version_topic("none"));
+  const auto answer = converse(unused_client_id(), packets, 2);
+  if (!answer && answer.error().code == Code::not_found) return Loaded::stopped;
+  TRY(answer);
+  const std::string reasons = reasons_in(*answer);
+  if (std::ranges::none_of(reasons, is_refusal)) return Loaded::no_rules;
+  return is_refusal(reasons[0]) || is_refusal(reasons[1]) ? Loaded::earlier : Loaded::current;
 }
 
 Status RunningMosquitto::await_current(Duration patience, bool may_start) const {
@@ -124,18 +147,30 @@ Status RunningMosquitto::await_current(Duration patience, bool may_start) const 
                                      folder_)};
 }
 
-Status RunningMosquitto::disconnect(const std::string& client_id) const {
-  const auto reasons = reason_codes(client_id, {});
-  TRY(reasons);
-  if (!is_refusal(reasons->at(0))) return Ok{};
+// The rules no longer let a revoked site's will pass. It is sent in its name, but only where the site was online.
+Status RunningMosquitto::disconnect(const std::string& site) const {
+  const std::string topic = site_state_topic(site);
+  mqtt::Subscribe subscribe;
+  subscribe.id = 1;
+  subscribe.subscriptions.push_back({topic});
+  Buffer question, will;
+  mqtt::encode(subscribe, mqtt::Version::v5, question);
+  add_publication(question, 2, version_topic("none"));  // its answer follows the retained state
+  const auto state = converse(unused_client_id(), question, 1);
+  TRY(state);
+  const bool online = retained_text_in(*state) == "online";
+  if (online) add_publication(will, 1, topic, "offline");
+  const auto answer = converse(site, will, online ? 1 : 0);
+  TRY(answer);
+  if (!is_refusal(reasons_in(*answer)[0])) return Ok{};
   return Error{Code::io, fmt::format("Mosquitto does not let {} log in", supervisor_user)};
 }
 
-Status confirm_access(const std::string& folder, Duration patience, const std::string& client_id) {
+Status confirm_access(const std::string& folder, Duration patience, const std::string& site) {
   const auto mosquitto = RunningMosquitto::of_folder(folder);
   if (!mosquitto) return Error{Code::io, mosquitto.error().what};
   Status status = mosquitto->await_current(patience);
-  if (status && !client_id.empty()) status = mosquitto->disconnect(client_id);
+  if (status && !site.empty()) status = mosquitto->disconnect(site);
   return !status && status.error().code == Code::not_found ? Ok{} : status;
 }
 

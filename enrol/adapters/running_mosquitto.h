@@ -5,6 +5,7 @@
 // has loaded a version if it accepts a message for that topic and refuses one for another.
 #include <string>
 
+#include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "enrol/core/mosquitto_conf.h"
@@ -30,19 +31,19 @@ class RunningMosquitto {
   // Succeeds once Mosquitto has the current files. Code::not_found: it does not run. That is final at once, unless
   // `may_start`.
   Status await_current(Duration patience, bool may_start = false) const;
-  // Closes the connection that has this client id, if there is one.
-  Status disconnect(const std::string& client_id) const;
+  // Closes the connection of this site, if it has one, and tells the gateways that it is offline.
+  Status disconnect(const std::string& site) const;
   const std::string& conf() const { return conf_; }
 
  private:
-  Result<std::string> reason_codes(const std::string& client_id, const std::vector<std::string>& topics) const;
+  Result<std::string> converse(const std::string& client_id, const Buffer& packets, std::size_t publications) const;
 
   std::string folder_, conf_;
 };
 
 // Succeeds once the published files decide who gets in: Mosquitto has loaded them, or it does not run. Then closes
-// the connection of `client_id`, unless that is empty.
-Status confirm_access(const std::string& folder, Duration patience, const std::string& client_id = "");
+// the connection of `site`, unless that is empty.
+Status confirm_access(const std::string& folder, Duration patience, const std::string& site = "");
 
 // Whether some program on this machine accepts connections there.
 bool is_listening(const Listener& listener);

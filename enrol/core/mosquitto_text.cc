@@ -7,6 +7,7 @@
 
 #include "common/enrol/form.h"
 #include "common/text/strings.h"
+#include "common/uplink/names.h"
 
 namespace edgelog::enrol {
 namespace {
@@ -132,8 +133,11 @@ std::string access_list(std::string_view rules, const Register& known) {
 // No wildcard of the operator's rules matches a topic that begins with $.
 std::string version_topic(std::string_view version) { return fmt::format("$edgelog/version/{}", version); }
 
+std::string site_state_topic(std::string_view site) { return uplink::state_topic(site); }
+
 std::string version_rule(std::string_view version) {
-  return fmt::format("\nuser {}\ntopic write {}\n", supervisor_user, version_topic(version));
+  return fmt::format("\nuser {}\ntopic write {}\ntopic readwrite {}\n", supervisor_user, version_topic(version),
+                     site_state_topic("+"));
 }
 
 std::string valid_passwords(std::string_view passwd, const Register& known) {

@@ -26,8 +26,11 @@ std::string imported_rules(std::string_view acl);
 
 // `rules`, and a denial for each site that is locked out.
 std::string access_list(std::string_view rules, const Register& known);
-// The only topic to which the supervisor may write while Mosquitto has this version of the files, and that rule.
+// The supervisor may write to this topic only while Mosquitto has this version of the files.
 std::string version_topic(std::string_view version);
+// Where a site is "online" or "offline".
+std::string site_state_topic(std::string_view site);
+// The supervisor's rights: the version's topic, and the states of sites.
 std::string version_rule(std::string_view version);
 // Without the passwords of sites that were revoked or have enrolled since.
 std::string valid_passwords(std::string_view passwd, const Register& known);

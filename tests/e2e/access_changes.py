@@ -97,6 +97,23 @@ class Revocation(Case):
         self.assertIn('Revoked a', server.run('revoke', 'a'))
         self.assertFalse(session.is_open() or Session(server, site.files).accepted)
 
+    def test_the_fleet_shows_the_site_as_offline_and_gains_no_site_that_was_only_invited(self):
+        def fleet(show):
+            return subprocess.run([enrolment.BIN / 'edgelog', 'agent', 'list', '--show', show, '--names', '--brokers',
+                                   enrolment.BROKERS], capture_output=True, text=True).stdout.split()
+        server = self.first_server(gateway=True)
+        self.site(server, 'a').send()
+        wait_until(lambda: fleet('all') == ['a'], 'the fleet has the site', PATIENCE)
+        server.run('invite', 'b')
+        for name in 'b', 'a':
+            server.run('revoke', name)
+        state = subprocess.check_output([
+            'mosquitto_sub', '-h', '127.0.0.1', '-p', str(server.gateway_port), '-u', 'gateway', '-P',
+            (server.home / 'gateway.password').read_text().strip(), '-t', 'edgelog/1/state/a', '-C', '1', '-W', str(PATIENCE)])
+        self.assertEqual(state, b'offline\n')
+        wait_until(lambda: fleet('offline') == ['a'], 'it is offline', PATIENCE)
+        self.assertEqual(fleet('all'), ['a'])
+
     def test_it_fails_while_mosquitto_has_not_reloaded(self):
         server = self.server().set_up('init', '127.0.0.1')
         conf = self.dir / 'by-hand.conf'
