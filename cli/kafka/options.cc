@@ -31,9 +31,17 @@ Result<std::string> find_local_login() {
                            local_login_file)};
 }
 
-std::string brokers_in(const std::string& file) {
+// Empty if there is none.
+Result<std::string> find_login_file(const ClusterSettings& settings) {
+  const std::string file = or_environment(settings.kafka_config, "EDGELOG_KAFKA_CONFIG");
+  const bool local =
+      settings.local_login && file.empty() && or_environment(settings.brokers, "EDGELOG_BROKERS").empty();
+  return local ? find_local_login() : file;
+}
+
+std::string list_in(const std::string& file, const char* key) {
   const auto document = config::Document::from_file(file);
-  return document ? fmt::format("{}", fmt::join(document->root().texts("brokers", {}), ",")) : "";
+  return document ? fmt::format("{}", fmt::join(document->root().texts(key, {}), ",")) : "";
 }
 
 }  // namespace
@@ -50,16 +58,37 @@ Result<std::vector<Address>> parse_addresses(std::string_view setting, std::stri
   return addresses;
 }
 
+Result<std::vector<Address>> registered_workers(const ClusterSettings& settings) {
+  const auto file = find_login_file(settings);
+  if (!file) return file.error();
+  return parse_addresses(*file + ": workers", file->empty() ? "" : list_in(*file, "workers"));
+}
+
+// systemd makes a service's folder in /var/lib when it first starts it.
+std::vector<Address> workers_in_use(std::vector<Address> workers, const std::string& root) {
+  constexpr std::uint16_t connect_port = 8083, streams_port = 9500;
+  const auto exists = [&](const std::string& path) {
+    std::error_code ignored;
+    return std::filesystem::exists(std::filesystem::symlink_status(root + path, ignored));
+  };
+  std::erase_if(workers, [&](const Address& worker) {
+    if (worker.host != "127.0.0.1" || (worker.port != connect_port && worker.port != streams_port)) return false;
+    const std::string name = worker.port == connect_port ? "connect" : "streams";
+    return exists("/etc/edgelog/" + name) && !exists("/var/lib/edgelog-" + name) &&
+           !exists("/etc/systemd/system/multi-user.target.wants/edgelog-" + name + ".service");
+  });
+  return workers;
+}
+
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings) {
   std::string brokers = or_environment(settings.brokers, "EDGELOG_BROKERS");
-  Result<std::string> file = or_environment(settings.kafka_config, "EDGELOG_KAFKA_CONFIG");
-  if (settings.local_login && brokers.empty() && file->empty()) file = find_local_login();
+  const auto file = find_login_file(settings);
   if (!file) return file.error();
   config::KafkaProperties properties;
   if (!file->empty()) {
     if (const Status read = config::read_kafka_file(*file, properties); !read)
       return Error{Code::invalid, read.error().what};
-    if (brokers.empty()) brokers = brokers_in(*file);
+    if (brokers.empty()) brokers = list_in(*file, "brokers");
   }
   const auto addresses = parse_addresses("brokers", brokers.empty() ? "127.0.0.1:9092" : brokers);
   if (!addresses) return addresses.error();

@@ -14,6 +14,11 @@ struct ClusterSettings {
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings);
 
+// `workers` in the file that has the login, where `edgelog setup` registers those of its machine.
+Result<std::vector<Address>> registered_workers(const ClusterSettings& settings);
+// Without the packaged services that `edgelog setup` has configured, but nobody has ever enabled or started.
+std::vector<Address> workers_in_use(std::vector<Address> workers, const std::string& root = "");
+
 // "host:port,host:port"; `setting` names it in errors.
 Result<std::vector<Address>> parse_addresses(std::string_view setting, std::string_view list);
 

@@ -1,5 +1,6 @@
 """What setup does to this machine: files and their owners, programs, services and addresses."""
 import ipaddress
+import json
 import os
 import pwd
 import shutil
@@ -94,13 +95,41 @@ def is_own(address: str) -> bool:
     return True
 
 
+def is_public_own(address: str) -> bool:
+    return is_own(address) and not is_loopback(address)
+
+
+def is_address(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
+
+
+def answers(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), timeout=5).close()
+    except OSError:
+        return False
+    return True
+
+
+def reasons_in(answer: str) -> str:
+    """The sentences in an answer of /readyz."""
+    try:
+        return ' '.join(json.loads(answer)['reasons'].values())
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return answer.strip()
+
+
 def readiness(admin: str) -> tuple[bool, str]:
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         with direct.open(f'http://{admin}/readyz', timeout=5):
             return True, ''
     except urllib.error.HTTPError as error:
-        return False, error.read().decode(errors='replace').strip()
+        return False, reasons_in(error.read().decode(errors='replace'))
     except OSError as error:
         return False, f'no answer at {admin}: {error}'
 
@@ -132,22 +161,23 @@ class Service:
         run('systemctl', 'disable', '--no-reload', self.unit)
         run('systemctl', 'mask', '--now', self.unit)
 
-    def start(self, admin: str = '') -> None:
-        """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted."""
+    def start(self, admin: str = '', hint: str = '') -> None:
+        """Enables it, and waits until /readyz at `admin` succeeds. A service that runs is not restarted. `hint`
+        follows each reason that it gives."""
         if self.show('UnitFileState') != 'enabled':
             run('systemctl', 'enable', self.unit)
         run('systemctl', 'start', self.unit)
-        restarts, last = self.show('NRestarts'), ''
+        restarts, last, told = self.show('NRestarts'), '', ''
         changed = reported = time.monotonic()
         while admin and not (state := readiness(admin))[0]:
             now = time.monotonic()
             if state[1] != last:
                 last, changed = state[1], now
             if self.show('ActiveState') == 'failed' or self.show('NRestarts') != restarts or now > changed + READY_SECONDS:
-                raise Trouble(f'{self.unit} is not ready: {last}\n{self.log()}Correct that and run this command again.')
-            if now > reported + REPORT_SECONDS:
-                say(f'  {self.name}: {last}')
-                reported = now
+                raise Trouble(f'{self.unit} is not ready: {last} {hint}\n{self.log()}Correct that and run this command again.')
+            if now > reported + REPORT_SECONDS * (6 if last == told else 1):
+                say(f'  {self.name}: still waiting' if last == told else f'  {self.name}: {last} {hint}'.rstrip())
+                reported, told = now, last
             time.sleep(0.3)
 
     def check_steady(self) -> None:

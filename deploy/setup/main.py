@@ -2,7 +2,8 @@
 """Makes this machine a secured server: broker, gateway, console, Mosquitto and the enrolment of sites.
 
 It creates what is missing and keeps every configuration that exists, so it is safe to run again: after an error, after
-installing edgelog-connect or edgelog-streams, or to renew the broker's certificate.
+installing edgelog-connect or edgelog-streams, to renew the broker's certificate, or with a name for a server that was
+set up by its address.
 
 examples:
   sudo edgelog setup log1.example.org
@@ -20,6 +21,7 @@ import certificates
 import machine
 import server
 import texts
+import workers
 from machine import Service, Trouble, say
 from texts import ETC, Place
 
@@ -112,22 +114,24 @@ def make_server(place: Place, names: list[str]) -> None:
     server.start_site_services()
     if server.has_own_broker():
         say('Starting the broker')
+        server.check_cluster_port(place)
         server.make_broker(place, names)
     if server.has_our_logins():
         server.make_client(place)
     say('Starting the gateway and the console')
     server.make_gateway(place)
     server.make_console(place)
-    server.make_workers(place)
+    workers.make_workers(place)
 
 
 def report(place: Place) -> None:
     print(f'\n{place.host} is ready.\n')
-    print('  Sites         ports 8883 and 8443; add one: sudo edgelog agent invite NAME')
+    enrolment, events = (address.rpartition(':')[2] for address in server.site_addresses())
+    print(f'  Sites         ports {events} and {enrolment}; add one: sudo edgelog agent invite NAME')
     if server.has_our_logins():
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
     if place.cluster:
-        print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and 8443 between them')
+        print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
     if machine.read_toml(ETC / 'console.toml').get('events_token_file') == f'{ETC}/console/events.token':
         print(f'  Console       http://{texts.ADMINS["console"]}/; its token: sudo cat {ETC}/console/events.token')
     if server.has_own_broker() and 'listeners' not in machine.read_toml(server.BROKER):
@@ -146,6 +150,9 @@ def setup(args: argparse.Namespace) -> None:
     server.make_directories()
     if args.join:
         place = wanted = joined(args.join, place, args.names)
+    if server.has_lost_kafka_ca():
+        say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
+            f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
     make_server(place, args.names)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

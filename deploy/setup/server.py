@@ -1,9 +1,12 @@
 """The steps that make a server. Each creates only what is missing, so setup continues wherever it was interrupted."""
+import base64
+import hashlib
 import json
 import os
-import shutil
+import re
 import socket
 import tempfile
+import urllib.parse
 from pathlib import Path
 
 import certificates
@@ -15,6 +18,7 @@ from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
 ENROL = Path('/var/lib/edgelog-enrol')
+BROKER_DATA = Path('/var/lib/edgelog-broker')
 EARLIER_MOSQUITTO = ETC / 'mosquitto'  # of deploy/mosquitto.py
 BROKER, GATEWAY, CLIENT = ETC / 'broker.toml', ETC / 'gateway.toml', ETC / 'client.toml'
 SHARED = (CA / 'ca.key', CA / 'ca.pem', ADMIN_PASSWORD, CLUSTER_SECRET)  # the same on all servers
@@ -34,12 +38,21 @@ def has_our_logins() -> bool:
     return bool(machine.read_toml(BROKER).get('superuser_password_file') == str(ADMIN_PASSWORD))
 
 
+def former_host(host: str) -> str:
+    """The name or address that the broker advertises instead of `host`; empty if there is none."""
+    advertised = machine.read_toml(BROKER).get('advertised_listeners', [])
+    if not has_our_logins() or not advertised or any(f'={texts.endpoint(host, texts.KAFKA_PORT)}' in one for one in advertised):
+        return ''
+    return str(advertised[0]).partition('=')[2].rpartition(':')[0].strip('[]')
+
+
 def present_place(host: str) -> Place:
-    broker = machine.read_toml(BROKER)
-    advertised = broker.get('advertised_listeners', [])
-    if has_our_logins() and advertised and not any(f'={texts.endpoint(host, texts.KAFKA_PORT)}' in one for one in advertised):
-        raise Trouble(f'{BROKER} names this server {advertised[0].partition("=")[2].rpartition(":")[0]}, not {host}. '
-                      f'Use that name; --names {host} adds the other to the certificates.')
+    """A server that was set up by its address may be given a name, unless it is in a cluster."""
+    broker, former = machine.read_toml(BROKER), former_host(host)
+    gets_name = machine.is_address(former) and not machine.is_address(host) and not broker.get('cluster')
+    if former and not (gets_name and (former in (found := machine.addresses(host)) or all(map(machine.is_public_own, found)))):
+        raise Trouble(f'{BROKER} names this server {former}, not {host}. Use that name; --names {host} adds the other to the '
+                      f'certificates, and `edgelog-enrol init {host}` gives it to the sites.')
     return Place(host, broker.get('node', 1), broker.get('cluster', []))
 
 
@@ -70,10 +83,27 @@ def names_flag(names: list[str]) -> list[str]:
     return ['--names', ','.join(names)] if names else []
 
 
+def site_addresses() -> tuple[str, str]:
+    """HOST:PORT for enrolment and for events, as sites are told them; empty before the first run."""
+    if not (ENROL / 'server').exists():
+        return '', ''
+    service = urllib.parse.parse_qs((ENROL / 'server').read_text().strip())['address'][0]
+    facts = (urllib.parse.parse_qs(line.split()[2]) for line in (ENROL / 'register').read_text().splitlines()
+             if line.split()[1:2] == ['server'])
+    own = [fact for fact in facts if fact['name'] == [service]]
+    return service, max(own, key=lambda fact: int(fact['at'][0]))['mqtt'][0] if own else ''
+
+
 def make_site_ca(host: str, names: list[str]) -> None:
+    """Where setup has run before, sites keep a name that `edgelog-enrol init` has given them since."""
     earlier = (EARLIER_MOSQUITTO / 'mosquitto.conf').exists() and not (ENROL / 'server').exists()
     if earlier:
         say(f'Taking over the CA and the sites of {EARLIER_MOSQUITTO}')
+    elif (ENROL / 'server').exists():
+        retire_earlier_mosquitto()  # an interrupted run may have left it on the ports that init is about to check
+    given = site_addresses()[0].rpartition(':')[0].strip('[]')
+    if given not in ('', host, former_host(host)) and has_our_logins():
+        host, names = given, [host, *names]
     run('edgelog-enrol', 'init', host, *names_flag(names), *(['--import', str(EARLIER_MOSQUITTO)] if earlier else []))
 
 
@@ -108,6 +138,21 @@ def invite(place: Place, host: str) -> str:
     return f'sudo edgelog setup {host} --join {code.strip()}'
 
 
+def check_cluster_port(place: Place) -> None:
+    """A broker that answers applications but not us is behind a firewall."""
+    for member in place.cluster:
+        host, _, port = member.partition('=')[2].rpartition(':')
+        host = host.strip('[]')
+        if host != place.host and not machine.answers(host, int(port)) and machine.answers(host, texts.KAFKA_PORT):
+            raise Trouble(f'The broker on {host} runs, but its port {port} does not answer. Open port {port} between all '
+                          'servers, in both directions, and run this command again.')
+
+
+def has_lost_kafka_ca() -> bool:
+    """True after a purge, which keeps the events and deletes the secrets."""
+    return has_own_broker() and not BROKER.exists() and not (CA / 'ca.pem').exists() and any(BROKER_DATA.glob('*'))
+
+
 def make_broker(place: Place, names: list[str]) -> None:
     certificates.require_ca_key(CA)
     create(KAFKA_CA, certificates.make_ca(CA).read_text(), mode=0o644)
@@ -119,7 +164,11 @@ def make_broker(place: Place, names: list[str]) -> None:
     for path in (ADMIN_PASSWORD, CLUSTER_SECRET):
         create_private(path, logins.new_secret())
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
-    Service('broker').start(machine.read_toml(BROKER).get('admin', ''))
+    if former := former_host(place.host):
+        rename(Place(former), place)
+    ports = sorted({member.rpartition(':')[2] for member in place.cluster})
+    hint = f'All brokers must run, and reach each other on port {", ".join(ports)}.' if ports else ''
+    Service('broker').start(machine.read_toml(BROKER).get('admin', ''), hint)
 
 
 def make_client(place: Place) -> None:
@@ -140,8 +189,20 @@ def make_login(place: Place, name: str) -> str:
     return table
 
 
+def is_mqtt_password(password: str) -> bool:
+    """False only if the gateway's line in Mosquitto's passwords is for another one. An operator may have changed both."""
+    line = re.search(r'^gateway:\$7\$(\d+)\$(\S+)\$(\S+)', (ENROL / 'passwd').read_text(), re.M)
+    if not line or machine.read_toml(GATEWAY).get('user', 'gateway') != 'gateway':
+        return True
+    return hashlib.pbkdf2_hmac('sha512', password.encode(), base64.b64decode(line[2]), int(line[1])) == base64.b64decode(line[3])
+
+
 def make_gateway(place: Place) -> None:
-    create_private(ETC / 'gateway/mqtt.password', (ENROL / 'gateway.password').read_text())
+    copy, password = ETC / 'gateway/mqtt.password', (ENROL / 'gateway.password').read_text()
+    if copy.exists() and copy.read_text() != password and not is_mqtt_password(copy.read_text().strip()):
+        Service('gateway').stop()  # the enrolment folder was restored from another installation's backup
+        copy.unlink()
+    create_private(copy, password)
     if has_our_logins():
         make_login(place, 'gateway')
         create(GATEWAY, texts.gateway(place), mode=0o644)
@@ -164,38 +225,47 @@ def make_console(place: Place) -> None:
     elif not config.exists():
         say(f'The console is not started: it needs a login of its own in {config}.')
         return
-    Service('console').start('' if 'listen' in machine.read_toml(config) else ADMINS['console'])
+    start_console()
 
 
-def make_workers(place: Place) -> None:
-    """Connect and streams get a login and a configuration. They have nothing to do yet, so the operator starts them."""
-    for name in ('connect', 'streams'):
-        service, config = Service(name), ETC / f'{name}.toml'
-        if shutil.which(f'edgelog-{name}') and service.installed() and has_our_logins():
-            machine.directory(ETC / name, 'root', service.group(), 0o750)
-            table = make_login(place, name)
-            if name == 'streams':
-                machine.directory(ETC / 'queries', 'root', service.group(), 0o755)
-            if not config.exists():
-                create(config, texts.worker(name, place, table), service.group())
-                what = f'queries to {ETC}/queries' if name == 'streams' else f'connectors to {config}'
-                say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
+def start_console() -> None:
+    Service('console').start('' if 'listen' in machine.read_toml(ETC / 'console.toml') else ADMINS['console'])
+
+
+def retire_earlier_mosquitto() -> None:
+    if Service('mosquitto').installed():
+        Service('mosquitto').retire()  # its old lists would admit sites that are revoked from now on
 
 
 def start_site_services() -> None:
-    if Service('mosquitto').installed():
-        Service('mosquitto').retire()  # its old lists would admit sites that are revoked from now on
+    retire_earlier_mosquitto()
     Service('mqtt').start()
-    Service('enrol').start(ADMINS['enrol'])
     Service('mqtt').check_steady()
+    Service('enrol').start(ADMINS['enrol'])
+
+
+def replace_brokers(before: Place, after: Place) -> None:
+    """In the lists that are still as setup wrote them."""
+    for name in ('gateway', 'console', 'client', 'connect', 'streams'):
+        config = ETC / f'{name}.toml'
+        if config.exists() and texts.brokers_line(before) in (text := config.read_text()):
+            machine.edit(config, text.replace(texts.brokers_line(before), texts.brokers_line(after)))
+
+
+def rename(former: Place, place: Place) -> None:
+    """The certificates keep the address, so programs that were given it go on."""
+    say(f'Restarting the broker as {place.host}')
+    replace_brokers(former, place)
+    Service('broker').stop()
+    old, new = (f'={texts.endpoint(one.host, texts.KAFKA_PORT)}"' for one in (former, place))
+    machine.edit(BROKER, BROKER.read_text().replace(old, new))
+    if former_host(place.host):
+        raise Trouble(f'Put {place.host} into advertised_listeners in {BROKER}, and run this command again.')
 
 
 def grow(alone: Place, grown: Place) -> None:
-    """The one step that changes files: it adds the cluster to the broker's, and its brokers to lists that are setup's."""
-    for name in ('gateway', 'console', 'client', 'connect', 'streams'):
-        config = ETC / f'{name}.toml'
-        if config.exists() and texts.brokers_line(alone) in (text := config.read_text()):
-            machine.edit(config, text.replace(texts.brokers_line(alone), texts.brokers_line(grown)))
+    """Adds the cluster to the broker's file, and its brokers to lists that are setup's."""
+    replace_brokers(alone, grown)
     broker = Service('broker')
     broker.stop()  # first, so that a broker that runs always has the file's settings
     machine.edit(BROKER, texts.cluster_lines(grown) + BROKER.read_text())

@@ -124,6 +124,7 @@ def check_workers(server, events):
     until('the sink has all rows', lambda: server.attempt(rows).stdout == f'{sum(events.sent.values())}\n', server.journal)
     until('the query has its result', lambda: '"count":7' in server.attempt('sudo edgelog consume seventh --from start').stdout,
           server.journal)
+    assert server.type('sudo grep ^workers /etc/edgelog/{client,console}.toml').count('127.0.0.1:8083') == 2
     server.type('sudo systemctl reload edgelog-streams edgelog-mqtt')
 
 
@@ -158,7 +159,7 @@ def quick_start(base, packages):
         assert server.type(FINGERPRINT) == before
         server.type('sudo systemctl stop edgelog-mqtt; sudo systemd-run python3 -m http.server 9192 --bind 127.0.0.1')
         until('the port is taken', lambda: ':9192 ' in server.type('ss -Hltn'))
-        assert 'edgelog-mqtt.service does not stay up' in server.refusal(f'sudo edgelog setup {SERVER}')
+        assert 'another program' in server.refusal(f'sudo edgelog setup {SERVER}')
 
         for system in (server, site):
             system.power_off()

@@ -1,0 +1,67 @@
+"""The workers of a server, edgelog-connect and edgelog-streams: their logins, and their place in `workers`."""
+import re
+import shutil
+from pathlib import Path
+
+import machine
+import server
+import texts
+from logins import toml
+from machine import Service, create, say
+from texts import ETC, Place
+
+DEFAULT_ADMINS = {'connect': '127.0.0.1:8083', 'streams': '127.0.0.1:9500'}
+MARK = '  # kept up to date by `edgelog setup` while this comment is here'
+OWN_LINE = re.compile(rf'^workers = .*{re.escape(MARK)}\n', re.M)
+
+
+def installed() -> list[str]:
+    return [name for name in DEFAULT_ADMINS if shutil.which(f'edgelog-{name}') and Service(name).installed()]
+
+
+def configure(place: Place, name: str) -> None:
+    """It has nothing to do yet, so the operator starts it."""
+    service, config = Service(name), ETC / f'{name}.toml'
+    machine.directory(ETC / name, 'root', service.group(), 0o750)
+    table = server.make_login(place, name)
+    if name == 'streams':
+        machine.directory(ETC / 'queries', 'root', service.group(), 0o755)
+    if not config.exists():
+        create(config, texts.worker(name, place, table), service.group())
+        what = f'queries to {ETC}/queries' if name == 'streams' else f'connectors to {config}'
+        say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
+
+
+def admin_address(name: str) -> str:
+    """Where this machine reaches the worker's status. Empty if it has no configuration or no admin port."""
+    config = ETC / f'{name}.toml'
+    address = str(machine.read_toml(config).get('admin', DEFAULT_ADMINS[name])) if config.exists() else ''
+    return re.sub(r'^(0\.0\.0\.0|\[::\]):', '127.0.0.1:', address)
+
+
+def register(config: Path, addresses: list[str]) -> bool:
+    """Returns whether the file has changed. A list that the operator wrote stays as it is."""
+    if not config.exists():
+        return False
+    before, listed = config.read_text(), machine.read_toml(config).get('workers')
+    if listed is not None and not OWN_LINE.search(before):
+        if missing := [address for address in addresses if address not in listed]:
+            say(f'Warning: add {", ".join(missing)} to `workers` in {config}, or their failures raise no alert.')
+        return False
+    line = f'workers = {toml(addresses)}{MARK}\n' if addresses else ''
+    after = line + before if listed is None else OWN_LINE.sub(lambda _: line, before)
+    if after != before:
+        machine.edit(config, after)
+    return after != before
+
+
+def make_workers(place: Place) -> None:
+    names = installed()
+    if server.has_our_logins():
+        for name in names:
+            configure(place, name)
+    addresses = [address for name in names if (address := admin_address(name))]
+    register(server.CLIENT, addresses)
+    if register(ETC / 'console.toml', addresses):
+        Service('console').stop()
+        server.start_console()

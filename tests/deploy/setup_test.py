@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""The decisions of `edgelog setup` on a machine that it has set up before. Its files are in a temporary folder, and
+systemd is a stand-in; tests/debian/packages_test.py runs the whole command."""
+import contextlib
+import io
+import socket
+import sys
+import tomllib
+from pathlib import Path
+from unittest import mock
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+sys.path.insert(0, str(harness.ROOT / 'deploy/setup'))
+# isort: split
+import machine
+import server
+import texts
+import workers
+from texts import Place
+
+ADDRESS, NAME = '192.0.2.7', 'log.example.org'
+
+
+class Setup(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.services, self.said = mock.MagicMock(), self.enterContext(contextlib.redirect_stderr(io.StringIO()))
+        for module in server, workers:
+            self.enterContext(mock.patch.multiple(module, ETC=self.folder, Service=self.services))
+        files = {name.upper(): self.folder / f'{name}.toml' for name in ('broker', 'gateway', 'client')}
+        self.enterContext(mock.patch.multiple(server, **files, ENROL=self.folder / 'enrol', CA=self.folder / 'ca',
+                                              run=self.run_enrol, BROKER_DATA=self.folder / 'data',
+                                              EARLIER_MOSQUITTO=self.folder / 'none'))
+        self.enterContext(mock.patch.multiple(machine, edit=Path.write_text, addresses=lambda host: [
+            '127.0.0.1' if host == 'localhost' else ADDRESS]))
+        self.place = Place(ADDRESS)
+        server.BROKER.write_text(texts.broker(self.place, '::'))
+        server.CLIENT.write_text(texts.client(self.place, '[kafka]\n'))
+        (self.folder / 'console.toml').write_text(texts.console(self.place.brokers(), None))
+        self.ports = ['--port', harness.free_port(), '--mqtt-port', harness.free_port(), '--gateway-listen',
+                      f'127.0.0.1:{harness.free_port()}']
+
+    def run_enrol(self, program, *words):
+        done = self.call(program, *words, '--dir', server.ENROL, '--mosquitto-dir', self.folder / 'mosquitto', *self.ports)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def settings(self, name):
+        return tomllib.loads((self.folder / f'{name}.toml').read_text())
+
+    def test_workers_are_registered_and_followed_but_the_operators_own_list_stays(self):
+        def make(*names):
+            with mock.patch.multiple(workers, installed=lambda: names, configure=mock.DEFAULT):
+                workers.make_workers(self.place)
+            return [self.settings(name).get('workers') for name in ('client', 'console')]
+        (self.folder / 'connect.toml').write_text('')
+        (self.folder / 'streams.toml').write_text('admin = "0.0.0.0:9501"')
+        for _ in range(2):
+            self.assertEqual(make('connect'), [['127.0.0.1:8083']] * 2)
+        self.services.return_value.stop.assert_called_once()
+        self.assertEqual(make('connect', 'streams'), [['127.0.0.1:8083', '127.0.0.1:9501']] * 2)
+        self.assertEqual(make(), [None, None])
+        (self.folder / 'console.toml').write_text('workers = ["other:8083"]\n')
+        self.assertEqual(make('connect'), [['127.0.0.1:8083'], ['other:8083']])
+        self.assertIn('add 127.0.0.1:8083 to `workers`', self.said.getvalue())
+
+    def test_a_server_that_was_set_up_by_address_takes_a_name(self):
+        server.make_site_ca(ADDRESS, [])
+        self.assertRaisesRegex(machine.Trouble, f'names this server {ADDRESS}', server.present_place, 'localhost')
+        named = server.present_place(NAME)
+        server.make_site_ca(NAME, [])
+        server.rename(self.place, named)
+        self.assertEqual(server.site_addresses(), (f'{NAME}:{self.ports[1]}', f'{NAME}:{self.ports[3]}'))
+        self.assertEqual(self.settings('broker')['advertised_listeners'], [f'public={NAME}:9093'])
+        self.assertEqual(self.settings('client')['brokers'], [f'{NAME}:9093'])
+        self.assertRaisesRegex(machine.Trouble, f'names this server {NAME}', server.present_place, ADDRESS)
+
+    def test_a_name_that_only_the_sites_were_given_stays(self):
+        server.make_site_ca(ADDRESS, [])
+        self.run_enrol('edgelog-enrol', 'init', NAME)
+        server.make_site_ca(ADDRESS, [])
+        self.assertEqual(server.site_addresses()[1], f'{NAME}:{self.ports[3]}')
+
+    def test_a_password_from_another_installation_is_noticed(self):
+        server.make_site_ca(ADDRESS, [])
+        self.assertTrue(server.is_mqtt_password((server.ENROL / 'gateway.password').read_text().strip()))
+        self.assertFalse(server.is_mqtt_password('another'))
+
+    def test_a_closed_port_between_brokers_is_named(self):
+        closed = harness.free_port()
+        joiner = Place(NAME, 2, [f'1=127.0.0.1:{closed}', f'2={NAME}:9094'])
+        with socket.create_server(('127.0.0.1', 0)) as kafka, mock.patch.object(texts, 'KAFKA_PORT', kafka.getsockname()[1]):
+            self.assertRaisesRegex(machine.Trouble, f'Open port {closed}', server.check_cluster_port, joiner)
+            kafka.close()
+            server.check_cluster_port(joiner)  # that broker is down, which its /readyz will tell
+        self.assertEqual(machine.reasons_in('{"ready":false,"reasons":{"cluster":"No leader."}}'), 'No leader.')
+
+    def test_a_purge_that_took_the_ca_is_noticed(self):
+        server.BROKER.unlink()
+        self.assertFalse(server.has_lost_kafka_ca())
+        (server.BROKER_DATA / 'doors-0').mkdir(parents=True)
+        self.assertTrue(server.has_lost_kafka_ca())
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
