@@ -11,11 +11,11 @@
 #include "common/base/log.h"
 #include "common/http/message.h"
 #include "common/io/process.h"
-#include "common/text/host.h"
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
 #include "edge-agent/adapters/enrolment/renewal.h"
+#include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/adapters/inputs/http_input.h"
 #include "edge-agent/adapters/inputs/mqtt_input.h"
 #include "edge-agent/adapters/inputs/mqtt_proxy.h"
@@ -45,13 +45,6 @@ void keep_memory_small() {
   mallopt(M_ARENA_MAX, 2);
   mallopt(M_MMAP_THRESHOLD, 128 << 10);
   mallopt(M_TRIM_THRESHOLD, 128 << 10);
-}
-
-// Paho up to 1.3.13 takes every connection without TLS through $http_proxy, whatever $no_proxy says, even those to the
-// site's own server. Only an uplink without TLS to another host can need the proxy. Call this before a thread starts.
-void drop_unneeded_proxy(const AgentConfig& config) {
-  const auto is_local = [](const auto& server) { return text::is_loopback(server.host); };
-  if (config.uplink_tls.on || std::ranges::all_of(config.servers, is_local)) ::unsetenv("http_proxy");
 }
 
 class AgentProcess {
@@ -119,10 +112,12 @@ class AgentProcess {
     uplink.password = config_.uplink_password;
     uplink.keep_alive = config_.uplink_keep_alive;
     uplink.tls = config_.uplink_tls;
+    uplink.proxy = config_.proxy;
     uplink_ = std::make_unique<MqttUplink>(loop_, uplink, config_.servers, config_.id);
     if (!config_.uplink_enrol.empty())
       renewal_ = std::make_unique<Renewal>(
-          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers}, io::random_seed());
+          RenewalOptions{config_.data, uplink.tls, config_.uplink_enrol, config_.uplink_servers, config_.proxy},
+          io::random_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const std::vector<BirthRow> births = std::move(opened->persisted.births);
     driver_ =
@@ -277,7 +272,7 @@ int main(int argc, char** argv) {
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
-  agent::drop_unneeded_proxy(config);
+  agent::hide_proxy_variables();
   const int code = agent::AgentProcess(std::move(config)).run();
   if (agent::Renewal::has_thread()) std::_Exit(code);  // exit() would take OpenSSL away from it
   return code;

@@ -11,6 +11,7 @@
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/agent/mapping_file.h"
 #include "edge-agent/agent/topic_filters.h"
 #include "edge-agent/mappings/shipped.h"
@@ -224,6 +225,13 @@ void choose_when_full(AgentConfig& config) {
   for (const std::string& name : config.streams_without_when_full) config.core.streams.at(name).when_full = usual;
 }
 
+Status choose_proxy(AgentConfig& config) {
+  auto chosen = SiteProxy::choose(config.uplink_proxy, config.uplink_tls.on, config.data);
+  TRY(chosen);
+  config.proxy = std::move(chosen->proxy);
+  return Ok{};
+}
+
 Status check_renewal(const AgentConfig& config) {
   for (const std::string& address : config.uplink_enrol) {
     if (const auto endpoint = config::parse_endpoint(address); !endpoint)
@@ -258,6 +266,7 @@ Status check(AgentConfig& config) {
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
   TRY(check_renewal(config));
+  TRY(choose_proxy(config));
   if (!config.stdin_mapping.empty()) {
     auto mapping = find_mapping(config.stdin_mapping);
     if (!mapping) return Error{Code::invalid, fmt::format("stdin: expected a mapping: {}", mapping.error().what)};
@@ -312,6 +321,9 @@ void describe_uplink(config::Settings& settings, AgentConfig& config) {
            "MQTT keep-alive; a batch must cross the link within this time",
            "0s: 20s, or what message_bytes_max takes at 500 kbit/s if that is longer")
       .range = {0, seconds(65'535).value()};
+  settings.add("uplink.proxy", config.uplink_proxy,
+               "HTTP proxy for enrolment, renewal and uplink, as http://[USER:PASSWORD@]HOST:PORT, or none",
+               "empty: $https_proxy, or else the proxy that `edgelog-agent enrol` used");
   settings.add("uplink.user", config.uplink_user, "user name there",
                "empty: the agent's id, as the ACL patterns want it");
   settings.add("uplink.password", config.uplink_password, "password there", "empty: none");

@@ -6,6 +6,7 @@
 #include "common/config/quantity.h"
 #include "common/config/settings.h"
 #include "common/mqtt/io/mqtt_options.h"
+#include "common/net/proxy.h"
 #include "edge-agent/adapters/inputs/http_input_options.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/server_ring.h"
@@ -37,6 +38,8 @@ struct AgentConfig {
   std::int64_t uplink_port = 1883;
   Duration uplink_keep_alive{0};
   io::TlsOptions uplink_tls;
+  std::string uplink_proxy;
+  io::Proxy proxy;  // of uplink_proxy, or of what stands in for it
   std::vector<std::string> uplink_servers, uplink_enrol;
   std::vector<ServerName> servers;  // of uplink_servers or uplink_host
   config::ByteSize message_bytes_max{512 << 10}, log_bytes_max{Config{}.log_bytes_max};

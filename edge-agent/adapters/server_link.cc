@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "common/base/log.h"
 #include "common/mqtt/io/mqtt_trouble.h"
 
 namespace edgelog::agent {
@@ -70,6 +71,7 @@ void ServerLink::connect() {
   options.relayed = true;
   if (!options.proxy.serves(server_.name.host))
     options.proxy = {};  // its exceptions name hosts, and not their addresses
+  if (address_.empty() && options.proxy.serves(server_.name.host)) LOG(info, "uplink: using {}", options.proxy.name());
   address_ = io::address_of(options);
   left_ = false;
   // The former client goes last: Paho stops its threads with its last client, and waits for them.

@@ -9,12 +9,14 @@
 #include <map>
 
 #include "common/config/flags.h"
+#include "common/config/quantity.h"
 #include "common/config/table.h"
 #include "common/enrol/client.h"
 #include "common/enrol/files.h"
 #include "common/enrol/pki.h"
-#include "common/mqtt/io/loop_mqtt_client.h"
+#include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/agent/server_ring.h"
 
 namespace edgelog::agent {
@@ -32,10 +34,13 @@ Usage: edgelog-agent enrol CODE|@FILE [FLAGS]
 Examples:
   sudo edgelog-agent enrol EL1-...
   edgelog-agent enrol @code.txt --data ./site-1
+  sudo edgelog-agent enrol EL1-... --proxy http://proxy.example.com:3128 --port 443
 
 Flags:
   --config FILE  the agent's file, which names DATA; default: /etc/edgelog/agent.toml
   --data DIR     DATA itself
+  --proxy URL    the site's HTTP proxy, which the agent then uses too; default: uplink.proxy, else $https_proxy
+  --port N       reach the servers on this port only, now and later; docs/links.md has the servers' part
   --no-start     do not enable and restart the service edgelog-agent
 
 Exit codes: 0 enrolled and connected, 1 failed, 2 the code or a flag is refused.
@@ -46,7 +51,28 @@ struct EnrolPlan {
   std::string data = "edgelog-agent-data";
   std::string configured_id = {};
   bool starts_service = false;
+  SiteProxy proxy = {};
+  bool proxy_is_configured = false;  // in the agent's file
+  std::uint16_t only_port = 0;
 };
+
+Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string& configured_proxy) {
+  const std::string flag = given.text("proxy");
+  if (!flag.empty() && !configured_proxy.empty() && flag != configured_proxy)
+    return Error{Code::invalid,
+                 "--proxy: the agent's file has another uplink.proxy, which the agent would use; change that"};
+  plan.proxy_is_configured = !configured_proxy.empty();
+  auto proxy = SiteProxy::choose(flag.empty() ? configured_proxy : flag, true, plan.data);
+  TRY(proxy);
+  const auto service = config::parse_endpoint(plan.invitation.service.address);
+  plan.proxy = service && proxy->proxy.serves(service->host) ? std::move(*proxy) : SiteProxy{};
+  if (given.text("port").empty()) return Ok{};
+  const auto only = config::parse_endpoint("host:" + given.text("port"));
+  if (!only || only->port == 0)
+    return Error{Code::invalid, fmt::format("--port: expected 1 to 65535, got \"{}\"", given.text("port"))};
+  plan.only_port = only->port;
+  return Ok{};
+}
 
 Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<std::string>& words) {
   if (words.size() != 1) return Error{Code::invalid, "expected one code, from `edgelog agent invite NAME` on a server"};
@@ -57,17 +83,19 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
   EnrolPlan plan{std::move(*invitation)};
   enrol::Form given;
   for (const auto& [name, value] : flags.values) given.add(name, value);
-  std::string path = flags.config_file;
+  std::string path = flags.config_file, configured_proxy;
   if (path.empty() && given.text("data").empty()) path = installed_config;
   if (!path.empty()) {
     const auto document = config::Document::from_file(path);
     if (!document) return Error{Code::invalid, document.error().what + "; use sudo, --config FILE or --data DIR"};
     plan.data = document->root().text("data", plan.data);
     plan.configured_id = document->root().text("id", "");
+    configured_proxy = document->root().table("uplink").text("proxy", "");
   }
   if (!given.text("data").empty()) plan.data = given.text("data");
   plan.starts_service = path == installed_config && given.text("data").empty() && given.text("no_start").empty() &&
                         ::geteuid() == 0 && enrol::file_exists("/run/systemd/system");
+  TRY(choose_route(plan, given, configured_proxy));
   return plan;
 }
 
@@ -101,36 +129,45 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
   const std::string pending = fmt::format("{}/{}.key", files.folder, serial);
   const auto key = key_for(serial, files, pending);
   TRY(key);
-  fmt::print(stderr, "Asking {} for a certificate\n", plan.invitation.service.address);
-  const auto answer = enrol::call(
-      plan.invitation.service, "/v1/enrol",
-      {{"secret", plan.invitation.secret}, {"key", key->public_pem()}, {"name", name_to_keep(plan, files)}});
+  Enrolment enrolment{.id = {}, .site = {}, .servers = {}, .services = {}, .only_port = plan.only_port};
+  enrol::Service service = plan.invitation.service;
+  service.address = enrolment.reachable(service.address);
+  const bool direct = plan.proxy.url.empty();
+  fmt::print(stderr, "Asking {} for a certificate{}\n", service.address,
+             direct ? "" : ", through " + plan.proxy.proxy.name());
+  const auto answer =
+      enrol::call(service, "/v1/enrol",
+                  {{"secret", plan.invitation.secret}, {"key", key->public_pem()}, {"name", name_to_keep(plan, files)}},
+                  {}, plan.proxy.proxy);
   if (!answer && answer.error().code == Code::io)
-    return Error{Code::io, answer.error().what +
-                               ". Check that edgelog-enrol runs there and its port is open, then run this again"};
+    return Error{Code::io,
+                 fmt::format("{}. Check that edgelog-enrol runs there and its port is open, then run this again{}",
+                             answer.error().what, direct ? ". Behind an HTTP proxy, add --proxy URL" : "")};
   if (!answer) {
     if (answer.error().code == Code::invalid) ::unlink(pending.c_str());
     return Error{Code::invalid, answer.error().what};
   }
   const auto certificate = enrol::Certificate::from_pem(answer->text("certificate"));
-  const Enrolment enrolment{certificate ? certificate->name() : "", answer->text("site"), answer->texts("mqtt"),
-                            answer->texts("service")};
+  enrolment.id = certificate ? certificate->name() : "";
+  enrolment.site = answer->text("site");
+  enrolment.set_servers(answer->texts("mqtt"), answer->texts("service"));
   if (!certificate || enrolment.servers.empty())
     return Error{Code::corrupt, "the answer lacks a certificate or a server"};
   TRY(enrol::replace_file(files.ca, answer->text("ca"), 0644));
   TRY(enrol::replace_file(files.key, key->private_pem()));
   TRY(enrol::replace_file(files.certificate, certificate->pem(), 0644));
+  TRY((plan.proxy_is_configured ? SiteProxy{} : plan.proxy).remember(plan.data));
   TRY(enrolment.write(files.settings));
   ::unlink(pending.c_str());
   return enrolment;
 }
 
 // Tries all servers at once, and returns the first that lets the site in.
-Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFiles& files) {
+Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFiles& files, const io::Proxy& proxy) {
   io::Loop loop;
   std::string reached;
   std::map<std::string, std::string> failures;
-  std::vector<std::unique_ptr<io::LoopMqttClient>> clients;
+  std::vector<std::unique_ptr<io::MqttClient>> clients;
   for (const std::string& server : enrolment.servers) {
     const auto name = parse_server(server, 0);
     TRY(name);
@@ -138,7 +175,9 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
                                   .port = name->port,
                                   .client_id = enrolment.id,
                                   .user = enrolment.id,
-                                  .tls = {true, files.ca, files.certificate, files.key}};
+                                  .tls = {true, files.ca, files.certificate, files.key},
+                                  .proxy = proxy,
+                                  .relayed = true};
     failures[server] = server + ": no answer";
     io::MqttHandlers handlers;
     handlers.connected = [&, server] {
@@ -146,7 +185,7 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
       loop.stop();
     };
     handlers.disconnected = [&, server](const std::string& reason) { failures[server] = reason; };
-    clients.emplace_back(std::make_unique<io::LoopMqttClient>(loop, options, handlers))->start();
+    clients.emplace_back(std::make_unique<io::MqttClient>(loop, options, handlers))->start();
   }
   io::Alarm timeout(loop, [&loop] { loop.stop(); });
   timeout.wake_at(io::boottime_now() + connect_patience);
@@ -165,7 +204,7 @@ Status enrol_site(const EnrolPlan& plan) {
   const auto enrolment = obtain_certificate(plan, files);
   TRY(enrolment);
   fmt::print(stderr, "Stored key and certificate in {}; connecting\n", files.folder);
-  const auto server = connect_once(*enrolment, files);
+  const auto server = connect_once(*enrolment, files, plan.proxy.proxy);
   TRY(server);
   fmt::print("Enrolled {}. Connected to {}.\n", enrolment->id, *server);
   return Ok{};
@@ -206,7 +245,9 @@ bool start_service() {
 
 int run_enrol_command(int argc, const char* const* argv) {
   std::vector<std::string> words;
-  const auto flags = config::parse_flags({{"data", "--data"}, {"no_start", "--no-start", true}}, argc, argv, &words);
+  const auto flags = config::parse_flags(
+      {{"data", "--data"}, {"proxy", "--proxy"}, {"port", "--port"}, {"no_start", "--no-start", true}}, argc, argv,
+      &words);
   if (!flags) return exit_code_of(flags.error());
   if (flags->help) return std::fputs(enrol_help, stdout) < 0 ? 1 : 0;
   const auto plan = read_enrol_plan(*flags, words);

@@ -27,12 +27,12 @@ Result<enrol::Certificate> read_certificate(const std::string& path) {
 
 // A refusal is final. Other errors lead to the next service.
 Result<enrol::Form> ask_any(std::vector<std::string> services, const enrol::Certificate& own,
-                            const enrol::Certificate& ca) {
+                            const enrol::Certificate& ca, const io::Proxy& proxy) {
   const auto first = static_cast<unsigned char>(enrol::random_bytes(1)[0]) % services.size();
   std::rotate(services.begin(), services.begin() + static_cast<std::ptrdiff_t>(first), services.end());
   std::vector<std::string> errors;
   for (const std::string& address : services) {
-    auto answer = enrol::call({address, ca.key().fingerprint()}, "/v1/renew", {{"certificate", own.pem()}});
+    auto answer = enrol::call({address, ca.key().fingerprint()}, "/v1/renew", {{"certificate", own.pem()}}, {}, proxy);
     if (answer || answer.error().code == Code::invalid) return answer;
     errors.push_back(answer.error().what);
   }
@@ -62,7 +62,8 @@ Status adopt_servers(RenewalOptions& options, const enrol::Form& answer) {
   if (options.tls.certificate_file != files.certificate) return Ok{};
   const auto stored = Enrolment::read(files.settings);
   TRY(stored);
-  const Enrolment told{stored->id, stored->site, answer.texts("mqtt"), answer.texts("service")};
+  Enrolment told = *stored;
+  told.set_servers(answer.texts("mqtt"), answer.texts("service"));
   if (told == *stored || told.servers.empty() || told.services.empty()) return Ok{};
   TRY(told.write(files.settings));
   if (options.servers == stored->servers) options.servers = told.servers;
@@ -74,7 +75,7 @@ Result<Renewed> renew(RenewalOptions options) {
   const auto own = read_certificate(options.tls.certificate_file), ca = read_certificate(options.tls.ca_file);
   TRY(own);
   TRY(ca);
-  const auto answer = ask_any(options.services, *own, *ca);
+  const auto answer = ask_any(options.services, *own, *ca, options.proxy);
   TRY(answer);
   const auto replaced = replace_certificate(options.tls.certificate_file, *own, answer->text("certificate"));
   TRY(replaced);

@@ -14,6 +14,7 @@ struct RenewalOptions {
   std::string data;
   io::TlsOptions tls;
   std::vector<std::string> services, servers;  // HOST:PORT of enrolment and of MQTT
+  io::Proxy proxy = {};
 };
 
 struct Renewed {
