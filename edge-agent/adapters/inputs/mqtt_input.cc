@@ -179,9 +179,16 @@ void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
 
 // Who may not write there cannot find out.
 void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
-  if (reason < mqtt::reason_failed) return;
+  const bool refused = reason >= mqtt::reason_failed;
   const auto test = std::find_if(tests_.begin(), tests_.end(), [&](const auto& one) { return one.second == ticket; });
-  if (test == tests_.end()) return;
+  if (test == tests_.end()) {
+    if (!refused && refused_confirmation_.empty()) return;
+    refused_confirmation_ =
+        refused ? fmt::format("{} refuses the confirmations for devices ({})", address_, mqtt::refusal_text(reason))
+                : "";
+    return judge_test();
+  }
+  if (!refused) return;
   LOG(info, "input {}: cannot check whether {} delivers what is subscribed to: it lets nobody write to {}", name_,
       address_, test->first);
   tests_.erase(test);
@@ -193,7 +200,7 @@ void MqttInput::judge_test() {
   const bool late = io::boottime_now() >= test_ends_;
   if (!tests_.empty() && !late) return;
   test_ends_ = never;
-  if (tests_.empty()) return say(refused_);
+  if (tests_.empty()) return say(refused_.empty() ? refused_confirmation_ : refused_);
   test_again_.wake_at(io::boottime_now() + test_pause);
   say(
       fmt::format("{} takes the subscriptions, but delivers nothing from {}: let user \"{}\" read it in the server's "
@@ -205,6 +212,7 @@ void MqttInput::ended(const std::string& why) {
   if (!tests_.empty() && test_ends_ != never) ++tests_cut_off_;
   tests_.clear();
   refused_.clear();
+  refused_confirmation_.clear();
   test_again_.wake_at(never);
   say(why);
 }

@@ -69,7 +69,7 @@ class MqttInput : public Inlet {
   Instant test_ends_ = never;
   int tests_cut_off_ = 0;                      // connections in a row that ended during a test
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
-  std::string trouble_ = "not connected yet", refused_;
+  std::string trouble_ = "not connected yet", refused_, refused_confirmation_;
   Counter dropped_, sessions_lost_;
 };
 
