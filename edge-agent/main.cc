@@ -23,7 +23,6 @@
 #include "edge-agent/adapters/inputs/stdin_input.h"
 #include "edge-agent/adapters/inputs/topic_probe.h"
 #include "edge-agent/adapters/json_parser.h"
-#include "edge-agent/adapters/library_pages.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
@@ -70,7 +69,6 @@ class AgentProcess {
     if (stdin_input_) stdin_input_->start();
     tick();
     driver_->settle();
-    release_library_pages();
     loop_.run();
     const bool complete = !drain_ || drain_->report();
     return complete && !(stdin_input_ && stdin_input_->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -197,6 +195,7 @@ class AgentProcess {
       driver_->publish_heartbeat();
       next_heartbeat_ = now + heartbeat_period;
     }
+    if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));
   }

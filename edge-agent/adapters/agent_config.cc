@@ -297,6 +297,7 @@ Status check(AgentConfig& config) {
   // What waits in memory for its round; a small machine has little of it.
   config.core.round_bytes = 512 << 10;
   config.core.pending_bytes_max = 2 << 20;
+  config.core.deletion_linger = seconds(300);
   config.core.agent = config.id;
   return Ok{};
 }

@@ -129,9 +129,10 @@ void Agent::step(Moment moment, const uplink::Answers& in, Effects& out) {
   parts_->go_on(moment, out);
 }
 
+// Batches that are due are sealed first, so that they share the commit with their events.
 void Agent::step(Moment moment, const Hurry&, Effects& out) {
-  parts_->state.urgent = parts_->state.urgent || is_gathering();
-  commit_round(parts_->state, moment.now, out);
+  parts_->state.urgent = parts_->state.urgent || is_gathering() || parts_->state.journal.lingering().ops > 0;
+  parts_->go_on(moment, out);
 }
 
 void Agent::step(Moment moment, const Tick&, Effects& out) { parts_->go_on(moment, out); }

@@ -41,6 +41,10 @@ struct Config {
   Duration lasting = seconds(10);      // an error that is answered for this long lasts (rule 6)
   Duration stale_epoch = seconds(60);  // an older leader epoch is believed when it was told for this long (rule 9)
   Duration ahead_max = seconds(600);   // a record's timestamp before the cloud's clock: more shows a wrong clock
+  // The deletion of an acknowledged batch waits this long for another transaction, which saves a sync. The price of a
+  // crash meanwhile is a batch that is sent again.
+  Duration deletion_linger{0};
+  std::int32_t lingering_bytes_max = 64 << 10;
   Duration commit_retry = seconds(1);
   std::int32_t large_batch_bytes = 768 << 10;  // batches above it travel one at a time (large_batches.h)
   std::int64_t receipts_max = 131'072;         // idempotency keys remembered; the oldest go

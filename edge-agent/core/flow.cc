@@ -148,8 +148,17 @@ bool can_place(const State& state, const Stream& stream) {
   return there.end.value() >= 0 && there.leader_epoch.value() >= 0;
 }
 
+// A lone event then costs one synced commit instead of two. The stream's row is dirty, so it goes with the deletion.
+void delete_acknowledged(State& state, Instant now, const BatchRow& row) {
+  const Config& config = state.config;
+  const bool lingers = config.deletion_linger > Duration{0} && !state.short_of_space &&
+                       state.journal.lingering().bytes + row.bytes <= config.lingering_bytes_max;
+  if (!lingers) return state.journal.add(DeleteBatch{row.stream, row.first});
+  state.journal.add_lingering(DeleteBatch{row.stream, row.first}, now + config.deletion_linger, row.bytes);
+}
+
 // Answered batches at the front go; the last of them is what the log is asked for from now on (rules 5 and 9).
-void acknowledge_prefix(State& state, Stream& stream, std::uint64_t before) {
+void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t before) {
   Lane& lane = stream.lanes.front();
   const auto count = static_cast<std::size_t>(stream.window.begin() - before);
   for (std::size_t i = 0; i < count; ++i) {
@@ -172,7 +181,7 @@ void acknowledge_prefix(State& state, Stream& stream, std::uint64_t before) {
     ++state.counts.batches_acknowledged;
     state.counts.events_acknowledged += static_cast<std::uint64_t>(row.count());
     account(stream, -row.bytes);
-    state.journal.add(DeleteBatch{stream.row.id, row.first});
+    delete_acknowledged(state, now, row);
     lane.batches.pop_front();
   }
   if (count == 0) return;
@@ -200,7 +209,7 @@ void succeeded(State& state, Moment moment, Stream& stream, std::uint64_t number
   batch.leader_epoch = answer.leader_epoch;
   const std::uint64_t before = stream.window.begin();
   stream.window.answered(number, moment.now);
-  acknowledge_prefix(state, stream, before);
+  acknowledge_prefix(state, moment.now, stream, before);
 }
 
 void out_of_order(State& state, Moment moment, Stream& stream, std::uint64_t number, Batch& batch) {

@@ -12,6 +12,7 @@ void Journal::commit(std::vector<Op> head, Effects& out) {
   first_.clear();
   head.insert(head.end(), std::make_move_iterator(ops_.begin()), std::make_move_iterator(ops_.end()));
   ops_.clear();
+  lingering_ = {};
   under_way_id_ = open_id_++;
   under_way_ = Transaction{under_way_id_, std::move(head)};
   under_way_after_ = std::exchange(after_, {});

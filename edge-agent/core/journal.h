@@ -3,6 +3,7 @@
 // core's state at once and leave their row operations here; effects that need them durable are held until the
 // transaction that contains them is committed. A transaction that failed is handed out again unchanged, so
 // nothing is ever taken back.
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -14,6 +15,17 @@ class Journal {
  public:
   // Row operations of decisions, in order.
   void add(Op op) { ops_.push_back(std::move(op)); }
+  // An operation that needs no transaction of its own: it joins the next one, which is due at `latest`.
+  void add_lingering(Op op, Instant latest, std::int64_t bytes) {
+    add(std::move(op));
+    lingering_ = {lingering_.ops + 1, lingering_.bytes + bytes, std::min(lingering_.due, latest)};
+  }
+  struct Lingering {
+    std::size_t ops = 0;
+    std::int64_t bytes = 0;  // that they free
+    Instant due = never;
+  };
+  const Lingering& lingering() const { return lingering_; }
   // Rows that what was taken refers to: they go in front of it.
   void add_first(Op op) { first_.push_back(std::move(op)); }
   // Emitted once everything added so far is durable.
@@ -23,7 +35,8 @@ class Journal {
   std::int64_t open_id() const { return open_id_; }
   bool is_durable(std::int64_t id) const { return id <= durable_id_; }
 
-  bool empty() const { return first_.empty() && ops_.empty() && after_.empty(); }
+  // Lingering operations do not count.
+  bool empty() const { return first_.empty() && ops_.size() == lingering_.ops && after_.empty(); }
   std::size_t gathered_ops() const { return ops_.size(); }
   bool under_way() const { return under_way_id_ != 0; }
 
@@ -39,6 +52,7 @@ class Journal {
 
  private:
   std::vector<Op> first_, ops_;
+  Lingering lingering_;  // among ops_
   std::vector<Effect> after_;
   std::int64_t open_id_ = 1;
   std::int64_t durable_id_ = 0;

@@ -183,7 +183,8 @@ Instant round_due(const State& state) {
   if (state.journal.under_way()) return state.journal.retry_at();
   const bool many = state.new_bytes > state.config.round_bytes || state.awaited >= state.config.round_messages;
   if (state.urgent || many) return Instant{};
-  return state.new_since == never ? never : state.new_since + state.config.round_linger;
+  const Instant due = state.new_since == never ? never : state.new_since + state.config.round_linger;
+  return std::min(due, state.journal.lingering().due);
 }
 
 void commit_round(State& state, Instant now, Effects& out) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/base/log.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/log/log_input_tables.h"
 #include "edge-agent/adapters/log/log_rows.h"
@@ -22,7 +23,9 @@ namespace {
 
 constexpr std::int64_t application_id = 0x45444c47;  // "EDLG"
 
-constexpr std::int64_t page_bytes = 4096;
+// While the WAL's file grows, each sync also commits the file system's journal. So small rounds keep it short.
+constexpr std::int64_t small_round_bytes = 16 << 10, small_rounds_wal_bytes = 256 << 10;
+constexpr std::int64_t rewritten_bytes_max = 2 << 20;               // VACUUM builds its copy in memory
 constexpr std::int64_t wal_file_bytes_max = std::int64_t{8} << 20;  // what a checkpoint leaves of its file
 
 constexpr const char* schema = R"sql(CREATE TABLE about (name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID;
@@ -87,8 +90,9 @@ Result<std::unique_ptr<LogStore>> LogStore::open(const LogOptions& options) {
 }
 
 Status LogStore::initialise() {
+  TRY(database_.execute(fmt::format("PRAGMA page_size = {}", log_page_bytes)));  // of a new database only
   // Debian's SQLite overwrites what is deleted; in a log that goes round, that only doubles the writing.
-  for (const char* pragma : {"PRAGMA page_size = 4096", "PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
+  for (const char* pragma : {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
                              "PRAGMA synchronous = FULL", "PRAGMA cache_size = -768", "PRAGMA secure_delete = OFF",
                              "PRAGMA temp_store = MEMORY", "PRAGMA cell_size_check = ON"})
     TRY(database_.execute(pragma));
@@ -98,7 +102,7 @@ Status LogStore::initialise() {
   if (*version > log_schema_version)
     return Error{Code::unsupported, fmt::format("{}: format {} is newer than this version's {}", options_.path,
                                                 *version, log_schema_version)};
-  if (*version != 0 && *version < log_schema_version)
+  if (*version != 0 && *version < log_schema_version_min)
     return Error{Code::unsupported,
                  fmt::format("{}: format {} is older than this version's {}; let the version that wrote it forward all "
                              "of it, then remove it",
@@ -106,7 +110,42 @@ Status LogStore::initialise() {
   if (*version == 0 && options_.made_before)
     return damaged(options_.path, "the database is empty, but it was not before");
   if (*version == 0) TRY(create_schema());
+  TRY(read_page_size());
   return check_identity();
+}
+
+Status LogStore::read_page_size() {
+  auto bytes = database_.pragma("PRAGMA page_size");
+  TRY(bytes);
+  page_bytes_ = *bytes;
+  return Ok{};
+}
+
+Status LogStore::use_small_pages() {
+  if (page_bytes_ == log_page_bytes) return Ok{};
+  const auto pages = database_.pragma("PRAGMA page_count");
+  TRY(pages);
+  if (*pages * page_bytes_ - free_inside() > rewritten_bytes_max) {
+    LOG(info, "{}: moving to smaller pages, which write less, at a later start without a backlog", options_.path);
+    return Ok{};
+  }
+  const Status status = rewrite_on_small_pages();
+  if (!status && status.error().code != Code::full) return status;
+  if (!status) LOG(warning, "{}: no room to move to smaller pages; trying again at the next start", options_.path);
+  TRY(database_.execute("PRAGMA journal_mode = WAL"));
+  TRY(database_.execute("PRAGMA synchronous = FULL"));
+  return read_page_size();
+}
+
+// Each step is one transaction of SQLite, and leaves a log that this version opens. SQLite changes the page size only
+// under a rollback journal, which would copy the free pages too; so a first VACUUM removes those.
+Status LogStore::rewrite_on_small_pages() {
+  TRY(database_.execute("VACUUM"));
+  TRY(database_.execute(fmt::format("PRAGMA user_version = {}", log_schema_version)));
+  TRY(database_.execute("PRAGMA synchronous = EXTRA"));
+  TRY(database_.execute("PRAGMA journal_mode = DELETE"));
+  TRY(database_.execute(fmt::format("PRAGMA page_size = {}", log_page_bytes)));
+  return database_.execute("VACUUM");
 }
 
 Status LogStore::create_schema() {
@@ -254,7 +293,11 @@ Error LogStore::damaged_batch(StreamId stream, EventIndex first) {
 }
 
 Status LogStore::tend() {
-  if (database_.wal_pages() * page_bytes <= options_.wal_bytes_max) return Ok{};
+  const std::int64_t pages = database_.wal_pages();
+  const bool small_round = (pages - std::exchange(tended_wal_pages_, pages)) * page_bytes_ <= small_round_bytes;
+  const std::int64_t limit = options_.wal_bytes_max;
+  if (pages * page_bytes_ <= (small_round ? std::min(limit, small_rounds_wal_bytes) : limit)) return Ok{};
+  tended_wal_pages_ = 0;
   auto status = database_.checkpoint();
   if (!status && status.error().code == Code::full) return Ok{};
   return status;
@@ -262,13 +305,13 @@ Status LogStore::tend() {
 
 std::int64_t LogStore::free_inside() {
   const auto pages = database_.pragma("PRAGMA freelist_count");
-  return pages ? *pages * page_bytes : 0;
+  return pages ? *pages * page_bytes_ : 0;
 }
 
 // The database file never shrinks: what was deleted of it is written to again, and does not count.
 std::int64_t LogStore::bytes() {
   const auto pages = database_.pragma("PRAGMA page_count");
-  const std::int64_t in_use = pages ? *pages * page_bytes - free_inside() : file_bytes(options_.path);
+  const std::int64_t in_use = pages ? *pages * page_bytes_ - free_inside() : file_bytes(options_.path);
   return in_use + std::min(file_bytes(options_.path + "-wal"), wal_file_bytes_max);
 }
 

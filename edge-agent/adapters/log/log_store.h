@@ -11,7 +11,10 @@
 
 namespace edgelog::agent {
 
-inline constexpr std::int64_t log_schema_version = 2;  // 1 had no checksums
+inline constexpr std::int64_t log_schema_version = 3;      // 2 has the same tables, always on pages of 4 KiB
+inline constexpr std::int64_t log_schema_version_min = 2;  // 1 had no checksums
+// A commit writes each changed page whole, and a lone event changes only a few bytes of each.
+inline constexpr std::int64_t log_page_bytes = 1024;
 
 struct LogOptions {
   std::string path;                                    // of the database file
@@ -61,6 +64,11 @@ class LogStore {
   // there; full: there is no room for the small rows; io: all else, of either log.
   Result<Salvaged> salvage(const std::string& from);
 
+  // Rewrites a log of version 2 on small pages; a power cut at any step leaves all its rows. It does nothing while the
+  // log has a backlog or the disk is full, since the log works on large pages too. No statement may be under way.
+  Status use_small_pages();
+  std::int64_t page_bytes() const { return page_bytes_; }
+
   // Checkpoints if the WAL is larger than it should be. A full disk is no failure: it is tried again.
   Status tend();
   Status checkpoint() { return database_.checkpoint(); }
@@ -74,6 +82,8 @@ class LogStore {
   explicit LogStore(const LogOptions& options) : options_(options) {}
   Status initialise();
   Status create_schema();
+  Status read_page_size();
+  Status rewrite_on_small_pages();
   Status check_identity();
   Result<std::string> owner();  // the agent whose log it is
   Status read_state(Persisted& out);
@@ -83,6 +93,8 @@ class LogStore {
 
   LogOptions options_;
   Database database_;
+  std::int64_t page_bytes_ = log_page_bytes;
+  std::int64_t tended_wal_pages_ = 0;  // what tend() left in the WAL
   bool met_damaged_batch_ = false;
 };
 

@@ -23,6 +23,8 @@
 namespace edgelog::agent {
 namespace {
 
+constexpr std::int64_t migration_room_bytes = 16 << 20;
+
 std::int64_t free_bytes(const std::string& path) {
   struct statvfs fs{};
   const std::string folder = std::filesystem::path(path).parent_path().string();
@@ -161,6 +163,8 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   auto rows = (*opened)->read_all();
   if (!rows) return std::move(rows).error();
   if (const char* what = contradiction(*rows)) return Error{Code::corrupt, what};
+  const std::int64_t free = free_bytes(options.path);
+  if (free < 0 || free >= migration_room_bytes) TRY((*opened)->use_small_pages());
   auto statements = LogApply::create(**opened);  // here too damage of the schema shows
   if (!statements) return std::move(statements).error();
   store = std::move(*opened);

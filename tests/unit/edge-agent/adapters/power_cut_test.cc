@@ -185,6 +185,57 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
   }
 }
 
+// A log as version 0.3 leaves it after a kill: on pages of 4 KiB, with free pages, and with rows that are only in the
+// WAL.
+DiskImage log_of_format_2(std::string& rows) {
+  PowerCutVfs vfs("power-cut-former", {}, 0);
+  auto store = LogStore::open(options_on(vfs));
+  for (const char* sql :
+       {"PRAGMA journal_mode = DELETE", "PRAGMA page_size = 4096", "VACUUM", "PRAGMA journal_mode = WAL",
+        "CREATE TABLE gone AS SELECT zeroblob(40000)", "DROP TABLE gone", "PRAGMA user_version = 2"})
+    EXPECT_TRUE((*store)->database().execute(sql)) << sql;
+  auto writer = LogApply::create(**store);
+  Workload workload(7);
+  for (int i = 0; i < 12; ++i) {
+    CommitDone done;
+    EXPECT_TRUE((*writer)->apply(workload.next(), done));
+    if (i == 8) static_cast<void>((*store)->checkpoint());
+  }
+  rows = dump(**store);
+  return vfs.cut();
+}
+
+// Also from each image that a cut leaves, the next start reaches small pages with the same rows.
+TEST(PowerCut, TheMoveToSmallPagesSurvivesACutAtEveryStep) {
+  std::string rows;
+  const DiskImage former = log_of_format_2(rows);
+  const auto move = [&](const std::string& name, DiskImage image, std::uint64_t seed, std::vector<DiskImage>* cuts) {
+    PowerCutVfs vfs(name, std::move(image), seed);
+    if (cuts != nullptr) vfs.before_each([&] { cuts->push_back(vfs.cut()); });
+    auto store = LogStore::open(options_on(vfs));
+    ASSERT_TRUE(store) << store.error().what;
+    ASSERT_TRUE(cuts == nullptr || (*store)->page_bytes() == 4096);
+    ASSERT_EQ(dump(**store), rows);
+    ASSERT_TRUE((*store)->use_small_pages());
+    ASSERT_EQ((*store)->page_bytes(), log_page_bytes);
+    ASSERT_EQ(*(*store)->database().pragma("PRAGMA user_version"), log_schema_version);
+    ASSERT_EQ(dump(**store), rows);
+    // What is committed next must not be undone by a journal that comes back.
+    vfs.before_each(nullptr);
+    ASSERT_TRUE((*store)->database().execute("INSERT INTO about VALUES ('later', 'yes')"));
+    PowerCutVfs after(name + "-after", vfs.cut(), 0);
+    auto again = LogStore::open(options_on(after));
+    ASSERT_TRUE(again) << again.error().what;
+    ASSERT_EQ(*(*again)->database().pragma("SELECT count(*) FROM about"), 2);
+  };
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    std::vector<DiskImage> cuts;
+    ASSERT_NO_FATAL_FAILURE(move("power-cut", former, seed, &cuts));
+    EXPECT_GT(cuts.size(), 50u);
+    for (DiskImage& image : cuts) ASSERT_NO_FATAL_FAILURE(move("power-cut-next", std::move(image), seed, nullptr));
+  }
+}
+
 TEST(PowerCut, EverySyncIsNeededOrListed) {
   for (const Site& site : sites) {
     std::string what;
