@@ -47,11 +47,15 @@ class Nats:
                         for config in configs]
 
     @staticmethod
-    def fetch() -> None:
+    def fetch_server() -> None:
         CACHE.mkdir(parents=True, exist_ok=True)
         if not (CACHE / 'nats-server').exists():
             say(f'building nats-server {VERSION} from the Go module proxy')
             go('install', f'github.com/nats-io/nats-server/v2@v{VERSION}', where=CACHE)
+
+    @staticmethod
+    def fetch() -> None:
+        Nats.fetch_server()
         go('build', '-o', CACHE / 'nats-load', '.', where=CLIENT)
 
     def start(self) -> None:
