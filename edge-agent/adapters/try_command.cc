@@ -181,8 +181,8 @@ int run_try_command(int argc, const char* const* argv) {
        "Reads the output of `mosquitto_sub -v` and prints each event that a mapping makes, or why there is none. "
        "Stores "
        "and sends nothing. The exit code is 1 if a message was refused.",
-       {"mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt",
-        "mosquitto_sub -F '%t %x' -t 'spBv1.0/#' | edgelog-agent try --mapping sparkplug --hex"}});
+       {"mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2",
+        "mosquitto_sub -F '%t %x' -t 'spBv1.0/#' | edgelog-agent try --mapping sparkplug-2 --hex"}});
   settings.add("mapping", config.mapping_name, "name of a mapping that ships, or the path of a file", "no default")
       .required = true;
   settings.add("site", config.site, "first part of every key", "a placeholder");

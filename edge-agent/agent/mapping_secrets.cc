@@ -70,7 +70,9 @@ bool remove_secrets(const std::vector<std::string>& secrets, std::string_view js
     at = behind_string(json, at);
     const std::size_t colon = json.find_first_not_of(json_space, at);
     if (colon == std::string_view::npos || json[colon] != ':') continue;
-    if (!fits_any(secrets, json.substr(begin + 1, at - begin - 2))) continue;
+    std::string_view name = json.substr(begin + 1, at - begin - 2);
+    text::skip(name, '@');  // an attribute of XML
+    if (!fits_any(secrets, name)) continue;
     out += json.substr(copied, begin - copied);
     at = end_of_member(json, colon + 1);
     // One comma goes with the member: the one behind it, or else the one before it.
@@ -87,6 +89,10 @@ bool remove_secrets(const std::vector<std::string>& secrets, std::string_view js
 Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload) {
   if (secrets.empty()) return payload;
   const std::string_view text = as_text(payload).substr(0, dead_letter_payload_max);
+  // An escape such as \n or %22 may be glued to the front of a name.
+  std::vector<std::string> endings;
+  endings.reserve(secrets.size());
+  for (const std::string& secret : secrets) endings.push_back('*' + secret);
   std::size_t at = 0;
   while (at < text.size()) {
     const auto byte = static_cast<unsigned char>(text[at]);
@@ -95,7 +101,7 @@ Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload) {
     while (end < text.size() && is_name_character(text[end])) ++end;
     const std::string_view word = text.substr(at, end - at);
     // The HTTP input has turned a binary body into a field `base64`.
-    if (word == "base64" || fits_any(secrets, word)) break;
+    if (word == "base64" || fits_any(endings, word)) break;
     at = std::max(end, at + 1);
   }
   return payload.first(at);

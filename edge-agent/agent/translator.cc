@@ -193,7 +193,8 @@ std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
   } else {
     return decode_json(rule, payload);
   }
-  return parse_(as_bytes(decoded_), object_);
+  const bool had_secrets = remove_secrets(mapping_.secrets, decoded_, without_secrets_);
+  return parse_(as_bytes(had_secrets ? without_secrets_ : decoded_), object_);
 }
 
 std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {

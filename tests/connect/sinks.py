@@ -219,7 +219,8 @@ def on_create_names_each_table(world: World, postgres: Postgres) -> None:
     world.expect(lambda: postgres.sql('SELECT t, misfits FROM climate ORDER BY key'), [['805.25', ''], ['805.49', '']])
 
 
-ALL = [on_create_names_each_table, every_json_value_arrives_as_it_was, a_record_that_is_no_row_goes_to_the_dead_letters, the_latest_row_of_each_key_stays,
+ALL = [on_create_names_each_table,
+       every_json_value_arrives_as_it_was, a_record_that_is_no_row_goes_to_the_dead_letters, the_latest_row_of_each_key_stays,
        the_columns_of_a_table_that_exists_decide, a_database_that_is_down_is_waited_for,
        a_full_or_locked_database_is_waited_for, a_database_from_a_backup_gets_what_it_lacks,
        a_topic_whose_start_has_moved_on_is_continued, two_workers_share_the_partitions]

@@ -5,12 +5,14 @@
 #include "common/base/assert.h"
 #include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/agent/mapping_file.h"
-#include "edge-agent/agent/sparkplug.h"
+#include "edge-agent/agent/translator.h"
 #include "edge-agent/mappings/shipped.h"
 
 namespace {
 
 using namespace edgelog;
+
+constexpr std::size_t message_bytes_max = 1 << 16;
 
 std::vector<agent::Mapping> load_shipped() {
   std::vector<agent::Mapping> out;
@@ -24,49 +26,45 @@ std::vector<agent::Mapping> load_shipped() {
   return out;
 }
 
-void check_events(const agent::Mapped& mapped) {
-  static agent::JsonParser parser(1 << 20);
+// `extra` adds a level and a field, so an event may exceed the parser's limits.
+void check_json(std::string_view json) {
+  static agent::JsonParser parser(1 << 24);
   agent::JsonObject value;
-  ASSERT(agent::is_utf8(mapped.key));
-  for (std::size_t i = 0; i < mapped.count; ++i) {
-    ASSERT(!mapped.events[i].stream.empty());
-    ASSERT(parser.parse(as_bytes(mapped.events[i].value), value).empty());
-  }
+  const std::string_view reason = parser.parse(as_bytes(json), value);
+  ASSERT((reason.empty() && !value.bare) || reason.starts_with("more than"));
+}
+
+void check_sparkplug(std::string_view topic, Bytes payload) {
+  agent::Sparkplug sparkplug;
+  std::string json;
+  if (!sparkplug.decode(topic, payload, json).empty()) return;
+  // What a birth taught must not make the same bytes malformed.
+  ASSERT(sparkplug.decode(topic, payload, json).empty());
+  check_json(json);
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const std::vector<agent::Mapping> mappings = load_shipped();
-  static agent::JsonParser parser(1 << 16);
+  static agent::JsonParser parser(message_bytes_max);
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const std::size_t end = input.find('\n');
   if (end == std::string_view::npos) return 0;
   const std::string_view topic = input.substr(0, end);
-  if (!agent::is_utf8(topic)) return 0;  // the intake refuses it before
-  agent::JsonObject payload;
-  agent::Sparkplug sparkplug;
-  std::string json;
+  const agent::Payload payloads[] = {{as_bytes(input.substr(end + 1))}};
+  const auto parse = [](Bytes document, agent::JsonObject& out) { return parser.parse(document, out); };
   for (const agent::Mapping& mapping : mappings) {
     agent::Captures captures;
     const agent::TopicRule* rule = mapping.match(topic, captures, true);
-    if (rule == nullptr) continue;
-    Bytes document = as_bytes(input.substr(end + 1));
-    if (rule->sparkplug) {
-      // Twice: what a birth taught must not make the same bytes malformed.
-      if (!sparkplug.decode(topic, document, json).empty()) continue;
-      ASSERT(sparkplug.decode(topic, document, json).empty());
-      document = as_bytes(json);
-      static agent::JsonParser whole(1 << 24);
-      const std::string_view reason = whole.parse(document, payload);
-      ASSERT(reason.empty() || reason.starts_with("more than"));
-    }
-    if (!parser.parse(document, payload).empty()) continue;
-    if (!rule->bare.empty() && !payload.bare) rule = mapping.match(topic, captures);
-    if (rule == nullptr) continue;
-    agent::Mapped mapped;
-    mapping.apply(*rule, {"site", topic, &captures, &payload}, WallMillis{1'700'000'000'000}, mapped);
-    if (mapped.verdict == agent::Mapped::Verdict::events) check_events(mapped);
+    if (rule == nullptr || rule->ignore) continue;
+    if (rule->sparkplug && agent::is_utf8(topic)) check_sparkplug(topic, payloads[0].bytes);
+    agent::Translator translator(mapping, "site", message_bytes_max, parse);
+    for (const agent::Translated& message : translator.translate(topic, payloads, false, WallMillis{1'700'000'000'000}))
+      for (const agent::MappedEvent& event : std::span(message.events).first(message.count)) {
+        ASSERT(!event.stream.empty() && agent::is_utf8(event.key));
+        check_json(event.value);
+      }
   }
   return 0;
 }

@@ -58,6 +58,7 @@ TEST(Secrets, LeaveValidJsonBehind) {
     std::string out;
     return remove_secrets({"*password", "pin#"}, json, out) ? out : "unchanged";
   };
+  EXPECT_EQ(without(R"({"@pin1":"1234"})"), "{}");
   EXPECT_EQ(without(R"({"Password":"a\",}"})"), "{}");
   EXPECT_EQ(without(R"({"a":1, "pin1" : {"x":[1,2]} , "wifiPassword":null})"), R"({"a":1})");
   EXPECT_EQ(without(R"([{"pin2":1,"a":2},{"a":{"pin3":4}}])"), R"([{"a":2},{"a":{}}])");
@@ -66,6 +67,7 @@ TEST(Secrets, LeaveValidJsonBehind) {
 
 TEST(Secrets, EndADeadLetter) {
   const auto kept = [](std::string_view payload) { return as_text(before_secrets({"pin"}, as_bytes(payload))); };
+  EXPECT_EQ(kept("j=%7B%22pin%22%3A1234"), "j=%7B%");
   EXPECT_EQ(kept("user=7&PIN=1234"), "user=7&");
   EXPECT_EQ(kept("{'ping': 1, 'pin': 1234}"), "{'ping': 1, '");
   EXPECT_EQ(kept("\n$id\x12\x04key"), "\n$id");
