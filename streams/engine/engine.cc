@@ -13,6 +13,10 @@ constexpr std::int64_t earlier_windows_max = 100'000;
 // A restart reads a margin again. Reading this share more keeps the list of offsets short.
 constexpr Millis needs_per_margin = 256;
 
+Millis first_window_from(const Windows& windows, Millis start) {
+  return start == no_time ? no_time : windows.first_containing(start);
+}
+
 }  // namespace
 
 Millis oldest_open(const std::vector<Checkpoint>& checkpoints, const Windows& windows) {
@@ -32,7 +36,7 @@ Engine::Engine(Evaluator& evaluator, const std::vector<Checkpoint>& checkpoints,
       store_(query_, directory),
       open_(oldest_open(checkpoints, windows_)) {
   // An empty store has nothing to read or to keep, so this cannot fail.
-  static_cast<void>(keep_from(open_));
+  if (windows_) static_cast<void>(keep_from(std::max(open_, first_window_from(windows_, query_.start))));
   Millis first = end_of_time;
   for (const Checkpoint& checkpoint : checkpoints) {
     inputs_.push_back({checkpoint, checkpoint.from});

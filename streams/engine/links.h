@@ -25,8 +25,10 @@ class Links {
   struct Node {
     std::string name, to;
     std::vector<std::string> topics;
-    bool corrects = false;
+    bool has_window = false, corrects = false;
   };
+  const Node* corrector_behind(const Node& filter) const;
+  std::vector<const Node*> upstream_of(const Node& node, bool through_windows) const;
   bool feeds(const std::string& from, const Node& to) const;
 
   std::vector<Node> nodes_;

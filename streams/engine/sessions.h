@@ -23,6 +23,7 @@ class Sessions {
   Status spill(Scratch& scratch);
 
   std::size_t rows() const { return rows_; }
+  std::size_t overhead_bytes() const { return overhead_; }
 
  private:
   // The rows that would be one session if none of them were retracted.

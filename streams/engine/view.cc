@@ -26,10 +26,12 @@ Status View::add(Millis pane, const StoredRow& row) {
   return source_.around ? check_memory() : Ok{};
 }
 
+std::size_t View::overhead_bytes() const { return parts_.size() * part_bytes; }
+
 Status View::check_memory() const {
   if (std::max(dropped_.bytes(), recent_.bytes()) > query_.memory)
     return query_.out_of_memory("the last rows of around." + source_.name, "shorten `last`, or set split = true");
-  if (parts_.size() * part_bytes > query_.memory)
+  if (overhead_bytes() > query_.memory)
     return query_.out_of_memory("the panes of around." + source_.name, "use a longer window or shorter margins");
   return Ok{};
 }

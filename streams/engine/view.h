@@ -23,6 +23,7 @@ class View {
 
   std::size_t rows() const { return rows_; }
   std::size_t resident_bytes() const { return resident_; }
+  std::size_t overhead_bytes() const;  // of the panes, which cannot be spilled
 
  private:
   struct Part {  // what one partition adds to a pane

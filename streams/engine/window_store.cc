@@ -56,6 +56,12 @@ Status WindowStore::relieve() {
   return written_.spill(scratch_);
 }
 
+bool WindowStore::piling_up() const {
+  std::size_t overhead = sessions_.overhead_bytes();
+  for (const View& view : views_) overhead += view.overhead_bytes();
+  return scratch_.bytes() > query_.scratch / 32 || overhead > query_.memory / 8;
+}
+
 std::size_t WindowStore::rows() const {
   std::size_t rows = sessions_.rows();
   for (const View& view : views_) rows += view.rows();

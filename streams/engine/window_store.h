@@ -33,6 +33,8 @@ class WindowStore {
   bool crowded() const;
   // Moves rows to scratch files if the store is crowded.
   Status relieve();
+  // Whether so many rows wait that it is time to stop reading ahead.
+  bool piling_up() const;
 
   std::size_t rows() const;
   std::size_t scratch_bytes() const { return scratch_.bytes(); }

@@ -132,7 +132,7 @@ Status Feed::check_topics_exist() {
 // Windows close with the slowest partition. When rows pile up, those that are far ahead of it pause.
 Status Feed::pace() {
   const Query& query = task_.query;
-  const bool piling_up = engine_.store().scratch_bytes() > query.scratch / 32 && !engine_.restoring();
+  const bool piling_up = engine_.store().piling_up() && !engine_.restoring();
   const Millis limit =
       piling_up ? engine_.event_time() + query.wait + query.after + 2 * query.windows.size : end_of_time;
   std::vector<std::pair<Place, std::int64_t>> wanted;

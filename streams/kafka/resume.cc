@@ -162,6 +162,11 @@ class Resumption {
     if (window == no_time)
       window =
           query_.windows.first_containing(query_.start_latest ? io::wall_now().value() - query_.wait : query_.start);
+    // Earlier windows count as closed, so that the task need not keep all that `last` has to read.
+    const bool has_rows =
+        std::ranges::any_of(checkpoints_, [](const Checkpoint& each) { return each.newest != no_time; });
+    if (query_.start_latest && !has_rows)
+      for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = std::max(checkpoint.open, window);
     for (const Checkpoint& checkpoint : checkpoints_) ahead = std::max(ahead, checkpoint.ahead);
     const auto offsets = offsets_needed(reader_, query_, task_.inputs, window, ahead);
     if (!offsets) return offsets.error();

@@ -19,7 +19,7 @@ Trial::Trial(const Query& query, Select& select, const std::string& directory, T
     : query_(query),
       select_(select),
       evaluator_(query, select),
-      store_(query, directory),
+      directory_(directory),
       take_result_(std::move(take_result)),
       topics_(query.topics().size()),
       now_(io::wall_now().value()),
@@ -84,8 +84,16 @@ Status Trial::evaluate(const Event& event) {
 Status Trial::take_row(const Event& event, const StoredRow& row, bool started) {
   if (!row.revision.retracted) note_fields(row);
   if (!query_.windows) return evaluator_.run_record(event, row.row);
-  TRY(store_.add(query_.windows.pane_of(event.time), row, started));
-  return store_.relieve();
+  const auto store = store_of(query_.split ? event.partition : 0);
+  if (!store) return store.error();
+  TRY((*store)->add(query_.windows.pane_of(event.time), row, started));
+  return (*store)->relieve();
+}
+
+Result<WindowStore*> Trial::store_of(std::int32_t partition) {
+  const auto [store, added] = stores_.try_emplace(partition, query_, directory_);
+  if (added && start_ != no_time) TRY(store->second.drop_before(query_.windows.first_containing(start_)));
+  return &store->second;
 }
 
 void Trial::note_fields(const StoredRow& row) {
@@ -106,13 +114,28 @@ void Trial::report_unseen_fields() const {
 }
 
 Status Trial::close_windows() {
-  if (query_.empty) store_.run_empty_from(store_.next_with_rows(no_time));
-  for (Millis from = no_time; store_.next_with_rows(from) != end_of_time;) {
-    const Millis window = store_.next_to_run(from);
-    TRY(evaluator_.run_window(store_, window));
-    TRY(deliver());
+  if (query_.empty)
+    for (auto& [partition, store] : stores_) store.run_empty_from(store.next_with_rows(no_time));
+  for (Millis from = no_time;;) {
+    Millis window = end_of_time;
+    for (const auto& [partition, store] : stores_)
+      if (store.next_with_rows(from) != end_of_time) window = std::min(window, store.next_to_run(from));
+    if (window == end_of_time) return Ok{};
+    TRY(close_window(window));
     from = query_.windows.next(window);
-    TRY(store_.drop_before(from));
+  }
+}
+
+Status Trial::close_window(Millis window) {
+  std::map<std::string, std::int32_t> tasks;  // by key
+  for (auto& [partition, store] : stores_) {
+    if (store.next_to_run(window) != window) continue;
+    TRY(evaluator_.run_window(store, window));
+    if (stores_.size() > 1)
+      for (const Output& result : evaluator_.outbox().results)
+        shared_ += tasks.try_emplace(result.key, partition).first->second != partition;
+    TRY(deliver());
+    TRY(store.drop_before(query_.windows.next(window)));
   }
   return Ok{};
 }
@@ -138,6 +161,11 @@ Status Trial::report() const {
   if (records_ > dead_letters_) report_unseen_fields();
   if (seconds_ > 0)
     fmt::print(stderr, "{} records are from 1970; their times seem to be seconds, not milliseconds\n", seconds_);
+  if (shared_ > 0)
+    fmt::print(stderr,
+               "with split = true, {} results have the key and window of another partition's result, and would replace "
+               "it; remove split, or group by something that stays in one partition\n",
+               shared_);
   if (early_ > 0) fmt::print(stderr, "skipped {} records before `start`\n", early_);
   if (foreign_ > 0) fmt::print(stderr, "skipped {} records of topics that the query does not read\n", foreign_);
   fmt::print(stderr, "{} records, {} results, {} dead letters, {} late records\n", records_, results_, dead_letters_,

@@ -35,13 +35,16 @@ class Trial {
   Status take_row(const Event& event, const StoredRow& row, bool started);
   void note_fields(const StoredRow& row);
   void report_unseen_fields() const;
+  Result<WindowStore*> store_of(std::int32_t partition);
   Status close_windows();
+  Status close_window(Millis window);
   Status deliver();
 
   const Query& query_;
   Select& select_;
   Evaluator evaluator_;
-  WindowStore store_;
+  const std::string directory_;
+  std::map<std::int32_t, WindowStore> stores_;  // one for each task of the service
   TakeResult take_result_;
   std::optional<Recording> recording_;  // where the order of the records matters
   const std::size_t topics_;
@@ -51,6 +54,7 @@ class Trial {
   std::set<const Field*> seen_fields_;                             // of the optional ones
   std::vector<std::string> first_dead_letters_;
   std::uint64_t records_ = 0, results_ = 0, dead_letters_ = 0, late_ = 0, foreign_ = 0;
+  std::uint64_t shared_ = 0;               // results of a split query whose key and window another task has too
   std::uint64_t early_ = 0, seconds_ = 0;  // records before `start`; those whose time looks like seconds
 };
 

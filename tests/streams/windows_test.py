@@ -115,6 +115,27 @@ class Try(harness.TestCase):
         first = self.query(COUNT, [at(1_000), at(1_500), at(2_000), at(61_000)], T, 'window = "1s"')
         self.assertEqual(self.values('SELECT sum(n) AS n FROM t', first, T, 'window = "1m"'), [(0, 3), (60_000, 1)])
 
+    def test_a_chain_that_would_count_a_correction_twice_is_refused(self):
+        def check(middle, last):
+            for name, source, sql, more in [
+                ('first', 't', COUNT, 'window = "1m"'),
+                ('middle', 'first', 'SELECT key, n FROM first WHERE n > 1', middle),
+                ('last', 'middle', last, 'window = "1h"'),
+            ]:
+                text = f'sql = "{sql}"\nto = "{name}"\nfrom.{source} = {{ n = "integer" }}\n{more}'
+                (self.folder / f'{name}.toml').write_text(text)
+            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config')
+            return done.stderr if done.returncode else ''
+
+        self.assertIn('give middle the window of first', check('', 'SELECT sum(n) AS n FROM middle'))
+        self.assertEqual(check('window = "1m"', 'SELECT sum(n) AS n FROM middle'), '')
+        self.assertEqual(check('', 'SELECT sum(n) AS n FROM (SELECT n, max(rowid) FROM middle GROUP BY key, time_ms)'), '')
+
+    def test_a_split_query_sees_each_partition_alone(self):
+        records = [{'partition': i % 2, 'ts': 1_000, 'key': 'a', 'payload': '{"n":1}'} for i in range(3)]
+        self.assertEqual(self.values(COUNT, records, T, 'window = "1s"', 'split = true'), [(1_000, 2), (1_000, 1)])
+        self.assertIn("1 results have the key and window of another partition's result", self.stderr)
+
     def test_previous_takes_partitions_in_the_order_of_time(self):
         records = [
             {'partition': partition, 'ts': time, 'key': f'{site}/door', 'payload': '{"person":"p"}'}
@@ -201,13 +222,13 @@ def a_backlog_is_merged_by_time(stage):
 
 
 def a_chain_waits_for_its_first_query(stage):
-    """The first query waits long, and a filter stands in between. The last one is in another instance's directory."""
+    """The counting query waits long, and reads a filter. Its reader `far` is in another instance's directory."""
     stage.topic('pulses', 2)
-    lines = 'from.pulses = {}', 'window = "1s"', 'wait = "3s"', 'split = true'
-    stage.query('beats', 'SELECT key, count(*) AS n FROM pulses GROUP BY key', *lines)
-    stage.query('passed', 'SELECT key, n FROM beats', 'from.beats = { n = "integer" }')
+    stage.query('passed', 'SELECT key FROM pulses', 'from.pulses = {}')
+    lines = 'from.passed = {}', 'window = "1s"', 'wait = "3s"', 'split = true'
+    stage.query('beats', 'SELECT key, count(*) AS n FROM passed GROUP BY key', *lines)
     after = 'window = "2s"', 'wait = "0"'
-    stage.query('near', 'SELECT sum(n) AS n FROM passed', 'from.passed = { n = "integer" }', *after, 'empty = true')
+    stage.query('near', 'SELECT sum(n) AS n FROM beats', 'from.beats = { n = "integer" }', *after, 'empty = true')
     other = Stage(stage.bin, stage.dir / 'other', stage.log, harness.free_port())
     other.query('far', 'SELECT sum(n) AS n FROM beats', 'from.beats = { n = "integer" }', *after)
     stage.start().await_ready()

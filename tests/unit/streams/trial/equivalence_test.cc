@@ -58,6 +58,14 @@ const std::vector<Kind> kinds{
     {"sessions_by_field", R"q(sql = "SELECT who AS key, session_start_ms, count(*) AS n FROM a GROUP BY 1, 2"
                               session = { gap = "900ms", cut = "2500ms", by = "who" }
                               window = "300ms")q"},
+    {"start_last", R"q(sql = "SELECT key, group_concat(n) AS ns FROM s GROUP BY key"
+                       around.s = { topic = "a", last = "4s", after = "1200ms" }
+                       start = "2024-10-26T00:00:07.3Z"
+                       window = "1s")q"},
+    {"start_sessions", R"q(sql = "SELECT key, session_start_ms, count(*) AS n FROM a GROUP BY 1, 2"
+                           session = { gap = "1s" }
+                           start = "2024-10-26T00:00:07.3Z"
+                           window = "1s")q"},
     {"early", R"q(sql = "SELECT key, sum(n) AS n FROM a GROUP BY key HAVING sum(n) % 2"
                   early = "1s"
                   window = "4s")q"},
