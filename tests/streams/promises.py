@@ -51,6 +51,7 @@ def examples_survive_kills(stage):
     stage.query(
         'seconds', 'SELECT key, count(*) AS n FROM ticks GROUP BY key', 'from.ticks = {}', 'window = "1s"', 'wait = "200ms"'
     )
+    stage.query('chained', 'SELECT key, sum(n) AS n FROM seconds GROUP BY key', 'from.seconds = { n = "integer" }', 'window = "3s"')
     for topic in ('climate', 'doors', 'ticks'):
         stage.topic(topic, 3)
     # All that occupancy counts is there from the start, because it would count late records in a later window.
@@ -71,8 +72,8 @@ def examples_survive_kills(stage):
     for name, wanted in buildings.expected(events, rooms).items():
         found = results[name] = stage.results(name)
         eventually(lambda found=found, wanted=wanted: differences(found.final(end), wanted), [])
-    seconds = stage.results('seconds')
-    eventually(lambda: sum(fields['n'] for fields in seconds.final().values()), ticks)
+    for counted in (stage.results('seconds'), stage.results('chained')):
+        eventually(lambda counted=counted: sum(fields['n'] for fields in counted.final().values()), ticks)
     eventually(lambda: results['totals'].values('n'), list(range(ticks)))
     assert all(value['seen'] == value['n'] // 3 + 1 for _, value in results['totals'].all())
     for instance in instances:
