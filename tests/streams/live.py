@@ -37,8 +37,17 @@ class Current(Results):
             rows.append(fields)
 
 
+def log_name(name):
+    if name == 'apache-kafka':
+        try:
+            logs.kafka.jars()
+        except logs.kafka.Unavailable as why:
+            harness.skip(str(why))
+    return name
+
+
 def add_log_argument(parser):
-    parser.add_argument('--log', choices=logs.LOGS, default='cloud-broker')
+    parser.add_argument('--log', type=log_name, choices=logs.LOGS, default='cloud-broker')
 
 
 class TestCase(harness.TestCase):

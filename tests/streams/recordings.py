@@ -92,6 +92,8 @@ def generated(seed):
         for time in times(60):
             events.append(Event('contacts', f'{site}/door', time, {'open': chance.random() < 0.5}))
             events += badge(chance, f'{site}/door', time - chance.randrange(20) * SECOND, used)
+            if chance.randrange(3) == 0:
+                events += badge(chance, 'west/door', time + chance.randrange(400) * SECOND, used)
         for room in (f'{site}/a', f'{site}/b'):
             events += [Event('motion', room, time, {}) for time in times(100)]
             events += [Event('climate', room, time, {'temperature_c': chance.randrange(60, 100) / 4}) for time in times(200)]

@@ -224,18 +224,18 @@ def a_backlog_is_merged_by_time(stage):
 def a_chain_waits_for_its_first_query(stage):
     """The counting query waits long, and reads a filter. Its reader `far` is in another instance's directory."""
     stage.topic('pulses', 2)
-    stage.query('passed', 'SELECT key FROM pulses', 'from.pulses = {}')
-    lines = 'from.passed = {}', 'window = "1s"', 'wait = "3s"', 'split = true'
+    stage.query('passed', 'SELECT key, at FROM pulses', 'from.pulses = { at = "integer" }')
+    lines = 'from.passed = {}', 'time.passed = "at"', 'window = "1s"', 'wait = "3s"', 'split = true'
     stage.query('beats', 'SELECT key, count(*) AS n FROM passed GROUP BY key', *lines)
     after = 'window = "2s"', 'wait = "0"'
     stage.query('near', 'SELECT sum(n) AS n FROM beats', 'from.beats = { n = "integer" }', *after, 'empty = true')
     other = Stage(stage.bin, stage.dir / 'other', stage.log, harness.free_port())
     other.query('far', 'SELECT sum(n) AS n FROM beats', 'from.beats = { n = "integer" }', *after)
     stage.start().await_ready()
-    begin = now() // 2000 * 2000 + 2000
+    begin = now() // 2000 * 2000 + 4000  # all are sent ahead of their time, so none is late
     for time in range(begin, begin + 6000, 500):
         for partition in (0, 1):
-            stage.send('pulses', {}, time, key=f'k{partition}', partition=partition)
+            stage.send('pulses', {'at': time}, key=f'k{partition}', partition=partition)
     stage.flush()
     beats = stage.results('beats')
     eventually(lambda: len(beats.all()) > 0)
