@@ -10,6 +10,7 @@ a veth without loss or delay. Months are projections to 30 days; the output says
 import argparse
 import ctypes
 import datetime
+import itertools
 import json
 import os
 import re
@@ -21,8 +22,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parents[1]
-sys.path += [str(TESTS.parent / 'deploy'), *(str(TESTS / name) for name in ('compat', 'e2e', 'connect'))]
+sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('../deploy', 'compat', 'e2e', 'connect'))
 import house
 import natscluster
 from link_sites import SERVER, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
@@ -43,7 +43,9 @@ METHOD = f"""How the months were projected:
          begins after noon of the recording's middle day, at {PACE} times the pace, but shortens no pause below {PAUSE_MIN} s.
          The metered site's linger is shortened alike. Doors and motion go at once. Pings that events save still count.
   lone:  door events two seconds apart: on the link, the median of the second after each, less an idle second; on the
-         disk, the mean of the process's write_bytes, which leaves out the file system's journal."""
+         disk, the mean of the process's write_bytes, which leaves out the file system's journal. The agent's WAL grows
+         for about 120 events after a start, which also writes file system metadata. That is over
+         in the second half of a full run."""
 
 
 def enter_own_network():
@@ -86,8 +88,8 @@ def recorded_house():
     events = set()
     for name, row in house.recorded():
         at = datetime.datetime.fromisoformat(row['epoch']).timestamp()
-        payload = json.dumps({key: row[key] for key in ('epoch', 'attribute', 'value', 'unit') if row.get(key)}, ensure_ascii=False,
-                             separators=(',', ':'))
+        fields = {key: row[key] for key in ('epoch', 'attribute', 'value', 'unit') if row.get(key)}
+        payload = json.dumps(fields, ensure_ascii=False, separators=(',', ':'))
         events.add((at, f'events/{STREAMS.get(row["attribute"], "house")}/{re.sub("[^a-z0-9]+", "-", name.lower())}', payload))
     days = sorted({at // DAY for at, _, _ in events})
     return len(events) / len(days), sorted(event for event in events if event[0] >= (days[len(days) // 2] + 0.5) * DAY)
@@ -121,7 +123,7 @@ def idle(site, link, seconds):
 
 def replay(site, link, seconds, events):
     paced, length = [], 0
-    for (before, _, _), (at, topic, payload) in zip(events, events[1:], strict=False):
+    for (before, _, _), (at, topic, payload) in itertools.pairwise(events):
         pause = max((at - before) / PACE, min(at - before, PAUSE_MIN))
         if (length := length + pause) > seconds:
             break
@@ -134,13 +136,16 @@ def replay(site, link, seconds, events):
 def lone(site, link, seconds):
     def written():
         return int(re.search(r'^write_bytes: (\d+)', Path(f'/proc/{site.keeper.pid}/io').read_text(), re.M)[1])
-    count, before, total = seconds // 2, written(), site.delivered()
-    costs = []
+    count, total = seconds // 2, site.delivered()
+    costs, marks = [], [written()]
     for _ in range(count):
         costs.append(link.cost(lambda: site.publish(*DOOR)))
         time.sleep(1)
+        marks.append(written())
     site.wait(lambda: site.delivered() >= total + count, f'the events of {site.folder.name} arrive')
-    return {'bytes': statistics.median(costs), 'written': (written() - before) / count}
+    half = count // 2
+    return {'bytes': statistics.median(costs), 'written': (marks[-1] - marks[0]) / count,
+            'later': (marks[-1] - marks[-1 - half]) / half}
 
 
 def reconnect(site, _link, seconds):
@@ -192,6 +197,9 @@ def report(found, events_a_day, seconds):
         each = (figures['bytes'] - found[product, 'idle']['rate'] * figures['seconds']) / figures['events']
         return idle_month(product) + 30 * events_a_day * each / 1e6
 
+    def written(product, key):
+        return 'not durable' if product == 'bridge' else f'{found[product, "lone"][key] / 1000:.1f}'
+
     def row(title, cell, goal):
         print(f'| {title} | {" | ".join(cell(product) for product in ("edgelog", "metered", "bridge", "nats"))} | {goal} |')
     print(f'| | edgelog | `{METERED}` | Mosquitto bridge | NATS {natscluster.VERSION} leaf | goal |\n{"| --- " * 6}|')
@@ -199,9 +207,10 @@ def report(found, events_a_day, seconds):
     row('the same with 95 topics', lambda product: f'{idle_month(product, "crowded"):.1f}' if product == 'edgelog' else '', '7')
     if events_a_day:
         row('the recorded house, MB a month', lambda product: f'{house_month(product):.1f}', '32; 18 if metered')
-    row('bytes on the link for one lone event', lambda product: f'{found[product, "lone"]["bytes"] - found[product, "idle"]["rate"]:.0f}', '')
-    row('KB written for one lone durable event',
-        lambda product: 'not durable' if product == 'bridge' else f'{found[product, "lone"]["written"] / 1000:.1f}', '6.5')
+    row('bytes on the link for one lone event',
+        lambda product: f'{found[product, "lone"]["bytes"] - found[product, "idle"]["rate"]:.0f}', '')
+    row('KB written for one lone durable event', lambda product: written(product, 'written'), '6.5')
+    row('the same in the second half', lambda product: written(product, 'later'), '')
     replayed = f'{found["edgelog", "house"]["events"]} of its {events_a_day:.0f} events a day' if events_a_day else 'no recording'
     print(f'\nEach case ran for {seconds} s. The house: {replayed}.\n{METHOD}')
 

@@ -82,7 +82,8 @@ class EdgelogSite(MqttSite):
     def __init__(self, folder, server, settings=''):
         super().__init__(folder)
         self.server, self.admin = server, f'http://127.0.0.1:{SITE_ADMIN}'
-        self.conf = write_text(folder / 'agent.toml', f'{settings}\n[[input]]\nkind = "mqtt"\nmapping = "json"\nport = {SITE_PORT}\n')
+        self.conf = write_text(folder / 'agent.toml',
+                               f'{settings}\n[[input]]\nkind = "mqtt"\nmapping = "json"\nport = {SITE_PORT}\n')
 
     def enrol(self):
         code = self.server.door.run('invite', self.folder.name, '--code-only')
@@ -191,7 +192,8 @@ class NatsSite(Owner):
             f'jetstream {{ store_dir: "{self.folder}/data", domain: site, sync_interval: always }}\n'
             f'leafnodes {{ remotes: [{{ url: "tls://{SERVER}:{self.server.port}", tls {{ {self.server.tls("site")} }} }}] }}\n'))
         self.keeper = self.start('nats', natscluster.CACHE / 'nats-server', '-c', conf)
-        self.wait(lambda: port_answers(SITE_PORT) and 'JetStream using domains' in self.keeper.log.read_text(), 'the leaf is connected')
+        self.wait(lambda: port_answers(SITE_PORT) and 'JetStream using domains' in self.keeper.log.read_text(),
+                  'the leaf is connected')
         self.device = NatsClient(SITE_PORT)
         self.device.request('$JS.API.STREAM.CREATE.events', json.dumps({'name': 'events', 'subjects': ['events.>']}))
         source = {'name': 'events', 'external': {'api': '$JS.site.API'}}

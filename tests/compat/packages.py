@@ -98,7 +98,8 @@ def artemis():
         folder.mkdir()
         parts = ''.join(f'<dependency><groupId>org.apache.artemis</groupId><artifactId>{name}</artifactId>'
                         f'<version>{ARTEMIS}</version></dependency>' for name in ('artemis-server', 'artemis-mqtt-protocol'))
-        (folder / 'pom.xml').write_text(f'{kafka.POM.partition("<dependencies>")[0]}<dependencies>{parts}</dependencies></project>')
+        head = kafka.POM.partition('<dependencies>')[0]
+        (folder / 'pom.xml').write_text(f'{head}<dependencies>{parts}</dependencies></project>')
         run('Artemis', 'mvn', '-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib', cwd=folder)
     return made(f'artemis-{ARTEMIS}', install) / 'lib/*'
 
