@@ -268,7 +268,7 @@ int main(int argc, char** argv) {
        "exactly once.",
        {"sudo edgelog-agent enrol EL1-...", "edgelog-agent --config agent.toml",
         "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
-        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt"}});
+        "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
   agent::hide_proxy_variables();

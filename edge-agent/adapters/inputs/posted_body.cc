@@ -10,6 +10,7 @@
 #include "edge-agent/adapters/inputs/json_documents.h"
 #include "edge-agent/agent/gap_record.h"
 #include "edge-agent/agent/payload_forms.h"
+#include "edge-agent/agent/payload_xml.h"
 
 namespace edgelog::agent {
 namespace {
@@ -144,6 +145,7 @@ void PostedBody::refuse(const http::Request& request, std::string why) {
 Status PostedBody::read_body(std::string_view body, std::string_view content_type) {
   const std::string type = media_type(content_type);
   if (type.starts_with("multipart/")) return read_parts(body, content_type);
+  if (options_.rule->xml && looks_like_xml(body)) return read_xml(in_utf8(body, content_type));
   if (is_file(type, body) && !(looks_like_json(body) && is_utf8(body))) {
     const BodyPart file{{}, {}, type == form_media_type ? "" : content_type, body};
     append_file(texts_.emplace_back(), file, !exceeds_limit(bytes_in_json(file)));
@@ -206,7 +208,9 @@ Status PostedBody::read_parts(std::string_view body, std::string_view content_ty
   };
   for (const BodyPart& part : *parts) {
     const std::string type = media_type(part.content_type);
-    if (is_json_part(part))
+    if (options_.rule->xml && looks_like_xml(part.content) && !type.starts_with("image/"))
+      TRY(read_xml(in_utf8(part.content, part.content_type)));
+    else if (is_json_part(part))
       TRY(read_json(in_utf8(part.content, part.content_type)));
     else if (type.ends_with("xml") || (part.filename.empty() && !is_file(type, part.content)))
       add_field(part);
@@ -283,6 +287,18 @@ std::string PostedBody::as_object(const Payload& payload) const {
   else
     append_json_string(object, text);
   return object + '}';
+}
+
+// It becomes JSON here, so that fields and files can be added. What is too large is left for the mapping to judge.
+Status PostedBody::read_xml(std::string_view text) {
+  if (text.size() <= options_.message_bytes_max) {
+    std::string json;
+    if (const std::string_view reason = xml_as_json(text, options_.rule->each, json); !reason.empty())
+      return Error{Code::invalid, std::string(reason)};
+    text = keep(std::move(json));
+  }
+  add(text);
+  return Ok{};
 }
 
 Status PostedBody::read_json(std::string_view text) {

@@ -42,6 +42,7 @@ class PostedBody {
   bool is_form(std::string_view body) const;
   Status read_fields(std::string_view text, std::string_view content_type);
   Status read_parts(std::string_view body, std::string_view content_type);
+  Status read_xml(std::string_view text);
   Status read_json(std::string_view text);
   Status split(std::string_view text);
   Status add_fields(FormFields fields, std::span<const BodyPart> files = {});

@@ -45,6 +45,31 @@ TEST(PostedBody, FormFieldsAreStrings) {
   EXPECT_THAT(posted(form_type, "who=J%FCrgen"), ElementsAre(HasSubstr("not UTF-8")));
 }
 
+TEST(PostedBody, AnXmlPartIsTheEventWhereTheMappingReadsXml) {
+  TopicRule rule;
+  rule.xml = true;
+  const auto read = [&](const std::string& type, const std::string& text) {
+    http::Request request;
+    request.headers["content-type"] = type;
+    request.body = text;
+    request.raw_query = "door=2";
+    PostedBody body({1000, false, &rule, true});
+    const Status status = body.read(request);
+    EXPECT_LE(body.payloads().size(), 1u);
+    return status ? std::string(as_text(body.payloads().at(0).bytes)) : status.error().what;
+  };
+  const auto parts = [](const std::string& head, const std::string& xml) {
+    return "--b\r\n" + head + "\r\n\r\n" + xml + "\r\n--b\r\nContent-Type: image/jpeg\r\n\r\n\xff\xd8\r\n--b--\r\n";
+  };
+  const std::string xml = "<e><card>007</card></e>", event = R"({"card":"007","door":"2"})";
+  for (const char* type : {"", "application/xml", "application/octet-stream", form_type.c_str()})
+    EXPECT_EQ(read(type, xml), event) << type;
+  for (const char* head : {"Content-Type: application/xml", "Content-Disposition: form-data; name=\"linedetection\"",
+                           "Content-Disposition: form-data; name=\"anpr.xml\"; filename=\"anpr.xml\""})
+    EXPECT_EQ(read("multipart/form-data; boundary=b", parts(head, xml)), event) << head;
+  EXPECT_EQ(read("multipart/form-data; boundary=b", parts("Content-Type: text/xml", "<e>")), "not valid XML");
+}
+
 TEST(PostedBody, TheJsonPartIsTheEvent) {
   const std::string type = "Multipart/form-data; charset=utf-8; Boundary=\"b\"";
   const std::string body =
