@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/text/strings.h"
 
 namespace edgelog::http {
 namespace {
@@ -85,6 +86,23 @@ bool read_chunks(Connection& connection, const BodySink& sink) {
 }
 
 }  // namespace
+
+std::optional<Answer> find_body_format(const Request& request, BodyFormat& format) {
+  const std::string length(request.header("content-length"));
+  if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
+  const std::string transfer = text::lower_case(request.header("transfer-encoding"));
+  const std::string coding = text::lower_case(request.header("content-encoding"));
+  format.length = std::strtoul(length.c_str(), nullptr, 10);
+  format.chunked = transfer == "chunked";
+  format.compressed = coding == "gzip" || coding == "x-gzip" || coding == "deflate";
+  format.may_be_raw = coding == "deflate";
+  if (!format.chunked && !transfer.empty() && transfer != "identity")
+    return error(400, "expected Transfer-Encoding: chunked, or none");
+  // Some clients name their charset here.
+  if (!format.compressed && !coding.empty() && coding != "identity" && !coding.starts_with("utf"))
+    return error(415, "expected Content-Encoding: gzip, deflate, or none");
+  return std::nullopt;
+}
 
 bool read_body(Connection& connection, BodyFormat format, const BodySink& sink) {
   const auto read_into = [&](const BodySink& next) {

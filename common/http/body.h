@@ -3,9 +3,11 @@
 // the body, so that a part would be acknowledged as the whole. It also refuses trailers and joined gzip members.
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "common/http/connection.h"
+#include "common/http/message.h"
 
 namespace edgelog::http {
 
@@ -15,6 +17,9 @@ struct BodyFormat {
   bool compressed = false;  // gzip or zlib
   bool may_be_raw = false;  // or deflate without zlib's wrapper, as .NET and PHP write it (RFC 9110, 8.4.1.2)
 };
+
+// Fills `format` from the headers. Returns the refusal, if the body cannot be read.
+std::optional<Answer> find_body_format(const Request& request, BodyFormat& format);
 
 // Receives the next piece; false stops the reading.
 using BodySink = std::function<bool(std::string_view)>;

@@ -69,10 +69,11 @@ struct Exchange final : httplib::Stream {
   std::size_t head_read = 0;
   std::string fault;  // of the head
   const Route* route = nullptr;
-  bool read_whole = false;  // otherwise nobody knows where the next request begins
-  bool handled = false;     // by its route
-  bool challenged = false;  // see ServerOptions
-  bool surplus = false;     // its connection is beyond the limit
+  bool read_whole = false;                  // otherwise nobody knows where the next request begins
+  bool handled = false;                     // by its route
+  bool challenged = false;                  // see ServerOptions
+  bool surplus = false;                     // its connection is beyond the limit
+  std::optional<BodyFormat> unwanted_body;  // it is skipped after the answer, so that the connection can go on
   bool last = false;
 };
 
@@ -129,31 +130,12 @@ Answer run_handler(Exchange& exchange, const Route& route) {
   return route.handler(exchange.request);
 }
 
-// Returns the refusal, if the body cannot be read.
-std::optional<Answer> find_body_format(const Request& request, BodyFormat& format) {
-  const std::string length(request.header("content-length"));
-  if (length.find_first_not_of("0123456789") != std::string::npos) return error(400, "Content-Length is no number");
-  const std::string transfer = text::lower_case(request.header("transfer-encoding"));
-  const std::string coding = text::lower_case(request.header("content-encoding"));
-  format.length = std::strtoul(length.c_str(), nullptr, 10);
-  format.chunked = transfer == "chunked";
-  format.compressed = coding == "gzip" || coding == "x-gzip" || coding == "deflate";
-  format.may_be_raw = coding == "deflate";
-  if (!format.chunked && !transfer.empty() && transfer != "identity")
-    return error(400, "expected Transfer-Encoding: chunked, or none");
-  // Some clients name their charset here.
-  if (!format.compressed && !coding.empty() && coding != "identity" && !coding.starts_with("utf"))
-    return error(415, "expected Content-Encoding: gzip, deflate, or none");
-  return std::nullopt;
-}
-
-// Reads past the body of a refused request, so that the client can send its next one or close in peace.
-void skip_body(Exchange& exchange, std::size_t bytes_max) {
+void plan_to_skip_body(Exchange& exchange, std::size_t bytes_max) {
   BodyFormat format;
   if (exchange.read_whole || find_body_format(exchange.request, format) || format.length > bytes_max) return;
   format.compressed = false;
+  exchange.unwanted_body = format;
   exchange.connection.allow_bytes(head_bytes_max + bytes_max);
-  exchange.read_whole = read_body(exchange.connection, format, [](std::string_view) { return true; });
 }
 
 std::string content_type_of(std::string_view name) {
@@ -226,7 +208,7 @@ Server::Engine::Engine(ServerOptions options) : options_(std::move(options)) {
       reject(exchange, fmt::format("{} {}", response.status,
                                    response.body.empty() ? "its first line is malformed or too long" : response.body));
     exchange.connection.allow_time(options_.client_timeout);
-    exchange.last = exchange.last || !exchange.read_whole || svr_sock_ == INVALID_SOCKET;
+    exchange.last = exchange.last || !(exchange.read_whole || exchange.unwanted_body) || svr_sock_ == INVALID_SOCKET;
     if (const auto header = response.headers.find("Connection"); header != response.headers.end() && !exchange.last)
       header->second = "keep-alive";
   });
@@ -282,8 +264,10 @@ bool Server::Engine::serve_request(Dispatcher::Client& client) {
   current_exchange = &exchange;
   const bool answered = process(*this, exchange) && connection.flush();
   current_exchange = nullptr;
+  if (answered && exchange.unwanted_body)
+    exchange.read_whole = read_body(connection, *exchange.unwanted_body, [](std::string_view) { return true; });
   if (answered && !exchange.read_whole) connection.discard_input();
-  return answered && !exchange.last;
+  return answered && exchange.read_whole && !exchange.last;
 }
 
 void Server::Engine::note_end(Dispatcher::Client& client) const {
@@ -324,7 +308,8 @@ std::optional<Answer> Server::Engine::check_login(Exchange& exchange, const Logi
   const Headers challenges = digests_->challenges(now, stale);
   answer.headers.insert(answer.headers.begin(), challenges.begin(), challenges.end());
   exchange.challenged = stale || given.empty();
-  if (exchange.challenged) skip_body(exchange, options_.body_bytes_max);
+  // A Digest client sends its request again, and some cannot open another connection for that.
+  if (exchange.challenged) plan_to_skip_body(exchange, options_.body_bytes_max);
   return answer;
 }
 
@@ -332,7 +317,7 @@ std::optional<Answer> Server::Engine::check_login(Exchange& exchange, const Logi
 std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
   if (!exchange.fault.empty()) return error(400, exchange.fault);
   if (exchange.surplus) {
-    skip_body(exchange, gathered_bytes_max);
+    plan_to_skip_body(exchange, gathered_bytes_max);
     return unavailable(why_surplus());
   }
   Request& request = exchange.request;

@@ -160,6 +160,8 @@ class Logins(Input):
         def md5(text):
             return hashlib.md5(text.encode()).hexdigest()
         self.start_agent('user = "door"\npassword = "open"')
+        (hesitant := self.connect()).sendall(POST.replace(b': 7', b': 999999'))
+        self.assertEqual(status_of(hesitant), 401)
         link = self.enterContext(closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=SECONDS)))
         status, challenges = post({})
         self.assertEqual((status, [re.sub(' .*=(?=[MS])| .*', ' ', one).strip() for one in challenges]),
@@ -171,7 +173,7 @@ class Logins(Input):
         self.assertEqual(post(login)[0], 200)
         status, challenges = post(login)
         self.assertEqual((status, 'stale=true' in challenges[0]), (401, True))
-        self.await_metric('http_rejected_total{input="in"}', 1)
+        self.await_metric('http_rejected_total{input="in"}', 2)
 
 
 if __name__ == '__main__':
