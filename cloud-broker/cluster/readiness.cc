@@ -31,11 +31,13 @@ std::string refusal_text(const Peers::Peer& peer) {
   return fmt::format(" Broker {} was not accepted: {}{}", peer.known.node.value(), why, why.ends_with('.') ? "" : ".");
 }
 
-std::string leaderless_cause(const Replica& replica, const Peers& peers) {
+std::string leaderless_cause(const Replica& replica, const Peers& peers, const std::map<NodeId, Address>& addresses) {
   for (const auto& [node, peer] : peers.all()) {
     if (!replica.core.votes(node)) continue;
     if (!peer.heard)
-      return fmt::format("Broker {} has a replica and is unreachable: start it, or repair the network.", node.value());
+      return fmt::format(
+          "Broker {} has a replica and is unreachable at {}: start it, or open that port to this broker.", node.value(),
+          text::host_and_port(addresses.at(node).host, addresses.at(node).port));
     if (peer.full) return fmt::format("The disk of broker {} is full or hangs: see its /readyz.", node.value());
   }
   return "Too few replicas are whole. Unless /readyz of their brokers shows that they are copying, see `edgelog-broker "
@@ -98,7 +100,7 @@ std::string Cluster::stuck_partitions() const {
   });
   if (leaderless.empty()) return {};
   return fmt::format("No leader can commit writes to {}. {}", partitions_text(leaderless, state_->events.name),
-                     leaderless_cause(*state_->replicas.find(leaderless.front()), state_->peers));
+                     leaderless_cause(*state_->replicas.find(leaderless.front()), state_->peers, self_.peers));
 }
 
 std::string Cluster::copying() {
