@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,6 +28,15 @@ Error execute(std::vector<std::string> words) {
   return system_error("run", words[0]);
 }
 
+// Who runs `sudo edgelog` in a folder of their own expects to read what it writes there.
+bool give_to_sudo_user(int file, const std::string& path) {
+  const char* const user = std::getenv("SUDO_UID");
+  const std::filesystem::path parent = std::filesystem::path(path).parent_path();
+  struct stat folder{};
+  if (::geteuid() != 0 || user == nullptr || ::stat(parent.empty() ? "." : parent.c_str(), &folder) != 0) return true;
+  return std::to_string(folder.st_uid) != user || ::fchown(file, folder.st_uid, folder.st_gid) == 0;
+}
+
 }  // namespace
 
 Status create_secret_file(const std::string& path, std::string_view secret) {
@@ -34,7 +44,8 @@ Status create_secret_file(const std::string& path, std::string_view secret) {
   if (file < 0) return system_error("create", path);
   const std::string line = fmt::format("{}\n", secret);
   Status status = Ok{};
-  if (::write(file, line.data(), line.size()) != std::ssize(line) || ::fsync(file) != 0) {
+  if (!give_to_sudo_user(file, path) || ::write(file, line.data(), line.size()) != std::ssize(line) ||
+      ::fsync(file) != 0) {
     status = system_error("write", path);
     ::unlink(path.c_str());
   }

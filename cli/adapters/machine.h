@@ -8,7 +8,8 @@
 
 namespace edgelog::cli {
 
-// One line, durable, readable only by the owner. Code::exists leaves the file as it is.
+// One line, durable, readable only by the owner. Under sudo, a file in the caller's own folder is the caller's.
+// Code::exists leaves the file as it is.
 Status create_secret_file(const std::string& path, std::string_view secret);
 
 // Replaces this process by another program of the installation, or else of PATH.

@@ -1,5 +1,6 @@
 #include "cli/adapters/watcher.h"
 
+#include "cli/kafka/options.h"
 #include "cli/model/alerts.h"
 #include "common/base/log.h"
 
@@ -57,7 +58,7 @@ Snapshot Watcher::next_snapshot(Survey& survey) {
     return old;
   }
   if (!before->log_error.empty()) LOG(info, "the log answers again");
-  ask_workers(options_.workers, *taken);
+  ask_workers(workers_in_use(options_.workers), *taken);
   add_rates(*taken, *before);
   record_history(*taken);
   return std::move(*taken);

@@ -167,10 +167,13 @@ Status change_user(Cluster& cluster, const std::string& name, const UserChange& 
   if (status && !is_first && !change.password.empty()) status = set_password(cluster, name, change.password);
   if (status) return status;
 
-  Status undone = touches_rights ? remove_rights(cluster, name, change.added) : Ok{};
-  if (undone && touches_rights) undone = add_rights(cluster, name, change.removed);
-  if (undone && is_first) undone = remove_password(cluster, name);
-  if (const auto now = undone ? change.before : read_user(cluster, name); now && *now == change.before) return status;
+  if (touches_rights) {
+    std::ignore = remove_rights(cluster, name, change.added);  // what is left is read below
+    std::ignore = add_rights(cluster, name, change.removed);
+  }
+  if (is_first) std::ignore = remove_password(cluster, name);
+  if (await_user(cluster, name, [&](const User& now) { return now == change.before; }) && read_user(cluster, name))
+    return status;
   return Error{status.error().code, fmt::format("{}. A part of the change may have been made: see `edgelog user "
                                                 "describe {}`",
                                                 status.error().what, name)};

@@ -10,7 +10,7 @@ import sys
 import unittest
 
 from confluent_kafka import Producer, TopicPartition
-from relay import FETCH, LIST_OFFSETS, relay
+from relay import FETCH, LIST_GROUPS, LIST_OFFSETS, relay
 from world import BASE, ROOT, SECONDS, kafka, main, now_ms, report, until, world
 
 FENCE = {'headers': {'edgelog.fence': b'\x40\xff' * 4}}
@@ -217,6 +217,17 @@ class Groups(unittest.TestCase):
         with relay(lose_a_partition) as address:
             for words in (['list'], ['describe', 'partial']):
                 self.assertIn('incomplete', world.run('group', *words, '--brokers', address, code=1).stderr)
+
+    def test_a_share_group_is_named_as_such(self):
+        world.topic('jobs', [{'value': 'x'}])
+        world.commit('queue-1', 'jobs', [1])
+
+        def list_as_share_group(api, answer):
+            return answer.replace(b'queue-1', b'queue-2').replace(b'\x08classic', b'\x06share') if api == LIST_GROUPS else answer
+
+        with relay(lambda *_: None, list_as_share_group) as address:
+            self.assertIn('is a share group', world.run('group', 'describe', 'queue-2', '--brokers', address, code=1).stderr)
+        world.run('group', 'delete', 'queue-1', '--yes')
 
     def test_lag_seek_and_delete(self):
         begin = now_ms()

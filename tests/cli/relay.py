@@ -7,7 +7,7 @@ from socket import create_connection
 
 from world import BASE
 
-FETCH, LIST_OFFSETS = 1, 2
+FETCH, LIST_OFFSETS, LIST_GROUPS = 1, 2, 16
 
 
 def read_frame(stream):
@@ -20,15 +20,16 @@ def advertised(port):
 
 
 @contextlib.contextmanager
-def relay(change):
-    """Yields its address. `change(api, request)` edits a bytearray."""
+def relay(change, change_answer=lambda _api, answer: answer):
+    """Yields its address. `change(api, request)` edits a bytearray, and `change_answer` returns other bytes."""
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
             with create_connection(('127.0.0.1', BASE)) as broker, broker.makefile('rb') as answers:
                 while request := bytearray(read_frame(self.rfile)):
                     change(request[5], request)
                     broker.sendall(request)
-                    self.wfile.write(read_frame(answers).replace(advertised(BASE), advertised(port)))
+                    answer = change_answer(request[5], read_frame(answers)[4:]).replace(advertised(BASE), advertised(port))
+                    self.wfile.write(struct.pack('>i', len(answer)) + answer)
 
     with socketserver.ThreadingTCPServer(('127.0.0.1', 0), Handler) as server:
         port = server.server_address[1]

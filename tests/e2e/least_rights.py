@@ -7,6 +7,7 @@
   move       a running fleet moves here from another log, by the steps of docs/moving-to-kafka.md"""
 import argparse
 import json
+import os
 import shutil
 import socket
 import ssl
@@ -16,6 +17,7 @@ import tempfile
 import threading
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from unittest import mock
 
 from fleet import ROLES, SECONDS, Fleet, events, records
 
@@ -25,6 +27,19 @@ from procs import get, raise_when_stopped, wait_until, write_text
 from secured import LOGS, Authority, SecuredBroker
 
 LOG_PORT, FORMER_PORT, FLEET_PORT, ROOMS = 28_000, 28_400, 29_000, 50
+
+
+def check_password_file_under_sudo(log, folder):
+    (home := folder / 'home').mkdir()
+    try:
+        os.chown(home, 1, 1)
+    except OSError:
+        return  # only root has other users
+    with mock.patch.dict(os.environ, SUDO_UID='1'):
+        for place in (home, folder):
+            log.edgelog('user', 'add', 'analyst', '--role', 'reader', '--topics', 'meters', '--password-file', place / 'secret')
+    assert [(place / 'secret').stat().st_uid for place in (home, folder)] == [1, 0]
+    log.edgelog('user', 'remove', 'analyst', '--yes')
 
 
 def users(log, folder):
@@ -51,7 +66,12 @@ def users(log, folder):
     listed = log.edgelog('user', 'list')
     for name in ('*', 'ANONYMOUS'):
         assert '--no-password' in log.edgelog('user', 'add', name, '--role', 'admin', code=2)
+    if isinstance(log, SecuredBroker):  # Apache Kafka takes names of any length
+        for name in ('billing', 'newcomer'):
+            assert 'may have been made' not in log.edgelog('user', 'add', name, '--role', 'reader', '--topics', 'meters',
+                                                           '--groups', 'g' * 5000, '--replace', code=1)
     assert log.edgelog('user', 'list') == listed
+    check_password_file_under_sudo(log, folder)
     foreign = subprocess.run([log.programs / 'edgelog', 'user', 'add', 'jürgen', '--role', 'reader', '--topics', 'meters',
                               '--brokers', log.brokers, '--kafka-config', log.config('admin')], capture_output=True, text=True)
     assert 'Created user jürgen' in foreign.stdout and 'is not ASCII' in foreign.stderr
