@@ -14,11 +14,11 @@ constexpr Duration clock_store_interval = seconds(300);  // well below ClockGuar
 constexpr Duration clock_note_time = seconds(86'400);
 constexpr Duration clock_look_interval = seconds(10);
 
-// The same test as timedatectl's "System clock synchronized": a time daemon keeps the error below the kernel's maximum.
+// A time daemon clears STA_UNSYNC, and the kernel sets it again once the clock's possible error has grown to 16 s.
 bool kernel_clock_synchronised() {
-  constexpr long error_us_max = 16'000'000;
   timex state{};
-  return adjtimex(&state) >= 0 && state.maxerror < error_us_max;
+  const int result = adjtimex(&state);
+  return result >= 0 && result != TIME_ERROR && (state.status & STA_UNSYNC) == 0;
 }
 
 // A lost history is no reason to refuse the start. With one that ends in 1970, ages begin again and nothing goes early.

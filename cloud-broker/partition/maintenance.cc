@@ -17,6 +17,7 @@ constexpr Duration compaction_pause = milliseconds(1);  // from the beginning of
 constexpr Duration retention_pause = milliseconds(5);   // likewise
 constexpr int retention_changes_max = 64;               // of a step; a change may create or delete some files
 constexpr int retention_visits_max = 1024;              // likewise, of partitions
+constexpr std::size_t retention_files_max = 32;         // that wait for the next round to be deleted
 }  // namespace
 
 void StoreContext::watch_space() {
@@ -50,8 +51,12 @@ void StoreState::look_around(Instant now) {
 
 void StoreState::retain(Instant now, WallMillis wall) {
   const std::uint64_t last_change = context.last_change + retention_changes_max;
-  for (int visits = 0; visits < retention_visits_max && context.last_change < last_change && !to_retain_.empty();
-       ++visits) {
+  // The round that makes a deletion durable removes all of its files in one turn.
+  const auto enough = [&] {
+    return context.last_change >= last_change ||
+           (context.doomed.size() >= retention_files_max && !context.pending_meta.empty());
+  };
+  for (int visits = 0; visits < retention_visits_max && !to_retain_.empty() && !enough(); ++visits) {
     Partition* const partition = find(to_retain_.front());
     to_retain_.pop_front();
     if (partition == nullptr) continue;
