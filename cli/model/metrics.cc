@@ -58,6 +58,8 @@ void expose(Exposition& out, const Node& node) {
   out.labels(labelled("id", std::to_string(node.id.value())));
   out.add("edgelog_node_up", node.online, "1 if the broker answers.");
   out.add("edgelog_node_disk_free_bytes", node.disk_free_bytes, "Free space for the broker's log.");
+  out.add_seconds("edgelog_node_disk_full_in_seconds", node.disk_full_in_ms,
+                  "Time until the disk is full at the present rates.");
   out.add("edgelog_node_log_bytes", node.log_bytes, "Size of all replicas on the broker.");
   out.labels(fmt::format("{},id=\"{}\"", labelled("address", node.address), node.id.value()));
   if (node.online) out.add("kafka_broker_info", 1, "The address of each broker.");
@@ -67,6 +69,7 @@ void expose(Exposition& out, const Topic& topic) {
   out.labels(labelled("topic", topic.name));
   out.add("kafka_topic_partitions", std::ssize(topic.partitions), "Partitions of the topic.");
   out.add("edgelog_topic_size_bytes", topic.sum(&Partition::bytes), "Size of one replica of the topic.");
+  out.add("edgelog_topic_overdue_events", topic.overdue, "Events that have outlived their retention.");
   for (const Partition& p : topic.partitions) {
     out.labels(partition_labels(topic.name, p.index));
     out.add("kafka_topic_partition_current_offset", p.end, "The high watermark.");

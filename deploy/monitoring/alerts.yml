@@ -74,6 +74,15 @@ groups:
           cause: "The retention keeps more than the disk holds. A full broker refuses writes."
           remedy: "Add space, or shorten the retention of the largest topics with `edgelog topic set`."
 
+      - alert: EdgelogEventsOverdue
+        expr: edgelog_topic_overdue_events > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topic {{ $labels.topic }} keeps {{ $value }} events past their retention"
+          cause: "A long stop, a restore or a jump of the clock did not count towards their age."
+          remedy: "Check the brokers' clocks, then run `edgelog topic expire`."
+
       - alert: EdgelogFleetSilent
         expr: edgelog_fleet_agents{state="silent"} > 0
         for: 2m

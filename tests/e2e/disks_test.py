@@ -12,9 +12,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
 
 # isort: split
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-
 from clock_jump import JUMPING
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from procs import get, metrics, ready
 
 
@@ -178,8 +177,7 @@ class FullDisks(Brokers):
     def mount(self, node):
         disk = self.data(node).parent
         disk.mkdir()
-        if subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=96m', 'tmpfs', disk], capture_output=True, check=False).returncode:
-            self.skipTest('mounting a tmpfs needs root')
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=96m', 'tmpfs', disk], check=True)
         self.addCleanup(subprocess.run, ['umount', '-l', disk], check=False)
 
     def fill(self, count):
@@ -197,7 +195,8 @@ class FullDisks(Brokers):
         producer.flush(60)
         for node in self.members:
             self.running[node].kill()
-            subprocess.run(['dd', 'if=/dev/zero', f'of={self.data(node).parent}/other', 'bs=4k'], capture_output=True, check=False)
+            other = self.data(node).parent / 'other'
+            subprocess.run(['dd', 'if=/dev/zero', f'of={other}', 'bs=4k'], capture_output=True, check=False)
         self.launch(*self.members)
         harness.wait_until(lambda: all('full' in get(self.admin(node) + '/readyz')[1] for node in self.members),
                            '/readyz names the disks', 60, self.running.values())
@@ -206,7 +205,7 @@ class FullDisks(Brokers):
     def expect_writes(self):
         self.await_ready(*self.members)
         self.edgelog('produce', 'small', stdin='again\n')
-        self.assertEqual([metrics(self.admin(node))['edgelog_broker_disk_full'] for node in self.members], [0] * len(self.members))
+        self.assertEqual({metrics(self.admin(node))['edgelog_broker_disk_full'] for node in self.members}, {0})
 
     def test_deleting_frees_one_broker(self):
         self.fill(1)
@@ -229,5 +228,12 @@ class FullDisks(Brokers):
         self.expect_writes()
 
 
+def may_mount():
+    command = ['unshare', '--mount', 'mount', '-t', 'tmpfs', 'tmpfs', '/tmp']
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+
 if __name__ == '__main__':
+    if 'FullDisks' in sys.argv and not may_mount():
+        harness.skip('no right to mount a tmpfs')
     sys.exit(harness.main())
