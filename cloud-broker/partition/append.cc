@@ -15,6 +15,7 @@ constexpr std::int16_t corrupt_message = 2, not_leader = 6, request_timed_out = 
                        record_list_too_large = 18, storage_error = 56;
 constexpr std::uint64_t reserve_min = 64 << 10, reserve_max = 4 << 20;
 constexpr std::uint64_t unread_cached_bytes = 32 << 20;  // for a first consumer, and for followers
+constexpr std::uint64_t crowding_bytes_min = 8 << 20;    // a smaller segment can be rewritten within the reserve
 constexpr std::size_t piece_bytes = 1 << 20;
 constexpr std::int64_t mark_interval_ms = 3'600'000;
 
@@ -75,7 +76,14 @@ std::int16_t PartitionLog::append_replicated(Bytes batches, std::int64_t append_
 bool PartitionLog::must_roll(std::uint64_t bytes, Offset last, std::int64_t append_ms) {
   const auto& info = active().info;
   if (info.size == 0) return false;
-  return info.size + bytes > segment_bytes_limit(settings_) || last - info.base > INT32_MAX ||
+  // Only whole segments can be deleted without any space, so none may hold much of its partition's share of the disk.
+  // The last condition bounds their number where one partition takes the share of many.
+  const auto free = static_cast<std::uint64_t>(context_.metrics.free_bytes.value());
+  const auto partitions = static_cast<std::uint64_t>(context_.metrics.partitions.value());
+  const bool crowds_disk = settings_.derives_segment_bytes && settings_.cleanup_delete &&
+                           info.size + bytes > crowding_bytes_min && info.size * 8 * partitions > free &&
+                           info.size * 16 > size_bytes();
+  return crowds_disk || info.size + bytes > segment_bytes_limit(settings_) || last - info.base > INT32_MAX ||
          append_ms - info.first_append_ms >= settings_.segment_ms ||
          !same_period(settings_, id_, info.first_append_ms, append_ms) ||
          compaction_overdue(info, WallMillis{append_ms});

@@ -9,8 +9,8 @@ namespace edgelog::sim::cluster {
 
 namespace {
 constexpr const char* filler_topic = "filler";
-constexpr int filler_batches = 40;
-constexpr std::size_t filler_batch_bytes = 60'000;
+constexpr int filler_batches = 240;
+constexpr std::size_t filler_batch_bytes = 10'000;
 }  // namespace
 
 // Returns the brokers that keep it.

@@ -163,6 +163,18 @@ TEST_F(TightRetention, FewerBytesFreeAFullDiskThatHoldsOneSegment) {
   EXPECT_EQ(testing::read_all(log()), 8) << "of 50,000 bytes each";
 }
 
+TEST_F(TightRetention, FewerBytesFreeAFullDiskThoughWhatStaysIsLargerThanTheReserve) {
+  world.create(1, keeping(-1));
+  world.disk.set_capacity(48 << 20);
+  while (write(500'000) == 0) {
+  }
+  ASSERT_TRUE(world.store->full());
+  log().set_settings(keeping(-1, 30'000'000));
+  pass(10);
+  EXPECT_FALSE(world.store->full());
+  EXPECT_EQ(testing::read_all(log()), 60);
+}
+
 TEST_F(TightRetention, ADiskThatAnotherProgramFillsIsNoticedWithoutAWrite) {
   world.create(1, keeping(-1));
   world.commit();
