@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/text/utf8.h"
 
 namespace edgelog::json {
@@ -23,7 +25,11 @@ void append_escaped(std::string& out, std::string_view utf8) {
 
 void append_string(std::string& out, std::string_view value) {
   out += '"';
-  while (true) {
+  const auto is_plain = [](char c) { return static_cast<signed char>(c) >= ' ' && c != '"' && c != '\\'; };
+  const auto plain = static_cast<std::size_t>(std::ranges::find_if_not(value, is_plain) - value.begin());
+  out.append(value.data(), plain);
+  value.remove_prefix(plain);
+  while (!value.empty()) {
     const std::size_t valid = text::valid_utf8(value);
     append_escaped(out, value.substr(0, valid));
     if (valid == value.size()) break;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <span>
 
 #include "common/rdkafka/remedy.h"
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr int close_turn_ms = 10, close_turns = 200;
 constexpr int wake_ms = 100;
+constexpr std::size_t poll_bytes_for_several = 1 << 20;
 constexpr std::size_t queued_min = 20'000;  // records; librdkafka fetches no more while it has these
 
 void destroy_message(void* message) { rd_kafka_message_destroy(static_cast<rd_kafka_message_t*>(message)); }
@@ -173,6 +175,7 @@ void KafkaReader::on_rebalance(rd_kafka_t* client, rd_kafka_resp_err_t error, rd
   auto& self = *static_cast<KafkaReader*>(opaque);
   self.assigned_.clear();
   self.next_.clear();
+  self.last_next_ = {};
   ++self.generation_;
   self.has_assignment_ = error == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
   if (self.has_assignment_) {
@@ -232,7 +235,9 @@ void KafkaReader::take(rd_kafka_message_t* message, std::vector<Record>& to) {
   Record record;
   record.place = index_of(*message);
   record.offset = message->offset;
-  next_[places_[record.place]] = message->offset + 1;
+  if (last_next_.second == nullptr || last_next_.first != record.place)
+    last_next_ = {record.place, &next_[places_[record.place]]};
+  *last_next_.second = message->offset + 1;
   if (message->key == nullptr && message->payload == nullptr && is_fence(message)) return;
   rd_kafka_timestamp_type_t type{};
   record.at_ms = rd_kafka_message_timestamp(message, &type);
@@ -246,12 +251,22 @@ void KafkaReader::poll(std::size_t records_max, std::size_t bytes_max, Duration 
   std::size_t bytes = 0;
   int wait_ms = static_cast<int>(to_millis(wait));
   std::size_t taken = 0;
-  for (; taken < records_max && bytes < bytes_max; ++taken) {
-    rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), wait_ms);
-    if (message == nullptr) break;
-    wait_ms = 0;
-    bytes += message->len + message->key_len;
-    take(message, to);
+  const Owned<rd_kafka_queue_t> queue(rd_kafka_queue_get_consumer(client_.get()));
+  std::array<rd_kafka_message_t*, 64> messages{};
+  while (taken < records_max && bytes < bytes_max) {
+    // Taking several at once saves reading the clock for each. A group's member must not: a rebalance could come
+    // between them.
+    const bool several = topics_.empty() && wait_ms == 0 && bytes_max - bytes > poll_bytes_for_several;
+    const std::size_t room = std::min(messages.size(), records_max - taken);
+    if (!several) messages[0] = rd_kafka_consumer_poll(client_.get(), std::exchange(wait_ms, 0));
+    const ssize_t count =
+        several ? rd_kafka_consume_batch_queue(queue.get(), 0, messages.data(), room) : ssize_t{messages[0] != nullptr};
+    if (count <= 0) break;
+    for (rd_kafka_message_t* message : std::span(messages).first(static_cast<std::size_t>(count))) {
+      bytes += message->len + message->key_len;
+      take(message, to);
+      ++taken;
+    }
   }
   // The queue may have filled up during the loop.
   if (const std::size_t left = queue_length(); left < queued_min && left + taken >= queued_min) wake();
@@ -279,6 +294,7 @@ Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>&
   const PartitionList list = list_of(offsets);
   if (const auto error = assign_and_settle(client_.get(), list.get())) return failed("assign partitions", error);
   next_.clear();
+  last_next_ = {};
   for (const auto& [place, offset] : offsets) next_[place] = offset;
   return Ok{};
 }

@@ -70,6 +70,7 @@ class KafkaReader : public LogReader {
   std::map<Place, std::uint32_t> index_;          // in places_
   std::pair<const void*, std::uint32_t> last_{};  // topic handle and place of the last record: mostly the next one's
   std::map<Place, std::int64_t> next_;            // to be read
+  std::pair<std::uint32_t, std::int64_t*> last_next_{};  // the last record's place, and its entry in next_
   std::string trouble_;
   KafkaClient uncommitted_;  // for high_watermarks(), opened on first use
   KafkaClient client_;       // last: its callbacks use all of the above while it closes

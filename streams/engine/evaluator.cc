@@ -6,9 +6,6 @@
 namespace edgelog::streams {
 namespace {
 
-// Finding one bad row takes about twenty runs. With more of them, the SELECT is what should change.
-constexpr std::size_t bad_rows_max = 100;
-
 // A window in the far future would stay open, and every restart would read the log from its first record.
 constexpr Millis future_max = 24 * 3'600'000;
 
@@ -87,9 +84,29 @@ Status Evaluator::remember_from(std::size_t first_result) {
 }
 
 Status Evaluator::run_record(const Event& event, const Row& row) {
+  if (batches_ && select_.takes_batches() && batch_.add(event, row)) {
+    if (batch_.rows().size() == 1) rejections_before_batch_ = rejections_;
+    rejections_.accepted();
+    return Ok{};
+  }
+  TRY(run_batch());
+  return run_alone(event, row);
+}
+
+Status Evaluator::run_batch() {
+  const std::vector<Row>& rows = batch_.rows();
+  if (rows.empty()) return Ok{};
+  if (!select_.run_records(batch_.source(), rows, outbox_.results)) {
+    rejections_ = rejections_before_batch_;
+    for (std::size_t i = 0; i < rows.size(); ++i) TRY(run_alone(batch_.event(i), rows[i]));
+  }
+  batch_.clear();
+  return Ok{};
+}
+
+Status Evaluator::run_alone(const Event& event, const Row& row) {
   const std::size_t first = outbox_.results.size();
-  select_.rows(event.source).set(row);
-  Status status = select_.run(event.time, outbox_.results);
+  Status status = select_.run_records(event.source, {&row, 1}, outbox_.results);
   if (status) {
     rejections_.accepted();
     return remember_from(first);
@@ -120,65 +137,41 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
 }
 
 Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
-  Subset subset{store, window};
-  auto results = run_subset(subset);
-  while (!results) {
-    TRY(skip_bad_row(subset, results.error()));
-    results = run_subset(subset);
-  }
-  add_window_members(*results, window, closed);
-  auto changes = store.written().revise(window, std::move(*results));
+  std::vector<Output> results;
+  const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
+  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, take); };
+  BadRows bad({all, run, [&](std::size_t source, const Row& row, const std::string& reason) {
+                 reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);
+               }});
+  for (Status status = run(all); !status; status = run([&](const BadRows::Take& take) { return bad.good_rows(take); }))
+    TRY(bad.find_more(status.error()));
+  add_window_members(results, window, closed);
+  auto changes = store.written().revise(window, std::move(results));
   if (!changes) return changes.error();
   const std::size_t first = outbox_.results.size();
   std::move(changes->begin(), changes->end(), std::back_inserter(outbox_.results));
   return remember_from(first);
 }
 
-Result<std::vector<Output>> Evaluator::run_subset(Subset& subset) {
-  const Millis end = query_.windows.end_of(subset.window);
+Status Evaluator::run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window,
+                           std::vector<Output>& results) {
+  const Millis end = query_.windows.end_of(window);
   bool has_own_rows = false;
-  subset.seen = 0;
-  TRY(subset.store.read(subset.window, [&](std::size_t source, const Row& row) -> Status {
+  results.clear();
+  TRY(rows([&](std::size_t source, const Row& row) {
     if (!has_own_rows) {
       const Millis time = StoredRow{source, row}.time();
-      has_own_rows = !query_.sources[source].around || (time >= subset.window && time < end);
+      has_own_rows = !query_.sources[source].around || (time >= window && time < end);
     }
-    const std::size_t number = subset.seen++;
-    return number < subset.count && !subset.skipped.contains(number) ? select_.rows(source).add(row) : Ok{};
+    return select_.rows(source).add(row);
   }));
   // All its rows may be retracted, or belong to sessions that go on.
-  if (!has_own_rows && subset.window < subset.store.empty_from()) {
+  if (!has_own_rows && window < store.empty_from()) {
     for (std::size_t source = 0; source < query_.sources.size(); ++source) select_.rows(source).clear();
-    return std::vector<Output>();
+    return Ok{};
   }
   for (std::size_t source = 0; source < query_.sources.size(); ++source) select_.rows(source).sort();
-  std::vector<Output> results;
-  TRY(select_.run(subset.window, results));
-  return results;
-}
-
-// Bisects for the first row with which the SELECT fails.
-Status Evaluator::skip_bad_row(Subset& subset, const Error& failure) {
-  Subset trial = subset;
-  trial.count = 0;
-  if (failure.code != Code::invalid || !run_subset(trial)) return failure;
-  if (subset.skipped.size() == bad_rows_max)
-    return Error{Code::invalid,
-                 failure.what + "; too many records of one window cause this: exclude them with WHERE or CASE"};
-  std::size_t good = 0;
-  for (std::size_t bad = subset.seen; good + 1 < bad;) {
-    trial.count = (good + bad) / 2;
-    const auto results = run_subset(trial);
-    if (!results && results.error().code != Code::invalid) return results.error();
-    (results ? good : bad) = trial.count;
-  }
-  if (!subset.skipped.insert(good).second) return failure;  // it fails at random
-  std::size_t next = 0;
-  return subset.store.read(subset.window, [&](std::size_t source, const Row& row) -> Status {
-    if (next++ == good)
-      reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, failure.what);
-    return Ok{};
-  });
+  return select_.run(window, results);
 }
 
 }  // namespace edgelog::streams

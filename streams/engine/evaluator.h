@@ -2,11 +2,12 @@
 // Takes records and windows through the SELECT and into the outbox. It knows nothing of offsets and closing. One
 // thread.
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "streams/core/rejections.h"
+#include "streams/engine/bad_rows.h"
+#include "streams/engine/record_batch.h"
 #include "streams/engine/window_store.h"
 #include "streams/query/decoder.h"
 #include "streams/sql/select.h"
@@ -45,6 +46,9 @@ class Evaluator {
 
   // If the SELECT fails because of a record, that record becomes a dead letter. An error stops the query.
   Status run_record(const Event& event, const Row& row);
+  // From now on, run_record() may keep a record for a batch. Call run_batch() before a commit or a change of a table.
+  void use_batches() { batches_ = true; }
+  Status run_batch();
   Status run_window(WindowStore& store, Millis window);
   // For a window that is still open. Its dead letters wait until it closes.
   Status run_early(WindowStore& store, Millis window);
@@ -55,26 +59,20 @@ class Evaluator {
   Rejections& rejections() { return rejections_; }
 
  private:
-  // The first `count` rows of a window, without those whose numbers are in `skipped`.
-  struct Subset {
-    WindowStore& store;
-    Millis window;
-    std::size_t count = SIZE_MAX;
-    std::set<std::size_t> skipped = {};
-    std::size_t seen = 0;  // how many rows the window has; known after a run
-  };
+  Status run_alone(const Event& event, const Row& row);
   Status write_window(WindowStore& store, Millis window, bool closed);
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
-  Result<std::vector<Output>> run_subset(Subset& subset);
-  Status skip_bad_row(Subset& subset, const Error& failure);
+  Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);
 
   const Query& query_;
   Select& select_;
   Decoder decoder_;
   std::string cells_;
+  bool batches_ = false;
+  RecordBatch batch_;
   Outbox outbox_;
-  Rejections rejections_;
+  Rejections rejections_, rejections_before_batch_;
 };
 
 }  // namespace edgelog::streams

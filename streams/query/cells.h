@@ -1,6 +1,7 @@
 #pragma once
 // The values of a row, packed into bytes: a tag, then eight bytes for a number, or length and bytes for a text. They
 // never leave the process, so they have its byte order.
+#include <array>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -41,15 +42,28 @@ struct Cell {
   std::string_view text = {};
 };
 
-inline void add_cell(std::string& row, std::int64_t integer) { pack(row += Cell::is_integer, integer); }
-inline void add_cell(std::string& row, double real) { pack(row += Cell::is_real, real); }
+template <class Number>
+void add_tagged(std::string& row, Cell::Tag tag, Number number) {
+  std::array<char, 1 + sizeof number> bytes{tag};
+  std::memcpy(&bytes[1], &number, sizeof number);
+  row.append(bytes.data(), bytes.size());
+}
+
+inline void add_cell(std::string& row, std::int64_t integer) { add_tagged(row, Cell::is_integer, integer); }
+inline void add_cell(std::string& row, double real) { add_tagged(row, Cell::is_real, real); }
 inline void add_cell(std::string& row, std::string_view text) { pack_text(row += Cell::is_text, text); }
 
-inline Cell take_cell(std::string_view& row) {
-  Cell cell{unpack<Cell::Tag>(row)};
+// Sets only the members that the tag calls for.
+inline void take_cell(std::string_view& row, Cell& cell) {
+  cell.tag = unpack<Cell::Tag>(row);
   if (cell.tag == Cell::is_integer) cell.integer = unpack<std::int64_t>(row);
   if (cell.tag == Cell::is_real) cell.real = unpack<double>(row);
   if (cell.tag == Cell::is_text) cell.text = unpack_text(row);
+}
+
+inline Cell take_cell(std::string_view& row) {
+  Cell cell;
+  take_cell(row, cell);
   return cell;
 }
 

@@ -8,6 +8,7 @@
 #include "common/text/numbers.h"
 #include "common/text/utf8.h"
 #include "streams/query/cells.h"
+#include "streams/query/flat_json.h"
 
 namespace edgelog::streams {
 namespace {
@@ -30,9 +31,12 @@ bool add_integer(std::string& row, std::string_view text) {
 
 // Some devices send their readings as text, such as "21.5".
 bool add_real(std::string& row, const json::Value& value) {
-  if (value.kind == json::Kind::number) return add_parsed<double>(row, value.raw);
-  return value.kind == json::Kind::string && text::is_json_number(text::trim(value.text), true) &&
-         add_parsed<double>(row, text::trim(value.text));
+  const bool is_text = value.kind == json::Kind::string;
+  const std::string_view number = is_text ? text::trim(value.text) : value.raw;
+  if (is_text ? !text::is_json_number(number, true) : value.kind != json::Kind::number) return false;
+  const auto real = real_of(number);
+  if (real) add_cell(row, *real);
+  return real.has_value();
 }
 
 // A comparison in another query gives 1 or 0.
@@ -75,7 +79,8 @@ Result<const std::vector<json::Field>*> Decoder::members(std::string_view value)
 }
 
 Status Decoder::decode(std::string_view value, const std::vector<Field>& fields, std::string& row) {
-  TRY(members(value));
+  members_.clear();
+  if (!read_flat_object(value, members_)) TRY(members(value));
   for (const Field& field : fields) {
     const auto found = std::find_if(members_.rbegin(), members_.rend(),
                                     [&](const json::Field& member) { return member.name == field.name; });

@@ -55,12 +55,6 @@ void KeyedRows::sort() {
   std::ranges::stable_sort(by_number_, {}, &Group::number);
 }
 
-void KeyedRows::set(const Row& row) {
-  single_.key = row.key;
-  single_.cells.tail = row.cells;
-  sorted_.assign(1, &single_);
-}
-
 KeyedRows::Groups KeyedRows::find(std::string_view key) const {
   const auto found = by_key_.find(key);
   return found == by_key_.end() ? Groups() : all().subspan(found->second->rank, 1);

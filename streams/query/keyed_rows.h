@@ -26,12 +26,10 @@ class KeyedRows {
 
   KeyedRows(const Query& query, const std::string& directory) : query_(query), scratch_(directory, query.scratch) {}
 
-  // For a window: clear(), add() each row, sort().
+  // For each window: clear(), add() each row, sort().
   void clear();
   Status add(const Row& row);
   void sort();
-  // For a query without windows: replaces the content, and allocates nothing. find() does not see the row.
-  void set(const Row& row);
 
   Groups all() const { return sorted_; }
   Groups find(std::string_view key) const;
@@ -46,9 +44,8 @@ class KeyedRows {
   std::unordered_map<std::string_view, Group*> by_key_;
   std::vector<Group*> sorted_;
   std::vector<Group*> by_number_;  // those whose key is a number
-  Group single_;
-  std::size_t resident_ = 0;  // bytes of cells in memory
-  std::size_t overhead_ = 0;  // bytes that cannot be spilled
+  std::size_t resident_ = 0;       // bytes of cells in memory
+  std::size_t overhead_ = 0;       // bytes that cannot be spilled
 };
 
 }  // namespace edgelog::streams

@@ -35,7 +35,7 @@ Status Task::open() {
 
   TRY(publisher_.emplace(task_, *reader_, select_->uses_previous()).open(stop_));
   progress_.guarantee = publisher_->exactly_once() ? "exactly once" : "at least once";
-  evaluator_.emplace(query_, *select_);
+  evaluator_.emplace(query_, *select_).use_batches();
   const auto stored = publisher_->committed();
   if (!stored) return stored.error();
   const auto checkpoints = resume(task_, *reader_, *stored, *select_, evaluator_->outbox(), stop_);
@@ -152,6 +152,7 @@ Status Task::deliver() {
 }
 
 Status Task::send() {
+  TRY(evaluator_->run_batch());
   const Engine::Counts counts = engine_->take_counts();
   totals_.records += counts.records;
   totals_.late += counts.late;
@@ -165,7 +166,7 @@ Status Task::send() {
     if (progress_.last_results.size() == last_results_max) progress_.last_results.pop_front();
     progress_.last_results.push_back(std::move(result));
   }
-  outbox.results.clear();
+  select_->recycle(outbox.results);
   outbox.dead_letters.clear();
   return Ok{};
 }

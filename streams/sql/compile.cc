@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -128,6 +129,20 @@ Status check_without_window(sqlite::Database& database, const Query& query, cons
   return Ok{};
 }
 
+// The topic must be the outermost loop, and nothing may carry over from one of its records to the next.
+bool takes_batches(sqlite::Database& database, const Compiled& compiled) {
+  const std::string sql = sqlite3_sql(compiled.statement.handle());
+  const auto carries_over = [](const Token& token) {
+    return token.is_any({"limit", "distinct", "over", "right", "full", "random", "randomblob"});
+  };
+  auto plan = database.prepare("EXPLAIN QUERY PLAN " + sql);
+  if (!plan || compiled.uses_previous || std::ranges::any_of(tokens_of(sql), carries_over)) return false;
+  std::size_t line = 0;
+  for (auto row = plan->step(); row && *row; row = plan->step())
+    if ((plan->text(3).find(source_plan_mark) != std::string_view::npos) != (line++ == 0)) return false;
+  return line > 0;
+}
+
 std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
   std::vector<ResultField> results;
   for (int column = 0; column < sqlite3_column_count(statement); ++column) {
@@ -187,6 +202,7 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   TRY(check_pitfalls(database, query));
   compiled.results = declared_results(compiled.statement.handle());
   TRY(use_rewritten(database, query, compiled));
+  compiled.takes_batches = !query.windows && takes_batches(database, compiled);
   return compiled;
 }
 

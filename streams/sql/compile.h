@@ -19,6 +19,7 @@ struct Compiled {
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
   bool uses_previous = false;
+  bool takes_batches = false;  // one run over many records gives the results of a run for each, in the same order
 };
 
 Result<Compiled> compile(sqlite::Database& database, const Query& query);

@@ -25,10 +25,9 @@ void append_number(std::string& to, Number number) {
             static_cast<std::size_t>(std::to_chars(digits.begin(), digits.end(), number).ptr - digits.data()));
 }
 
-void append_value(std::string& to, sqlite3_value* value) {
-  switch (sqlite3_value_type(value)) {
+void append_value(std::string& to, sqlite3_value* value, int type) {
+  switch (type) {
     case SQLITE_INTEGER: return append_number(to, sqlite3_value_int64(value));
-    case SQLITE_FLOAT: return append_real(to, sqlite3_value_double(value));
     case SQLITE_BLOB: return json::append_string(to, text::base64(as_bytes(text_of(value))));
     case SQLITE_TEXT: return json::append_string(to, text_of(value));
     default: to += "null";
@@ -72,21 +71,29 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
 }
 
 bool Encoder::encode(const sqlite::Statement& statement, Output& result) {
-  if (has_key()) result.key = key_text(sqlite3_column_value(statement.handle(), key_), text_);
-  text_ = windowed_ ? window_member : "{";
-  if (windowed_) append_number(text_, result.time);
+  result.key.clear();
+  if (has_key()) result.key += key_text(sqlite3_column_value(statement.handle(), key_), number_);
+  std::string& text = result.value;
+  text.clear();
+  text += '{';
+  if (windowed_) append_number(text += window_member.substr(1), result.time);
   for (const Member& member : members_) {
     sqlite3_value* const value = sqlite3_column_value(statement.handle(), member.column);
-    if (sqlite3_value_type(value) == SQLITE_FLOAT && !std::isfinite(sqlite3_value_double(value))) return false;
-    text_ += member.label;
-    if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value)))
-      text_ += text_of(value);
-    else if (member.boolean && is_zero_or_one(value))
-      text_ += sqlite3_value_int64(value) == 1 ? "true" : "false";
-    else
-      append_value(text_, value);
+    const int type = sqlite3_value_type(value);
+    text += member.label;
+    if (type == SQLITE_FLOAT) {
+      const double real = sqlite3_value_double(value);
+      if (!std::isfinite(real)) return false;
+      append_real(text, real);
+    } else if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value))) {
+      text += text_of(value);
+    } else if (member.boolean && is_zero_or_one(value)) {
+      text += sqlite3_value_int64(value) == 1 ? "true" : "false";
+    } else {
+      append_value(text, value, type);
+    }
   }
-  result.value = text_ += '}';
+  text += '}';
   return true;
 }
 

@@ -28,7 +28,7 @@ class Encoder {
   bool windowed_ = false;
   std::vector<Member> members_;
   std::vector<std::string> fields_;
-  std::string text_;
+  std::string number_;  // of a key
 };
 
 }  // namespace edgelog::streams

@@ -103,13 +103,47 @@ Status Select::run(Millis time, std::vector<Output>& results) {
   return status;
 }
 
+Status Select::run_records(std::size_t source, std::span<const Row> records, std::vector<Output>& results) {
+  SourceTable& table = sources_[source];
+  const std::size_t before = results.size();
+  table.records = records;
+  table.current = table.scans = 0;
+  timed_by_ = &table;
+  Status status = run(0, results);
+  timed_by_ = nullptr;
+  if (!status || records.size() == 1 || table.scans <= 1) return status;
+  // A table has changed so much that SQLite now loops over it first.
+  compiled_.takes_batches = false;
+  results.resize(before);
+  return Error{Code::unsupported, "the SELECT takes no batches"};
+}
+
+void Select::recycle(std::vector<Output>& results) {
+  constexpr std::size_t spare_max = 1'024, spare_bytes_max = 512;
+  for (Output& result : results)
+    if (spare_.size() < spare_max && result.key.capacity() + result.value.capacity() <= spare_bytes_max)
+      spare_.push_back(std::move(result));
+  results.clear();
+}
+
+Output& Select::add_result(Millis time, std::vector<Output>& results) {
+  Output& result = spare_.empty() ? results.emplace_back() : results.emplace_back(std::move(spare_.back()));
+  if (!spare_.empty()) spare_.pop_back();
+  result.row = 0;
+  result.time = time;
+  if (timed_by_ != nullptr) {
+    std::string_view cells = timed_by_->records[timed_by_->current].cells;
+    result.time = take_cell(cells).integer;
+  }
+  return result;
+}
+
 Status Select::collect(Millis time, std::vector<Output>& results) {
   for (std::size_t bytes = 0; bytes <= query_.memory;) {
     const int code = sqlite3_step(compiled_.statement.handle()) & 0xff;
     if (code == SQLITE_DONE) return Ok{};
     if (code != SQLITE_ROW) return explain(code);
-    Output& result = results.emplace_back();
-    result.time = time;
+    Output& result = add_result(time, results);
     if (!encoder_.encode(compiled_.statement, result))
       return query_.sql_error(Code::invalid, "a result is beyond the range of numbers, which ends at 1.8e308");
     const std::size_t size = result.key.size() + result.value.size();

@@ -25,9 +25,15 @@ class Select {
                                               const std::atomic<bool>& stop);
 
   KeyedRows& rows(std::size_t source) { return sources_[source].rows; }
-  // Runs over rows(), empties them, and appends all results or none. `time` is the window's start or the record's time.
+  // Runs over rows(), empties them, and appends all results or none. `time` is the window's start.
   // Code::invalid: a row may be the cause.
   Status run(Millis time, std::vector<Output>& results);
+  // The same for a query without windows. Each result gets the time of its record. Several records are allowed if
+  // takes_batches(); after an error, run each alone.
+  Status run_records(std::size_t source, std::span<const Row> records, std::vector<Output>& results);
+  bool takes_batches() const { return compiled_.takes_batches; }
+  // Empties `results`, and keeps their memory for the next ones.
+  void recycle(std::vector<Output>& results);
 
   // Reads the files of tables again if they have changed.
   Status refresh_tables();
@@ -46,6 +52,7 @@ class Select {
   Status set_up(const std::string& directory);
   Status prepare();
   Status check_without_rows();
+  Output& add_result(Millis time, std::vector<Output>& results);
   Status collect(Millis time, std::vector<Output>& results);
   Error explain(int code);
   static int on_progress(void* select);
@@ -61,6 +68,8 @@ class Select {
   std::deque<Table> tables_;
   Compiled compiled_;
   Encoder encoder_;
+  const SourceTable* timed_by_ = nullptr;  // during run_records()
+  std::vector<Output> spare_;
   bool running_ = false;
   Instant deadline_ = never;
   Instant next_refresh_{};

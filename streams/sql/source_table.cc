@@ -21,6 +21,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
   int start(int lookup, std::span<sqlite3_value*> wanted) {
     rest_ = {};
     chunk_ = row_ = 0;
+    ++table_.scans;
     indexed_ = lookup >= by_first_index;
     if (!indexed_) {
       groups_ = lookup == by_scan ? table_.rows.all() : candidates(wanted[0]);
@@ -34,7 +35,42 @@ class SourceCursor : public sqlite3_vtab_cursor {
   }
 
   int next() {
-    if (indexed_) return next_match();
+    if (!table_.windowed) return next_record();
+    const int code = indexed_ ? next_match() : next_in_groups();
+    ended_ = groups_.empty();
+    if (!ended_) key_ = groups_.front()->key;
+    return code;
+  }
+
+  int column(sqlite3_context* context, int index) const {
+    if (index >= first_cell_column)
+      return_cell(context, cells_[static_cast<std::size_t>(index - first_cell_column)]);
+    else if (index == window_column && table_.windowed)
+      sqlite3_result_int64(context, table_.window);
+    else if (index == key_column && !key_.empty())
+      sqlite3_result_text(context, key_.data(), static_cast<int>(key_.size()), SQLITE_STATIC);
+    return SQLITE_OK;
+  }
+
+  int rowid(sqlite3_int64* id) const {
+    *id = table_.windowed ? static_cast<sqlite3_int64>(std::uint64_t{groups_.front()->rank} << 32 | row_) : 1;
+    return SQLITE_OK;
+  }
+
+  int ended() const { return ended_; }
+
+ private:
+  int next_record() {
+    ended_ = chunk_ == table_.records.size();
+    if (ended_) return SQLITE_OK;
+    table_.current = chunk_++;
+    key_ = table_.records[table_.current].key;
+    std::string_view bytes = table_.records[table_.current].cells;
+    for (Cell& cell : cells_) take_cell(bytes, cell);
+    return SQLITE_OK;
+  }
+
+  int next_in_groups() {
     while (rest_.empty()) {
       if (groups_.empty()) return SQLITE_OK;
       if (chunk_ == groups_.front()->cells.chunks()) {
@@ -46,30 +82,11 @@ class SourceCursor : public sqlite3_vtab_cursor {
       if (!chunk) return SQLITE_IOERR;
       rest_ = *chunk;
     }
-    for (Cell& cell : cells_) cell = take_cell(rest_);
+    for (Cell& cell : cells_) take_cell(rest_, cell);
     ++row_;
     return SQLITE_OK;
   }
 
-  int column(sqlite3_context* context, int index) const {
-    const std::string& key = groups_.front()->key;
-    if (index >= first_cell_column)
-      return_cell(context, cells_[static_cast<std::size_t>(index - first_cell_column)]);
-    else if (index == window_column && table_.windowed)
-      sqlite3_result_int64(context, table_.window);
-    else if (index == key_column && !key.empty())
-      sqlite3_result_text(context, key.data(), static_cast<int>(key.size()), SQLITE_STATIC);
-    return SQLITE_OK;
-  }
-
-  int rowid(sqlite3_int64* id) const {
-    *id = static_cast<sqlite3_int64>(std::uint64_t{groups_.front()->rank} << 32 | row_);
-    return SQLITE_OK;
-  }
-
-  int ended() const { return groups_.empty(); }
-
- private:
   int next_match() {
     groups_ = {};
     if (matches_.empty()) return SQLITE_OK;
@@ -79,7 +96,7 @@ class SourceCursor : public sqlite3_vtab_cursor {
     row_ = match.row;
     auto bytes = groups_.front()->cells.part({match.chunk, match.at, match.size}, buffer_);
     if (!bytes) return SQLITE_IOERR;
-    for (Cell& cell : cells_) cell = take_cell(*bytes);
+    for (Cell& cell : cells_) take_cell(*bytes, cell);
     return SQLITE_OK;
   }
 
@@ -91,10 +108,11 @@ class SourceCursor : public sqlite3_vtab_cursor {
   }
 
   SourceTable& table_;
-  bool indexed_ = false;
+  bool indexed_ = false, ended_ = true;
+  std::string_view key_;
   std::span<const RowIndex::Entry> matches_;  // those after the current row
   KeyedRows::Groups groups_;                  // the current one and those after it
-  std::size_t chunk_ = 0, row_ = 0;
+  std::size_t chunk_ = 0, row_ = 0;           // without windows, each record is a chunk
   std::string buffer_;
   std::string_view rest_;
   std::vector<Cell> cells_;
@@ -209,6 +227,8 @@ sqlite3_module source_module() {
 }  // namespace
 
 void SourceTable::clear() {
+  records = {};
+  if (!windowed) return;
   rows.clear();
   for (RowIndex& index : indexes) index.clear();
 }

@@ -24,6 +24,11 @@ struct SourceTable {
   KeyedRows rows;
   std::deque<RowIndex> indexes;  // that the query planner has asked for
   Millis window = 0;
+
+  // A query without windows has these instead of `rows`.
+  std::span<const Row> records;
+  std::size_t current = 0;  // the last one that the SELECT has reached
+  std::size_t scans = 0;    // of this run
 };
 
 }  // namespace edgelog::streams

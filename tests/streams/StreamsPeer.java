@@ -14,7 +14,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.*;
 
 /**
- * The three queries of bench.py in Kafka Streams. Arguments: BROKERS DIRECTORY. A line "QUERY INPUT NAME" starts a round,
+ * The queries of bench.py in Kafka Streams. Arguments: BROKERS DIRECTORY THREADS. A line "QUERY INPUT NAME" starts a round,
  * which prints the time of its first record; the next line ends it. Stores are in memory, to spare it RocksDB's cost.
  */
 public class StreamsPeer {
@@ -56,6 +56,11 @@ public class StreamsPeer {
       case "filter" -> readings.filter((key, r) -> r.temperature_c >= 28).mapValues(r -> "{\"c\":" + r.temperature_c + "}");
       case "join" -> readings.join(builder.<String, byte[]>globalTable("rooms"), (key, r) -> key,
           (r, room) -> "{\"name\":\"" + parse(room).name + "\",\"c\":" + r.temperature_c + "}");
+      case "interval" -> readings.mapValues(r -> r.temperature_c).join(
+          builder.<String, byte[]>stream(input + "_other").mapValues(value -> parse(value).temperature_c),
+          (c, earlier) -> "{\"c\":" + c + ",\"earlier_c\":" + earlier + "}",
+          JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(15), Duration.ofSeconds(10)).after(Duration.ZERO),
+          StreamJoined.with(Serdes.String(), Serdes.Double(), Serdes.Double()));
       default -> readings.groupByKey()
           .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofSeconds(10)))
           .aggregate(() -> new byte[16], StreamsPeer::add, Materialized.with(Serdes.String(), Serdes.ByteArray()))
@@ -70,6 +75,7 @@ public class StreamsPeer {
       Properties settings = new Properties();
       settings.put("bootstrap.servers", arguments[0]);
       settings.put("state.dir", arguments[1]);
+      settings.put("num.stream.threads", arguments[2]);
       settings.put("application.id", round[2]);
       settings.put("processing.guarantee", "exactly_once_v2");
       settings.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");

@@ -1,14 +1,19 @@
 #!/usr/bin/env python3
 """edgelog-streams beside a warm Java Kafka Streams: exactly once, one processing thread each, on the same broker.
 
-Queries: a filter that passes a tenth, a one-minute average for each of 10,000 devices, a join with 10,000 rooms. A round
-replays one partition, and lasts from its first record until its last offset is committed. The results of each side's last
-round are checked. `scale` puts ten times the records into the same five windows.
+Queries: a filter that passes a tenth, a join with 10,000 rooms, a one-minute average for each of 10,000 devices, and an
+interval join that pairs each reading with the same device's readings of the 15 s before in a second topic. Kafka Streams
+is slow at the last two, so they get half of the records. A round replays one partition of each input, and lasts from its
+first record until its last offset and result are committed. The results of each side's last round are checked.
+
+`scale` gives us ten times the records: in the same five windows for the average, and over ten times as long for the
+interval join.
 """
 
 import argparse
 import itertools
 import json
+import math
 import os
 import re
 import select
@@ -35,41 +40,65 @@ QUERIES = {
         'SELECT key, name, temperature_c AS c FROM INPUT JOIN rooms USING (key)',
         'tables.rooms = { topic = "rooms", fields = { name = "text" } }',
     ],
+    'interval': [
+        'SELECT r.key, r.temperature_c AS c, e.temperature_c AS earlier_c FROM INPUT r JOIN earlier e '
+        'ON e.key = r.key AND e.time_ms BETWEEN r.time_ms - 15000 AND r.time_ms',
+        'around.earlier = { topic = "INPUT_other", before = "15s", fields = { temperature_c = "number" } }',
+        'window = "1m"',
+    ],
 }
+THREADS = 1  # that process records, on each side; both also have threads for the network
 KEYS = [f'site-{n // 100}/room-{n % 100}' for n in range(DEVICES)]
 TEMPERATURES = [19 + n * 37 % 101 / 10 for n in range(101)]
 NAMES = (f'round-{n}' for n in itertools.count())
 
 
-def fill(stage, topic, count):
+class Load:
+    """The input topics of a query, and the number and sum of the results that it must give."""
+
+    def __init__(self, stage, query, records):
+        self.query, self.records = query, records
+        self.topic = f'{"paired" if query == "interval" else "readings"}_{records}'
+        self.inputs = [self.topic, self.topic + '_other'] if query == 'interval' else [self.topic]
+        self.count = count = records // len(self.inputs)
+        span = count if query == 'interval' else MINUTES * 60_000  # in the interval join, each device sends every 10 s
+        start = (now() - span) // 60_000 * 60_000 - 3_600_000
+        for topic in set(self.inputs) - set(stage.admin.list_topics(timeout=60).topics):
+            fill(stage, topic, count, start, span)
+        readings = list(itertools.islice(itertools.cycle(TEMPERATURES), count))
+        hot = [c for c in readings if c >= 28]
+        self.results, self.sum = {
+            'filter': (len(hot), sum(hot)),
+            'join': (count, sum(readings)),
+            'average': (DEVICES * MINUTES, sum(readings) / count * DEVICES * MINUTES),
+            'interval': (2 * count - DEVICES, sum(readings) + sum(readings[DEVICES:])),
+        }[query]
+
+    def check(self, stage, topic):
+        consumer = Consumer({**stage.client, 'group.id': 'check', 'enable.partition.eof': True})
+        consumer.assign([TopicPartition(topic, 0, 0)])
+        found, ended = [], False
+        while not ended:
+            messages = consumer.consume(10_000, 0.2)
+            ended = any(message.error() for message in messages)
+            found += [c for message in messages if not message.error() and (c := json.loads(message.value())['c']) != 99]
+        consumer.close()
+        assert len(found) == self.results and math.isclose(sum(found), self.sum), (self.query, len(found), sum(found))
+
+
+def fill(stage, topic, count, start, span):
     """One more record at the end closes the windows of Kafka Streams."""
     stage.topic(topic)
     values = [
         f'{{"temperature_c":{c:.1f},"setpoint_c":21.0,"heating":false,"valve_percent":{n}}}' for n, c in enumerate(TEMPERATURES)
     ]
-    start = now() // 60_000 * 60_000 - 3_600_000
     producer = Producer({**stage.client, 'compression.type': 'lz4', 'batch.num.messages': 1000, 'linger.ms': 100})
     for n in range(count):
-        producer.produce(topic, values[n % 101], KEYS[n % DEVICES], timestamp=start + n * MINUTES * 60_000 // count)
+        producer.produce(topic, values[n % 101], KEYS[n % DEVICES], timestamp=start + n * span // count)
         if n % 50_000 == 49_999:
             producer.flush()
-    producer.produce(topic, '{"temperature_c":99}', KEYS[0], timestamp=start + 2 * MINUTES * 60_000)
+    producer.produce(topic, '{"temperature_c":99}', KEYS[0], timestamp=start + span + MINUTES * 60_000)
     producer.flush()
-
-
-def check(stage, topic, query, count):
-    """Compares the number of results and the sum of their values."""
-    readings = [TEMPERATURES[n % 101] for n in range(count)]
-    hot = [c for c in readings if c >= 28]
-    wanted = {
-        'filter': (len(hot), sum(hot)),
-        'join': (count, sum(readings)),
-        'average': (DEVICES * MINUTES, sum(readings) / count * DEVICES * MINUTES),
-    }[query]
-    results = stage.results(topic)
-    eventually(lambda: len(results.all()) >= wanted[0])
-    found = [c for c in results.values('c') if c != 99]
-    assert len(found) == wanted[0] and abs(sum(found) - wanted[1]) < 0.01, (query, len(found), sum(found), wanted)
 
 
 class Side:
@@ -83,34 +112,40 @@ class Side:
     def cpu_seconds(self):
         return sum(map(int, (self.proc / 'stat').read_text().rsplit(')')[-1].split()[11:13])) / os.sysconf('SC_CLK_TCK')
 
-    def round(self, query, topic, count):
+    def round(self, load):
         self.name, cpu = next(NAMES), self.cpu_seconds()
         self.stage.topic(self.name)
         group = Consumer({**self.stage.client, 'group.id': self.prefix + self.name, 'isolation.level': 'read_uncommitted'})
-        group.committed([TopicPartition(topic, 0)], 60)
-        begin = self.begin(query, topic)
-        while group.committed([TopicPartition(topic, 0)], 60)[0].offset <= count:
+        reader = Consumer({**self.stage.client, 'group.id': 'check', 'isolation.level': 'read_committed'})
+        inputs = [TopicPartition(topic, 0) for topic in load.inputs]
+
+        def ended():
+            written = reader.get_watermark_offsets(TopicPartition(self.name, 0), 60)[1]
+            return min(each.offset for each in group.committed(inputs, 60)) > load.count and written >= load.results
+
+        ended()  # connects both clients
+        begin = self.begin(load)
+        while not ended():
             assert now() - begin < 600_000, 'the round does not end'
             time.sleep(0.02)
-        rate = count * 1000 / (now() - begin)
-        self.cpu.append((self.cpu_seconds() - cpu) / count * 1e9)
+        rate = load.records * 1000 / (now() - begin)
+        self.cpu.append((self.cpu_seconds() - cpu) / load.records * 1e9)
         self.end()
         return rate
 
-    def measure(self, query, topic, count, quick):
+    def measure(self, load, quick):
         try:
-            rate = (
-                rounds.Figure([self.round(query, topic, count)]) if quick else self.rates(lambda: self.round(query, topic, count))
-            )
+            rate = rounds.Figure([self.round(load)]) if quick else self.rates(lambda: self.round(load))
             memory = int(re.search(r'VmHWM:\s*(\d+)', (self.proc / 'status').read_text())[1]) / 1024
         finally:
             self.stop()
-        check(self.stage, self.name, query, count)
+        load.check(self.stage, self.name)
+        cpu = rounds.Figure(self.cpu[-len(rate.values) :])
         say(
-            f'{query:8} {count:>9,} records  {self.title:16} {rate:,.0f} records/s, '
-            f'{self.cpu[-1]:,.0f} ns of processor each, {memory:.0f} MB at most'
+            f'{load.query:8} {load.records:>9,} records  {self.title:16} {rate:,.0f} records/s, '
+            f'{cpu:,.0f} ns of processor each, {memory:.0f} MB at most'
         )
-        return {'records_per_second': round(rate.median), 'cpu_ns': round(self.cpu[-1]), 'memory_mb': round(memory)}
+        return {'records_per_second': round(rate.median), 'cpu_ns': round(cpu.median), 'memory_mb': round(memory)}
 
 
 class Ours(Side):
@@ -125,9 +160,9 @@ class Ours(Side):
     def rates(rate):
         return rounds.Figure([rate() for _ in range(3)])
 
-    def begin(self, query, topic):
-        sql, *lines = QUERIES[query]
-        self.stage.query(self.name, sql.replace('INPUT', topic), f'from.{topic} = {{ temperature_c = "number" }}', *lines)
+    def begin(self, load):
+        sql, *lines = (line.replace('INPUT', load.topic) for line in QUERIES[load.query])
+        self.stage.query(self.name, sql, f'from.{load.topic} = {{ temperature_c = "number" }}', *lines)
         self.instance.reload()
         eventually(lambda: self.instance.json(f'/queries/{self.name}').get('state'), 'running')
         return self.instance.json(f'/queries/{self.name}')['since_ms']
@@ -169,6 +204,7 @@ class Java(Side):
                 'StreamsPeer',
                 stage.brokers,
                 stage.dir / 'java',
+                str(THREADS),
             ],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -177,8 +213,8 @@ class Java(Side):
         self.stop = self.process.kill
         super().__init__(stage, self.process.pid)
 
-    def begin(self, query, topic):
-        print(query, topic, self.name, file=self.process.stdin, flush=True)
+    def begin(self, load):
+        print(load.query, load.topic, self.name, file=self.process.stdin, flush=True)
         assert select.select([self.process.stdout], [], [], 180)[0], 'Kafka Streams does not start'
         return int(self.process.stdout.readline())
 
@@ -186,27 +222,39 @@ class Java(Side):
         print(file=self.process.stdin, flush=True)
 
 
+def beside_kafka_streams(stage, load, args):
+    figures = {side.title: side(stage).measure(load, args.quick) for side in ([Ours] if args.alone else [Ours, Java])}
+    if not args.alone:
+        ours, java = figures.values()
+        say(
+            f'{load.query:8} {ours["records_per_second"] / java["records_per_second"]:.1f} times the rate (goal 4), '
+            f'{java["cpu_ns"] / ours["cpu_ns"]:.1f} times the records for each second of processor time, '
+            f'{ours["memory_mb"] / java["memory_mb"]:.2f} of the memory (goal 0.1)'
+        )
+    return figures
+
+
+def scale(stage, query, records):
+    small, large = (Ours(stage).measure(Load(stage, query, count), quick=True) for count in (records, 10 * records))
+    say(
+        f'{query:8} ten times the records: {10 * small["records_per_second"] / large["records_per_second"]:.1f} times the time, '
+        f'{10 * large["cpu_ns"] / small["cpu_ns"]:.1f} times the processor time, '
+        f'{large["memory_mb"] / small["memory_mb"]:.2f} times the memory'
+    )
+    return {'once': small, 'tenfold': large}
+
+
 def compare(stage, args):
     figures = {}
-    fill(stage, 'readings', args.records)
     stage.topic('rooms', **{'cleanup.policy': 'compact'})
     for n, key in enumerate(KEYS):
         stage.send('rooms', json.dumps({'name': f'Room {n}'}), key=key)
     for part in args.only or [*QUERIES, 'scale']:
         if part == 'scale':
-            fill(stage, 'tenfold', 10 * args.records)
-            figures[part] = Ours(stage).measure('average', 'tenfold', 10 * args.records, quick=True)
-            continue
-        figures[part] = {
-            side.title: side(stage).measure(part, 'readings', args.records, args.quick)
-            for side in ([Ours] if args.alone else [Ours, Java])
-        }
-        if not args.alone:
-            ours, java = figures[part].values()
-            say(
-                f'{part:8} {ours["records_per_second"] / java["records_per_second"]:.1f} times the rate (goal 4), '
-                f'{ours["memory_mb"] / java["memory_mb"]:.2f} of the memory (goal 0.1)'
-            )
+            figures[part] = {query: scale(stage, query, args.records // 2) for query in ('average', 'interval')}
+        else:
+            load = Load(stage, part, args.records if part in ('filter', 'join') else args.records // 2)
+            figures[part] = beside_kafka_streams(stage, load, args)
     return figures
 
 
@@ -217,13 +265,13 @@ def main():
     parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--log', choices=logs.LOGS, default='cloud-broker')
-    parser.add_argument('--records', type=int, default=1_000_000, help='of one round; a multiple of 50,000')
+    parser.add_argument('--records', type=int, default=1_000_000, help='of one round; a multiple of 100,000')
     parser.add_argument('--only', choices=[*QUERIES, 'scale'], action='append')
     parser.add_argument('--alone', action='store_true', help='without Kafka Streams')
     parser.add_argument('--quick', action='store_true', help='one cold round each, to see that it works')
     args = parser.parse_args()
-    if args.records <= 0 or args.records % (DEVICES * MINUTES):
-        parser.error('--records: expected a multiple of 50,000')
+    if args.records <= 0 or args.records % (2 * DEVICES * MINUTES):
+        parser.error('--records: expected a multiple of 100,000')
     bin_dir = programs(args.bin)
     with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')) as name:
         log = logs.LOGS[args.log](bin_dir, Path(name) / 'log', args.base_port, args.base_port + 200)

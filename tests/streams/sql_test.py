@@ -210,6 +210,18 @@ class Numbers(Queries):
         self.assertEqual([(row['key'], row['r']) for row in found], [('4711', 1), ('4711', 2), ('1.5', 1)])
 
 
+class BadValues(Queries):
+    def test_any_number_of_bad_records_leaves_the_others_alone(self):
+        records = [record(f'k{n % 300}', n, s='{' if n % 300 >= 150 or n == 1 else '[2]') for n in range(3000)]
+        self.expect([('SELECT sum(s ->> 0) AS r FROM t GROUP BY key', [20, 18, *[20] * 148])], records, 's = "text"', WINDOW)
+        self.assertIn(' 1501 dead letters', self.stderr)
+
+    def test_records_that_fail_only_together_harm_no_other_key(self):
+        records = [record('broken', n, v=1e308) for n in range(500)] + [record('good', n, v=n) for n in range(4)]
+        self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [1e308, 6.0])], records, 'v = "number"', WINDOW)
+        self.assertIn(' 499 dead letters', self.stderr)
+
+
 class Groups(Queries):
     RECORDS = (record(at=2000, x=21, on=True), record(at=0, x=20), record(at=1000, x=29, on=False), record(at=2000, x=22))
     FIELDS = 'x = "integer", on = "boolean?"'

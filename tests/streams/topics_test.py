@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""How edgelog-streams treats topics that are replaced under it, and those that it creates."""
+"""How edgelog-streams treats topics: those that are replaced under it, those that it creates, and their backlogs."""
 
+import json
 import sys
 from pathlib import Path
 
@@ -64,6 +65,30 @@ class Topics(harness.TestCase):
             found = stage.results(query)
             eventually(lambda found=found: instance.must_run() or found.values('n'), [7])
         self.assertEqual(instance.stop(60), 0)
+
+    def test_a_backlog_gives_what_each_record_gives_alone(self):
+        stage, count = self.stage(), 2_000
+        stage.topic('in1')
+        for n in range(count):
+            stage.send('in1', {'n': n, 's': '{' if n % 700 == 5 else f'[{n % 3}]'}, 1_000_000 + n, key=f'k{n % 7}')
+        (stage.dir / 'r.csv').write_text('id,copies\na,1\nb,2\nc,2\n')
+        fields = 'from.in1 = { n = "integer", s = "text" }', 'tables.r = "r.csv"'
+        stage.query('all', 'SELECT key, n, id FROM in1 JOIN r ON copies = s ->> 0', *fields)
+        stage.query('first', 'SELECT key, n, id FROM in1 JOIN r ON copies = s ->> 0 LIMIT 1', *fields)
+        stage.start()
+        for topic, most in ('all', 2), ('first', 1):
+            wanted = [(1_000_000 + n, n, name) for n in range(count) if n % 700 != 5 for name in ('', 'a', 'bc')[n % 3][:most]]
+            consumer, found = stage.results(topic).consumer, []
+
+            def look(consumer=consumer, found=found):
+                for message in consumer.consume(10_000, 0.05):
+                    found.append((message.timestamp()[1], *json.loads(message.value()).values()))
+                return found
+
+            eventually(look, wanted)
+        letters = stage.results('edgelog.dead-letters')
+        eventually(lambda: letters.values('offset'), [5, 5, 705, 705, 1405, 1405])
+        self.assertEqual(json.loads(letters.all()[0][1]['value']), {'n': 5, 's': '{'})
 
     def test_a_result_topic_survives_the_loss_of_one_of_three_brokers(self):
         stage = self.stage(Cluster, 25092)
