@@ -45,6 +45,7 @@ Status KafkaWriter::start() {
                              {"queue.buffering.max.kbytes", "16384"}},
                             fixed_, {this, on_error, nullptr, on_delivery});
   if (!client) return std::move(client).error();
+  last_topic_.reset();
   client_ = std::move(*client);
   return Ok{};
 }
@@ -101,8 +102,13 @@ Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const
   TRY(replace_if_broken());
   rd_kafka_headers_t* all = record.copied || !headers.empty() ? make_headers(record.copied, headers) : nullptr;
   std::array<rd_kafka_vu_t, 8> parts{};
-  parts[0].vtype = RD_KAFKA_VTYPE_TOPIC;
-  parts[0].u.cstr = topic.c_str();
+  if (!last_topic_ || topic != rd_kafka_topic_name(last_topic_.get()))
+    last_topic_.reset(rd_kafka_topic_new(client_.get(), topic.c_str(), nullptr));
+  parts[0].vtype = last_topic_ ? RD_KAFKA_VTYPE_RKT : RD_KAFKA_VTYPE_TOPIC;
+  if (last_topic_)
+    parts[0].u.rkt = last_topic_.get();
+  else
+    parts[0].u.cstr = topic.c_str();  // librdkafka says what is wrong with the name
   parts[1].vtype = RD_KAFKA_VTYPE_MSGFLAGS;
   parts[1].u.i = RD_KAFKA_MSG_F_COPY;
   parts[2].vtype = RD_KAFKA_VTYPE_KEY;
@@ -133,7 +139,7 @@ Status KafkaWriter::send(const std::string& topic, const Outgoing& record, const
     }
     rd_kafka_poll(client_.get(), 100);
   }
-  if (sent_++ % 64 == 0) rd_kafka_poll(client_.get(), 0);  // frees what was delivered
+  if (sent_++ % 256 == 0) rd_kafka_poll(client_.get(), 0);  // frees what was delivered
   return Ok{};
 }
 

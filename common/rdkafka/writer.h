@@ -56,6 +56,7 @@ class KafkaWriter : public LogWriter {
   std::string failure_;     // the first one since the last flush
   bool too_large_ = false;  // that one was a record over the broker's limit
   KafkaClient client_;
+  Owned<rd_kafka_topic_t> last_topic_;  // saves finding it by name for each record
 };
 
 }  // namespace edgelog::rdkafka

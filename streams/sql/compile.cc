@@ -41,6 +41,8 @@ std::string hint_for(sqlite::Database& database, std::string_view message) {
     return "declare each field in `from`, and put text in 'single quotes'. The query has " + known_columns(database);
   if (message.starts_with("no such table"))
     return "declare it in `from` or `tables`. The query has " + known_columns(database);
+  if (message.ends_with("function local_time()") || message.ends_with("function local_hour()"))
+    return "it takes time_ms and a zone such as 'Europe/Amsterdam', unless the query has a `zone`";
   if (message.starts_with("ambiguous")) return "write TABLE.COLUMN";
   if (message.starts_with("no such function"))
     return "a query has SQLite's functions, and latest, earliest, median, percentile, stddev, local_time, local_hour, "
@@ -157,6 +159,7 @@ std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
 Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& compiled) {
   auto rewritten = rewrite(database, query);
   if (!rewritten && rewritten.error().code != Code::unsupported) return rewritten.error();
+  if (rewritten) add_may_equal(database, rewritten->joined_expressions.size());
   auto statement = rewritten ? database.prepare(rewritten->sql) : Result<sqlite::Statement>(rewritten.error());
   if (!statement || rewritten->kinds.size() != compiled.results.size()) {
     LOG(warning,
@@ -164,6 +167,11 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
         "columns are not checked: {}",
         query.path, statement ? "its columns are unknown" : statement.error().what);
     return Ok{};
+  }
+  for (const std::string& sql : rewritten->joined_expressions) {
+    auto values = database.prepare(sql);
+    if (!values) return values.error();
+    compiled.joined_expressions.push_back(std::move(*values));
   }
   compiled.statement = std::move(*statement);
   compiled.compared_as_numbers = std::move(rewritten->compared_as_numbers);

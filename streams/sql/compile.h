@@ -15,7 +15,8 @@ struct ResultField {
 };
 
 struct Compiled {
-  sqlite::Statement statement;  // as it was rewritten
+  sqlite::Statement statement;                        // as it was rewritten
+  std::vector<sqlite::Statement> joined_expressions;  // see SourceTable
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
   bool uses_previous = false;

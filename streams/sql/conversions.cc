@@ -123,6 +123,20 @@ int collate_numbers(void*, int one_size, const void* one_text, int other_size, c
   return left.tag == Cell::is_null ? -number_against_text : number_against_text;
 }
 
+// Most readings have at most two decimals, and writing those needs no search for the shortest digits.
+bool append_hundredths(std::string& to, double real) {
+  const double size = std::abs(real);
+  const auto hundredths = size < 1e9 ? static_cast<std::int64_t>(size * 100 + 0.25) : 0;
+  if (hundredths == 0 || static_cast<double>(hundredths) / 100 != size) return false;
+  std::array<char, 16> digits{'-'};
+  char* end = std::to_chars(digits.data() + (real < 0 ? 1 : 0), digits.data() + 12, hundredths / 100).ptr;
+  *end++ = '.';
+  *end++ = static_cast<char>('0' + hundredths / 10 % 10);
+  if (hundredths % 10 != 0) *end++ = static_cast<char>('0' + hundredths % 10);
+  to.append(digits.data(), static_cast<std::size_t>(end - digits.data()));
+  return true;
+}
+
 }  // namespace
 
 Cell spelled_number(std::string_view text) {
@@ -141,6 +155,7 @@ std::string_view key_text(sqlite3_value* value, std::string& buffer) {
 }
 
 void append_real(std::string& to, double real) {
+  if (append_hundredths(to, real)) return;
   std::array<char, 32> digits;
   const bool whole = std::abs(real) < 1e15 && real == static_cast<double>(static_cast<std::int64_t>(real));
   const auto written = whole ? std::to_chars(digits.begin(), digits.end(), static_cast<std::int64_t>(real))

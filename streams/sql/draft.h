@@ -31,7 +31,8 @@ class Draft {
 
   const Query& query;
   const std::vector<Token> tokens;
-  ColumnNames compared_as_numbers;  // columns of tables that need an index on comparable()
+  ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()
+  std::vector<std::string> joined_expressions;  // see SourceTable
 
  private:
   struct Change {

@@ -74,12 +74,12 @@ json::Value Previous::find(std::string_view key, std::string_view field) {
   return {};
 }
 
-void add_functions(sqlite::Database& database, Previous& previous) {
+void add_functions(sqlite::Database& database, const Query& query, Previous& previous) {
   sqlite3_create_function(database.handle(), "previous", 2, SQLITE_UTF8, &previous, call_previous, nullptr, nullptr);
   add_function(database, "split_part", 3, call_split_part);
   add_aggregates(database);
   add_portable_functions(database);
-  add_time_functions(database);
+  add_time_functions(database, query);
 }
 
 }  // namespace edgelog::streams

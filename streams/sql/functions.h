@@ -29,10 +29,10 @@ class Previous {
   Decoder decoder_;
 };
 
-// Adds previous(), split_part() and all that follow. `previous` outlives the database.
-void add_functions(sqlite::Database& database, Previous& previous);
+// Adds previous(), split_part() and all that follow. `query` and `previous` outlive the database.
+void add_functions(sqlite::Database& database, const Query& query, Previous& previous);
 void add_aggregates(sqlite::Database& database);
 void add_portable_functions(sqlite::Database& database);
-void add_time_functions(sqlite::Database& database);
+void add_time_functions(sqlite::Database& database, const Query& query);
 
 }  // namespace edgelog::streams

@@ -88,6 +88,7 @@ class Resolver {
     for (const Expression& term : order) sort_numbers_by_value(draft_, term);
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
+    for (const Expression& condition : core.conditions) index_joined_expressions(draft_, core, condition);
     keep_names(core);
     return Ok{};
   }
@@ -103,6 +104,7 @@ class Resolver {
       for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
     } else {
       item.columns = stored_columns(database_, draft_.query, item.name);
+      item.is_topic = !item.columns.empty() && item.columns[0].origin == Column::Origin::topic;
     }
     return Ok{};
   }
@@ -234,7 +236,7 @@ Result<Rewritten> rewrite(sqlite::Database& database, const Query& query) {
   auto tree = parse_select(query.sql, draft.tokens);
   if (!tree) return query.sql_error(Code::unsupported, "the SELECT has a syntax that cannot be checked");
   TRY(Resolver(draft, database).visit(*tree, nullptr));
-  Rewritten rewritten{draft.text(), {}, std::move(draft.compared_as_numbers)};
+  Rewritten rewritten{draft.text(), {}, std::move(draft.compared_as_numbers), std::move(draft.joined_expressions)};
   for (const Column& column : tree->columns) rewritten.kinds.push_back(column.kind);
   return rewritten;
 }

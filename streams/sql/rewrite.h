@@ -13,6 +13,7 @@ struct Rewritten {
   std::string sql;
   std::vector<Kind> kinds;          // of the result columns
   ColumnNames compared_as_numbers;  // see Draft
+  std::vector<std::string> joined_expressions;
 };
 
 // `database` has prepared the query's SELECT without an error.

@@ -22,6 +22,12 @@ class RowHash {
     mix(0);
   }
 
+  void add(sqlite3_value* value) {
+    const int type = sqlite3_value_type(value);
+    if (type == SQLITE_INTEGER || type == SQLITE_FLOAT) return add_real(sqlite3_value_double(value));
+    add(Cell{.tag = Cell::is_text, .text = text_of(value)});
+  }
+
   std::uint32_t value() const { return static_cast<std::uint32_t>(state_); }
 
  private:
@@ -35,51 +41,69 @@ class RowHash {
   std::uint64_t state_ = 1;
 };
 
-std::uint32_t hash_of_row(const std::vector<int>& columns, std::string_view key, const std::vector<Cell>& cells) {
+sqlite::Statement& expression_of(const RowIndex::Rows& rows, int column) {
+  return rows.expressions[static_cast<std::size_t>(RowIndex::column_for_expression(column))];
+}
+
+// Moves each expression to its next row. Nothing if one fails.
+std::optional<std::uint32_t> hash_of_row(const std::vector<int>& columns, const RowIndex::Rows& rows,
+                                         std::string_view key, const std::vector<Cell>& cells) {
   RowHash hash;
-  for (const int column : columns)
-    hash.add(column == key_column ? Cell{.tag = Cell::is_text, .text = key}
-                                  : cells[static_cast<std::size_t>(column - first_cell_column)]);
+  for (const int column : columns) {
+    if (column >= 0) {
+      hash.add(column == key_column ? Cell{.tag = Cell::is_text, .text = key}
+                                    : cells[static_cast<std::size_t>(column - first_cell_column)]);
+      continue;
+    }
+    sqlite3_stmt* const values = expression_of(rows, column).handle();
+    if (sqlite3_step(values) != SQLITE_ROW) return std::nullopt;
+    hash.add(sqlite3_column_value(values, 0));
+  }
   return hash.value();
 }
 
 }  // namespace
 
-Status RowIndex::build(const KeyedRows& rows, std::size_t cells_per_row, std::size_t bytes_max) {
-  if (std::exchange(built_, true)) return Ok{};
+Result<bool> RowIndex::build(const Rows& rows, std::size_t bytes_max) {
+  if (usable_) return *usable_;
+  auto usable = add_entries(rows, bytes_max);
+  for (const int column : columns_)
+    if (column < 0) expression_of(rows, column).reset();
+  if (usable) usable_ = *usable;
+  return usable;
+}
+
+Result<bool> RowIndex::add_entries(const Rows& rows, std::size_t bytes_max) {
   const auto narrow = [](std::size_t number) { return static_cast<std::uint32_t>(number); };
-  std::vector<Cell> cells(cells_per_row);
+  std::vector<Cell> cells(rows.cells);
   std::string buffer;
-  for (const KeyedRows::Group* group : rows.all()) {
+  for (const KeyedRows::Group* group : rows.keyed.all()) {
     for (std::uint32_t chunk = 0, row = 0; chunk < group->cells.chunks(); ++chunk) {
       const auto bytes = group->cells.chunk(chunk, buffer);
       if (!bytes) return bytes.error();
       for (std::string_view rest = *bytes; !rest.empty();) {
         const std::size_t before = rest.size();
         for (Cell& cell : cells) cell = take_cell(rest);
-        entries_.push_back({hash_of_row(columns_, group->key, cells), narrow(group->rank), ++row, chunk,
-                            narrow(bytes->size() - before), narrow(before - rest.size())});
+        const auto hash = hash_of_row(columns_, rows, group->key, cells);
+        if (!hash) return false;
+        entries_.push_back(
+            {*hash, narrow(group->rank), ++row, chunk, narrow(bytes->size() - before), narrow(before - rest.size())});
       }
       if (entries_.size() * sizeof(Entry) > bytes_max) return Error{Code::full, "an index is too large"};
     }
   }
   std::ranges::sort(entries_, {}, [](const Entry& entry) { return std::tuple(entry.hash, entry.group, entry.row); });
-  return Ok{};
+  return true;
 }
 
 void RowIndex::clear() {
   entries_ = std::vector<Entry>();
-  built_ = false;
+  usable_.reset();
 }
 
 std::span<const RowIndex::Entry> RowIndex::find(std::span<sqlite3_value*> values) const {
   RowHash hash;
-  for (sqlite3_value* value : values) {
-    const int type = sqlite3_value_type(value);
-    hash.add(type == SQLITE_INTEGER || type == SQLITE_FLOAT
-                 ? Cell{.tag = Cell::is_real, .real = sqlite3_value_double(value)}
-                 : Cell{.tag = Cell::is_text, .text = text_of(value)});
-  }
+  for (sqlite3_value* value : values) hash.add(value);
   const auto found = std::ranges::equal_range(entries_, hash.value(), {}, &Entry::hash);
   return {found.begin(), found.end()};
 }

@@ -16,6 +16,9 @@ void nest_json(Draft& draft, const Expression& expression);
 // date_rules.cc. `null_expected`: the query tests the result for NULL.
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected);
 
+// join_rules.cc. `condition` is an ON or a WHERE.
+void index_joined_expressions(Draft& draft, const SelectCore& core, const Expression& condition);
+
 // group_rules.cc
 Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression& expression);
 // `order` is the ORDER BY that belongs to `core` alone.

@@ -33,7 +33,7 @@ Status Select::set_up(const std::string& directory) {
   sqlite3_progress_handler(database_.handle(), instructions_per_check, on_progress, this);
   // One endless transaction saves starting one for each record.
   TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
-  add_functions(database_, previous_);
+  add_functions(database_, query_, previous_);
   add_conversions(database_, non_numbers_);
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
@@ -47,6 +47,7 @@ Status Select::prepare() {
   auto compiled = compile(database_, query_);
   if (!compiled) return compiled.error();
   compiled_ = std::move(*compiled);
+  for (SourceTable& source : sources_) source.joined_expressions = compiled_.joined_expressions;
   auto encoder = Encoder::of(compiled_.results, query_);
   if (!encoder) return encoder.error();
   encoder_ = std::move(*encoder);

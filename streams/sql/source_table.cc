@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "common/text/numbers.h"
 #include "streams/sql/api.h"
 
 namespace edgelog::streams {
@@ -22,14 +23,14 @@ class SourceCursor : public sqlite3_vtab_cursor {
     rest_ = {};
     chunk_ = row_ = 0;
     ++table_.scans;
-    indexed_ = lookup >= by_first_index;
-    if (!indexed_) {
-      groups_ = lookup == by_scan ? table_.rows.all() : candidates(wanted[0]);
-      return next();
-    }
+    indexed_ = false;
+    groups_ = lookup == by_key ? candidates(wanted[0]) : table_.rows.all();
+    if (lookup < by_first_index) return next();
     RowIndex& index = table_.indexes[static_cast<std::size_t>(lookup - by_first_index)];
-    if (const Status built = index.build(table_.rows, cells_.size(), table_.memory); !built)
-      return built.error().code == Code::full ? SQLITE_NOMEM : SQLITE_IOERR;
+    const auto built = index.build({table_.rows, cells_.size(), table_.joined_expressions}, table_.memory);
+    if (!built) return built.error().code == Code::full ? SQLITE_NOMEM : SQLITE_IOERR;
+    indexed_ = *built;
+    if (!indexed_) return next();
     matches_ = index.find(wanted);
     return next();
   }
@@ -166,9 +167,10 @@ int choose_lookup(SourceTable& table, sqlite3_index_info* plan) {
   int key = -1;
   for (int i = 0; i < plan->nConstraint; ++i) {
     if (finds_key(plan, i)) key = i;
-    if (!joins_with_equals(plan, i)) continue;
+    const int expression = plan->aConstraint[i].op - SQLITE_INDEX_CONSTRAINT_FUNCTION;
+    if (expression >= 0 ? plan->aConstraint[i].usable == 0 : !joins_with_equals(plan, i)) continue;
     constraints.push_back(i);
-    columns.push_back(plan->aConstraint[i].iColumn);
+    columns.push_back(expression >= 0 ? RowIndex::column_for_expression(expression) : plan->aConstraint[i].iColumn);
   }
   if (key >= 0 && std::ranges::count(columns, key_column) == std::ssize(columns)) {
     plan->aConstraintUsage[key].argvIndex = 1;
@@ -204,12 +206,24 @@ int close_source(sqlite3_vtab_cursor* cursor) {
   return SQLITE_OK;
 }
 
+void call_may_equal(sqlite3_context* context, int, sqlite3_value**) { sqlite3_result_int(context, 1); }
+
+// https://sqlite.org/vtab.html#the_xfindfunction_method
+int find_source_function(sqlite3_vtab*, int, const char* called, SqlFunction* function, void** data) {
+  const std::string_view name = called;
+  if (!name.starts_with(may_equal_function)) return 0;
+  *function = call_may_equal;
+  *data = nullptr;
+  return SQLITE_INDEX_CONSTRAINT_FUNCTION + text::number_in<int>(name.substr(may_equal_function.size()));
+}
+
 sqlite3_module source_module() {
   using Cursor = sqlite3_vtab_cursor*;
   sqlite3_module calls{};
   calls.xCreate = calls.xConnect = connect_source;
   calls.xDestroy = calls.xDisconnect = disconnect_source;
   calls.xBestIndex = plan_source;
+  calls.xFindFunction = find_source_function;
   calls.xOpen = open_source;
   calls.xClose = close_source;
   calls.xFilter = [](Cursor cursor, int lookup, const char*, int count, sqlite3_value** wanted) {
@@ -225,6 +239,11 @@ sqlite3_module source_module() {
 }
 
 }  // namespace
+
+void add_may_equal(sqlite::Database& database, std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i)
+    add_function(database, fmt::format("{}{}", may_equal_function, i).c_str(), 2, call_may_equal);
+}
 
 void SourceTable::clear() {
   records = {};

@@ -10,6 +10,11 @@ namespace edgelog::streams {
 
 inline constexpr const char* source_plan_mark = "input topic";  // ends this table's line in a query plan
 
+// may_equal_N(TABLE.time_ms, VALUE) is true for every row. It lets the table skip the rows for which its joined
+// expression number N is not VALUE.
+inline constexpr std::string_view may_equal_function = "may_equal_";
+void add_may_equal(sqlite::Database& database, std::size_t count);
+
 struct SourceTable {
   SourceTable(const Query& query, const Source& of, const std::string& directory)
       : source(of), windowed(query.windows), memory(query.memory), rows(query, directory) {}
@@ -22,7 +27,8 @@ struct SourceTable {
   const bool windowed;
   const std::size_t memory;
   KeyedRows rows;
-  std::deque<RowIndex> indexes;  // that the query planner has asked for
+  std::deque<RowIndex> indexes;                     // that the query planner has asked for
+  std::span<sqlite::Statement> joined_expressions;  // each gives one value for each row of a table
   Millis window = 0;
 
   // A query without windows has these instead of `rows`.

@@ -66,7 +66,10 @@ struct FromItem {
   std::vector<Expression> arguments;   // of a function such as json_each()
   std::vector<std::string> joined_on;  // the names in USING
   bool natural = false;
-  std::vector<Column> columns;  // the resolver fills them in
+
+  // The resolver fills in the rest.
+  std::vector<Column> columns;
+  bool is_topic = false;
 };
 
 struct ResultItem {

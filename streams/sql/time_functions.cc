@@ -14,9 +14,9 @@ namespace edgelog::streams {
 namespace {
 
 // Nothing if the result is NULL or an error. Messages appear on /readyz, so they quote no value.
-std::optional<Millis> local_millis(sqlite3_context* context, sqlite3_value** arguments) {
+std::optional<Millis> local_millis(sqlite3_context* context, int count, sqlite3_value** arguments) {
   constexpr double year_10000 = 253'402'300'800'000, year_1 = -62'135'596'800'000;
-  if (any_null(2, arguments)) return std::nullopt;
+  if (any_null(count, arguments)) return std::nullopt;
   const bool is_text = sqlite3_value_type(arguments[0]) == SQLITE_TEXT;
   const Cell time =
       is_text ? spelled_number(text_of(arguments[0])) : Cell{Cell::is_real, 0, sqlite3_value_double(arguments[0])};
@@ -24,6 +24,7 @@ std::optional<Millis> local_millis(sqlite3_context* context, sqlite3_value** arg
     sqlite3_result_error(context, "a local time needs the milliseconds since 1970, such as time_ms", -1);
     return std::nullopt;
   }
+  if (count == 1) return static_cast<const Zone*>(sqlite3_user_data(context))->to_local(static_cast<Millis>(time.real));
   if (const auto* known = static_cast<const Zone*>(sqlite3_get_auxdata(context, 1)))
     return known->to_local(static_cast<Millis>(time.real));
   const auto zone = Zone::named(std::string(text_of(arguments[1])));
@@ -36,16 +37,16 @@ std::optional<Millis> local_millis(sqlite3_context* context, sqlite3_value** arg
 }
 
 // In the form of datetime(), so that date() and strftime() take it.
-void call_local_time(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const auto local = local_millis(context, arguments);
+void call_local_time(sqlite3_context* context, int count, sqlite3_value** arguments) {
+  const auto local = local_millis(context, count, arguments);
   if (!local) return;
   const std::string iso = text::format_iso8601(WallMillis{*local});
   return_text(context, iso.substr(0, 10) + ' ' + iso.substr(11, 8));
 }
 
-void call_local_hour(sqlite3_context* context, int, sqlite3_value** arguments) {
+void call_local_hour(sqlite3_context* context, int count, sqlite3_value** arguments) {
   constexpr Millis hour = 3'600'000;
-  if (const auto local = local_millis(context, arguments))
+  if (const auto local = local_millis(context, count, arguments))
     sqlite3_result_int64(context, divide_down(*local, hour) - 24 * divide_down(*local, 24 * hour));
 }
 
@@ -83,7 +84,11 @@ void call_comparable_time(sqlite3_context* context, int, sqlite3_value** argumen
 
 }  // namespace
 
-void add_time_functions(sqlite::Database& database) {
+void add_time_functions(sqlite::Database& database, const Query& query) {
+  if (query.zone) {
+    add_function(database, "local_time", 1, call_local_time, const_cast<Zone*>(&*query.zone));
+    add_function(database, "local_hour", 1, call_local_hour, const_cast<Zone*>(&*query.zone));
+  }
   add_function(database, "local_time", 2, call_local_time);
   add_function(database, "local_hour", 2, call_local_hour);
   add_function(database, "checked_date", 2, call_checked_date);

@@ -196,6 +196,10 @@ class Numbers(Queries):
             WINDOW,
         )
 
+    def test_numbers_are_written_with_the_fewest_digits(self):
+        values = [sign * n / 1000 for n in (*range(0, 1200, 5), 999_999_999_990, 1_000_000_000_010) for sign in (1, -1)]
+        self.expect([('SELECT v AS r FROM t', [*values, 0.1 + 0.2])], readings(*values, 0.1 + 0.2), 'v = "number"')
+
     def test_a_sum_beyond_64_bits_loses_no_record(self):
         records = [record('a', v=2**63 - 1)] * 2 + [record('b', v=n) for n in (2**63 - 1, 5, -9)]
         self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [2**64, 2**63 - 5])], records, 'v = "integer"', WINDOW)
@@ -217,8 +221,8 @@ class BadValues(Queries):
         self.assertIn(' 1501 dead letters', self.stderr)
 
     def test_records_that_fail_only_together_harm_no_other_key(self):
-        records = [record('broken', n, v=1e308) for n in range(500)] + [record('good', n, v=n) for n in range(4)]
-        self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [1e308, 6.0])], records, 'v = "number"', WINDOW)
+        records = [record('broken', n, v=1e308) for n in range(500)] + [record('good', n, v=2) for n in range(500)]
+        self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [1e308, 1000.0])], records, 'v = "number"', WINDOW)
         self.assertIn(' 499 dead letters', self.stderr)
 
 
@@ -313,6 +317,10 @@ class Dates(Queries):
             [record('a', change - 1, zone='America/New_York'), record('b', change, zone='Asia/Kolkata')],
             'zone = "text"',
         )
+
+    def test_the_zone_of_the_query_is_the_default(self):
+        self.expect([('SELECT local_hour(time_ms) AS r FROM t', [9])], [record()], '', WINDOW + 'zone = "Asia/Tokyo"')
+        self.refused([('SELECT local_hour(time_ms) FROM t', 'a zone such as')], [record()])
 
     def test_mistakes_in_the_select_are_refused(self):
         self.refused(
@@ -446,7 +454,7 @@ class Joins(Queries):
     COUNT = 30_000
 
     def test_a_join_on_any_field_uses_an_index(self):
-        records = [record(f'door-{n % 3}', n, person=f'p{n}', n=n, s=f'{n:06}', x=n) for n in range(self.COUNT)]
+        records = [record(f'door-{n % 3}', n, person=f'p{n}', n=n, s=f'{n:06}', x=n, j={'id': n}) for n in range(self.COUNT)]
         for condition, more in [
             ('a.person = b.person', ''),
             ('a.person = b.person', 'memory = "4MiB"'),
@@ -456,13 +464,20 @@ class Joins(Queries):
             ('a.n = b.x', ''),
             ('a.n = b.s', ''),
             ('a.x + 0 = b.s', ''),
+            ("a.j ->> 'id' = b.j ->> 'id'", ''),
+            ("(split_part(a.person, 'p', 2) = b.n + 0 AND lower(a.key) = lower(b.key))", 'memory = "4MiB"'),
         ]:
             self.expect(
                 [(f'SELECT count(b.n) AS r FROM t a LEFT JOIN t b ON {condition} WHERE a.n = b.n + 0 OR b.n IS NULL', [self.COUNT])],
                 records,
-                'person = "text", n = "integer", s = "text", x = "number"',
+                'person = "text", n = "integer", s = "text", x = "number", j = "json"',
                 WINDOW + more,
             )
+
+    def test_an_expression_that_fails_for_rows_outside_the_join_costs_no_record(self):
+        sql = "SELECT count(*) AS r FROM t a CROSS JOIN t b WHERE json_valid(a.v) AND json_valid(b.v) AND a.v ->> 0 = b.v ->> 0"
+        self.expect([(sql, [5])], readings('[1]', '{', '[1]', '[2]'), 'v = "text"', WINDOW)
+        self.assertIn(' 0 dead letters', self.stderr)
 
     def test_a_number_finds_the_key_of_a_csv_table(self):
         (self.folder / 'r.csv').write_text('id,name\n' + ''.join(f'{n},room {n}\n' for n in range(self.COUNT)))
