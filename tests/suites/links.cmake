@@ -1,5 +1,7 @@
 edgelog_script(e2e.mqtt_servers LABEL e2e
-  COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Announced Unannounced)
+  COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Announced)
+edgelog_script(e2e.mqtt_servers.unannounced LABEL full
+  COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Unannounced)
 edgelog_script(e2e.mqtt_servers.artemis LABEL full TIMEOUT 900
   COMMAND ${PYTHON3} tests/e2e/mqtt_servers.py --bin ${CMAKE_BINARY_DIR}/bin Artemis)
 edgelog_script(e2e.links LABEL e2e COMMAND ${PYTHON3} tests/e2e/links.py --bin ${CMAKE_BINARY_DIR}/bin HttpProxy)

@@ -421,8 +421,9 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     }
     relay_port = door->port;
     const std::string proxy = fmt::format("{}@127.0.0.1:{}", door->login, door->port);
-    connect_options.set_http_proxy(proxy);
-    connect_options.set_https_proxy(proxy);
+    // Both mean plain HTTP. Paho 1.3.12 understands only these schemes here, and 1.3.14 insists on one.
+    connect_options.set_http_proxy("http://" + proxy);
+    connect_options.set_https_proxy("https://" + proxy);
     connect();
   }
 
