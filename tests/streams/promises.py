@@ -51,7 +51,9 @@ def examples_survive_kills(stage):
     stage.query(
         'seconds', 'SELECT key, count(*) AS n FROM ticks GROUP BY key', 'from.ticks = {}', 'window = "1s"', 'wait = "200ms"'
     )
-    stage.query('chained', 'SELECT key, sum(n) AS n FROM seconds GROUP BY key', 'from.seconds = { n = "integer" }', 'window = "3s"')
+    stage.query(
+        'chained', 'SELECT key, sum(n) AS n FROM seconds GROUP BY key', 'from.seconds = { n = "integer" }', 'window = "3s"'
+    )
     for topic in ('climate', 'doors', 'ticks'):
         stage.topic(topic, 3)
     # All that occupancy counts is there from the start, because it would count late records in a later window.
