@@ -11,8 +11,9 @@ namespace {
 // Of all results of one key and window: the sum of their hashes, so 0 if there is none.
 using Fingerprint = std::uint64_t;
 
+// The number of the row counts, because a correction may change only the order of a ranking.
 Fingerprint fingerprint_of(const Output& result) {
-  return is_retraction(result.value) ? 0 : std::hash<std::string>()(result.value);
+  return is_retraction(result.value) ? 0 : std::hash<std::string>()(result.value) * (2 * Fingerprint{result.row} + 1);
 }
 
 void number_rows(std::vector<Output>& results) {

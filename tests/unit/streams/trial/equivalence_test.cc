@@ -30,6 +30,8 @@ const std::vector<Kind> kinds{
     {"hopping", R"q(sql = "SELECT key, n FROM a WHERE n % 4 = (SELECT count(*) FROM a) % 4"
                     window = "3s"
                     every = "1s")q"},
+    {"ranking", R"q(sql = "SELECT 'all' AS key, who FROM a GROUP BY who ORDER BY sum(n), who"
+                    window = "3s")q"},
     {"empty", R"q(sql = "SELECT 'all' AS key, count(*) AS n FROM a"
                   window = "200ms"
                   empty = true)q"},
