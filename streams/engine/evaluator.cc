@@ -48,22 +48,24 @@ std::string Evaluator::time_fault(const Event& event, Millis now) const {
 }
 
 Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
-  if (!event.value) return Error{Code::invalid, "not a JSON object: the record has no value"};
   const Source& source = query_.sources[index];
+  const bool tombstone = !event.value;
+  if (tombstone && (source.last == 0 || source.by))
+    return Error{Code::invalid, "not a JSON object: the record has no value"};
   const Revision revision = query_.windows && !source.sees_corrections ? event.revision : Revision{};
   if (revision && source.by)
     return Error{Code::invalid,
                  "`by` cannot follow another query's corrections; let that query write the field as its key"};
   cells_.clear();
   add_cell(cells_, event.time);
-  if (!revision.retracted) {
+  if (!revision.retracted && !tombstone) {
     const Status decoded = decoder_.decode(*event.value, source.declared, cells_);
     if (!decoded && event.revision.retracted && !query_.windows)
       return Error{Code::invalid,
                    "another query has retracted a result; give this query a window, so that it can follow"};
     TRY(decoded);
   }
-  return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision};
+  return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision, tombstone};
 }
 
 void Evaluator::reject(const Event& event, const std::string& reason) {

@@ -13,8 +13,9 @@ namespace edgelog::streams {
 // Its views point into the bytes that it was decoded or unpacked from.
 struct StoredRow {
   std::size_t source = 0;
-  Row row;  // a retraction has no cell but the time
+  Row row;  // a retraction or a tombstone has no cell but the time
   Revision revision = {};
+  bool tombstone = false;  // in a view with `last`, it ends the key's row
 
   Millis time() const {
     std::string_view cells = row.cells;
@@ -40,14 +41,14 @@ struct StoredRow {
   }
 
   void pack_into(std::string& to) const {
-    pack(to, static_cast<std::uint16_t>(source << 1U | (revision ? 1U : 0U)));
+    pack(to, static_cast<std::uint16_t>(source << 2U | (tombstone ? 2U : 0U) | (revision ? 1U : 0U)));
     if (revision) pack(to, revision);
     pack_row(to, row);
   }
   static StoredRow unpack_from(std::string_view& from) {
     const auto head = unpack<std::uint16_t>(from);
     const Revision revision = (head & 1U) != 0 ? unpack<Revision>(from) : Revision{};
-    return {static_cast<std::size_t>(head >> 1U), unpack_row(from), revision};
+    return {static_cast<std::size_t>(head >> 2U), unpack_row(from), revision, (head & 2U) != 0};
   }
 };
 

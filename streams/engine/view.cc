@@ -85,7 +85,7 @@ Status View::pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& 
     Row row = rows[i].row;
     if (source_.last > 0) {
       const Millis until = i + 1 < rows.size() ? rows[i + 1].time() : span.to;
-      if (until < span.from) continue;
+      if (until < span.from || rows[i].tombstone) continue;
       add_cell(cells = row.cells, until);
       row.cells = cells;
     }

@@ -82,7 +82,7 @@ Status Trial::evaluate(const Event& event) {
 }
 
 Status Trial::take_row(const Event& event, const StoredRow& row, bool started) {
-  if (!row.revision.retracted) note_fields(row);
+  if (!row.revision.retracted && !row.tombstone) note_fields(row);
   if (!query_.windows) return evaluator_.run_record(event, row.row);
   const auto store = store_of(query_.split ? event.partition : 0);
   if (!store) return store.error();

@@ -81,6 +81,16 @@ class Try(harness.TestCase):
             [(10_000, 3, 10_500), (10_000, 4, 11_000), (10_000, 5, 11_000)],
         )
 
+    def test_a_tombstone_ends_the_row_in_force(self):
+        changes = [(1_000, 'a', '{"n":1}'), (1_000, 'b', '{"n":2}'), (1_500, 'a', None), (2_500, 'c', '{"n":3}')]
+        records = [{'ts': time, 'key': key, 'payload': value} for time, key, value in changes]
+        view = 'around.t = { last = "1m", fields = { n = "integer" } }'
+        self.assertEqual(
+            self.values('SELECT key, n, until_ms FROM t', records, view, 'window = "1s"'),
+            [(1_000, 1, 1_500), (1_000, 2, 2_000), (2_000, 2, 3_000), (2_000, 3, 3_000)],
+        )
+        self.assertIn('0 dead letters', self.stderr)
+
     def test_sessions_end_after_the_gap_and_at_the_cut(self):
         records = [at(time) for time in (4_001, 1_000, 3_000, 2_000, 9_900, 10_000)]
         sql = 'SELECT key, session_start_ms, session_end_ms, count(*) AS n FROM t GROUP BY 1, 2, 3'
