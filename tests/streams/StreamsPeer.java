@@ -16,6 +16,7 @@ import org.apache.kafka.streams.kstream.*;
 /**
  * The queries of bench.py in Kafka Streams. Arguments: BROKERS DIRECTORY THREADS. A line "QUERY INPUT NAME" starts a round,
  * which prints the time of its first record; the next line ends it. Stores are in memory, to spare it RocksDB's cost.
+ * The interval join keeps RocksDB, its default: a store in memory visits every millisecond of the interval for each record.
  */
 public class StreamsPeer {
   public static class Fields {
@@ -78,7 +79,8 @@ public class StreamsPeer {
       settings.put("num.stream.threads", arguments[2]);
       settings.put("application.id", round[2]);
       settings.put("processing.guarantee", "exactly_once_v2");
-      settings.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
+      if (!round[0].equals("interval"))
+        settings.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
       settings.put("default.key.serde", Serdes.StringSerde.class);
       settings.put("default.value.serde", Serdes.ByteArraySerde.class);
       settings.put("producer.compression.type", "lz4");

@@ -3,8 +3,10 @@
 
 Queries: a filter that passes a tenth, a join with 10,000 rooms, a one-minute average for each of 10,000 devices, and an
 interval join that pairs each reading with the same device's readings of the 15 s before in a second topic. Kafka Streams
-is slow at the last two, so they get half of the records. A round replays one partition of each input, and lasts from its
-first record until its last offset and result are committed. The results of each side's last round are checked.
+is slow at the last two, so they get a half and a tenth of the records.
+
+A round replays one partition of each input, and lasts from its first record until its last offset and result are
+committed. The results of each side's last round are checked.
 
 `scale` gives us ten times the records: in the same five windows for the average, and over ten times as long for the
 interval join.
@@ -126,7 +128,7 @@ class Side:
         ended()  # connects both clients
         begin = self.begin(load)
         while not ended():
-            assert now() - begin < 600_000, 'the round does not end'
+            assert now() - begin < 600_000, f'{self.title} has not finished {load.query} after 10 minutes'
             time.sleep(0.02)
         rate = load.records * 1000 / (now() - begin)
         self.cpu.append((self.cpu_seconds() - cpu) / load.records * 1e9)
@@ -253,7 +255,8 @@ def compare(stage, args):
         if part == 'scale':
             figures[part] = {query: scale(stage, query, args.records // 2) for query in ('average', 'interval')}
         else:
-            load = Load(stage, part, args.records if part in ('filter', 'join') else args.records // 2)
+            records = {'average': args.records // 2, 'interval': max(args.records // 10, 4 * DEVICES)}.get(part, args.records)
+            load = Load(stage, part, records)
             figures[part] = beside_kafka_streams(stage, load, args)
     return figures
 

@@ -129,7 +129,7 @@ class TextsAndNumbers(Queries):
         self.expect(
             [
                 ("SELECT key AS r FROM t WHERE v = 'on'", ['k0']),
-                ("SELECT key AS r FROM t WHERE v = '\"on\"'", ['k0']),
+                ('SELECT key AS r FROM t WHERE v = \'"on"\'', ['k0']),
                 ('SELECT key AS r FROM t WHERE v', ['k1']),
                 ('SELECT key AS r FROM t WHERE v = false', ['k2']),
             ],
@@ -160,7 +160,7 @@ class TextsAndNumbers(Queries):
             [
                 (
                     'WITH RECURSIVE c(i) AS NOT MATERIALIZED (VALUES (1), (2) UNION ALL SELECT i + 2 FROM c WHERE i < 3), '
-                    "d AS (SELECT v \"w\" FROM main.t NOT INDEXED) SELECT ALL count(*) 'r' FROM (c CROSS JOIN d) "
+                    'd AS (SELECT v "w" FROM main.t NOT INDEXED) SELECT ALL count(*) \'r\' FROM (c CROSS JOIN d) '
                     'WHERE(w)>.9e+1 AND i NOT BETWEEN 2 AND 0x3 AND w IS NOT DISTINCT FROM w AND w NOTNULL -- end',
                     [2],
                 ),
@@ -170,7 +170,7 @@ class TextsAndNumbers(Queries):
                     'WINDOW w AS (ORDER BY v DESC NULLS LAST ROWS BETWEEN 1 PRECEDING AND CURRENT ROW) LIMIT 5 OFFSET 0;',
                     [10, 10],
                 ),
-                ("SELECT j.value AS r FROM t, json_each('[\"9\",\"30\"]') j WHERE j.value > 26 AND -v < -9", ['30']),
+                ('SELECT j.value AS r FROM t, json_each(\'["9","30"]\') j WHERE j.value > 26 AND -v < -9', ['30']),
             ],
             readings('9', '10'),
             'v = "text"',
@@ -188,7 +188,10 @@ class Numbers(Queries):
                     [[2.68, -3.0, 0.0, 10.0, 1300.0, 1e300, 1.0, 0.0, None]],
                 ),
                 ('SELECT sum(v) AS r FROM t', [1.0]),
-                ("SELECT concat(1, NULL, upper('küche'), concat_ws('-', lower('É'), NULL, 2)) AS r FROM t LIMIT 1", ['1KÜCHEé-2']),
+                (
+                    "SELECT concat(1, NULL, upper('küche'), concat_ws('-', lower('É'), NULL, 2)) AS r FROM t LIMIT 1",
+                    ['1KÜCHEé-2'],
+                ),
                 ('SELECT v % 0.75 AS r FROM t WHERE v = 1', [0.25]),
             ],
             readings(1e16, 1, -1e16),
@@ -310,7 +313,10 @@ class Dates(Queries):
             [
                 ("SELECT local_time(time_ms, 'Europe/Amsterdam') AS r FROM t", ['2026-03-29 01:59:59', '2026-03-29 03:00:00']),
                 ('SELECT local_hour(time_ms, zone) AS r FROM t', [20, 6]),
-                ("SELECT date(local_time(time_ms, zone)) AS r FROM t WHERE strftime('%H', local_time(time_ms, zone)) < 7", ['2026-03-29']),
+                (
+                    "SELECT date(local_time(time_ms, zone)) AS r FROM t WHERE strftime('%H', local_time(time_ms, zone)) < 7",
+                    ['2026-03-29'],
+                ),
                 ("SELECT key AS r FROM t WHERE local_time(time_ms, 'UTC') >= '2026-03-29T01:00'", ['b']),
                 ("SELECT key AS r FROM t WHERE time(local_time(time_ms, zone)) < '8:00'", ['b']),
             ],
@@ -385,7 +391,11 @@ class Dates(Queries):
             ('01.03.12', 'SELECT day AS r FROM t, r', '01.03.12'),
             ('01/03/2024', 'SELECT day AS r FROM t, r', '01/03/2024'),
             ('01.03.2024', 'SELECT substr(r.day, 7) AS r FROM t, r', '2024'),
-            ('01.01.2026', "SELECT day AS r FROM t, r WHERE day = strftime('%d.%m.%Y', time_ms / 1000, 'unixepoch')", '01.01.2026'),
+            (
+                '01.01.2026',
+                "SELECT day AS r FROM t, r WHERE day = strftime('%d.%m.%Y', time_ms / 1000, 'unixepoch')",
+                '01.01.2026',
+            ),
         ]:
             self.assertEqual(self.dated([cell], sql), [wanted])
 
@@ -395,8 +405,14 @@ class Json(Queries):
         self.expect(
             [
                 ("SELECT json_object('max', max(v)) AS r FROM t GROUP BY key ORDER BY max(v)", [{'max': 21.5}]),
-                ("WITH s AS MATERIALIZED (SELECT json_group_array(v) AS l FROM t) SELECT json_object('l', l) AS r FROM s", [{'l': [21.5]}]),
-                ("SELECT DISTINCT json_object('j', j, 'on', b, 's', s) AS r FROM t ORDER BY 1", [{'j': {'a': [1]}, 'on': True, 's': '[2]'}]),
+                (
+                    "WITH s AS MATERIALIZED (SELECT json_group_array(v) AS l FROM t) SELECT json_object('l', l) AS r FROM s",
+                    [{'l': [21.5]}],
+                ),
+                (
+                    "SELECT DISTINCT json_object('j', j, 'on', b, 's', s) AS r FROM t ORDER BY 1",
+                    [{'j': {'a': [1]}, 'on': True, 's': '[2]'}],
+                ),
                 ("SELECT * FROM (SELECT j -> 'a' AS r FROM t UNION SELECT json_array(2)) ORDER BY 1", [[1], [2]]),
                 ("SELECT coalesce(latest(j), '{}') AS r FROM t", [{'a': [1]}]),
                 ('SELECT latest(s) AS r FROM t', ['[2]']),
@@ -413,7 +429,8 @@ class Tables(Queries):
         self.database(
             "CREATE TABLE s (r ANY) STRICT; INSERT INTO s VALUES ('007'), ('1.10'), (2.0);"
             "CREATE TABLE a (r INTEGER); INSERT INTO a VALUES (8); CREATE TABLE b (r TEXT); INSERT INTO b VALUES ('007');"
-            'CREATE VIEW u AS SELECT r FROM a UNION ALL SELECT r FROM b; CREATE VIEW w AS SELECT r FROM b UNION ALL SELECT r FROM a'
+            'CREATE VIEW u AS SELECT r FROM a UNION ALL SELECT r FROM b;'
+            'CREATE VIEW w AS SELECT r FROM b UNION ALL SELECT r FROM a'
         )
         self.expect(
             [
@@ -468,14 +485,19 @@ class Joins(Queries):
             ("(split_part(a.person, 'p', 2) = b.n + 0 AND lower(a.key) = lower(b.key))", 'memory = "4MiB"'),
         ]:
             self.expect(
-                [(f'SELECT count(b.n) AS r FROM t a LEFT JOIN t b ON {condition} WHERE a.n = b.n + 0 OR b.n IS NULL', [self.COUNT])],
+                [
+                    (
+                        f'SELECT count(b.n) AS r FROM t a LEFT JOIN t b ON {condition} WHERE a.n = b.n + 0 OR b.n IS NULL',
+                        [self.COUNT],
+                    )
+                ],
                 records,
                 'person = "text", n = "integer", s = "text", x = "number", j = "json"',
                 WINDOW + more,
             )
 
     def test_an_expression_that_fails_for_rows_outside_the_join_costs_no_record(self):
-        sql = "SELECT count(*) AS r FROM t a CROSS JOIN t b WHERE json_valid(a.v) AND json_valid(b.v) AND a.v ->> 0 = b.v ->> 0"
+        sql = 'SELECT count(*) AS r FROM t a CROSS JOIN t b WHERE json_valid(a.v) AND json_valid(b.v) AND a.v ->> 0 = b.v ->> 0'
         self.expect([(sql, [5])], readings('[1]', '{', '[1]', '[2]'), 'v = "text"', WINDOW)
         self.assertIn(' 0 dead letters', self.stderr)
 
