@@ -8,6 +8,8 @@ set(CMAKE_IGNORE_PREFIX_PATH /usr/local /opt)
 set(CMAKE_FIND_USE_PACKAGE_REGISTRY OFF)
 set(CMAKE_FIND_USE_PACKAGE_ROOT_PATH OFF)
 set(ENV{PKG_CONFIG_LIBDIR} ${debian_libraries}/pkgconfig:/usr/lib/pkgconfig:/usr/share/pkgconfig)
+# Otherwise the programs, and packages made of them, would look for libraries in this checkout's build/debian first.
+set(CMAKE_SKIP_BUILD_RPATH ON)
 
 # Sets `out` to those of the paths whose name also exists in Debian's folder.
 function(edgelog_shadows out folder)
@@ -30,7 +32,8 @@ endfunction()
 
 file(GLOB local_headers /usr/local/include/*)
 edgelog_shadows(shadows /usr/include ${local_headers})
-if(shadows)
+edgelog_shadows(multiarch_shadows /usr/include/${CMAKE_LIBRARY_ARCHITECTURE} ${local_headers})  # such as curl
+if(shadows OR multiarch_shadows)
   # Naming all other standard folders, in their order, moves /usr/local/include to the end.
   foreach(folder ${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES})
     if(NOT folder MATCHES "^/usr/local/")

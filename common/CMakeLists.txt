@@ -1,5 +1,4 @@
 edgelog_library(common/base DEPENDS fmt::fmt spdlog::spdlog Threads::Threads)
-find_library(DEFLATE_LIBRARY deflate REQUIRED NO_CACHE)
 edgelog_library(common/record HOT DEPENDS common_base PkgConfig::ZSTD PkgConfig::LZ4 ${SNAPPY_LIBRARY} ${DEFLATE_LIBRARY} ZLIB::ZLIB $<$<BOOL:${ISAL_FOUND}>:PkgConfig::ISAL>)
 if(ISAL_FOUND)
   target_compile_definitions(common_record PRIVATE EDGELOG_ISAL)

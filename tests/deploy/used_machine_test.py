@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
@@ -39,7 +40,7 @@ class Checkout(harness.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.tree = self.folder / 'tree'
+        self.tree = self.folder / 'my tree'
         self.tree.mkdir()
         for entry in harness.ROOT.iterdir():
             if entry.name not in ('build', '.git', 'run'):
@@ -103,9 +104,20 @@ class Libraries(Checkout):
         self.assertNotIn(str(prefix), self.plan())
         self.assertIn('--disable-new-dtags,-rpath,/usr/lib/', self.plan())
 
+    def test_the_toolchains_of_conda_and_vcpkg_are_not_used(self):
+        prefix = self.folder / 'environment'
+        (prefix / 'bin').mkdir(parents=True)
+        for compiler in ('c++', 'x86_64-conda-linux-gnu-c++'):
+            (prefix / 'bin' / compiler).symlink_to('/bin/false')
+        configured = self.configure('demo', CONDA_PREFIX=str(prefix), PATH=f'{prefix}/bin:{self.folder}/bin:{os.environ["PATH"]}',
+                                    CXX='x86_64-conda-linux-gnu-c++', CXXFLAGS=f'-isystem {prefix}/include',
+                                    LDFLAGS=f'-L{prefix}/lib', CMAKE_TOOLCHAIN_FILE=f'{prefix}/vcpkg.cmake')
+        self.assertEqual(configured.returncode, 0, configured.stderr)
+        self.assertNotIn(str(prefix), self.plan())
+
 
 class Packages(Checkout):
-    """A fake apt, for which installing prometheus-cpp-dev or libcurl4-openssl-dev removes libcurl4-gnutls-dev."""
+    """A fake apt, for which installing librdkafka-dev or libcurl4-openssl-dev removes libcurl4-gnutls-dev, as on Debian 13."""
 
     def setUp(self):
         super().setUp()
@@ -114,27 +126,54 @@ class Packages(Checkout):
         (contents / 'DEBIAN').chmod(0o755)
         control = 'Package: p\nVersion: 1\nArchitecture: all\nMaintainer: m\nDescription: p\n'
         (contents / 'DEBIAN/control').write_text(control)
-        (contents / 'usr/lib').mkdir(parents=True)
-        (contents / 'usr/lib/libp.so').symlink_to('libp.so.1')
+        self.libraries = f'usr/lib/{sysconfig.get_config_var("MULTIARCH")}'
+        (contents / self.libraries / 'pkgconfig').mkdir(parents=True)
+        (contents / self.libraries / 'librdkafka.so').symlink_to('librdkafka.so.1')
+        (contents / self.libraries / 'pkgconfig/rdkafka.pc').write_text(
+            f'prefix=/usr\nlibdir=/{self.libraries}\nincludedir=/usr/include\n\n'
+            'Name: rdkafka\nDescription: p\nVersion: 1\nCflags: -I${includedir}\nLibs: -L${libdir} -lrdkafka\n')
+        (contents / 'usr/include').mkdir()
         self.fake('id', 'echo 0')
         self.fake('cmake', 'touch "build/$2/build.ninja"')
         self.fake('apt-cache', 'printf "p\\n  Depends: libcurl4-openssl-dev\\n  Depends: libp1\\n"')
         self.fake('apt-get', f'''echo "$*" >>{self.folder}/apt.calls
 case "$*" in
   *update) echo "E: The repository has no Release file."; exit 100 ;;
-  --simulate*prometheus-cpp-dev* | --simulate*libcurl4-openssl-dev*) printf "Reading\\nRemv libcurl4-gnutls-dev\\n" ;;
+  --simulate*librdkafka-dev* | --simulate*libcurl4-openssl-dev*) printf "Reading\\nRemv libcurl4-gnutls-dev\\n" ;;
   *download*) dpkg-deb --build {contents} "${{@: -1}}_1_all.deb" ;;
 esac''')
-        gone = ('prometheus-cpp-dev', 'libcurl4-openssl-dev', 'mold')
-        self.installed(*(name for name in PACKAGES if name not in gone), 'libboost-dev', 'libboost1.81-dev', 'libcurl4-gnutls-dev')
+        gone = ('librdkafka-dev', 'libcurl4-openssl-dev', 'mold')
+        self.installed(*(name for name in PACKAGES if name not in gone), 'libboost-dev', 'libboost1.81-dev',
+                       'libcurl4-gnutls-dev')
         self.built = self.run_script('build')
         self.assertEqual(self.built.returncode, 0, self.built.stderr)
 
     def test_a_conflicting_package_is_unpacked_and_nothing_is_removed(self):
         installs = re.findall(r'-y install (.*)', (self.folder / 'apt.calls').read_text())
         self.assertEqual(installs, ['--no-install-recommends --no-remove mold libp1'])
-        self.assertEqual(os.readlink(self.tree / 'build/debian/usr/lib/libp.so'), '/usr/lib/libp.so.1')
+        self.assertEqual(os.readlink(self.tree / 'build/debian' / self.libraries / 'librdkafka.so'),
+                         f'/{self.libraries}/librdkafka.so.1')
         self.assertNotIn('unpacking', self.run_script('build').stderr)
+
+    def test_an_unpacked_library_is_built_with_but_not_searched_at_run_time(self):
+        if (harness.ROOT / 'build/debian').exists():  # This machine needs those packages too.
+            subprocess.run(['cp', '-an', harness.ROOT / 'build/debian', self.tree / 'build'], check=False)
+        (self.folder / 'bin/cmake').unlink()
+        (self.tree / 'build/release/configured').unlink()
+        configured = self.run_script('build')
+        self.assertEqual(configured.returncode, 0, configured.stderr)
+        plan = (self.tree / 'build/release/build.ninja').read_text()
+        self.assertTrue(re.search(r'-isystem "[^"]*/build/debian/usr/[^"]*include"', plan), 'the headers are not used')
+        self.assertTrue(re.search(r'/build/debian/usr/\S*/librdkafka\.so', plan), 'the library is not used')
+        self.assertFalse(re.search(r'-rpath,\S*' + re.escape(self.folder.name), plan), 'programs search the checkout')
+
+    def test_a_library_of_another_architecture_does_not_count(self):
+        architectures = dict.fromkeys([*PACKAGES, 'libboost-dev', 'libboost1.81-dev'], 'all') | {'libzstd-dev': 'riscv64'}
+        (self.folder / 'status').write_text(''.join(
+            f'Package: {name}\nStatus: install ok installed\nArchitecture: {architecture}\nVersion: 1\n'
+            'Maintainer: m\nDescription: p\n\n' for name, architecture in architectures.items() if ':' not in name))
+        self.fake('dpkg-query', f'exec {shutil.which("dpkg-query")} --admindir {self.folder} "$@"')
+        self.assertIn('== installing libzstd-dev\n', self.run_script('build').stderr)
 
     def test_a_dead_source_is_named_and_the_log_stays(self):
         self.assertIn('apt could not read every source (see build/apt.log)', self.built.stderr)
