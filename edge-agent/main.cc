@@ -35,7 +35,7 @@ constexpr const char* version = EDGELOG_VERSION;
 constexpr int exit_log_failed = 70;  // the log could not be read or written: what is on disk decides, after a restart
 constexpr int exit_in_use = 75;      // EX_TEMPFAIL: another process has the data folder
 constexpr std::int64_t log_reserve_bytes = std::int64_t{8} << 20;  // more than the WAL and a round take
-constexpr Duration refresh_period = seconds(1), heartbeat_period = seconds(10), stop_patience = seconds(5);
+constexpr Duration refresh_period = seconds(1), stop_patience = seconds(5);
 
 Moment moment_now() { return {io::boottime_now(), io::wall_now()}; }
 
@@ -89,6 +89,7 @@ class AgentProcess {
     LogOptions options;
     options.path = config_.data + "/agent.db";
     options.agent = config_.id;
+    if (config_.compression == "zstd") options.codec = record::Codec::zstd;
     options.reserve_bytes = log_reserve_bytes;
     auto opened = SqliteLog::open(
         options, [this](std::function<void()> work) { loop_.post(std::move(work)); },
@@ -188,14 +189,6 @@ class AgentProcess {
     if (renewal_) tend_renewal();
     board_->refresh();
     const Instant now = io::boottime_now();
-    // Gateways create the topics that heartbeats show to be missing: that shall not wait for the next one.
-    const std::size_t unlisted = driver_->unlisted_streams();
-    const bool more_unlisted = unlisted > std::exchange(unlisted_, unlisted);
-    if (now >= next_heartbeat_ || more_unlisted) {
-      driver_->publish_heartbeat();
-      next_heartbeat_ = now + heartbeat_period;
-    }
-    if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));
   }
@@ -248,8 +241,7 @@ class AgentProcess {
   std::vector<std::unique_ptr<HttpInput>> http_inputs_;
   std::unique_ptr<StatusBoard> board_;  // its thread reads the counters of all above: it goes first
   io::Alarm ticker_{loop_, [this] { tick(); }};
-  Instant next_heartbeat_{}, give_up_ = never;
-  std::size_t unlisted_ = 0;  // streams, at the last tick
+  Instant give_up_ = never;
   bool stopping_ = false, log_failed_ = false;
 };
 

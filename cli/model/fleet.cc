@@ -71,11 +71,20 @@ AgentState stream_state(const Stream& stream, std::int64_t seen_ms) {
   return blocked ? AgentState::blocked : AgentState::online;
 }
 
-void judge(Agent& agent, std::int64_t silent_before_ms) {
+// Whether the promised heartbeat is late, or no gateway vouches for a quiet site any more.
+bool is_silent(const Report& report, std::int64_t written_ms, std::int64_t now_ms, std::int64_t agents) {
+  // A gateway writes 500 records a second. Allow two rounds.
+  const std::int64_t late_before_ms = now_ms - 45'000 - 4 * agents;
+  const std::int64_t repeated_every_ms = std::max<std::int64_t>(30'000, 10 * agents);
+  return std::max(report.seen_ms, report.since_ms) < late_before_ms - report.pulse_ms ||
+         (report.pulse_ms > 0 && written_ms < late_before_ms - repeated_every_ms);
+}
+
+void judge(Agent& agent, bool silent) {
   const Report& report = *agent.report;
   if (!report.online) {
     agent.state = AgentState::offline;
-  } else if (std::max(report.seen_ms, report.since_ms) < silent_before_ms) {
+  } else if (silent) {
     agent.state = AgentState::silent;
   } else if (report.seen_ms >= report.since_ms) {  // else the heartbeat is from before the outage
     agent.flow = report;
@@ -114,6 +123,7 @@ void Fleet::add(const EventView& record) {
   }
   found->second.older.swap(found->second.newer);
   found->second.newer = record.value();
+  found->second.written_ms = record.time_ms;
   if (!record.record.value) entries_.erase(found);
 }
 
@@ -123,11 +133,15 @@ void Fleet::apply(Entry& entry, const std::string& value) {
   if (told.value("online").kind != json::Kind::boolean) return;
   const Report none;
   const Report& before = entry.report ? *entry.report : none;
+  // A site has moved to another server, and the former one has not noticed yet, or only now.
+  const bool outdated = told.count("seen_ms") > 0 && told.count("seen_ms") < before.seen_ms;
+  if (outdated && before.online && told.text("gateway") != before.gateway) return;
   // A gateway that has restarted knows no heartbeat of an offline agent; the last one that we know stays.
   const bool new_heartbeat = told.count("seen_ms") > 0 && told.count("seen_ms") != before.seen_ms;
   Report report = new_heartbeat ? parse_heartbeat(reader_, told) : before;
   report.online = told.is_true("online");
   report.since_ms = entry.report && !before.online && !report.online ? before.since_ms : told.count("since_ms");
+  report.pulse_ms = std::clamp<std::int64_t>(told.count("pulse_ms"), 0, 86'400'000);
   report.gateway = told.text("gateway");
   if (before.seen_ms > 0 && before.seen_ms >= report.since_ms && report.seen_ms > before.seen_ms)
     add_flow_rates(report, before);
@@ -135,14 +149,14 @@ void Fleet::apply(Entry& entry, const std::string& value) {
 }
 
 std::vector<Agent> Fleet::agents(std::int64_t now_ms) {
-  // Heartbeats come every 10 s, and a gateway writes 500 of them a second. Allow two rounds.
-  const std::int64_t silent_before_ms = now_ms - 45'000 - 4 * std::ssize(entries_);
   std::vector<Agent> all;
   all.reserve(entries_.size());
   for (auto& [name, entry] : entries_) {
     apply(entry, std::exchange(entry.older, {}));
     apply(entry, std::exchange(entry.newer, {}));
-    if (entry.report) judge(all.emplace_back(Agent{name, entry.report}), silent_before_ms);
+    if (!entry.report) continue;
+    judge(all.emplace_back(Agent{name, entry.report}),
+          is_silent(*entry.report, entry.written_ms, now_ms, std::ssize(entries_)));
   }
   return all;
 }

@@ -24,12 +24,13 @@ struct Stream : Flow {
 struct Report : Flow {
   bool online = false;
   std::int64_t since_ms = 0, seen_ms = 0, disk_free_bytes = unknown;
+  std::int64_t pulse_ms = 0;  // the longest time between heartbeats that it has promised; 0: it sends one every 10 s
   std::string gateway, software;
   std::string_view clock = "unknown";  // or ok, jumped, ahead, behind
   std::vector<Stream> streams;
 };
 
-// In order of urgency. Silent: connected as far as anybody said, but its heartbeats have stopped.
+// In order of urgency. Silent: connected as far as anybody said, but the heartbeat that it promised is late.
 enum class AgentState : std::uint8_t { online, catching_up, offline, silent, blocked, log_full };
 inline constexpr std::string_view agent_state_names[] = {"online", "catching_up", "offline",
                                                          "silent", "blocked",     "log_full"};
@@ -68,6 +69,7 @@ class Fleet {
     std::shared_ptr<const Report> report;
     // Before compaction an agent may have thousands of records; only the last two are worth parsing.
     std::string older, newer;
+    std::int64_t written_ms = 0;  // the time of the last record
   };
   void apply(Entry& entry, const std::string& value);
 

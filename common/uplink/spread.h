@@ -11,12 +11,14 @@ namespace edgelog::uplink {
 
 inline constexpr std::string_view spread_property = "spread";  // milliseconds
 
+constexpr Duration bounded_spread(std::int64_t ms) { return milliseconds(std::clamp<std::int64_t>(ms, 0, 60'000)); }
+
 // From a message's user properties.
 Duration spread_in(const auto& properties) {
   std::int64_t ms = 0;
   for (const auto& [name, value] : properties)
     if (name == spread_property) std::from_chars(value.data(), value.data() + value.size(), ms);
-  return milliseconds(std::clamp<std::int64_t>(ms, 0, 60'000));
+  return bounded_spread(ms);
 }
 
 // Over how long agents spread their next connection. Mosquitto's one thread does the TLS handshakes: if all come at

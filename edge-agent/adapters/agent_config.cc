@@ -10,6 +10,7 @@
 #include "common/net/tls_context.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/agent_config_checks.h"
+#include "edge-agent/adapters/agent_config_link.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/agent/mapping_file.h"
@@ -184,6 +185,7 @@ Status read_lists(const Table& root, AgentConfig& config) {
   for (const auto& [name, table] : root.named_tables("stream")) {
     if (!uplink::valid_topic(name)) root.refuse("stream", fmt::format("a Kafka topic, not '{}'", name));
     config.core.streams[name] = read_stream(table, config.core.defaults);
+    if (!table.has("linger")) config.streams_without_linger.push_back(name);
     if (!table.has("when_full")) config.streams_without_when_full.push_back(name);
   }
   return Ok{};
@@ -201,10 +203,6 @@ Status apply_size_limits(AgentConfig& config) {
   const std::int64_t message = config.message_bytes_max.value();
   config.core.log_bytes_max = config.log_bytes_max.value();
   raise_log_bound(config.core.log_bytes_max);
-  // A ping cannot overtake a batch, and Paho ends a connection whose ping is late.
-  constexpr std::int64_t link_bytes_per_second = 62'500;
-  if (config.uplink_keep_alive < seconds(1))
-    config.uplink_keep_alive = std::max(io::MqttOptions{}.keep_alive, seconds(message / link_bytes_per_second));
   // Inputs stop an eighth below the log's bound, and what is under way then must still fit.
   constexpr std::int64_t messages_per_log_min = 32;
   if (config.core.log_bytes_max < messages_per_log_min * message)
@@ -288,12 +286,7 @@ Status check(AgentConfig& config) {
     return Error{Code::invalid, "drain: expected stdin as the only input; other inputs never end"};
   TRY(apply_size_limits(config));
   choose_when_full(config);
-  const auto at_once = [](StreamSettings& stream) {
-    if (stream.linger.value() == 0) stream.linger = until_answered;
-  };
-  config.core.defaults.linger = config.linger;
-  at_once(config.core.defaults);
-  for (auto& [name, stream] : config.core.streams) at_once(stream);
+  apply_link(config);
   // What waits in memory for its round; a small machine has little of it.
   config.core.round_bytes = 512 << 10;
   config.core.pending_bytes_max = 2 << 20;
@@ -320,7 +313,7 @@ void describe_uplink(config::Settings& settings, AgentConfig& config) {
   settings
       .add("uplink.keep_alive", config.uplink_keep_alive,
            "MQTT keep-alive; a batch must cross the link within this time",
-           "0s: 20s, or what message_bytes_max takes at 500 kbit/s if that is longer")
+           "0s: 120s, or 230s on a metered link, or what message_bytes_max takes at 500 kbit/s if that is longer")
       .range = {0, seconds(65'535).value()};
   settings.add("uplink.proxy", config.uplink_proxy,
                "HTTP proxy for enrolment, renewal and uplink, as http://[USER:PASSWORD@]HOST:PORT, or none",
@@ -407,6 +400,12 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       "how long a batch waits for more events, where [stream.NAME] says nothing; 0s: it goes at once, or when the "
       "batch before it is answered",
       "the least delay; with 1s, a link that is paid by the byte carries a tenth, and a flash disk wears less");
+  settings
+      .add("link", config.link,
+           "metered: events linger 5 minutes, except in the streams doors, locks and alarms, and an idle site reports "
+           "once an hour; a linger that you set still counts",
+           "every event goes at once, and an idle site reports every 15 minutes")
+      .choices = {"normal", "metered"};
   settings
       .add("compression", config.compression, "the codec of batches, on the link and in the log",
            "every Kafka client reads gzip as installed; zstd saves up to a fifth of a busy site's bytes")

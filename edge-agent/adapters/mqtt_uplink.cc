@@ -60,7 +60,7 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<Serv
                    if (const auto ticket = std::exchange(unreported_, std::nullopt)) driver_->handed_over(*ticket);
                  }),
       link_(loop, as_agent(std::move(options), agent, spread_), ring_for(agent, std::move(servers)),
-            {std::string(uplink::topics_topic), uplink::ack_topic(agent)}, handlers()) {}
+            {uplink::ack_topic(agent)}, handlers()) {}
 
 io::MqttHandlers MqttUplink::handlers() {
   io::MqttHandlers made;
@@ -178,13 +178,18 @@ void MqttUplink::message(const io::MqttMessage& message) {
   const bool answers = message.topic == uplink::ack_topic(agent_);
   if (answers) awaits_test_ = false;
   if (as_text(message.payload) == test_payload) return;
-  if (answers && !message.retained) note_answers(message.payload);
   if (message.topic == uplink::topics_topic) spread_ = uplink::spread_in(message.properties);
-  if (message.topic == uplink::topics_topic && !message.retained) {
-    watch_.listed(io::boottime_now());
-    if (is_held(message)) return;
+  if (message.retained) return;
+  if (uplink::TopicList list; !answers) {
+    if (uplink::decode(message.payload, list)) list_came(std::move(list));
+  } else if (uplink::SiteList own; uplink::decode(message.payload, own)) {
+    if (!driver_->question_answered(own)) return;
+    spread_ = uplink::bounded_spread(own.spread_ms);
+    list_came(uplink::as_topic_list(own));
+  } else {
+    note_answers(message.payload);
+    driver_->uplink_message(message.topic, message.payload, false);
   }
-  driver_->uplink_message(message.topic, message.payload, message.retained);
 }
 
 void MqttUplink::note_answers(Bytes payload) {
@@ -202,23 +207,22 @@ void MqttUplink::note_answers(Bytes payload) {
   for (const auto& each : answers.looks) note(each.topic, each.error);
 }
 
-bool MqttUplink::is_held(const io::MqttMessage& message) {
+void MqttUplink::list_came(uplink::TopicList list) {
   list_came_at_ = io::boottime_now();
+  watch_.listed(list_came_at_);
   if (return_.returns()) driver_->crowded(spread_);
   const Duration held = return_.hold(list_came_at_, spread_);
   held_list_.reset();
-  if (held == Duration{0}) return false;
-  held_list_ = message.payload;
+  if (held == Duration{0}) return driver_->listed(list);
+  held_list_ = std::move(list);
   turn_.wake_at(list_came_at_ + held);
-  return true;
 }
 
 void MqttUplink::return_begins() {
-  const auto held = std::exchange(held_list_, std::nullopt);
-  uplink::TopicList list;
-  if (!held || !uplink::decode(*held, list)) return;
-  list.gateway_time = WallMillis{list.gateway_time.value() + to_millis(io::boottime_now() - list_came_at_)};
-  driver_->uplink_message(std::string(uplink::topics_topic), uplink::encode(list), false);
+  auto list = std::exchange(held_list_, std::nullopt);
+  if (!list) return;
+  list->gateway_time = list->gateway_time + (io::boottime_now() - list_came_at_);
+  driver_->listed(*list);
 }
 
 // Why events do not flow although there is a connection.
@@ -244,6 +248,7 @@ void MqttUplink::check_server() {
   watch_.transferred(now, transfer.delivered, transfer.waiting);
   if (guess_.is_in_force() && now - connected_at_ >= guess_lifetime)
     return redial("trying whether the server takes larger messages by now", io::Culprit::path);
+  watch_.forgive(now);
   std::string why = stall(now);
   if (watch_.needs_probe(now)) {
     send_test();
@@ -275,11 +280,33 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
       watch_.sent_without_puback(io::boottime_now(), *ticket, payload.size(), request->topic);
       return *ticket;
     }
+  return publish_confirmed(topic, payload, properties, retain, request ? request->topic : "");
+}
+
+Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes payload,
+                                           const uplink::Properties& properties, bool retain) {
+  auto ticket = publish_confirmed(topic, payload, properties, retain, "");
+  if (ticket && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
+  if (ticket && topic == uplink::heartbeat_topic(agent_)) watch_.asked(*ticket);
+  return ticket;
+}
+
+void MqttUplink::listen_to_broadcast(bool wanted) {
+  const std::string filter(uplink::topics_topic);
+  if (wanted)
+    link_.subscribe(filter);
+  else
+    link_.unsubscribe(filter);
+}
+
+// `stream`: the one for which a gateway must answer; empty if there is none.
+Result<std::uint64_t> MqttUplink::publish_confirmed(const std::string& topic, Bytes payload,
+                                                    const io::UserProperties& properties, bool retain,
+                                                    const std::string& stream) {
   auto ticket = link_.publish(topic, payload, retain, properties);
   if (!ticket) return ticket;
-  if (!request && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
-  untaken_[*ticket] = {request ? request->topic : topic, payload.size()};
-  watch_.sent(io::boottime_now(), *ticket, payload.size(), request ? request->topic : "");
+  untaken_[*ticket] = {stream.empty() ? topic : stream, payload.size()};
+  watch_.sent(io::boottime_now(), *ticket, payload.size(), stream);
   return ticket;
 }
 

@@ -27,6 +27,9 @@ class MqttUplink : public Uplink {
   std::int32_t payload_bytes_max() const override { return payload_bytes_max_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
                                 bool retain) override;
+  Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
+                                 bool retain) override;
+  void listen_to_broadcast(bool wanted) override;
   void say_goodbye();  // the state topic says offline: a will is for those who could not
   // Why there is no connection, which subscriptions are refused, or that nothing comes; empty: all is well.
   const std::string& trouble() const { return !trouble_.empty() ? trouble_ : !refused_.empty() ? refused_ : silence_; }
@@ -45,13 +48,15 @@ class MqttUplink : public Uplink {
   void note_answers(Bytes payload);
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties);
+  Result<std::uint64_t> publish_confirmed(const std::string& topic, Bytes payload, const io::UserProperties& properties,
+                                          bool retain, const std::string& stream);
   void send_test();
   void note_outcome(std::uint64_t ticket, int reason);
   void note_cut_off();
   void redial(const std::string& why, io::Culprit culprit);
   void check_server();
   std::string stall(Instant now) const;
-  bool is_held(const io::MqttMessage& list);
+  void list_came(uplink::TopicList list);
   void return_begins();
 
   std::string agent_;
@@ -74,8 +79,8 @@ class MqttUplink : public Uplink {
   Instant connected_at_{}, list_came_at_{};
   Duration spread_{0};  // of the latest list of topics
   ReturnTurn return_;
-  std::optional<Buffer> held_list_;          // until this agent's turn
-  std::optional<std::uint64_t> unreported_;  // an unconfirmed batch whose hand-over the driver has yet to hear of
+  std::optional<uplink::TopicList> held_list_;  // until this agent's turn
+  std::optional<std::uint64_t> unreported_;     // an unconfirmed batch whose hand-over the driver has yet to hear of
   io::Alarm alarm_, turn_, hand_over_;
   ServerLink link_;
 };

@@ -52,6 +52,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
       const auto stream = core_.stream(content.topic);
       if (!stream) return {Outcome::refused, "too many streams", {}};
       known = streams_.emplace(content.topic, *stream).first;
+      new_stream_ = true;
     }
     message.events.push_back({known->second, static_cast<std::int32_t>(bytes_of(content))});
   }
@@ -104,6 +105,7 @@ void Driver::settle() {
     for (const Effect& effect : performing_) std::visit([this](const auto& one) { perform(one); }, effect);
   }
   settling_ = false;
+  if (std::exchange(new_stream_, false)) publish_due_heartbeat();
   ports_.wake_at(core_.deadline());
 }
 
@@ -199,6 +201,12 @@ void Driver::tend() {
   ports_.log.tend();
   tell_usage();
   settle();
+  if (ports_.uplink.connected() && pulse_.begins_to_listen(now().now)) {
+    LOG(info, "no gateway answers this site's heartbeat; listening for the list that gateways up to 0.3 broadcast");
+    ports_.uplink.listen_to_broadcast(true);
+    say_online();  // which makes such a gateway send its list at once
+  }
+  publish_due_heartbeat();
   resume_inputs();  // there may be room now, without any commit
 }
 
@@ -289,24 +297,25 @@ void Driver::publish_stored(const PublishBatch& effect, Bytes bytes) {
     ++refused_publishes_;
     return;
   }
-  publish(uplink::up_topic(config_.agent, effect.topic), bytes, effect.partition.value(), true);
+  publish(uplink::up_topic(config_.agent, effect.topic), bytes, effect.partition.value());
 }
 
 void Driver::perform(const PublishFence& effect) {
   publish(uplink::up_topic(config_.agent, effect.topic), fence_batch(effect.id, effect.timestamp),
-          effect.partition.value(), true);
+          effect.partition.value());
 }
 
 void Driver::perform(const PublishLook& effect) {
-  publish(uplink::look_topic(config_.agent, effect.topic), uplink::encode(effect.request), std::nullopt, true);
+  publish(uplink::look_topic(config_.agent, effect.topic), uplink::encode(effect.request), std::nullopt);
 }
 
-void Driver::publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition, bool counted) {
+void Driver::publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition) {
+  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
   auto ticket = ports_.uplink.publish(topic, payload, partition, false);
   if (ticket) {
     bytes_published_ += payload.size();
-    if (!counted) uncounted_.insert(*ticket);
-  } else if (counted && ticket.error().code != Code::closed) {
+    pulse_.published(*ticket, payload.size());
+  } else if (ticket.error().code != Code::closed) {
     ++refused_publishes_;  // its time-out sends it again
   }
 }
@@ -321,11 +330,17 @@ void Driver::connected() {
   reading_.clear();
   uncounted_.clear();
   refused_publishes_ = 0;
-  if (auto told = ports_.uplink.publish(uplink::state_topic(config_.agent), as_bytes("online"), std::nullopt, true);
-      told)
-    uncounted_.insert(*told);
+  pulse_.connected();
+  publish_heartbeat();  // first, so that the gateway need not call for one
+  say_online();
   core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
   settle();
+}
+
+void Driver::say_online() {
+  const auto ticket = ports_.uplink.announce(uplink::state_topic(config_.agent), as_bytes("online"),
+                                             uplink::properties_of(config_.pulse), true);
+  if (ticket) uncounted_.insert(*ticket);
 }
 
 void Driver::crowded(Duration spread) { core_.step(ports_.clock(), Crowd{spread}, effects_); }
@@ -336,6 +351,7 @@ void Driver::disconnected() {
 }
 
 void Driver::handed_over(std::uint64_t ticket) {
+  pulse_.taken(now().now, ticket);
   if (uncounted_.erase(ticket) > 0) return;
   core_.step(ports_.clock(), HandedOver{}, effects_);
   settle();
@@ -346,35 +362,58 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
   if (topic == uplink::topics_topic) {
     uplink::TopicList list;
     if (!uplink::decode(payload, list)) return false;
-    core_.step(ports_.clock(), list, effects_);
-  } else if (topic == uplink::ack_topic(config_.agent)) {
-    uplink::Answers answers;
-    if (!uplink::decode(payload, answers)) return false;
+    listed(list);
+  } else if (topic != uplink::ack_topic(config_.agent)) {
+    return false;
+  } else if (uplink::Answers answers; uplink::decode(payload, answers)) {
     core_.step(ports_.clock(), answers, effects_);
+    settle();
+  } else if (uplink::SiteList own; uplink::decode(payload, own)) {
+    if (question_answered(own)) listed(uplink::as_topic_list(own));
+  } else if (uplink::is_call(payload)) {
+    pulse_.called();
+    publish_due_heartbeat();
   } else {
     return false;
   }
-  settle();
   return true;
 }
 
-std::size_t Driver::unlisted_streams() const {
-  const auto all = core_.status();
-  return static_cast<std::size_t>(std::count_if(all.begin(), all.end(), [](const StreamStatus& stream) {
-    return stream.state.state == static_cast<std::int8_t>(uplink::StreamPhase::topic_not_listed);
-  }));
+bool Driver::question_answered(const uplink::SiteList& list) {
+  const bool listened = pulse_.listens();
+  if (!pulse_.answered(list)) return false;
+  if (listened) ports_.uplink.listen_to_broadcast(false);
+  return true;
+}
+
+void Driver::listed(const uplink::TopicList& list) {
+  core_.step(ports_.clock(), list, effects_);
+  settle();
 }
 
 void Driver::publish_heartbeat() {
+  if (ports_.uplink.connected()) publish_heartbeat(draft_heartbeat(core_, config_, now()));
+}
+
+void Driver::publish_due_heartbeat() {
   if (!ports_.uplink.connected()) return;
-  uplink::Heartbeat beat;
-  beat.software_version = version_;
-  beat.agent_time = ports_.clock().wall;
-  const auto drift = core_.best_time(ports_.clock()) - beat.agent_time;
-  beat.clock_trusted = drift < seconds(60) && drift > seconds(-60) ? 1 : 0;
-  beat.disk_free_bytes = ports_.log.usage().disk_free_bytes;
-  for (const StreamStatus& stream : core_.status()) beat.streams.push_back(stream.state);
-  publish(uplink::heartbeat_topic(config_.agent), uplink::encode(beat), std::nullopt, false);
+  HeartbeatDraft draft = draft_heartbeat(core_, config_, now());
+  if (pulse_.due(now().now, draft.vitals)) publish_heartbeat(std::move(draft));
+}
+
+void Driver::publish_heartbeat(HeartbeatDraft draft) {
+  const Instant at = now().now;
+  draft.message.software_version = version_;
+  draft.message.disk_free_bytes = ports_.log.usage().disk_free_bytes;
+  uplink::Question question = pulse_.question(at);
+  question.partitions = std::move(draft.partitions);
+  const Buffer payload = uplink::encode(draft.message);
+  const auto ticket =
+      ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, uplink::properties_of(question), false);
+  if (!ticket) return;  // it stays due
+  bytes_published_ += payload.size();
+  uncounted_.insert(*ticket);
+  pulse_.asked(at, *ticket, draft.vitals);
 }
 
 }  // namespace edgelog::agent

@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "edge-agent/agent/heartbeat.h"
 #include "edge-agent/agent/run.h"
 #include "edge-agent/core/agent.h"
 #include "edge-agent/port/event_log.h"
@@ -66,13 +67,16 @@ class Driver {
   // After connected(): see Crowd in edge-agent/core/inputs.h.
   void crowded(Duration spread);
   void handed_over(std::uint64_t ticket);
-  // A message on a topic of ours: answers or the list of topics. False: neither, or malformed. What the MQTT server had
-  // retained is of nobody knows what time, and is not used: the gateway tells the topics every ten seconds.
+  // A message on a topic of ours: answers, a call, or a list of topics. False: none of these, or malformed. What the
+  // MQTT server had retained is of an unknown time, and is not used.
   bool uplink_message(const std::string& topic, Bytes payload, bool retained);
+  // The two steps that uplink_message() takes with the site's own list, for an uplink that holds it back between them.
+  // False: it is out of date.
+  bool question_answered(const uplink::SiteList& list);
+  void listed(const uplink::TopicList& list);
+  // Sends one now, whether or not it is due.
   void publish_heartbeat();
-  // Streams that wait for a topic.
-  std::size_t unlisted_streams() const;
-  // About once a second: asks the log whether it has space (again).
+  // About once a second: sends a heartbeat if one is due, and asks the log whether it has space (again).
   void tend();
 
   const Agent& core() const { return core_; }
@@ -108,7 +112,10 @@ class Driver {
   Run take_gathered(const InsertEvents& op);
   void publish_read(StreamId stream);
   void publish_stored(const PublishBatch& effect, Bytes bytes);
-  void publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition, bool counted);
+  void publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition);
+  void publish_heartbeat(HeartbeatDraft draft);
+  void publish_due_heartbeat();
+  void say_online();
   void keep(BatchBytes batch);
   void forget(const Transaction& transaction);
   void tell_usage();
@@ -120,6 +127,8 @@ class Driver {
   std::string version_;
   DriverPorts ports_;
   Agent core_;
+  Pulse pulse_{config_.pulse};
+  bool new_stream_ = false;  // it has had its first event since the last settle()
   Effects effects_, performing_;
   bool settling_ = false;
   std::vector<Gathered> gathered_;    // by stream id

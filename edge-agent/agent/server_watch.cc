@@ -14,8 +14,9 @@ namespace {
 constexpr Duration puback_patience = seconds(6);
 constexpr std::size_t small_publish_bytes = 8 << 10;  // crosses a link of 16 kbit/s within that
 constexpr Duration answer_patience = seconds(8);      // covers a leader election and one resend
-// A gateway sends the topic list every 10 s, also while a large batch is on its way up.
+// A gateway sends the topic list every 10 s while a large batch is on its way up.
 constexpr Duration one_list_patience = seconds(12), lists_patience = seconds(30);
+constexpr Duration question_patience_max = seconds(20);  // the agent has asked twice by then
 // Paho reads nothing while a publish overflows the socket's buffer, so silence during its transfer means nothing.
 constexpr std::size_t deafening_publish_bytes = 768 << 10, slow_link_bytes_per_second = 16'000;
 // A new connection to the same server helps only if the old one is dead, and burdens a server that is just slow.
@@ -30,6 +31,7 @@ void ServerWatch::connected(Instant now) {
   publishes_.clear();
   requests_.clear();
   listed_at_.reset();
+  asked_at_ = never;
   unconfirmed_.reset();
   was_answered_ = false;
   unanswered_ = 0;
@@ -77,6 +79,7 @@ void ServerWatch::taken(Instant now, std::uint64_t ticket) {
   if (unconfirmed_ && *unconfirmed_ <= ticket) take_unconfirmed();
   const auto publish = publishes_.extract(ticket);
   if (!publish) return;
+  if (publish.mapped().asks) asked_at_ = std::min(asked_at_, now);
   if (publish.mapped().bytes > deafening_publish_bytes) deaf_until_ = now;
   const auto request = requests_.find(publish.mapped().topic);
   if (request != requests_.end()) request->second.taken_at = std::min(request->second.taken_at, now);
@@ -95,10 +98,17 @@ void ServerWatch::answered(Instant now, const std::string& topic, std::string pa
   }
 }
 
+void ServerWatch::asked(std::uint64_t ticket) { publishes_.at(ticket).asks = true; }
+
 void ServerWatch::listed(Instant now) {
   listed_at_ = heard_at_ = now;
+  asked_at_ = never;
   if (requests_.empty()) unanswered_ = 0;
-  if (!unresolved_) return;
+  forgive(now);
+}
+
+void ServerWatch::forgive(Instant now) {
+  if (!unresolved_ || !listed_at_ || asked_at_ != never) return;
   const bool needs_no_answer = now - connected_at_ > lists_patience && !requests_.contains(unresolved_->topic);
   if (unresolved_->topic.empty() || needs_no_answer) resolve();
 }
@@ -133,7 +143,8 @@ std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t p
     const std::string what = request.error.empty() ? "stay unanswered" : "fail with " + request.error;
     return Stall{fmt::format("batches for {} {}: see /readyz of the gateway and the brokers", topic, what), topic};
   }
-  if (late(listed_at_.value_or(connected_at_), listed_at_ ? lists_patience : one_list_patience))
+  if (listed_at_ ? asked_at_ != never && late(asked_at_, question_patience_max)
+                 : late(connected_at_, one_list_patience))
     return Stall{fmt::format("no gateway has told the topics: is one running, does it reach the brokers, and may this "
                              "agent read {}?",
                              uplink::topics_topic),

@@ -31,7 +31,11 @@ class ServerWatch {
   void taken(Instant now, std::uint64_t ticket);  // by the MQTT server
   // `passing_error`: the name of an error after which the agent only sends the same again; else empty.
   void answered(Instant now, const std::string& topic, std::string passing_error);
+  // The publish with this ticket is a heartbeat, which a list of topics must answer.
+  void asked(std::uint64_t ticket);
   void listed(Instant now);  // a live topic list
+  // Forgets why the last server was left, once this one has had time to show the same fault.
+  void forgive(Instant now);
   // How many of this connection's bytes TCP has delivered, and how many wait for that. About twice a second.
   void transferred(Instant now, std::uint64_t delivered, std::uint64_t waiting);
 
@@ -47,6 +51,7 @@ class ServerWatch {
     Instant at;
     std::size_t bytes;
     std::string topic;
+    bool asks = false;
   };
   struct Request {
     Instant taken_at = never;
@@ -66,6 +71,7 @@ class ServerWatch {
   std::uint64_t delivered_ = 0, deaf_until_delivered_ = 0;  // bytes
   Instant stuck_since_ = never;                             // bytes wait, and TCP delivers none
   std::optional<Instant> listed_at_;
+  Instant asked_at_ = never;  // the server took a heartbeat then, and no list has come since
   std::optional<Stall> unresolved_;
   std::size_t moves_ = 0;  // since it was last resolved
 };

@@ -117,7 +117,11 @@ void Agent::step(Moment moment, const uplink::TopicList& in, Effects& out) {
   state.topics.clear();
   for (const uplink::TopicEntry& entry : in.topics) state.topics[entry.name] = entry;
   state.listed = state.connected;
-  for (auto& [id, stream] : state.streams) on_listed(state, *stream);
+  state.list_unheeded = false;
+  for (auto& [id, stream] : state.streams) {
+    state.list_unheeded = state.list_unheeded || !stream->in_state(Flowing{});
+    on_listed(state, *stream);
+  }
   parts_->go_on(moment, out);
 }
 
@@ -177,6 +181,15 @@ const Counts& Agent::counts() const { return parts_->state.counts; }
 
 namespace {
 
+// Rule 9: one of the two epochs came from a leader that was deposed, or the log has changed since the list.
+bool disagrees_with_list(const State& state, const Stream& stream) {
+  const auto topic = state.topics.find(stream.row.topic);
+  const auto at = static_cast<std::size_t>(stream.row.partition.value());
+  if (topic == state.topics.end() || at >= topic->second.partitions.size()) return false;
+  const LeaderEpoch listed = topic->second.partitions[at].leader_epoch;
+  return listed.value() >= 0 && listed != stream.row.leader_epoch;
+}
+
 uplink::StreamPhase phase_of(const Stream& stream) {
   using uplink::StreamPhase;
   if (stream.lacks_topic) return StreamPhase::topic_not_listed;
@@ -195,9 +208,18 @@ std::vector<StreamStatus> Agent::status() const {
     all.push_back({{stream->row.topic, oldest_index(*stream), stream->row.next, oldest_index(*stream), stream->bytes,
                     oldest_taken(*stream).value(), static_cast<std::int8_t>(phase_of(*stream))},
                    stream->waits_for,
-                   flight});
+                   flight,
+                   stream->row.partition,
+                   stream->row.leader_epoch});
   }
   return all;
+}
+
+bool Agent::needs_list() const {
+  const State& state = parts_->state;
+  return state.clock.is_doubted() || state.list_unheeded ||
+         std::any_of(state.streams.begin(), state.streams.end(),
+                     [&](const auto& entry) { return disagrees_with_list(state, *entry.second); });
 }
 
 bool Agent::is_gathering() const {

@@ -33,6 +33,8 @@ struct StreamStatus {
   uplink::StreamState state;
   std::string waits_for;  // empty, or why nothing goes: "fence refused with 29"...
   std::uint32_t in_flight = 0;
+  PartitionIndex partition{-1};
+  LeaderEpoch leader_epoch{-1};  // under which the partition was checked last
 };
 
 class Agent {
@@ -84,6 +86,8 @@ class Agent {
 
   const Counts& counts() const;
   std::vector<StreamStatus> status() const;
+  // The last list of topics left a question open, so another is needed although the log may not have changed.
+  bool needs_list() const;
   // Something that was taken, dropped or said is part of no transaction that was handed out.
   bool is_gathering() const;
   // Nothing is taken that is not durable, and nothing is under way to the log of the agent.

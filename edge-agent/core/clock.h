@@ -19,6 +19,7 @@ class CloudClock {
     if (!far) behind_since_ = never;
     if (far && goes_on && behind_since_ == never) behind_since_ = moment.now;
     const bool set_back = far && goes_on && moment.now - behind_since_ >= believed_after;
+    doubted_ = far && !set_back;
     if (behind && !set_back) return false;
     behind_since_ = never;
     known_ = true;
@@ -27,6 +28,8 @@ class CloudClock {
     return set_back;
   }
   bool known() const { return known_; }
+  // The last time that was told lay far behind. Only further ones can settle which is right.
+  bool is_doubted() const { return doubted_; }
   WallMillis time(Instant now) const { return told_ + (now - at_); }
   // The system's clock, but the gateway's where the two are more than a minute apart.
   WallMillis best(Moment moment) const {
@@ -39,7 +42,7 @@ class CloudClock {
  private:
   static constexpr WallMillis latest{9'000'000'000'000};  // in the year 2255
   static constexpr Duration apart_max = seconds(60), believed_after = seconds(60);
-  bool known_ = false;
+  bool known_ = false, doubted_ = false;
   Instant at_{}, behind_since_ = never;
   WallMillis told_{}, last_told_{};
 };

@@ -45,6 +45,7 @@ struct Config {
   // crash meanwhile is a batch that is sent again.
   Duration deletion_linger{0};
   std::int32_t lingering_bytes_max = 64 << 10;
+  Duration pulse = seconds(900);  // the longest time between two heartbeats
   Duration commit_retry = seconds(1);
   std::int32_t large_batch_bytes = 768 << 10;  // batches above it travel one at a time (large_batches.h)
   std::int64_t receipts_max = 131'072;         // idempotency keys remembered; the oldest go

@@ -41,7 +41,8 @@ struct State {
 
   // Uplink.
   bool connected = false;
-  bool listed = false;  // a list of topics came since
+  bool listed = false;         // a list of topics came since
+  bool list_unheeded = false;  // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
   Duration memory{0};        // of the log for a producer id; 0: not told
   std::uint32_t handed = 0;  // publishes that the MQTT server has not taken yet

@@ -7,6 +7,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/uplink/site_list.h"
 
 namespace edgelog::agent {
 
@@ -20,6 +21,13 @@ class Uplink {
   // Code::full: no place in the send window; Code::closed: no connection.
   virtual Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
                                         bool retain) = 0;
+  // The same for a heartbeat or the state, which carry other properties.
+  virtual Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties&,
+                                         bool retain) {
+    return publish(topic, payload, std::nullopt, retain);
+  }
+  // Whether the list that gateways broadcast is wanted, on this and later connections. At first it is not.
+  virtual void listen_to_broadcast(bool) {}
 };
 
 }  // namespace edgelog::agent

@@ -52,6 +52,10 @@ void list_metrics(const Bridge& bridge, const client::Client& client, MetricList
   list.add("edgelog_gateway_shards", "Shards that this gateway serves, of 64.", own.shards);
   const FleetMetrics& fleet = bridge.fleet_metrics();
   list.add("edgelog_gateway_heartbeats_total", "Heartbeats of agents.", fleet.heartbeats);
+  const SitesMetrics& sites = bridge.sites_metrics();
+  list.add("edgelog_gateway_site_lists_total", "Lists of topics sent to single sites.", sites.lists);
+  list.add("edgelog_gateway_site_calls_total", "Requests to sites for a heartbeat, since something has changed.",
+           sites.calls);
   list.add("edgelog_gateway_fleet_records_total", "Records written to edgelog.fleet.", fleet.records);
   list.add("edgelog_gateway_fleet_failures_total", "Failed writes to edgelog.fleet; they are repeated.",
            fleet.failures);

@@ -36,8 +36,12 @@ void MqttUplink::open() {
   };
   handlers.message = [this](io::MqttMessage message) {
     UplinkMessage out{std::move(message.topic), std::move(message.payload), {}};
-    for (auto& [name, value] : message.properties)
-      if (name == "p") out.partition = std::move(value);
+    for (auto& property : message.properties) {
+      if (property.first == "p")
+        out.partition = std::move(property.second);
+      else
+        out.properties.push_back(std::move(property));
+    }
     events_->message(std::move(out));
   };
   clear_window();

@@ -15,8 +15,6 @@ namespace edgelog::gateway {
 namespace {
 
 constexpr Duration log_silence_max = seconds(30);  // three cycles of the topic list
-// The list of topics goes to all agents: the more there are, the less often those that come have it told.
-constexpr Duration list_pause_min = seconds(1), list_pause_per_agent = milliseconds(1);
 // After an hour's outage a site has tens of kilobytes: so 10,000 of them bring some ten megabytes a second.
 constexpr std::int64_t spread_ms_per_agent = 3;
 constexpr std::string_view heartbeat_prefix = "edgelog/1/hb/", state_prefix = "edgelog/1/state/";
@@ -50,6 +48,7 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       generation_(config.generation),
       core_(config.core, seed),
       topics_(config.topics, ports_.client, ports_.timer, topic_events()),
+      sites_([this](const std::string& topic) { return topics_.is_configured(topic); }),
       outbox_(ports_.uplink),
       reader_(generation_, ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
       fleet_(config.fleet, config.name, ports_.client, ports_.timer),
@@ -68,7 +67,9 @@ Topics::Events Bridge::topic_events() {
             events_.state("topics", reason);
             if (!reason.empty()) events_.state("log", "");
           },
-          [this](const std::string& topic) { return former_ ? former_->partitions(topic) : 0; }};
+          [this](const std::string& topic) { return former_ ? former_->partitions(topic) : 0; },
+          [this] { sites_.poll_began(ports_.timer.now()); },
+          [this](const std::string& topic) { return sites_.is_named(topic); }};
 }
 
 void Bridge::follow_former_log(const BridgeConfig& config) {
@@ -108,6 +109,7 @@ void Bridge::stop(std::function<void()> done) {
 void Bridge::own(const Shards& shards) {
   metrics_.shards.set(static_cast<std::int64_t>(shards.count()));
   fleet_.own(shards);
+  sites_.own(ports_.timer.now(), shards);
   ShardsAssigned assigned;
   for (std::uint32_t shard = 0; shard < uplink::shard_count; ++shard)
     if (shards[shard]) assigned.shards.push_back(shard);
@@ -128,6 +130,7 @@ void Bridge::on_alarm() {
   if (ports_.timer.now() >= core_.deadline()) feed(Tick{});
   outbox_.flush(ports_.timer.now(), ports_.wall());
   publish_list();
+  tell_sites();
   schedule();
 }
 
@@ -207,13 +210,15 @@ void Bridge::check_reading() {
 void Bridge::attend() { membership_.attend(attendance_.wanted(ports_.timer.now())); }
 
 void Bridge::schedule() {
+  topics_.poll_by(sites_.poll_due());
   if (due_) return;
   Instant at = std::min(
       {core_.deadline(), topics_.deadline(), membership_.deadline(), fleet_.deadline(), attendance_.deadline()});
   if (former_) at = std::min(at, former_->deadline());
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
-    at = std::min({at, outbox_.deadline(), list_ ? list_retry_at_ : never, read_check_.deadline(ports_.timer.now())});
+    at = std::min({at, outbox_.deadline(), list_ ? list_retry_at_ : never, read_check_.deadline(ports_.timer.now()),
+                   std::max(sites_.send_due(), sites_retry_at_)});
   ports_.timer.wake_at(at);
   due_ = at <= ports_.timer.now();
 }
@@ -236,7 +241,8 @@ void Bridge::connected() {
   membership_.set_server(tokens_.next());
   token_due_ = {};
   outbox_.room();
-  list_retry_at_ = {};
+  list_retry_at_ = sites_retry_at_ = {};
+  sites_.session_started(ports_.timer.now());
   feed(SessionStarted{});
   topics_.start();  // the server may have forgotten the list
   schedule();
@@ -276,6 +282,7 @@ void Bridge::filters_refused(const std::string& which, const std::vector<std::st
 void Bridge::room() {
   outbox_.flush(ports_.timer.now(), ports_.wall());
   publish_list();
+  tell_sites();
   schedule();
 }
 
@@ -300,23 +307,34 @@ void Bridge::message(UplinkMessage message) {
 }
 
 bool Bridge::fleet_came(const UplinkMessage& message) {
-  const std::string_view topic = message.topic;
-  if (topic.starts_with(state_prefix)) {
-    const std::string agent(topic.substr(state_prefix.size()));
-    const std::string_view state = as_text(message.payload);
-    if (state != "online" && state != "offline") return metrics_.bad_messages.add(), true;
-    fleet_.state(agent, state == "online", ports_.wall());
-    const Duration by_fleet{fleet_.metrics().agents.value() * list_pause_per_agent.value()};
-    if (state == "online") topics_.agent_came(std::max(list_pause_min, by_fleet));
-    return true;
-  }
-  if (!topic.starts_with(heartbeat_prefix)) return false;
-  uplink::Heartbeat heartbeat;
-  if (!uplink::decode(message.payload, heartbeat)) return metrics_.bad_messages.add(), true;
-  for (const uplink::StreamState& stream : heartbeat.streams)
-    if (stream.newest > stream.acknowledged) topics_.needed(stream.topic);
-  fleet_.heartbeat(std::string(topic.substr(heartbeat_prefix.size())), std::move(heartbeat), ports_.wall());
+  if (message.topic.starts_with(state_prefix))
+    state_came(message.topic.substr(state_prefix.size()), message);
+  else if (message.topic.starts_with(heartbeat_prefix))
+    heartbeat_came(message.topic.substr(heartbeat_prefix.size()), message);
+  else
+    return false;
   return true;
+}
+
+void Bridge::state_came(const std::string& agent, const UplinkMessage& message) {
+  const std::string_view state = as_text(message.payload);
+  if (state != "online" && state != "offline") return metrics_.bad_messages.add();
+  const auto pulse = uplink::pulse_in(message.properties);
+  fleet_.state(agent, state == "online", ports_.wall(), pulse.value_or(Duration{0}));
+  if (state == "offline") return sites_.offline(agent);
+  sites_.online(ports_.timer.now(), agent, pulse.has_value());
+}
+
+void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& message) {
+  uplink::Heartbeat heartbeat;
+  if (!uplink::decode(message.payload, heartbeat)) return metrics_.bad_messages.add();
+  for (const uplink::StreamState& stream : heartbeat.streams)
+    if (stream.newest > stream.acknowledged ||
+        stream.state == static_cast<std::int8_t>(uplink::StreamPhase::topic_not_listed))
+      topics_.needed(stream.topic);
+  const auto question = uplink::question_in(message.properties);
+  sites_.heartbeat(agent, heartbeat, question);
+  fleet_.heartbeat(agent, std::move(heartbeat), ports_.wall(), question ? question->pulse : Duration{0});
 }
 
 void Bridge::batch_came(const uplink::UpAddress& address, UplinkMessage& message) {
@@ -368,7 +386,11 @@ void Bridge::produced(Ticket ticket, const client::ProduceResult& result) {
                 generation_.for_agents(result.leader_epoch)});
 }
 
-void Bridge::perform(const AnswerBatch& effect) { outbox_.add(effect.agent, effect.answer); }
+void Bridge::perform(const AnswerBatch& effect) {
+  sites_.answered(effect.answer);
+  outbox_.add(effect.agent, effect.answer);
+}
+
 void Bridge::perform(const AnswerLook& effect) {
   const uplink::LookAnswer& answer = effect.answer;
   if (former_ && answer.from < generation_.first_offset() && is_retriable(answer.error))
@@ -395,8 +417,21 @@ void Bridge::perform(const Read& effect) {
 }
 
 void Bridge::perform(const PublishTopics& effect) {
-  list_ = effect.list;
+  auto broadcast = sites_.polled(ports_.timer.now(), ports_.wall(), effect.list);
+  if (!broadcast) return;
+  list_ = std::move(broadcast);
   list_retry_at_ = {};
+}
+
+Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.value() * spread_ms_per_agent); }
+
+void Bridge::tell_sites() {
+  const Instant now = ports_.timer.now();
+  if (sites_.send_due() > now) return;
+  const bool sent = sites_.send(now, {ports_.wall(), spread()}, [this](const std::string& agent, Bytes payload) {
+    return ports_.uplink.answer(uplink::ack_topic(agent), payload);
+  });
+  sites_retry_at_ = sent ? Instant{} : now + no_place_pause;
 }
 
 void Bridge::publish_list() {
@@ -404,9 +439,8 @@ void Bridge::publish_list() {
   if (list_ && ports_.timer.now() - topics_.last_known() >= log_silence_max) list_.reset();
   if (!list_) return;
   list_->gateway_time = ports_.wall();
-  const auto spread = fleet_.metrics().agents.value() * spread_ms_per_agent;
   if (ports_.uplink.publish(std::string(uplink::topics_topic), uplink::encode(*list_), true,
-                            {{std::string(uplink::spread_property), std::to_string(spread)}}))
+                            {{std::string(uplink::spread_property), std::to_string(to_millis(spread()))}}))
     list_.reset();
   else
     list_retry_at_ = ports_.timer.now() + no_place_pause;

@@ -21,6 +21,7 @@
 #include "gateway/bridge/uplink.h"
 #include "gateway/core/attendance.h"
 #include "gateway/core/core.h"
+#include "gateway/core/sites.h"
 
 namespace edgelog::gateway {
 
@@ -71,6 +72,7 @@ class Bridge final : public UplinkEvents {
   const CoreMetrics& core_metrics() const { return core_.metrics(); }
   const LookMetrics& look_metrics() const { return core_.look_metrics(); }
   const OutboxMetrics& outbox_metrics() const { return outbox_.metrics(); }
+  const SitesMetrics& sites_metrics() const { return sites_.metrics(); }
   const FleetMetrics& fleet_metrics() const { return fleet_.metrics(); }
 
  private:
@@ -95,9 +97,13 @@ class Bridge final : public UplinkEvents {
   void batch_came(const uplink::UpAddress& address, UplinkMessage& message);
   void look_came(const uplink::UpAddress& address, const UplinkMessage& message);
   bool fleet_came(const UplinkMessage& message);
+  void state_came(const std::string& agent, const UplinkMessage& message);
+  void heartbeat_came(const std::string& agent, const UplinkMessage& message);
   void own(const Shards& shards);
   void produced(Ticket ticket, const client::ProduceResult& result);
   void publish_list();
+  void tell_sites();
+  Duration spread() const;
   Topics::Events topic_events();
   void follow_former_log(const BridgeConfig& config);
   void topics_known(TopicsKnown known);
@@ -116,6 +122,7 @@ class Bridge final : public UplinkEvents {
   const Generation generation_;
   Core core_;
   Topics topics_;
+  Sites sites_;
   Outbox outbox_;
   std::optional<FormerLog> former_;
   JoinedLog reader_;
@@ -133,7 +140,7 @@ class Bridge final : public UplinkEvents {
   std::map<Ticket, Payload> payloads_;
   std::uint64_t last_ticket_ = 0;
   std::optional<uplink::TopicList> list_;  // to be published
-  Instant list_retry_at_{};
+  Instant list_retry_at_{}, sites_retry_at_{};
   bool due_ = false;  // the alarm rings in the next turn, whatever comes until then
   bool log_reached_ = false;
   std::string mqtt_trouble_;  // as it was logged last

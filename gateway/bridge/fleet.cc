@@ -48,6 +48,7 @@ std::string fleet_json(const std::string& agent, const AgentState& state, const 
   std::string out =
       fmt::format(R"({{"v":1,"agent":{},"online":{},"since_ms":{},"seen_ms":{},"gateway":{})", json::quoted(agent),
                   state.online, state.since.value(), state.seen.value(), json::quoted(gateway));
+  if (state.pulse > Duration{0}) out += fmt::format(R"(,"pulse_ms":{})", to_millis(state.pulse));
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
                        json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
@@ -86,21 +87,23 @@ void Fleet::unmark(const std::string& agent, Entry& entry) {
   entry.changed = false;
 }
 
-void Fleet::heartbeat(const std::string& agent, uplink::Heartbeat heartbeat, WallMillis wall) {
+void Fleet::heartbeat(const std::string& agent, uplink::Heartbeat heartbeat, WallMillis wall, Duration pulse) {
   Entry* const entry = find(agent);
   if (!entry) return;
   metrics_.heartbeats.add();
   trim(heartbeat, config_.streams_max);
   entry->state.seen = wall;
+  entry->state.pulse = pulse;
   entry->state.heartbeat = std::move(heartbeat);
   const bool comes = !entry->state.online;  // its word that it is online was lost
   if (comes) set_online(*entry, true, wall);
   mark(agent, *entry, comes);
 }
 
-void Fleet::state(const std::string& agent, bool online, WallMillis wall) {
+void Fleet::state(const std::string& agent, bool online, WallMillis wall, Duration pulse) {
   Entry* const entry = find(agent);
   if (!entry) return;
+  if (online) entry->state.pulse = pulse;
   const bool turns = entry->state.online != online || entry->state.since.value() == 0;
   if (turns) set_online(*entry, online, wall);
   mark(agent, *entry, turns);
@@ -127,11 +130,27 @@ Instant Fleet::due_at(const Place& place) const {
 }
 
 Instant Fleet::deadline() const {
-  return changed_.empty() || writing_ ? never : std::max(next_flush_, due_at(*changed_.begin()));
+  const Instant flush = changed_.empty() || writing_ ? never : std::max(next_flush_, due_at(*changed_.begin()));
+  return std::min(flush, refresh_due());
+}
+
+Instant Fleet::refresh_due() const {
+  if (written_.empty()) return never;
+  const Duration by_fleet{std::ssize(agents_) * config_.refresh_per_agent.value()};
+  return written_.front().first + std::max(config_.refresh_interval, by_fleet);
+}
+
+void Fleet::refresh(Instant now) {
+  for (; refresh_due() <= now; written_.pop_front()) {
+    const auto& [at, agent] = written_.front();
+    Entry& entry = agents_.at(agent);
+    if (entry.written == at && entry.state.online) mark(agent, entry, false);
+  }
 }
 
 void Fleet::tick(WallMillis wall) {
   const Instant now = timer_.now();
+  refresh(now);
   if (writing_ || changed_.empty() || now < next_flush_) return;
   if (auto agents = due(); !agents.empty()) {
     next_flush_ = now + config_.flush_interval;
@@ -160,6 +179,8 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
     unmark(agent, entry);
     entry.urgent = false;
     entry.written = timer_.now();
+    if (entry.state.online && entry.state.heartbeat && entry.state.pulse > Duration{0})
+      written_.emplace_back(entry.written, agent);
   }
   writing_ = true;
   auto batch = std::make_shared<const Buffer>(builder_.finish({.codec = record::Codec::gzip}, compressor_));

@@ -4,10 +4,11 @@
 // the others is remembered, so that a shard that comes over is written at once. An agent's record is written
 // when it comes or goes, else every 10 s at most; what does not reach the log is written with the next. Who came
 // or went is written first, then who was not written for longest: where there are more than can be written every
-// 10 s, all are written less often. Who sends heartbeats is online.
-// Owner's thread only.
+// 10 s, all are written less often. Who sends heartbeats is online. The record of a quiet site is written again now and
+// then: after a move, the site's former server may have reported it as offline. Owner's thread only.
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -26,6 +27,7 @@ namespace edgelog::gateway {
 struct FleetConfig {
   std::size_t agents_max = 50'000;
   Duration record_interval = seconds(10);  // of one agent, while nothing changes but figures
+  Duration refresh_interval = seconds(30), refresh_per_agent = milliseconds(10);  // the longer one counts
   Duration flush_interval = seconds(1);
   std::size_t flush_records_max = 500;
   std::size_t flush_bytes_max = 512 << 10;  // of one batch, not compressed; below any max.message.bytes
@@ -42,6 +44,7 @@ struct AgentState {
   WallMillis since{};  // when `online` became what it is, by the gateway's clock
   WallMillis seen{};   // last heartbeat, by the gateway's clock; 0: none yet
   std::optional<uplink::Heartbeat> heartbeat;
+  Duration pulse{0};  // the longest time between its heartbeats; 0: it has promised none
 };
 // What of a heartbeat is told: streams of a topic's name, and so many.
 void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max);
@@ -52,8 +55,8 @@ class Fleet {
  public:
   Fleet(FleetConfig config, std::string gateway, client::Client& client, Timer& timer)
       : config_(config), gateway_(std::move(gateway)), client_(client), timer_(timer) {}
-  void heartbeat(const std::string& agent, uplink::Heartbeat heartbeat, WallMillis wall);
-  void state(const std::string& agent, bool online, WallMillis wall);
+  void heartbeat(const std::string& agent, uplink::Heartbeat heartbeat, WallMillis wall, Duration pulse = {});
+  void state(const std::string& agent, bool online, WallMillis wall, Duration pulse = {});
   void own(const Shards& shards);
   void tick(WallMillis wall);
   Instant deadline() const;
@@ -80,6 +83,8 @@ class Fleet {
   void set_online(Entry& entry, bool online, WallMillis wall);
   // When that place's turn is at the earliest.
   Instant due_at(const Place& place) const;
+  Instant refresh_due() const;
+  void refresh(Instant now);
   std::vector<std::string> due() const;
   void write(std::vector<std::string> agents, WallMillis wall);
 
@@ -90,7 +95,8 @@ class Fleet {
   FleetMetrics metrics_;
   Shards owned_;
   std::map<std::string, Entry> agents_;
-  std::set<Place> changed_;  // in the order in which they are written
+  std::set<Place> changed_;                              // in the order in which they are written
+  std::deque<std::pair<Instant, std::string>> written_;  // records of quiet sites, oldest first
   Instant next_flush_{};
   bool writing_ = false, denied_ = false;
   record::BatchBuilder builder_;

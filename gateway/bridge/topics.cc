@@ -36,10 +36,13 @@ void Topics::start() {
   next_ = timer_.now();
 }
 
-Instant Topics::deadline() const { return started_ && step_ == Step::resting ? next_ : never; }
+Instant Topics::deadline() const {
+  if (!started_ || step_ != Step::resting) return never;
+  return failed_ ? next_ : std::min(next_, wanted_);
+}
 
 void Topics::tick() {
-  if (started_ && step_ == Step::resting && timer_.now() >= next_) begin();
+  if (timer_.now() >= deadline()) begin();
 }
 
 bool Topics::fleet_exists() const {
@@ -48,6 +51,8 @@ bool Topics::fleet_exists() const {
 }
 
 void Topics::begin() {
+  wanted_ = never;
+  events_.began();
   step_ = Step::metadata;
   client_.refresh_metadata();
 }
@@ -55,17 +60,15 @@ void Topics::begin() {
 void Topics::metadata_changed() {
   if (step_ == Step::metadata) return create_missing();
   if (step_ != Step::resting || !started_) return;
-  if (shape_now() != shape_) create_missing();
+  if (shape_now() == shape_) return;
+  events_.began();
+  create_missing();
 }
 
 void Topics::needed(const std::string& topic) {
   if (!demand_.note(topic, timer_.now()) || client_.metadata().topics().contains(topic)) return;
   next_ = timer_.now();
   again_ = step_ != Step::resting;
-}
-
-void Topics::agent_came(Duration pause) {
-  if (last_known_ != never) next_ = std::min(next_, std::max(timer_.now(), last_known_ + pause));
 }
 
 Topics::Shape Topics::shape_now() const {
@@ -88,8 +91,13 @@ TopicShape Topics::told_shape(const std::string& name) const {
 }
 
 bool Topics::listed(const std::string& name, const client::TopicState& state) const {
-  if (state.internal || name.starts_with("__") || name == uplink::fleet_topic || state.partitions.empty()) return false;
-  return allows(config_.rules, name);
+  const bool for_sites =
+      uplink::valid_event_topic(name) || name == uplink::gaps_topic || name == uplink::dead_letter_topic;
+  return for_sites && !state.internal && !state.partitions.empty() && allows(config_.rules, name);
+}
+
+bool Topics::is_used(const std::string& name) const {
+  return is_configured(name) || demand_.contains(name) || events_.in_use(name);
 }
 
 std::vector<std::string> Topics::listed_now() const {
@@ -260,8 +268,7 @@ std::vector<std::string> Topics::blocking() const {
   reasons.reserve(denied_.size());
   for (const std::string& name : denied_) reasons.push_back(denial_text("see or create", name));
   for (const auto& [name, state] : client_.metadata().topics()) {
-    const bool used = names(config_.rules, name) || demand_.contains(name);
-    const std::int32_t former = used && listed(name, state) ? events_.former_partitions(name).value_or(0) : 0;
+    const std::int32_t former = is_used(name) && listed(name, state) ? events_.former_partitions(name).value_or(0) : 0;
     if (former > std::ssize(state.partitions))
       reasons.push_back(
           fmt::format("topic {0} has fewer partitions than in the former log, and agents keep theirs: "
@@ -280,7 +287,7 @@ void Topics::judge() {
   for (const auto& [name, error] : create_errors_) findings.push_back(error);
   for (const auto& [name, settings] : topic_settings_) {
     // Where agents may write any topic, most may belong to others.
-    if (name != uplink::fleet_topic && !names(config_.rules, name) && !demand_.contains(name)) continue;
+    if (name != uplink::fleet_topic && !is_used(name)) continue;
     auto more = judge_topic(name, settings, name == uplink::fleet_topic, told_shape(name), expected());
     findings.insert(findings.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
   }
@@ -341,6 +348,7 @@ void Topics::keep_missing(TopicsKnown& known) {
 
 void Topics::end_cycle(bool good) {
   step_ = Step::resting;
+  failed_ = !good;
   next_ = timer_.now() + (good ? config_.refresh : failure_pause);
   if (std::exchange(again_, false)) next_ = timer_.now();
 }

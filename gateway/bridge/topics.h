@@ -1,7 +1,7 @@
 #pragma once
 // The topics that agents may write: creates those that are missing, checks their settings, and asks for their ends and
-// leader epochs every 10 s and upon change. A topic is created when a rule gives its partitions, or when an agent has
-// events for it and the rules allow it. One cycle at a time:
+// leader epochs every 10 s, upon change, and when sites ask. A topic is created when a rule gives its partitions, or
+// when an agent has events for it and the rules allow it. One cycle at a time:
 //
 //   metadata -> create what is missing -> describe settings -> list ends -> on_known
 //
@@ -46,14 +46,20 @@ class Topics {
     std::function<std::optional<std::int32_t>(const std::string&)> former_partitions = [](const std::string&) {
       return 0;
     };
+    // A cycle begins: whatever it reports is asked for from now on.
+    std::function<void()> began = [] {};
+    // Whether a heartbeat has named the topic.
+    std::function<bool(const std::string&)> in_use = [](const std::string&) { return false; };
   };
   Topics(TopicsConfig config, client::Client& client, Timer& timer, Events events);
   void start();
   void metadata_changed();
   // An agent has events for this topic.
   void needed(const std::string& topic);
-  // An agent has connected, and sends nothing before it is told the topics: all are, at most once in `pause`.
-  void agent_came(Duration pause);
+  // The next cycle begins by then, unless the last one has failed. The latest call counts.
+  void poll_by(Instant at) { wanted_ = at; }
+  // Whether a rule names the topic, rather than allowing any.
+  bool is_configured(const std::string& topic) const { return names(config_.rules, topic); }
   void tick();
   Instant deadline() const;
   Instant last_known() const { return last_known_; }
@@ -64,6 +70,7 @@ class Topics {
   enum class Step : std::uint8_t { resting, metadata, creating, describing, listing };
 
   bool listed(const std::string& name, const client::TopicState& state) const;
+  bool is_used(const std::string& name) const;
   std::vector<std::string> listed_now() const;
   using Shape = std::vector<std::pair<std::string, std::vector<LeaderEpoch>>>;  // topics with their partitions
   Shape shape_now() const;
@@ -91,7 +98,8 @@ class Topics {
   Timer& timer_;
   Events events_;
   Step step_ = Step::resting;
-  Instant next_{};  // cycle
+  Instant next_{}, wanted_ = never;  // cycle
+  bool failed_ = false;              // the last cycle
   Instant described_at_ = never;
   bool started_ = false;
   bool again_ = false;  // an agent needs a topic that the running cycle did not know of

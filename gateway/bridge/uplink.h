@@ -32,7 +32,8 @@ inline constexpr int uplink_refusal_min = 0x80;  // of MQTT's reason codes
 struct UplinkMessage {
   std::string topic;
   Buffer payload;
-  std::string partition;  // user property `p`, empty if absent
+  std::string partition;           // user property `p`, empty if absent
+  UserProperties properties = {};  // the others
 };
 
 // What the adapter calls.

@@ -145,7 +145,7 @@ struct Read {
   bool spot = false;
   std::vector<std::uint32_t> prefixes;
 };
-// Publish retained; the driver puts its clock into gateway_time when it does.
+// The topics as they stand. The driver hands them to Sites, which decides who hears of them.
 struct PublishTopics {
   uplink::TopicList list;
 };

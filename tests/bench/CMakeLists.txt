@@ -20,5 +20,5 @@ set_target_properties(edgelog-agents PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE
 add_executable(edgelog-sites EXCLUDE_FROM_ALL)
 edgelog_compile(edgelog-sites optimised sites.cc)
 add_dependencies(benchmarks edgelog-sites)
-target_link_libraries(edgelog-sites PRIVATE edgelog_flags common_enrol common_mqtt_io common_record common_uplink common_window)
+target_link_libraries(edgelog-sites PRIVATE edgelog_flags common_enrol common_mqtt_io edge-agent_agent)
 set_target_properties(edgelog-sites PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

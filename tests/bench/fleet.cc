@@ -22,7 +22,7 @@ Buffer sample_batch(std::int32_t events) {
                    as_bytes(fmt::format(R"({{"temperature":{}.{:02},"setpoint":21.0,"heating":{},"battery":{}}})",
                                         18 + i * 7 % 6, i * 37 % 100, i % 3 == 0, 60 + i / 50 % 40)));
   record::Compressor compressor;
-  return builder.finish({.codec = record::Codec::zstd,
+  return builder.finish({.codec = record::Codec::gzip,
                          .producer_id = ProducerId{1},
                          .producer_epoch = uplink::event_epoch,
                          .base_sequence = Sequence{0}},

@@ -1,13 +1,16 @@
 """Figures of a gateway that many sites share, and of one site far away; see run.py.
 
 Thousands of sites are synthetic, since two cores cannot carry ten thousand real agents. In `small` and `back`,
-edgelog-agents also takes the place of Mosquitto; in `tls`, edgelog-sites connects to a real one. The gateway and the
+edgelog-agents also takes the place of Mosquitto; in `tls`, edgelog-sites connects to a real one, beside up to 100 real
+agents. The gateway and the
 broker are the real programs. A gateway is judged by the processor time that a batch costs it, which other
 processes on the machine do not change.
 """
+import contextlib
 import importlib.util
 import json
 import os
+import resource
 import signal
 import subprocess
 import sys
@@ -18,6 +21,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / 'e2e'))
 from enrolled_server import EnrolledServer
 from far import FarLink
 from procs import Process, Trouble, ready, say, wait_until
+from real_agents import RealAgents
 
 TICKS = os.sysconf('SC_CLK_TCK')
 
@@ -125,36 +129,63 @@ def check_log(brokers: str, partitions: int, made: int) -> dict[str, int]:
     return {'in_log': in_order + others, 'lost': made - in_order, 'repeated': others}
 
 
-def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], count: int) -> dict[str, int]:
+def site_count(bench) -> int:
+    return bench.args.sites or (1000 if bench.args.quick else 10_000)
+
+
+def event_interval(bench) -> int:
+    """Seconds between two events of a site. A quiet one has about as many as the recorded house."""
+    return 60 if bench.args.quiet else 1
+
+
+def check_room_for(count: int) -> None:
+    """Each site needs a port of its own, and an open file both in edgelog-sites and in Mosquitto."""
+    low, high = map(int, Path('/proc/sys/net/ipv4/ip_local_port_range').read_text().split())
+    if high - low < count + 1000:
+        raise Trouble(f'{count} sites need more local ports than {low} to {high}: run '
+                      '`sysctl net.ipv4.ip_local_port_range="10000 65535"`, and pass --base-port 9092')
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if files < count + 1000:
+        raise Trouble(f'{count} sites need more open files than {files}: raise the hard limit (`ulimit -Hn`)')
+
+
+def drive_sites(bench, server: EnrolledServer, broker: Process, sites: subprocess.Popen[str], real: RealAgents) -> dict[str, int]:
     """Follows the phases of edgelog-sites, and gives the figures of the last."""
+    count = site_count(bench)
+
     def phase() -> dict[str, int]:
         if not (line := sites.stdout.readline()):
             raise Trouble('edgelog-sites has ended early')
         return json.loads(line)
 
     phase()
+    real.begin(event_interval(bench))
     say('  all are connected, and send')
     pids = {'mosquitto': server.mosquitto_pid(), 'gateway': server.gateway.pid, 'broker': broker.pid, 'sites': sites.pid}
     began, before = time.monotonic(), {name: cpu_seconds(pid) for name, pid in pids.items()}
     steady = phase()
     took = time.monotonic() - began
     cores = {f'{name}_cores': round((cpu_seconds(pid) - before[name]) / took, 2) for name, pid in pids.items()}
-    bench.note(f'tls {count} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']))
+    bench.note(f'tls {count} steady', 'p99 below 1 s', **steady, **cores, mosquitto_mb=peak_mb(pids['mosquitto']),
+               gateway_mb=peak_mb(pids['gateway']), real_agents=len(real.agents), their_largest_backlog=real.largest_backlog())
     say('  Mosquitto is killed, and starts again')
     os.kill(pids['mosquitto'], signal.SIGKILL)
     server.mosquitto.child.wait()
     server.mosquitto.start()
     last = phase()
-    return {**last, 'mosquitto_cpu_s': round(cpu_seconds(server.mosquitto_pid()), 1)}
+    real.drain()
+    return {**last, 'made': last['made'] + real.made, 'mosquitto_cpu_s': round(cpu_seconds(server.mosquitto_pid()), 1)}
 
 
 def tls(bench) -> None:
-    """Enrolled sites at a real Mosquitto, with one event a second each; then all reconnect at once. Latency is from
+    """Enrolled sites at a real Mosquitto, with one event a second or a minute each; then all reconnect at once. Latency is from
     when an event is due until the site has the log's answer."""
     if not importlib.util.find_spec('confluent_kafka'):
         raise Trouble(f'{sys.executable} lacks confluent_kafka, which checks the log at the end: use ./run bench')
-    count, partitions = bench.args.sites or (1000 if bench.args.quick else 10_000), 12
-    say(f'tls: {count} sites, each with its own certificate and connection')
+    count, partitions = site_count(bench), 12
+    real_count = min(100, count // 100) if bench.args.real_agents is None else min(bench.args.real_agents, count - 1)
+    check_room_for(count)
+    say(f'tls: {count} sites, each with its own certificate and connection; {real_count} are real agents')
     data, port = bench.dir / 'tls', bench.args.base_port
     bench.dir.mkdir(parents=True, exist_ok=True)
     bench.dir.chmod(0o755)
@@ -165,12 +196,16 @@ def tls(bench) -> None:
     try:
         wait_until(lambda: ready(f'http://{admin}'), 'the broker is ready', 30, [broker])
         enrol_sites(bench, server.set_up('init', '127.0.0.1').start(), count, data / 'sites')
-        command = [bench.bin / 'edgelog-sites', 'run', data / 'sites', server.mqtt_port, count, 20 if bench.args.quick else 60]
-        with subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True) as sites:
-            try:
-                figures = drive_sites(bench, server, broker, sites, count)
-            finally:
-                sites.kill()
+        command = [bench.bin / 'edgelog-sites', 'run', data / 'sites', server.mqtt_port, count - real_count,
+                   20 if bench.args.quick else 60, event_interval(bench)]
+        real = RealAgents(bench.bin / 'edgelog-agent', data / 'sites', [f'site-{i:05}' for i in range(count - real_count, count)],
+                          server.mqtt_port, port + 100)
+        with contextlib.ExitStack() as running:
+            running.callback(real.stop)
+            real.wait_until_ready()
+            sites = running.enter_context(subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True))
+            running.callback(sites.kill)
+            figures = drive_sites(bench, server, broker, sites, real)
         bench.note(f'tls {count} reconnect', 'back within 120 s, nothing lost or repeated', **figures,
                    **check_log(brokers, partitions, figures['made']))
     finally:

@@ -13,7 +13,9 @@
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
+  ./run bench gateway --only tls --sites 50000 --quiet     sites with one event a minute
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
 1,500-byte frames, MQTT and TCP/IP headers included, for the agent's uplink and, in the same run and for the same
@@ -284,7 +286,8 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 SCRIPTS = {'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
            'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
-           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py'}
+           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py',
+           'link': 'bench/link.py'}
 
 
 def main():
@@ -303,6 +306,8 @@ def main():
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true')
     parser.add_argument('--sites', type=int, help='of the part tls (default: 10,000; with --quick 1,000)')
+    parser.add_argument('--real-agents', type=int, help='of those sites (default: a hundredth, and at most 100)')
+    parser.add_argument('--quiet', action='store_true', help='of the part tls: one event a minute instead of one a second')
     parser.add_argument('--only', choices=[part for parts in PARTS.values() for part in parts], action='append')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args()

@@ -1,9 +1,10 @@
 // edgelog-sites: thousands of synthetic sites at a real Mosquitto, each with its own TLS connection and certificate.
-// A site has the agent's MQTT client, will, subscriptions, heartbeat, choice of QoS and rules for retrying, but no log
-// on disk. It makes one event a second, and sends all that wait as one batch. Used by tests/bench/gateway.py.
+// A site has the agent's will, subscriptions, keep-alive, pulse, sealed batches, choice of QoS and rules for retrying,
+// but no log on disk, and a lighter MQTT client than Paho. It makes an event every INTERVAL seconds, and sends all that
+// wait as one batch. Used by tests/bench/gateway.py.
 //
 //   edgelog-sites enrol FOLDER < CODES       writes FOLDER/NAME.pem with key and certificate, and ca.pem
-//   edgelog-sites run FOLDER PORT SITES SECONDS
+//   edgelog-sites run FOLDER PORT SITES SECONDS INTERVAL
 //
 // `run` prints a line of JSON after each phase: all are connected; SECONDS have passed; all are back after the caller
 // has restarted Mosquitto, and every event is answered.
@@ -21,24 +22,27 @@
 #include "common/enrol/files.h"
 #include "common/enrol/pki.h"
 #include "common/mqtt/io/loop_mqtt_client.h"
-#include "common/record/builder.h"
-#include "common/uplink/messages.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
 #include "common/uplink/unconfirmed.h"
 #include "common/window/window.h"
+#include "edge-agent/agent/pulse.h"
+#include "edge-agent/agent/seal.h"
+#include "edge-agent/core/config.h"
 
 namespace edgelog::bench {
 namespace {
 
 constexpr std::string_view event_topic = "events";
-constexpr std::int64_t slots_per_second = 500, seconds_per_heartbeat = 10;
+constexpr std::int64_t slots_per_second = 500;
+constexpr Duration keep_alive = seconds(120), overdue_after = seconds(5);  // as the agent has them
 constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_patience = seconds(600);
 
 struct Tally {
   std::size_t listed = 0;  // sites that are connected and know the topic
   std::size_t behind = 0;  // sites with unanswered events from before they came back
   std::uint64_t made = 0, answered = 0, sent_again = 0, refused = 0, disconnects = 0;
+  std::uint64_t heartbeats = 0, broadcasts = 0;
   std::uint64_t failures = 0;  // of connections and of attempts
   Instant first_disconnect = never;
   std::vector<std::int64_t> latencies_us;  // of each event, since it was due
@@ -53,7 +57,6 @@ class Site {
         window_(window::Backoff{}, seed),
         tally_(tally),
         client_(loop, with_crowd(options), handlers()) {
-    client_.subscribe(std::string(uplink::topics_topic), mqtt::Qos::at_most_once);
     client_.subscribe(uplink::ack_topic(name_), mqtt::Qos::at_most_once);
     client_.start();
   }
@@ -65,10 +68,14 @@ class Site {
     ++tally_.made;
   }
 
-  void send_heartbeat() {
-    uplink::Heartbeat beat{.software_version = "bench", .agent_time = io::wall_now(), .clock_trusted = 1};
-    beat.streams.emplace_back().topic = event_topic;
-    if (partition_) std::ignore = client_.publish(uplink::heartbeat_topic(name_), uplink::encode(beat));
+  // Once a second.
+  void tend(Instant now) {
+    if (!client_.connected()) return;
+    if (pulse_.begins_to_listen(now)) {
+      client_.subscribe(std::string(uplink::topics_topic), mqtt::Qos::at_most_once);
+      say_online();
+    }
+    if (pulse_.due(now, vitals(now))) send_heartbeat(now);
   }
 
   void send_what_is_due(Instant now) {
@@ -88,31 +95,77 @@ class Site {
   }
 
  private:
+  agent::Vitals vitals(Instant now) const {
+    return {placed_ ? "placed" : "", !waiting_.empty(), !waiting_.empty() && now - waiting_.front() > overdue_after};
+  }
+
+  void say_online() {
+    std::ignore = client_.publish(uplink::state_topic(name_), as_bytes("online"), true,
+                                  uplink::properties_of(agent::Config{}.pulse));
+  }
+
+  void send_heartbeat(Instant now) {
+    uplink::Heartbeat beat{.software_version = "bench", .agent_time = io::wall_now(), .clock_trusted = 1};
+    const EventIndex answered{first_};
+    beat.streams.emplace_back().topic = uplink::gaps_topic;
+    beat.streams.push_back({std::string(event_topic), answered, answered + std::ssize(waiting_), answered});
+    uplink::Question question = pulse_.question(now);
+    question.partitions = {PartitionIndex{-1}, PartitionIndex{placed_.value_or(-1)}};
+    const auto ticket =
+        client_.publish(uplink::heartbeat_topic(name_), uplink::encode(beat), false, uplink::properties_of(question));
+    if (!ticket) return;
+    pulse_.asked(now, *ticket, vitals(now));
+    ++tally_.heartbeats;
+  }
+
   bool publish_batch(Instant now) {
     const Buffer bytes = batch();
+    if (pulse_.must_announce(now, bytes.size())) send_heartbeat(now);
     const io::UserProperties properties{{"p", std::to_string(*partition_)}};
     const bool unconfirmed = std::exchange(all_answered_, false) && bytes.size() <= uplink::unconfirmed_bytes_max;
     probe_at_ = unconfirmed ? now + uplink::unconfirmed_patience : never;
-    return static_cast<bool>(unconfirmed ? client_.publish_unconfirmed(up_topic_, bytes, properties)
-                                         : client_.publish(up_topic_, bytes, false, properties));
+    const auto ticket = unconfirmed ? client_.publish_unconfirmed(up_topic_, bytes, properties)
+                                    : client_.publish(up_topic_, bytes, false, properties);
+    if (ticket) pulse_.published(*ticket, bytes.size());
+    return static_cast<bool>(ticket);
   }
 
   io::MqttOptions with_crowd(io::MqttOptions options) {
-    options.pong_timeout = options.keep_alive;
+    options.pong_timeout = options.keep_alive = keep_alive;
     options.crowd = [this] { return uplink::reconnect_spread(spread_); };
     return options;
   }
 
   io::MqttHandlers handlers() {
     io::MqttHandlers made;
-    made.connected = [this] { std::ignore = client_.publish(uplink::state_topic(name_), as_bytes("online"), true); };
-    made.disconnected = [this](const std::string&) { lost(); };
-    made.message = [this](const io::MqttMessage& message) {
-      if (message.topic != uplink::topics_topic) return answered(message.payload);
-      spread_ = uplink::spread_in(message.properties);
-      listed(message.payload);
+    made.connected = [this] {
+      std::ignore = client_.publish(uplink::ack_topic(name_), as_bytes("test"));
+      pulse_.connected();
+      send_heartbeat(io::boottime_now());
+      say_online();
     };
+    made.disconnected = [this](const std::string&) { lost(); };
+    made.published = [this](std::uint64_t ticket, int) { pulse_.taken(io::boottime_now(), ticket); };
+    made.message = [this](const io::MqttMessage& message) { heard(message); };
     return made;
+  }
+
+  void heard(const io::MqttMessage& message) {
+    if (uplink::TopicList list; message.topic == uplink::topics_topic) {
+      ++tally_.broadcasts;
+      spread_ = uplink::spread_in(message.properties);
+      if (!message.retained && uplink::decode(message.payload, list)) listed(list);
+    } else if (uplink::SiteList own; uplink::decode(message.payload, own)) {
+      const bool listened = pulse_.listens();
+      if (!pulse_.answered(own)) return;
+      if (listened) client_.unsubscribe(std::string(uplink::topics_topic));
+      spread_ = uplink::bounded_spread(own.spread_ms);
+      listed(uplink::as_topic_list(own));
+    } else if (uplink::is_call(message.payload)) {
+      pulse_.called();
+    } else {
+      answered(message.payload);
+    }
   }
 
   void lost() {
@@ -127,14 +180,14 @@ class Site {
     window_.resend_all();
   }
 
-  void listed(Bytes payload) {
-    uplink::TopicList list;
-    if (partition_ || !uplink::decode(payload, list)) return;
+  void listed(const uplink::TopicList& list) {
+    if (partition_) return;
     const auto topic = std::ranges::find(list.topics, event_topic, &uplink::TopicEntry::name);
     if (topic == list.topics.end() || topic->partitions.empty()) return;
-    partition_ = uplink::partition_of(name_, static_cast<std::int32_t>(topic->partitions.size())).value();
+    placed_ = partition_ = uplink::partition_of(name_, static_cast<std::int32_t>(topic->partitions.size())).value();
     ++tally_.listed;
     if (back_at_ == never) back_at_ = io::boottime_now();
+    note_caught_up();
     send_what_is_due(io::boottime_now());
   }
 
@@ -151,25 +204,30 @@ class Site {
       for (; in_batch_ > 0; --in_batch_, ++first_, ++tally_.answered, waiting_.pop_front())
         tally_.latencies_us.push_back((now - waiting_.front()).value() / 1000);
     }
-    if (back_at_ != Instant{0} && back_at_ != never && (waiting_.empty() || waiting_.front() > back_at_)) {
-      back_at_ = Instant{0};
-      --tally_.behind;
-    }
+    note_caught_up();
     send_what_is_due(now);
   }
 
-  // The same bytes each time. The key is the site, and `n` counts its events.
+  void note_caught_up() {
+    if (back_at_ == Instant{0} || back_at_ == never || (!waiting_.empty() && waiting_.front() <= back_at_)) return;
+    back_at_ = Instant{0};
+    --tally_.behind;
+  }
+
+  // The same bytes each time. `n` counts the site's events.
   Buffer batch() const {
-    static record::Compressor compressor;
-    record::BatchBuilder builder;
-    for (std::int64_t n = first_; n < first_ + static_cast<std::int64_t>(in_batch_); ++n)
-      builder.append(began_ms_ + n * 1000, as_bytes(name_),
-                     as_bytes(fmt::format(R"({{"n":{},"temperature":20.5,"setpoint":21.0,"heating":true}})", n)));
-    return builder.finish({.codec = record::Codec::none,
-                           .producer_id = id_,
-                           .producer_epoch = uplink::event_epoch,
-                           .base_sequence = Sequence{first_}},
-                          compressor);
+    static agent::Sealer sealer;
+    agent::BatchRow row;
+    row.origin = row.producer = id_;
+    row.sequence = first_;
+    row.first = EventIndex{first_};
+    row.last = row.first + (static_cast<std::int64_t>(in_batch_) - 1);
+    Buffer events;
+    for (std::int64_t n = first_; n <= row.last.value(); ++n)
+      agent::append_event(events, 1000, name_ + "/thermostat",
+                          fmt::format(R"({{"n":{},"temperature":20.5,"setpoint":21.0,"heating":true}})", n), {});
+    const agent::RunPart part{events, row.first, WallMillis{began_ms_} + seconds(first_)};
+    return std::move(*sealer.seal(row, {&part, 1}, {}));
   }
 
   const std::string name_, up_topic_;
@@ -178,7 +236,9 @@ class Site {
   window::Window window_;  // of one batch
   Tally& tally_;
   std::optional<std::int32_t> partition_;  // once this connection has brought the list of topics
-  std::deque<Instant> waiting_;            // when each unanswered event was due
+  std::optional<std::int32_t> placed_;     // since the first list
+  agent::Pulse pulse_{agent::Config{}.pulse};
+  std::deque<Instant> waiting_;  // when each unanswered event was due
   std::size_t in_batch_ = 0;
   std::int32_t first_ = 0;
   Duration spread_{0};
@@ -190,7 +250,8 @@ class Site {
 
 class Sites {
  public:
-  Sites(const std::string& folder, std::uint16_t port, std::size_t count) {
+  Sites(const std::string& folder, std::uint16_t port, std::size_t count, std::int64_t interval_s)
+      : interval_s_(interval_s) {
     tick();
     for (std::size_t i = 0; i < count; ++i) {
       const std::string name = fmt::format("site-{:05}", i), file = fmt::format("{}/{}.pem", folder, name);
@@ -257,9 +318,9 @@ class Sites {
         fmt::print(stderr, "  {} sites are connected\n", tally_.listed);
       for (std::int64_t i = slots_ % slots_per_second; i < std::ssize(sites_); i += slots_per_second) {
         Site& site = sites_[static_cast<std::size_t>(i)];
-        if (making_) site.make_event(next_slot_at_);
+        if (making_ && (second + i + i / slots_per_second) % interval_s_ == 0) site.make_event(next_slot_at_);
         site.send_what_is_due(now);
-        if ((second + i + i / slots_per_second) % seconds_per_heartbeat == 0) site.send_heartbeat();
+        site.tend(now);
       }
     }
     ticker_.wake_at(next_slot_at_);
@@ -270,17 +331,20 @@ class Sites {
     std::vector<std::int64_t> values = tally_.latencies_us;
     for (const Site& site : sites_)
       for (const Instant due : site.waiting()) values.push_back((io::boottime_now() - due).value() / 1000);
+    if (values.empty()) return 0;
     const auto at = values.begin() + static_cast<std::ptrdiff_t>((values.size() - 1) * percent / 100);
     std::nth_element(values.begin(), at, values.end());
     return static_cast<double>(*at) / 1000;
   }
 
   void report(const std::string& figures) {
-    fmt::print("{{{}, \"sent_again\": {}, \"refused\": {}}}\n", figures, std::exchange(tally_.sent_again, 0),
-               std::exchange(tally_.refused, 0));
+    fmt::print("{{{}, \"sent_again\": {}, \"refused\": {}, \"heartbeats\": {}, \"broadcasts_heard\": {}}}\n", figures,
+               std::exchange(tally_.sent_again, 0), std::exchange(tally_.refused, 0),
+               std::exchange(tally_.heartbeats, 0), std::exchange(tally_.broadcasts, 0));
     std::fflush(stdout);
   }
 
+  const std::int64_t interval_s_;  // between two events of a site
   io::Loop loop_;
   Tally tally_;
   std::deque<Site> sites_;
@@ -315,12 +379,14 @@ int main(int argc, char** argv) {
     if (!status) fmt::print(stderr, "edgelog-sites: {}\n", status.error().what);
     return status ? 0 : 1;
   }
-  if (argc != 6) return std::fputs("edgelog-sites enrol FOLDER < CODES | run FOLDER PORT SITES SECONDS\n", stderr), 2;
+  if (argc != 7)
+    return std::fputs("edgelog-sites enrol FOLDER < CODES | run FOLDER PORT SITES SECONDS INTERVAL\n", stderr), 2;
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
   ::setrlimit(RLIMIT_NOFILE, &files);
   const auto number = [argv](int i) { return std::strtol(argv[i], nullptr, 10); };
-  bench::Sites sites(argv[2], static_cast<std::uint16_t>(number(3)), static_cast<std::size_t>(number(4)));
+  bench::Sites sites(argv[2], static_cast<std::uint16_t>(number(3)), static_cast<std::size_t>(number(4)),
+                     std::max(number(6), 1L));
   std::_Exit(sites.run(seconds(number(5))) ? 0 : 1);  // without ten thousand goodbyes
 }

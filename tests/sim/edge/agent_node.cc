@@ -26,6 +26,7 @@ Config make_config(const Plan& plan, int index) {
   doors.priority = 1;
   doors.when_full = plan.when_full;
   if (plan.small_log) config.log_bytes_max = 14'000;
+  config.deletion_linger = plan.deletion_linger;
   config.handed_max = plan.handed_max;
   if (plan.small_sources) {  // what a device may still send of earlier boots is known
     config.sources_max = static_cast<std::uint32_t>(plan.devices) + 4;
@@ -55,6 +56,8 @@ void AgentNode::start() {
   ++life_;
   armed_ = never;
   opened_ = base_.now;
+  listens_ = released();
+  if (released()) base_.injected(Fault::released_agent);
   dropped_ = dropped_durable_ = 0;
   checker_.started(index_);
   Persisted rows = store_.read();
@@ -91,7 +94,7 @@ void AgentNode::tick() {
   if (!driver_) return;
   judge_log_bound(before);
   if (plan_.small_age) checker_.judge_ages(index_, store_, opened_);
-  if ((base_.now - opened_).value() % heartbeat_period.value() == 0)
+  if (released() && (base_.now - opened_).value() % heartbeat_period.value() == 0)
     drive([](Driver& driver) { driver.publish_heartbeat(); });
   base_.after(tend_period, [this, life = life_] {
     if (life == life_ && driver_) tick();
@@ -188,11 +191,30 @@ void AgentNode::connect() {
     if (!retained) checker_.told_time(index_, list.gateway_time);
     hear(std::string(uplink::topics_topic), uplink::encode(list), retained);
   };
+  link.told = [this](const Buffer& payload) { hear_own(payload); };
+  link.listens = listens_;
   cloud_.connect(name_, std::move(link));
   drive([](Driver& driver) { driver.connected(); });
 }
 
+void AgentNode::hear_own(const Buffer& payload) {
+  if (!driver_ || released()) return;
+  if (uplink::SiteList list; uplink::decode(payload, list))
+    for (const uplink::SiteTopic& topic : list.topics)
+      base_.check(Check::only_own_topics, topic.name != foreign_topic,
+                  [&] { return fmt::format("{} is told of {}", name_, topic.name); });
+  hear(uplink::ack_topic(name_), payload, false);
+}
+
+bool AgentNode::knows_epochs(const LogModel& log) const {
+  return driver_ && std::ranges::all_of(core().status(), [&](const StreamStatus& stream) {
+           const std::int32_t partition = stream.partition.value();
+           return partition < 0 || stream.leader_epoch == log.epoch(stream.state.topic, partition);
+         });
+}
+
 void AgentNode::hear(const std::string& topic, Buffer payload, bool retained) {
+  ++messages_;
   drive([&](Driver& driver) {
     if (!driver.uplink_message(topic, payload, retained)) base_.fail(name_ + " does not understand a gateway");
   });

@@ -9,6 +9,8 @@
 
 namespace edgelog::sim::edge {
 
+inline constexpr const char* foreign_topic = "analysts";  // no site writes it
+
 // What the site's MQTT server hears from the agent.
 struct SiteLink {
   std::function<void()> subscribed;                          // a new connection: what is not acknowledged comes again
@@ -46,6 +48,11 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   bool quiet() const;  // nothing waits, and nothing is asked
   std::string describe() const;
   void judge_accounts();  // what its streams count is what its log holds
+  // A released agent always listens to the broadcast, sends no properties, and ignores lists of its own and calls.
+  bool released() const { return plan_.released_agent.at(static_cast<std::size_t>(index_)); }
+  std::uint64_t messages() const { return messages_; }  // on its uplink, both ways
+  // It has checked each stream under the leader epoch that its partition has.
+  bool knows_epochs(const LogModel& log) const;
   const Store& store() const { return store_; }
   const std::string& name() const { return name_; }
 
@@ -66,6 +73,9 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   bool connected() const override { return connected_; }
   Result<std::uint64_t> publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
                                 bool retain) override;
+  Result<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
+                                 bool retain) override;
+  void listen_to_broadcast(bool wanted) override;
   // Inlet
   void durable(std::uint64_t number) override;
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
@@ -79,6 +89,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void wake_at(Instant deadline);
   void connect();
   void hear(const std::string& topic, Buffer payload, bool retained);
+  void hear_own(const Buffer& payload);
   void tick();  // once a second
   void ask_durable();
   void judge_log_bound(std::uint64_t dropped_before);
@@ -117,7 +128,8 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   std::vector<agent::Gap> lost_;  // of its log: known to the next start, until that is durable
   std::uint32_t handed_ = 0;      // batches that the MQTT server has not taken
   std::size_t in_flight_ = 0;     // all publishes
-  std::uint64_t last_ticket_ = 0;
+  std::uint64_t last_ticket_ = 0, messages_ = 0;
+  bool listens_ = false;  // to the broadcast
   Instant armed_ = never;
   Duration skew_{0};
   std::uint64_t fence_count_ = 0;

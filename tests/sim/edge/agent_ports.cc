@@ -203,6 +203,7 @@ Result<std::uint64_t> AgentNode::publish(const std::string& topic, Bytes payload
   if (address && address->look) publish_look(address->topic, payload);
   if (address && !address->look) publish_batch(address->topic, PartitionIndex{partition.value_or(-1)}, payload);
   ++in_flight_;
+  ++messages_;
   const std::uint64_t ticket = ++last_ticket_;
   base_.after(base_.between(microseconds(300), milliseconds(30)),
               [this, session = session_, life = life_, batch, ticket] {
@@ -212,6 +213,23 @@ Result<std::uint64_t> AgentNode::publish(const std::string& topic, Bytes payload
                 drive([&](Driver& driver) { driver.handed_over(ticket); });
               });
   return ticket;
+}
+
+Result<std::uint64_t> AgentNode::announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
+                                          bool retain) {
+  auto ticket = publish(topic, payload, std::nullopt, retain);
+  if (!ticket) return ticket;
+  base_.say("{}: {}", name_, retain ? "online" : "heartbeat");
+  cloud_.publish_fleet({retain ? FleetMessage::Kind::online : FleetMessage::Kind::heartbeat, name_,
+                        Buffer(payload.begin(), payload.end()), released() ? uplink::Properties{} : properties});
+  return ticket;
+}
+
+void AgentNode::listen_to_broadcast(bool wanted) {
+  if (released()) return;
+  if (wanted) base_.injected(Fault::broadcast_needed);
+  listens_ = wanted;
+  if (connected_) cloud_.listen(name_, wanted);
 }
 
 void AgentNode::publish_look(const std::string& topic, Bytes payload) {

@@ -55,7 +55,11 @@ const std::vector<std::string>& fault_names() {
                                               "gateway's subscriptions refused",
                                               "another batch where one was lost",
                                               "site's queue full",
-                                              "uplink's window full"};
+                                              "uplink's window full",
+                                              "agent of a released version",
+                                              "gateway of a released version",
+                                              "site called",
+                                              "agent listens to the broadcast"};
   return names;
 }
 
@@ -94,7 +98,10 @@ const std::vector<std::string>& check_names() {
                                               "who can serve takes part",
                                               "all arrived in the end",
                                               "what the site's server took is durable",
-                                              "restarts and elections write no fence"};
+                                              "restarts and elections write no fence",
+                                              "an idle site sends and hears nothing",
+                                              "an idle site hears of an election",
+                                              "a site hears only of its own topics"};
   return names;
 }
 

@@ -69,6 +69,10 @@ enum class Fault : std::uint8_t {
   twin_appended,
   site_queue_full,
   uplink_full,
+  released_agent,
+  released_gateway,
+  site_called,
+  broadcast_needed,
   count
 };
 enum class Check : std::uint8_t {
@@ -107,6 +111,9 @@ enum class Check : std::uint8_t {
   all_arrived,
   delivered_is_durable,
   no_needless_fence,
+  idle_is_silent,
+  idle_site_learns,
+  only_own_topics,
   count
 };
 const std::vector<std::string>& fault_names();

@@ -39,7 +39,7 @@ bool Checker::hidden_from_image(const Copy& copy) const {
 
 bool Checker::names(const Gap& gap, const std::string& topic, const EventKey& key) const {
   if (gap.stream != topic) return false;
-  if (gap.reason == agent::gap_reason::log_went_back) return key.index <= gap.last;
+  if (gap.reason == agent::gap_reason::log_went_back) return gap.first <= key.index && key.index <= gap.last;
   return gap.origin == key.origin && gap.first <= key.index && key.index <= gap.last;
 }
 
@@ -258,7 +258,11 @@ void Checker::published(int agent, int branch, const Store& store, const agent::
 }
 
 void Checker::fencing(int agent, const std::string& topic, ProducerId id) {
-  base_.check(Check::no_needless_fence, !plan_.ordinary,
+  // A leader that was deposed twice in a row may report a loss under a later epoch (tests/sim/README.md).
+  const std::vector<Instant>& elections = leaders_[topic];
+  const auto close = [](Instant first, Instant second) { return second - first < seconds(10); };
+  const bool misled = plan_.stale_leader > 0 && std::ranges::adjacent_find(elections, close) != elections.end();
+  base_.check(Check::no_needless_fence, !plan_.ordinary || misled,
               [&] { return fmt::format("{}: {:08x} is fenced, and nothing asks for it", topic, short_id(id)); });
   fencing_[{agent, topic}].insert(id);
 }

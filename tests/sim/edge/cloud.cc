@@ -25,8 +25,44 @@ void Cloud::subscribe(std::size_t gateway, std::uint32_t shard, bool on) {
 }
 
 void Cloud::connect(const std::string& agent, AgentLink link) {
+  const bool listens = link.listens;
   agents_[agent] = std::move(link);
-  if (!retained_) return;
+  listen(agent, listens);
+}
+
+void Cloud::disconnect(const std::string& agent) {
+  if (agents_.erase(agent) > 0) publish_fleet({FleetMessage::Kind::offline, agent});
+}
+
+// The server itself keeps states, so they are neither lost nor reordered.
+void Cloud::publish_fleet(const FleetMessage& message) {
+  const bool is_state = message.kind != FleetMessage::Kind::heartbeat;
+  Instant& last = last_up_[message.agent];
+  const auto at = is_state ? std::optional(last = std::max(last, base_.now)) : arrival(last);
+  if (!at) return;
+  base_.at(*at, [this, message, is_state] {
+    if (is_state) states_.insert_or_assign(message.agent, message);
+    for (Gateway& gateway : gateways_) gateway.hear(message);
+  });
+}
+
+void Cloud::replay_states(std::size_t gateway) {
+  for (const auto& [agent, state] : states_) gateways_[gateway].hear(state);
+}
+
+void Cloud::tell(const std::string& agent, Bytes payload) {
+  const auto link = agents_.find(agent);
+  const auto at = link == agents_.end() || base_.now < deaf_until ? std::nullopt : arrival(last_down_[agent]);
+  if (!at) return;
+  base_.at(*at, [this, agent, bytes = Buffer(payload.begin(), payload.end()), session = link->second.session] {
+    const auto now_linked = agents_.find(agent);
+    if (now_linked != agents_.end() && now_linked->second.session == session) now_linked->second.told(bytes);
+  });
+}
+
+void Cloud::listen(const std::string& agent, bool on) {
+  agents_.at(agent).listens = on;
+  if (!on || !retained_) return;
   const bool old = !healed && plan_.old_list > 0 && base_.forger.chance(plan_.old_list, 100);
   if (old) base_.injected(Fault::old_list);
   deliver_topics(agent, old ? *saved_ : *retained_, true);
@@ -87,7 +123,8 @@ void Cloud::answer(const std::string& agent, uplink::Answers answers) {
 void Cloud::publish_topics(const uplink::TopicList& list) {
   retained_ = carried(list);
   if (!saved_) saved_ = retained_;
-  for (const auto& [agent, link] : agents_) deliver_topics(agent, *retained_, false);
+  for (const auto& [agent, link] : agents_)
+    if (link.listens) deliver_topics(agent, *retained_, false);
 }
 
 void Cloud::deliver_topics(const std::string& agent, const uplink::TopicList& list, bool retained) {

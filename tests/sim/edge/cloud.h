@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/uplink/messages.h"
+#include "common/uplink/site_list.h"
 #include "tests/sim/edge/faults.h"
 
 namespace edgelog::sim::edge {
@@ -19,14 +19,29 @@ struct UpMessage {
   Instant published{};
 };
 
+// A heartbeat or a state; every gateway gets them.
+struct FleetMessage {
+  enum class Kind : std::uint8_t { heartbeat, online, offline };
+  Kind kind;
+  std::string agent;
+  Buffer payload = {};
+  uplink::Properties properties = {};
+};
+
 class Cloud {
  public:
   Cloud(Base& base, const Plan& plan) : base_(base), plan_(plan) {}
 
   bool healed = false;  // liveness: the links are good
 
+  Instant deaf_until{};  // lists and calls for single sites are lost before then
+
   // Gateways: how each receives; who is subscribed.
-  void add_gateway(std::function<void(const UpMessage&)> receive) { gateways_.push_back({std::move(receive), {}}); }
+  void add_gateway(std::function<void(const UpMessage&)> receive, std::function<void(const FleetMessage&)> hear) {
+    gateways_.push_back({std::move(receive), std::move(hear), {}});
+  }
+  // A gateway has subscribed, and gets the retained states.
+  void replay_states(std::size_t gateway);
   void subscribe(std::size_t gateway, std::uint32_t shard, bool on);
   void unsubscribe_all(std::size_t gateway) { gateways_[gateway].shards.clear(); }
   void gateway_gone(std::size_t gateway) { ++gateways_[gateway].session, gateways_[gateway].shards.clear(); }
@@ -35,18 +50,24 @@ class Cloud {
   struct AgentLink {
     std::function<void(const uplink::Answers&)> answers;
     std::function<void(const uplink::TopicList&, bool retained)> topics;
-    std::uint64_t session = 0;  // 0: not connected
+    std::function<void(const Buffer&)> told;  // its own list, or a call
+    bool listens = false;                     // to the broadcast
+    std::uint64_t session = 0;                // 0: not connected
   };
   void connect(const std::string& agent, AgentLink link);
-  void disconnect(const std::string& agent) { agents_.erase(agent); }
+  void disconnect(const std::string& agent);
+  void listen(const std::string& agent, bool on);
 
   void publish_up(UpMessage message);
+  void publish_fleet(const FleetMessage& message);
+  void tell(const std::string& agent, Bytes payload);
   void answer(const std::string& agent, uplink::Answers answers);
   void publish_topics(const uplink::TopicList& list);
 
  private:
   struct Gateway {
     std::function<void(const UpMessage&)> receive;
+    std::function<void(const FleetMessage&)> hear;
     std::vector<std::uint32_t> shards;
     std::uint64_t session = 1;
     Instant last_arrival{};
@@ -60,6 +81,7 @@ class Cloud {
   std::vector<Gateway> gateways_;
   std::map<std::string, AgentLink> agents_;
   std::map<std::string, Instant> last_up_, last_down_;
+  std::map<std::string, FleetMessage> states_;  // retained
   std::optional<uplink::TopicList> retained_;
   std::optional<uplink::TopicList> saved_;  // what the server wrote to its disk: the first one
 };

@@ -7,7 +7,10 @@ namespace edgelog::sim::edge {
 namespace {
 
 constexpr Duration liveness_max = seconds(3600);
-constexpr Duration liveness_min = seconds(25);  // the list of topics is told every ten
+constexpr Duration liveness_min = seconds(25);  // gateways poll the log every ten
+
+// Together well below the pulse, so that only a call can explain what an idle site learns.
+constexpr Duration settling_time = seconds(130), idle_time = seconds(100), learning_time = seconds(200);
 
 class World {
  public:
@@ -238,11 +241,42 @@ class World {
     for (auto& agent : agents_) agent->judge_accounts();
     for (std::size_t i = 0; i < agents_.size() && base_.failure.empty(); ++i)
       checker_.finish(static_cast<int>(i), agents_[i]->store());
+    if (plan_.idles && base_.failure.empty()) idle();
+  }
+
+  void pass(Duration time) {
+    const Instant end = base_.now + time;
+    while (base_.step(end)) {
+    }
+  }
+
+  // Nothing travels while only others' topics change. Then all leaders change, and the sites must find out, although
+  // the call may be lost, or the gateway that should make it may lose its shards first.
+  void idle() {
+    base_.say("--- idle");
+    pass(settling_time);
+    for (auto& agent : agents_) agent->cut_uplink(Duration{0});  // the pulse begins anew
+    pass(seconds(20));
+    std::vector<std::uint64_t> before;
+    for (auto& agent : agents_) before.push_back(agent->messages());
+    log_.create(foreign_topic, 2);
+    pass(idle_time);
+    for (std::size_t i = 0; i < agents_.size(); ++i)
+      base_.check(Check::idle_is_silent, agents_[i]->released() || agents_[i]->messages() == before[i], [&] {
+        return fmt::format("{}: {} messages", agents_[i]->name(), agents_[i]->messages() - before[i]);
+      });
+    cloud_.deaf_until = base_.now + seconds(base_.random.between(0, 25));
+    for (const std::string& topic : log_.topics())
+      for (std::int32_t i = 0; i < log_.partitions(topic); ++i) log_.change_leader_of(topic, i, false);
+    if (base_.random.chance(1, 2)) base_.after(seconds(11), [this] { share_out(); });
+    pass(learning_time);
+    for (auto& agent : agents_)
+      base_.check(Check::idle_site_learns, agent->knows_epochs(log_), [&] { return agent->describe(); });
   }
 
   bool quiet() const {
     for (const auto& agent : agents_)
-      if (!agent->quiet()) return false;
+      if (!agent->quiet() || !agent->knows_epochs(log_)) return false;
     for (const auto& site : sites_)
       if (!site->empty()) return false;
     return true;

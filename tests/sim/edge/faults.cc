@@ -16,6 +16,7 @@ void make_ordinary(Plan& plan, Prng& random) {
   plan.forged = plan.log_damaged = plan.batch_damaged = 0;
   plan.uplink_delay = plan.uplink_reorder = plan.uplink_repeat =
       0;  // two late refusals with 45 look like a lasting one
+  if (random.chance(3, 4)) plan.stale_leader = 0;
   plan.rules.refused_every = plan.rules.twins = 0;
   plan.rules.memory = seconds(86'400);
 }
@@ -104,6 +105,12 @@ Plan draw_plan(Prng& random, Prng& forger) {
   if (forger.chance(15, 100)) plan.site_queue = 20 + forger.below(40);
   if (forger.chance(30, 100)) plan.site_window = 1 + forger.below(20);
   if (forger.chance(15, 100)) make_ordinary(plan, forger);
+  if (forger.chance(30, 100)) {
+    for (bool& released : plan.released_agent) released = forger.chance(1, 2);
+    for (bool& released : plan.released_gateway) released = forger.chance(1, 2);
+  }
+  plan.idles = forger.chance(40, 100) && !plan.released_gateway[0] && !plan.released_gateway[1];
+  if (forger.chance(50, 100)) plan.deletion_linger = seconds(forger.between(1, 30));
   return plan;
 }
 

@@ -1,5 +1,7 @@
 #pragma once
 // Which faults exist in this seed, and how often: drawn once, so that each seed is another mixture (swarm).
+#include <array>
+
 #include "edge-agent/core/config.h"
 #include "tests/sim/edge/base.h"
 #include "tests/sim/edge/log_model.h"
@@ -37,8 +39,12 @@ struct Plan {
   int devices = 4, partitions = 1;
   std::int64_t ring = 1024;
   bool two_agents = false;
+  // Up to 0.3, agents ask no questions and gateways answer none. By index.
+  std::array<bool, 2> released_agent{}, released_gateway{};
+  bool idles = false;     // the seed ends with an idle time and an election
   bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
+  Duration deletion_linger{0};
   Duration pace = seconds(2);  // mean time between a device's messages
 };
 Plan draw_plan(Prng& random, Prng& forger);

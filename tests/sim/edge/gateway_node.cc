@@ -10,7 +10,8 @@ using wire::code;
 
 GatewayNode::GatewayNode(Base& base, const Plan& plan, Cloud& cloud, LogModel& log, std::size_t index)
     : base_(base), plan_(plan), cloud_(cloud), log_(log), index_(index) {
-  cloud_.add_gateway([this](const UpMessage& message) { receive(message); });
+  cloud_.add_gateway([this](const UpMessage& message) { receive(message); },
+                     [this](const FleetMessage& message) { hear(message); });
 }
 
 void GatewayNode::start() {
@@ -26,12 +27,18 @@ void GatewayNode::start() {
   subscribed_.clear();
   attendance_->connected();
   attendance_->can_read(true);
-  feed(gateway::SessionStarted{});
+  sites_armed_ = never;
+  if (plan_.released_gateway.at(index_))
+    base_.injected(Fault::released_gateway);
+  else
+    sites_.emplace([](const std::string& topic) { return topic == uplink::gaps_topic; });
+  begin_session();
   tell_topics(hidden);
 }
 
 void GatewayNode::crash() {
   core_.reset();
+  sites_.reset();
   ++life_;
   payloads_.clear();
   waiting_.clear();
@@ -59,12 +66,19 @@ void GatewayNode::later(Duration wait, std::function<void()> what) {
 
 void GatewayNode::assign(std::vector<std::uint32_t> shards) {
   assigned_ = std::move(shards);
-  when_awake(life_, [this] { feed(gateway::ShardsAssigned{assigned_}); });
+  when_awake(life_, [this] {
+    gateway::Shards owned;
+    for (const std::uint32_t shard : assigned_) owned.set(shard);
+    if (sites_) sites_->own(base_.now, owned);
+    feed(gateway::ShardsAssigned{assigned_});
+    serve_sites();
+  });
 }
 
 void GatewayNode::tell_topics(const std::string& not_listed) {
   hidden = not_listed;
   when_awake(life_, [this] {
+    if (sites_) sites_->poll_began(base_.now);
     gateway::TopicsKnown known;
     known.producer_memory_ms = to_millis(plan_.rules.memory);
     for (const std::string& topic : log_.topics()) {
@@ -80,6 +94,7 @@ void GatewayNode::tell_topics(const std::string& not_listed) {
       known.topics.push_back(std::move(entry));
     }
     feed(std::move(known));
+    serve_sites();
   });
 }
 
@@ -148,6 +163,7 @@ void GatewayNode::perform(gateway::Effects effects) {
                 a->answer.batch.first.value(), a->answer.batch.last.value(), a->answer.error, a->answer.offset.value(),
                 a->answer.leader_epoch.value());
       uplink::Answers one;
+      if (sites_) sites_->answered(a->answer);
       one.batches.push_back(a->answer);
       answer(a->agent, one);
     } else if (const auto* l = std::get_if<gateway::AnswerLook>(&effect)) {
@@ -164,12 +180,7 @@ void GatewayNode::perform(gateway::Effects effects) {
     } else if (const auto* d = std::get_if<gateway::Read>(&effect)) {
       read(*d);
     } else if (const auto* p = std::get_if<gateway::PublishTopics>(&effect)) {
-      uplink::TopicList list = p->list;
-      list.gateway_time = wall();
-      if (!connected_) continue;
-      cloud_.publish_topics(list);
-      attendance_->list_answered(true);
-      attend();
+      if (const auto list = sites_ ? sites_->polled(base_.now, wall(), p->list) : p->list) broadcast(*list);
     } else if (const auto* s = std::get_if<gateway::Subscribe>(&effect)) {
       base_.say("gateway {}: subscribes to shard {}", index_, s->shard);
       subscribe(s->shard, true);
@@ -180,7 +191,7 @@ void GatewayNode::perform(gateway::Effects effects) {
       base_.say("gateway {}: it has slept, a new session", index_);
       later(milliseconds(200), [this] {  // until then the client hands out what it had received before
         ++session_;
-        feed(gateway::SessionStarted{});
+        begin_session();
       });
     }
   }

@@ -5,6 +5,7 @@
 
 #include "gateway/core/attendance.h"
 #include "gateway/core/core.h"
+#include "gateway/core/sites.h"
 #include "tests/sim/edge/cloud.h"
 
 namespace edgelog::sim::edge {
@@ -34,6 +35,10 @@ class GatewayNode {
 
  private:
   void connect();
+  void begin_session();
+  void hear(const FleetMessage& message);
+  void broadcast(const uplink::TopicList& list);
+  void serve_sites();
   void attend();
   void subscribe(std::uint32_t shard, bool on);
   WallMillis wall() const { return base_.wall() + (cloud_.healed ? Duration{0} : ahead_); }
@@ -68,6 +73,8 @@ class GatewayNode {
   std::uint64_t session_ = 0;
   Instant awake_at_{};
   Instant armed_ = never;
+  std::optional<gateway::Sites> sites_;  // none in a released gateway
+  Instant sites_armed_ = never;
   std::optional<gateway::Attendance> attendance_;
   bool attends_ = false, connected_ = false, refused_ = false;
   Instant able_since_{};                // a session, and nothing refused

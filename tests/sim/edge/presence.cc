@@ -27,7 +27,7 @@ void GatewayNode::connect() {
   attendance_->connected();
   attendance_->can_read(true);
   for (const std::uint32_t shard : subscribed_) cloud_.subscribe(index_, shard, true);
-  feed(gateway::SessionStarted{});
+  begin_session();
   tell_topics(hidden);
 }
 

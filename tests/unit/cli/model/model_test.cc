@@ -52,6 +52,32 @@ TEST(Fleet, AgentsOfADeadGatewayDoNotStayOnline) {
   EXPECT_EQ(alerts_of(snapshot).at(0).title, "No heartbeat from 1 agent");
 }
 
+std::string quiet_record(bool online, std::int64_t seen_ms, std::string_view gateway = "a") {
+  return fmt::format(R"({{"online":{},"since_ms":1,"seen_ms":{},"pulse_ms":900000,"gateway":"{}"}})", online, seen_ms,
+                     gateway);
+}
+
+TEST(Fleet, AQuietSiteIsSilentOnceItsPulseIsLateOrItsGatewayIsGone) {
+  const auto state = [](std::int64_t written_after_ms, std::int64_t now_after_ms) {
+    Fleet fleet;
+    fleet.add(event_of(quiet_record(true, noon), noon + written_after_ms));
+    return fleet.agents(noon + now_after_ms).at(0).state;
+  };
+  EXPECT_EQ(state(920'000, 940'000), AgentState::online);
+  EXPECT_EQ(state(940'000, 950'000), AgentState::silent);
+  EXPECT_EQ(state(100'000, 170'000), AgentState::online);
+  EXPECT_EQ(state(100'000, 180'000), AgentState::silent);
+}
+
+TEST(Fleet, TheLateWillAtASitesFormerServerIsIgnored) {
+  Fleet fleet;
+  fleet.add(event_of(quiet_record(true, noon, "b")));
+  fleet.add(event_of(quiet_record(false, noon - 60'000, "a")));
+  EXPECT_EQ(fleet.agents(noon).at(0).state, AgentState::online);
+  fleet.add(event_of(quiet_record(false, noon, "b")));
+  EXPECT_EQ(fleet.agents(noon).at(0).state, AgentState::offline);
+}
+
 TEST(Fleet, AWrongClockDoesNotChangeTheAgeOfTheBacklog) {
   const Agent agent = agent_after({{.received = 5, .clock_ahead = -86'400'000}});
   EXPECT_EQ(agent.report->clock, "behind");

@@ -33,12 +33,29 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
 }
 
 TEST(AgentConfig, TheKeepAliveCoversTheTransferOfTheLargestMessage) {
-  for (const auto& [text, expected] :
-       {std::pair{"", 20}, {"message_bytes_max = '12MiB'", 201}, {"uplink.keep_alive = '10m'", 600}}) {
+  for (const auto& [text, expected] : {std::pair{"", 120},
+                                       {"link = 'metered'", 230},
+                                       {"message_bytes_max = '12MiB'", 201},
+                                       {"uplink.keep_alive = '10m'", 600}}) {
     AgentConfig config;
     EXPECT_EQ(read(text, config), "");
     EXPECT_EQ(config.uplink_keep_alive, seconds(expected)) << text;
   }
+}
+
+TEST(AgentConfig, OnAMeteredLinkReadingsLingerAndDoorsGoAtOnce) {
+  AgentConfig config;
+  ASSERT_EQ(read("link = 'metered'\n[stream.doors]\npriority = 1\n[stream.energy]\npriority = 2\n"
+                 "[stream.motion]\nlinger = '0s'\n[stream.locks]\nlinger = '2s'\n",
+                 config),
+            "");
+  const auto& streams = config.core.streams;
+  EXPECT_EQ(config.core.pulse, seconds(3600));
+  EXPECT_EQ(config.core.defaults.linger, seconds(300));
+  EXPECT_EQ(streams.at("energy").linger, seconds(300));
+  EXPECT_EQ(streams.at("locks").linger, seconds(2));
+  for (const char* name : {"doors", "alarms", "motion"}) EXPECT_EQ(streams.at(name).linger, until_answered) << name;
+  EXPECT_EQ(streams.at("alarms").when_full, WhenFull::block);
 }
 
 TEST(AgentConfig, AFullStreamBlocksByDefaultUnlessAllInputsAreSockets) {

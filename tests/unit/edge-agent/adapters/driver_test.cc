@@ -35,12 +35,13 @@ TEST(Driver, AnEventGoesAllTheWay) {
   EXPECT_EQ(b.inlet.durable_through, 2u);
   EXPECT_TRUE(b.uplink.sent.empty());
   b.driver->connected();
-  EXPECT_EQ(b.uplink.sent.at(0).topic, uplink::state_topic("edge-1"));
+  EXPECT_EQ(b.uplink.sent.at(0).topic, uplink::heartbeat_topic("edge-1"));
+  EXPECT_EQ(b.uplink.sent.at(1).topic, uplink::state_topic("edge-1"));
   b.list_topics({"doors"});
   b.settle();
-  ASSERT_EQ(b.uplink.sent.size(), 2u);
-  EXPECT_EQ(b.uplink.sent[1].topic, uplink::up_topic("edge-1", "doors"));
-  EXPECT_EQ(b.uplink.sent[1].partition, uplink::partition_of("edge-1", 2).value());
+  ASSERT_EQ(b.uplink.sent.size(), 3u);
+  EXPECT_EQ(b.uplink.sent[2].topic, uplink::up_topic("edge-1", "doors"));
+  EXPECT_EQ(b.uplink.sent[2].partition, uplink::partition_of("edge-1", 2).value());
   EXPECT_EQ(b.answer_all(), 1);
   b.settle();
   EXPECT_EQ(b.records, 2);

@@ -124,6 +124,19 @@ TEST_F(ServerWatchTest, MovesLessOftenAndStaysUnreadyWhileNoServerHelps) {
   EXPECT_FALSE(watch.unresolved());
 }
 
+TEST_F(ServerWatchTest, SilenceIsAStallOnlyAfterAQuestion) {
+  watch.connected(at(0));
+  watch.listed(at(0));
+  EXPECT_FALSE(watch.stall(at(900)));
+  watch.sent(at(900), 1, 100, "");
+  watch.asked(1);
+  watch.taken(at(900), 1);
+  EXPECT_FALSE(watch.stall(at(919)));
+  EXPECT_TRUE(watch.stall(at(920)));
+  watch.listed(at(921));
+  EXPECT_FALSE(watch.stall(at(1800)));
+}
+
 TEST_F(ServerWatchTest, LeavesAServerWithoutAGateway) {
   watch.connected(at(0));
   EXPECT_TRUE(watch.gives_up(at(12), 2));

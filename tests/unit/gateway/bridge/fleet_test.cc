@@ -166,6 +166,18 @@ TEST_F(FleetOrderTest, WhoWasNotWrittenForLongestComesFirst) {
   EXPECT_EQ(written.back().front(), "e") << "who goes is told first";
 }
 
+TEST_F(FleetOrderTest, AQuietSitesRecordIsRepeatedWhileItIsOnline) {
+  fleet.heartbeat("quiet", {}, WallMillis{5}, seconds(900));
+  beat("released");
+  for (int turn = 0; turn < 7; ++turn) flush();
+  const std::vector<std::vector<std::string>> expected{{"quiet", "released"}, {"quiet"}, {"quiet"}};
+  EXPECT_EQ(written, expected);
+  EXPECT_NE(values["quiet"].find("\"pulse_ms\":900000"), std::string::npos);
+  fleet.state("quiet", false, WallMillis{7});
+  for (int turn = 0; turn < 7; ++turn) flush();
+  EXPECT_EQ(written.size(), 4u);
+}
+
 TEST_F(FleetOrderTest, WhoSendsHeartbeatsIsOnline) {
   fleet.state("a", false, WallMillis{3});
   flush();

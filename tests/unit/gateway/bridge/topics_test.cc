@@ -215,17 +215,26 @@ TEST_F(TopicsTest, WaitsForTheBrokersThatItsReplicasNeed) {
   EXPECT_THAT(made["doors"].second, Contains("min.insync.replicas"));
 }
 
-TEST_F(TopicsTest, TellsThemAtOnceForAgentsThatComeButNotTooOften) {
+TEST_F(TopicsTest, PollsOnceWhenThatIsWanted) {
   start(replication_of_cluster);
   run(seconds(5));
   const std::size_t before = told.size();
-  topics->agent_came(seconds(1));
-  topics->agent_came(seconds(1));
+  topics->poll_by(log.timer.now());
   run(milliseconds(500));
   EXPECT_EQ(told.size(), before + 1);
-  topics->agent_came(seconds(5));
+  topics->poll_by(log.timer.now() + seconds(5));
   run(seconds(2));
   EXPECT_EQ(told.size(), before + 1);
+}
+
+TEST_F(TopicsTest, OfOurOwnTopicsOnlyGapsAndDeadLettersAreOffered) {
+  log.add_topic("edgelog.sites", 1);
+  start(replication_of_cluster, {{std::string(any_topic), 0}});
+  run(seconds(3));
+  std::vector<std::string> offered;
+  for (const auto& topic : told.back().topics)
+    if (topic.name.starts_with("edgelog.")) offered.push_back(topic.name);
+  EXPECT_THAT(offered, ElementsAre("edgelog.dead-letters", "edgelog.gaps"));
 }
 
 TEST_F(TopicsTest, CreatesWhatAnAgentHasEventsFor) {

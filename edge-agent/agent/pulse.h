@@ -1,0 +1,65 @@
+#pragma once
+// When the agent sends a heartbeat. Each one asks the gateway for the site's topics, and none goes while nothing
+// changes, but for one in each pulse (docs/protocol.md). Pure.
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "common/uplink/site_list.h"
+
+namespace edgelog::agent {
+
+// What of the agent's state decides about a heartbeat.
+struct Vitals {
+  std::string shape;       // streams with their partitions and phases; a change is told at once
+  bool backlog = false;    // events wait, other than for their linger
+  bool unsettled = false;  // events are overdue, or the core needs another list
+};
+
+class Pulse {
+ public:
+  explicit Pulse(Duration period) : period_(period) {}
+
+  void connected();
+  // The gateway asks for a heartbeat.
+  void called() { called_ = true; }
+  bool due(Instant now, const Vitals& vitals) const;
+  // The question for a heartbeat that goes now, without the partitions.
+  uplink::Question question(Instant now) const;
+  void asked(Instant now, std::uint64_t ticket, const Vitals& vitals);
+
+  // A payload of this size is about to be published. True: a heartbeat must announce it first.
+  bool must_announce(Instant now, std::size_t bytes);
+  void published(std::uint64_t ticket, std::size_t bytes);
+  // The MQTT server has taken a publish.
+  void taken(Instant now, std::uint64_t ticket);
+
+  // False: the list is for another run of the agent, or a later one has overtaken it.
+  bool answered(const uplink::SiteList& list);
+  // True once, when a question has gone unanswered: the gateway may be of 0.3 or earlier.
+  bool begins_to_listen(Instant now);
+  // It needs the broadcast list, and sends a heartbeat every 10 s. That lasts across connections, until an answer.
+  bool listens() const { return listens_; }
+
+ private:
+  bool uploading(Instant now) const { return !large_tickets_.empty() || now < uploading_until_; }
+  bool has_news(Instant now, const Vitals& vitals) const;
+
+  const Duration period_;
+  Duration spread_{0};  // as the gateway told it last
+  std::int32_t last_asked_ = 0, last_answered_ = 0;
+  std::uint64_t question_ticket_ = 0;
+  Instant asked_at_ = never;          // on this connection
+  Instant unanswered_since_ = never;  // the server took a question then, and no list has come since
+  Instant news_free_at_{};            // when the allowance for news is whole again
+  bool was_connected_ = false, called_ = false, listens_ = false;
+  Vitals told_;
+  bool told_uploading_ = false;
+  std::size_t bytes_ = 0;  // published since the last heartbeat
+  int follow_ups_ = 0;
+  std::set<std::uint64_t> large_tickets_;  // not taken yet
+  Instant uploading_until_{};
+};
+
+}  // namespace edgelog::agent

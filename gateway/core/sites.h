@@ -1,0 +1,94 @@
+#pragma once
+// What a gateway tells the sites of its shards about their topics, and when (docs/protocol.md). It answers each
+// heartbeat from a poll of the log that began after it. When something changes that a site must know, it calls the site
+// until a heartbeat comes. Nothing here must survive: a gateway that gains a shard calls all its sites. Pure.
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/base/metrics.h"
+#include "gateway/core/broadcast.h"
+#include "gateway/core/log_view.h"
+#include "gateway/core/sharding.h"
+
+namespace edgelog::gateway {
+
+struct SitesMetrics {
+  Counter lists, calls;
+};
+
+class Sites {
+ public:
+  explicit Sites(Broadcast::Configured configured) : broadcast_(std::move(configured)) {}
+
+  // A new MQTT session: calls and heartbeats may have been lost.
+  void session_started(Instant now);
+  void own(Instant now, const Shards& shards);
+  // What the site's state topic says. `asks`: it carries a pulse, so the agent is of 0.4 or later.
+  void online(Instant now, const std::string& agent, bool asks);
+  void offline(const std::string& agent);
+  void heartbeat(const std::string& agent, const uplink::Heartbeat& heartbeat,
+                 const std::optional<uplink::Question>& question);
+  void answered(const uplink::BatchAnswer& answer) { log_.answered(answer); }
+
+  // When the log should be polled next.
+  Instant poll_due() const;
+  void poll_began(Instant now);
+  // Returns the list to broadcast, if one is due. `wall` is the gateway's clock.
+  std::optional<uplink::TopicList> polled(Instant now, WallMillis wall, const uplink::TopicList& list);
+
+  // Publishes to the agent's topic for answers. False: there is no room now.
+  using Publish = std::function<bool(const std::string& agent, Bytes payload)>;
+  struct Stamp {
+    WallMillis wall;
+    Duration spread;
+  };
+  // Publishes the lists and calls that are due. False: one found no room, and is kept.
+  bool send(Instant now, Stamp stamp, const Publish& publish);
+  Instant send_due() const;
+
+  bool is_named(const std::string& topic) const { return broadcast_.is_named(topic); }
+  const SitesMetrics& metrics() const { return metrics_; }
+
+ private:
+  struct Stream {
+    std::string topic;
+    PartitionIndex partition;
+  };
+  struct Site {
+    std::vector<Stream> streams;
+    std::uint32_t shard = 0;
+    std::int32_t number = 0;  // of its last question
+    bool uploading = false;
+    Instant call_at = never, relist_at = never;
+    std::uint32_t calls = 0;  // since its last heartbeat
+  };
+  using Questions = std::map<std::string, std::int32_t>;  // their numbers, by agent
+
+  Site* find_or_add(const std::string& agent);
+  void call(Instant now, const std::string& agent, Site& site);
+  void set_call(const std::string& agent, Site& site, Instant at);
+  void call_concerned(Instant now, const LogChanges& changes);
+  bool clock_jumped(Instant now, WallMillis wall);
+  uplink::SiteList list_for(const std::string& agent, const Site& site);
+  bool send_lists(Instant now, Stamp stamp, const Publish& publish);
+  bool send_calls(Instant now, const Publish& publish);
+
+  LogView log_;
+  Broadcast broadcast_;
+  SitesMetrics metrics_;
+  Shards owned_;
+  std::map<std::string, Site> sites_;      // online, and asking
+  std::set<std::string> listeners_;        // online, and of a release up to 0.3
+  Questions asked_, in_poll_, to_answer_;  // before, during and after their poll
+  std::set<std::pair<Instant, std::string>> calls_;
+  std::deque<std::pair<Instant, std::string>> relists_;  // void unless the site's relist_at agrees
+  Instant poll_began_at_{}, polled_at_{}, calls_paused_until_{};
+  std::optional<WallMillis> polled_wall_;
+};
+
+}  // namespace edgelog::gateway

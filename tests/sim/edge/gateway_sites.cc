@@ -1,0 +1,63 @@
+// How a gateway hears heartbeats, and tells sites of their topics.
+#include <algorithm>
+
+#include "tests/sim/edge/gateway_node.h"
+
+namespace edgelog::sim::edge {
+
+void GatewayNode::begin_session() {
+  if (sites_) sites_->session_started(base_.now);
+  feed(gateway::SessionStarted{});
+  cloud_.replay_states(index_);
+  serve_sites();
+}
+
+void GatewayNode::hear(const FleetMessage& message) {
+  if (!connected_) return;
+  when_awake(life_, [this, message, session = session_] {
+    if (session != session_) return;
+    if (!sites_) {
+      if (message.kind == FleetMessage::Kind::online) later(seconds(1), [this] { tell_topics(hidden); });
+      return;
+    }
+    if (message.kind == FleetMessage::Kind::offline) sites_->offline(message.agent);
+    if (message.kind == FleetMessage::Kind::online)
+      sites_->online(base_.now, message.agent, uplink::pulse_in(message.properties).has_value());
+    if (uplink::Heartbeat heartbeat; uplink::decode(message.payload, heartbeat))
+      sites_->heartbeat(message.agent, heartbeat, uplink::question_in(message.properties));
+    serve_sites();
+  });
+}
+
+void GatewayNode::broadcast(const uplink::TopicList& list) {
+  if (!connected_) return;
+  uplink::TopicList stamped = list;
+  stamped.gateway_time = wall();
+  cloud_.publish_topics(stamped);
+  attendance_->list_answered(true);
+  attend();
+}
+
+// Sends what is due, and sets the alarm for the next poll or message.
+void GatewayNode::serve_sites() {
+  if (!sites_) return;
+  if (connected_)
+    sites_->send(base_.now, {wall(), Duration{0}}, [this](const std::string& agent, Bytes payload) {
+      if (uplink::is_call(payload)) base_.injected(Fault::site_called);
+      base_.say("gateway {}: {} {}", index_, uplink::is_call(payload) ? "calls" : "lists the topics of", agent);
+      cloud_.tell(agent, payload);
+      return true;
+    });
+  const Instant due =
+      std::max(std::min(sites_->poll_due(), connected_ ? sites_->send_due() : never), base_.now + milliseconds(1));
+  if (sites_armed_ <= due) return;
+  sites_armed_ = due;
+  later(due - base_.now, [this, due] {
+    if (sites_armed_ != due) return;
+    sites_armed_ = never;
+    if (sites_->poll_due() <= base_.now) return tell_topics(hidden);
+    serve_sites();
+  });
+}
+
+}  // namespace edgelog::sim::edge
