@@ -21,7 +21,7 @@ Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream
       upstream_(upstream),
       generation_(reader.generation()),
       partitions_(task.inputs.size()) {
-  if (in_time_order && task.inputs.size() > 1) merge_.emplace(task.inputs.size(), task.query.memory / 8);
+  if (in_time_order && task.inputs.size() > 1) merge_.emplace(task.inputs.size(), task.query.memory / 4);
 }
 
 std::int64_t Feed::fetched(std::size_t input) const {
@@ -56,14 +56,14 @@ Status Feed::take_records(const std::function<Status()>& between) {
     TRY(engine_.take(input, event, now));
     return between();
   };
-  for (Record& record : records_) {
+  for (const Record& record : records_) {
     while (inputs_.size() <= record.place)
       inputs_.push_back(index_of(reader_.place(static_cast<std::uint32_t>(inputs_.size()))));
     const std::size_t input = inputs_[record.place];
     const Event event = event_of(task_.query, reader_, record);
     if (event.revision && upstream_.note(input, record, event)) follow_upstream();
     if (merge_)
-      merge_->add(input, std::move(record), event, now);
+      merge_->add(input, event, now);
     else
       TRY(take(input, event));
   }

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <queue>
+#include <vector>
 
 namespace edgelog::streams {
 namespace {
 
-constexpr std::size_t waiting_overhead = 600;  // of librdkafka's message and of ours
+constexpr std::size_t waiting_overhead = 176;
 
 std::size_t waiting_bytes(const Event& event) {
   return waiting_overhead + event.key.size() + event.value.value_or("").size();
@@ -14,8 +15,9 @@ std::size_t waiting_bytes(const Event& event) {
 
 }  // namespace
 
-void TimeMerge::add(std::size_t input, Record record, const Event& event, Millis now) {
-  queues_[input].records.push_back({std::move(record), event, std::min(event.time, now)});
+void TimeMerge::add(std::size_t input, const Event& event, Millis now) {
+  queues_[input].records.push_back(
+      {event, std::string(event.key).append(event.value.value_or("")), std::min(event.time, now)});
   queues_[input].bytes += waiting_bytes(event);
   bytes_ += waiting_bytes(event);
 }
@@ -35,8 +37,11 @@ Status TimeMerge::drain(const Take& take) {
     const std::size_t input = heads.top().second;
     heads.pop();
     Queue& queue = queues_[input];
-    const Waiting first = std::move(queue.records.front());
+    Waiting first = std::move(queue.records.front());
     queue.records.pop_front();
+    const std::string_view bytes = first.bytes;
+    first.event.key = bytes.substr(0, first.event.key.size());
+    if (first.event.value) first.event.value = bytes.substr(first.event.key.size());
     queue.bytes -= waiting_bytes(first.event);
     bytes_ -= waiting_bytes(first.event);
     TRY(take(input, first.event));

@@ -3,9 +3,9 @@
 // order. Each partition keeps its own order. One thread.
 #include <deque>
 #include <functional>
-#include <vector>
+#include <string>
 
-#include "streams/kafka/scan.h"
+#include "streams/engine/event.h"
 
 namespace edgelog::streams {
 
@@ -15,8 +15,8 @@ class TimeMerge {
 
   TimeMerge(std::size_t inputs, std::size_t bytes_max) : queues_(inputs), bytes_max_(bytes_max) {}
 
-  // `event` points into `record`.
-  void add(std::size_t input, Record record, const Event& event, Millis now);
+  // Copies the event, which takes a fraction of the memory that librdkafka needs for it.
+  void add(std::size_t input, const Event& event, Millis now);
   // Everything is added that the partition had at `time`.
   void complete(std::size_t input, Millis time) { queues_[input].complete = time; }
   // Passes on each record of which it is known that no other partition has an earlier one.
@@ -31,9 +31,9 @@ class TimeMerge {
 
  private:
   struct Waiting {
-    Record record;
-    Event event;
-    Millis time = 0;  // a clock that is ahead must not hold back its partition, so this is never in the future
+    Event event;        // its views are set when it is passed on
+    std::string bytes;  // its key and its value
+    Millis time = 0;    // a clock that is ahead must not hold back its partition, so this is never in the future
   };
   struct Queue {
     std::deque<Waiting> records;
