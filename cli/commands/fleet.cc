@@ -63,12 +63,14 @@ void print_streams(const Report& report) {
 }  // namespace
 
 Status status(Call& call) {
-  const auto workers = parse_addresses("--workers", call.text("workers"));
+  const auto workers = call.has("workers")
+                           ? parse_addresses("--workers", call.text("workers"))
+                           : registered_workers({call.text("brokers"), {}, call.text("kafka-config"), true});
   if (!workers) return workers.error();
   auto snapshot = call.survey({.sizes = true, .groups = true, .fleet = true});
   if (!snapshot) return snapshot.error();
   add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
-  ask_workers(*workers, *snapshot);
+  ask_workers(workers_in_use(*workers), *snapshot);
   snapshot->alerts = alerts_of(*snapshot);
   if (!snapshot->alerts.empty()) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });

@@ -250,6 +250,12 @@ class Groups(unittest.TestCase):
 
 
 class Fleet(unittest.TestCase):
+    def test_status_asks_the_workers_that_the_login_file_names(self):
+        login = world.folder / 'client.toml'
+        login.write_text(f'workers = ["127.0.0.1:{BASE + 9}"]\n[kafka]\n')
+        shown = world.run('status', '--kafka-config', login, code=1).stdout
+        self.assertRegex(shown, f'No status from .*127.0.0.1:{BASE + 9}')
+
     def test_problems_come_first_and_fail_the_status(self):
         gaps = [{'reason': 'overflow', 'stream': 'doors', 'count': 40}] * 2 + [
             {'reason': 'source_hole', 'input': 'site', 'source_first': 5, 'source_last': 7}]
