@@ -7,6 +7,7 @@
 #include "cloud-broker/cluster/proof.h"
 #include "cloud-broker/cluster/salvager.h"
 #include "cloud-broker/cluster/survivor.h"
+#include "cloud-broker/partition/start_record.h"
 #include "common/io/loop.h"
 #include "common/io/posix_disk.h"
 
@@ -29,12 +30,15 @@ constexpr const char* recovered_together = R"(
 Once all brokers run, each partition continues from its best replica. The log names the offsets.
 Lost: records, offsets and topics that none of the brokers has any more, even if they were acknowledged.
 A damaged replica counts as empty and is overwritten, even by a shorter one: copy its files first to keep them.
+The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
+Users, passwords and rights are those of the newest copy: repeat any later removal.
 Next: repeat this on every other broker that lost data or was restored, start all, and restart the clients.
 )";
 
 constexpr const char* recovered_alone = R"(
 This broker now continues by itself, as a new cluster that the old members refuse.
 Lost: everything that is not listed above, even if it was acknowledged.
+Users, passwords and rights are those of this copy: repeat any later removal.
 Next: start it, and restart the clients. Other brokers join it with empty data directories.
 )";
 
@@ -87,8 +91,10 @@ Status recover_alone(io::Loop& loop, port::Disk& disk, Store& store) {
   store.close([&closed](Status status) { closed = std::move(status); });
   while (!closed && !store.failed()) loop.run_one();
   if (!closed) return Error{Code::io, "the disk failed; repair it and repeat the command"};
-  if (*closed) fmt::print("{}", recovered_alone);
-  return *closed;
+  TRY(*closed);
+  TRY(mark_as_restored(disk));
+  fmt::print("{}", recovered_alone);
+  return Ok{};
 }
 
 }  // namespace
@@ -114,6 +120,7 @@ Status recover(Recovery how, const std::string& directory, NodeId node) {
   const Status listed = store ? print_holdings(**store) : Status(store.error());
   if (how == Recovery::alone) return listed ? recover_alone(loop, **disk, **store) : listed;
   if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
+  if (how == Recovery::together && listed) TRY(mark_as_restored(**disk));
   if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
   fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);
   return Ok{};

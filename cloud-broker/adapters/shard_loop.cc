@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cloud-broker/adapters/birth.h"
 #include "common/base/assert.h"
 
 namespace edgelog::broker {
@@ -36,7 +37,9 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
                           Replication* cluster) {
   ShardPorts ports{disk, clients_, [this] { turn_soon(); }, std::move(fatal), cluster};
   ports.offload = std::bind_front(&ShardLoop::offload, this);
-  auto started = Shard::start(std::move(ports), std::move(settings), store, routes, seed, now());
+  StoreConfig config = store;
+  config.birth = [directory = settings.data_directory] { return birth_of(directory); };
+  auto started = Shard::start(std::move(ports), std::move(settings), config, routes, seed, now());
   if (!started) return std::move(started).error();
   shard_ = std::move(*started);
   return Ok{};

@@ -5,6 +5,7 @@
 #include "cloud-broker/cluster/state.h"
 #include "cloud-broker/cluster/timeouts.h"
 #include "cloud-broker/log/names.h"
+#include "cloud-broker/partition/leaps.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 
@@ -239,6 +240,10 @@ void Cluster::open(Partition& partition, const Placement& placement) {
     return;
   }
   if (fresh && (older || metadata_observes)) partition.note_vote(LeaderEpoch{0}, observer);
+  // A topic that a restore took away may be created again, and must not repeat the epochs that agents know of it.
+  const Partition* const metadata = state_->store.find(state_->metadata_id);
+  if (const auto* const leap = fresh ? last_leap(metadata->epochs()) : nullptr; leap && partition.term().value() < 0)
+    partition.note_vote(leap->epoch, NodeId{-1});
   const std::vector<NodeId> founders = placement.founded ? placement.voters
                                        : lone_voter()    ? std::vector<NodeId>{self_.node}
                                                          : std::vector<NodeId>{};

@@ -94,6 +94,7 @@ void StoreState::compact(Instant now, WallMillis wall) {
   const std::uint64_t appended = context.metrics.appended_bytes.value();
   const std::uint64_t step = context.config.compaction_step_bytes;
   std::uint64_t budget = std::clamp(2 * (appended - std::exchange(bytes_at_compaction_, appended)), step, 16 * step);
+  if (now < compaction_paused_until) to_compact_.clear();
   while (budget > 0 && !failed_ && (compaction_ || !to_compact_.empty())) {
     if (compaction_) {
       if (!compaction_->step(budget, wall)) compaction_.reset();

@@ -89,6 +89,7 @@ class PartitionLog {
   LogPosition flushed_position() const { return {flushed_epoch_, flushed_}; }
   Offset settled() const { return std::min(committed_, flushed_); }  // neither truncated nor lost any more
   Offset compacted_through() const { return compacted_through_; }
+  Offset compacting_through() const { return std::max(compacted_through_, pass_.through); }
   bool may_drop_marker(const record::BatchHeader& marker) const;
   Offset kept_by_all() const { return context_.config.replicated ? kept_by_all_ : end_; }
   std::span<const disklog::EpochStart> epochs() const { return epochs_; }

@@ -68,6 +68,7 @@ Status StoreState::recover() {
     const LeaderEpoch latest = std::max(partition->log().term(), partition->log().position().epoch);
     if (latest >= context.identity.epoch) context.identity.epoch = LeaderEpoch{latest.value() + 1};
   }
+  const std::optional<StartRecord> started = notice_restore();
   const std::uint64_t round = std::max(from->round, found->last_round) + 1;
   const std::uint64_t generation = std::max(from->generation, found->last_generation);
   journal_ = std::make_unique<disklog::Journal>(
@@ -78,6 +79,11 @@ Status StoreState::recover() {
   durable_round_ = round;
   context.metrics.partitions.set(static_cast<std::int64_t>(partitions.size()));
   TRY(write_recovered(std::move(unsynced)));
+  // After the checkpoint, so that a crash in between repeats the leap. A full disk must not prevent the start.
+  if (const Status noted = started ? write_start_record(disk_, *started) : Ok{}; !noted) {
+    if (noted.error().code != Code::full) return noted;
+    LOG(warning, "this start cannot be recorded: {}", noted.error().what);
+  }
   // Only now: what let them go may have been in the page cache only.
   const auto doomed = std::exchange(context.doomed, {});
   remove_doomed(doomed);

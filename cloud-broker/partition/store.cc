@@ -123,6 +123,7 @@ void Store::restart(const PartitionId& id, Offset base, std::function<void()> do
   state_->restart(id, base, std::move(done));
 }
 void Store::save() { state_->save(); }
+void Store::pause_compaction(Instant until) { state_->compaction_paused_until = until; }
 bool Store::full() const { return state_->context.full; }
 
 std::optional<Duration> Store::time_until_full(WallMillis wall) {

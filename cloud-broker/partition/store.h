@@ -24,6 +24,18 @@
 
 namespace edgelog::broker {
 
+// What the file system tells about a data directory when a broker starts on it.
+struct Birth {
+  WallMillis now;
+  std::string mark;           // one word, which differs between a directory and each of its copies
+  bool looks_copied = false;  // counts where no earlier start has recorded a mark
+};
+
+struct Restore {
+  WallMillis at;      // of the first start after it
+  LeaderEpoch epoch;  // every epoch since then is at least this
+};
+
 struct StoreConfig {
   // Used only when the directory is new; afterwards what lies there counts. A node id that differs is refused.
   std::string cluster_id;  // Kafka's 22 characters of base64url; empty: made from `fresh`
@@ -50,6 +62,7 @@ struct StoreConfig {
   bool replicated = false;
   // Only to be looked at: opening does not count as a start. Nothing may be changed, and close() is not called.
   bool inspect = false;
+  std::function<Birth()> birth = {};        // called once the directory is locked; without it no restore is noticed
   const ClockJumps* clock_jumps = nullptr;  // outlives the store
 };
 
@@ -60,6 +73,7 @@ struct StoreIdentity {
   LeaderEpoch epoch;                                 // number of this start, above every leader epoch in the directory
   std::set<std::string, std::less<>> features = {};  // whose data it may hold (common/wire/features.h)
   bool restored = false;                             // this is the first start of a copy of the directory
+  std::optional<Restore> last_restore = {};
 };
 
 struct StoreEvents {
@@ -127,6 +141,8 @@ class Store {
   void restart(const PartitionId& id, Offset base, std::function<void()> done);
   // Begins a checkpoint: Partition::remembers().
   void save();
+  // No pass of compaction begins before that time. A backup needs the records below its cut.
+  void pause_compaction(Instant until);
 
   bool full() const;  // appends are refused for space
   // At the present rates of writing, and with what retention will delete. None: not within a year.

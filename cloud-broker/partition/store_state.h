@@ -11,6 +11,7 @@
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/context.h"
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/partition/start_record.h"
 
 namespace edgelog::broker {
 
@@ -41,6 +42,7 @@ class StoreState {
   bool failed() const { return failed_; }
 
   StoreContext context;
+  Instant compaction_paused_until{};
   std::map<PartitionId, std::unique_ptr<Partition>> partitions;
 
  private:
@@ -131,6 +133,7 @@ class StoreState {
   Status open_identity();
   Status write_identity();
   Status recover();
+  std::optional<StartRecord> notice_restore();  // gives what to record once the new epochs are durable
   Result<disklog::Checkpoint> read_checkpoint();
   Status recover_partitions(const disklog::Checkpoint& from, const disklog::JournalFound& found, Unsynced& unsynced);
   Status write_recovered(Unsynced unsynced);

@@ -47,6 +47,7 @@ class Transactions {
   // The ranges that overlap [from, to), sorted by first offset.
   std::vector<AbortedRange> aborted(Offset from, Offset to) const;
   const OpenTransaction* open(ProducerId producer) const;
+  const std::map<ProducerId, OpenTransaction>& all_open() const { return open_; }
   LastMarker last_marker(ProducerId producer) const;
   std::set<ProducerId> producers() const;
   bool empty() const { return open_.empty() && ending_.empty() && aborted_.empty() && markers_.empty(); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/partition/leaps.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 
@@ -51,7 +52,9 @@ GroupService::GroupService(Store& store, CommitWaits& waits, InternalLog& log, C
 
 CoordinatorHost::Events GroupService::host_events() {
   return {[this](std::size_t index) {
-            shards_[index].loading = std::make_unique<group::Coordinator>(settings_, prng_.next());
+            Shard& shard = shards_[index];
+            shard.loading = std::make_unique<group::Coordinator>(settings_, prng_.next());
+            if (const auto* const leap = last_leap(shard.partition->epochs())) shard.restored_before = leap->start;
           },
           [this](std::size_t index, const ReplayedRecord& record) { return replay(index, record); },
           [this](std::size_t index) { loaded(index); }, [this](std::size_t index) { unload(index); }};
@@ -100,6 +103,7 @@ Status GroupService::replay(std::size_t index, const ReplayedRecord& replayed) {
   }
   if (auto* const offset = std::get_if<group::OffsetRecord>(&*record); offset != nullptr && offset->value)
     offset->value->topic_id = replayed.topic_id;
+  if (replayed.offset < shards_[index].restored_before) note_restored(shards_[index], *record);
   shards_[index].loading->replay(*record, replayed.producer);
   return Ok{};
 }
@@ -131,9 +135,12 @@ void GroupService::remove_orphans(At at) {
   }
 }
 
-bool GroupService::in_doubt(const std::string& group, const std::string& topic, const group::CommittedOffset& offset) {
-  if (controller_.find(topic) == nullptr || !orphaned(topic, offset.topic_id)) return false;
-  if (Shard& shard = shard_of(group); shard.check_at == never) shard.check_at = Instant{};
+bool GroupService::in_doubt(const group::OffsetKey& key, const group::CommittedOffset& offset) {
+  Shard& shard = shard_of(key.group);
+  const auto unchecked = shard.unchecked.find(key);
+  if (unchecked != shard.unchecked.end() && unchecked->second.rejects(offset)) return true;
+  if (controller_.find(key.topic) == nullptr || !orphaned(key.topic, offset.topic_id)) return false;
+  if (shard.check_at == never) shard.check_at = Instant{};
   return true;
 }
 

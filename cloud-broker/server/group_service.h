@@ -77,7 +77,12 @@ class GroupService {
   void topic_removed(group::At at, const Topic& topic);
   // Whether the group's offset was committed for another topic of this name: an earlier one, or a later one that this
   // broker does not know yet. Clients must wait until that is settled, which this call sets off.
-  bool in_doubt(const std::string& group, const std::string& topic, const group::CommittedOffset& offset);
+  // They also wait for an offset from before a restore, until check_restored() has passed or lowered it.
+  bool in_doubt(const group::OffsetKey& key, const group::CommittedOffset& offset);
+  // The highest offset that can have been committed for a partition at that time; nothing while that is unknown.
+  using OffsetLimit = std::function<std::optional<Offset>(const group::OffsetKey&, WallMillis committed_at)>;
+  void check_restored(group::At at, const OffsetLimit& limit_of);
+  bool has_unchecked() const;
   // Offsets that were committed for a removed topic of this name: what a start now would bring back of them.
   Remains remains_of(const std::string& topic) const;
   void tick(group::At at);
@@ -94,6 +99,14 @@ class GroupService {
   std::size_t members() const;
 
  private:
+  // An offset that was committed before the latest restore.
+  struct Unchecked {
+    WallMillis committed_at{INT64_MIN};
+    std::optional<Offset> limit = {};
+    bool rejects(const group::CommittedOffset& offset) const {
+      return offset.committed_at <= committed_at && (!limit || offset.offset > *limit);
+    }
+  };
   struct Shard {
     Partition* partition = nullptr;                        // none: no replica here
     std::unique_ptr<group::Coordinator> coordinator = {};  // while it serves
@@ -105,11 +118,14 @@ class GroupService {
     Instant write_again{};
     Instant check_at = never;  // for orphans
     Instant informed_at{};     // from then on, current metadata has all topics that the loaded offsets name
+    Offset restored_before{};  // its records below this offset are older than the latest restore
+    std::map<group::OffsetKey, Unchecked> unchecked = {};
   };
 
   CoordinatorHost::Events host_events();
   void open(const Topic& topic);
   Status replay(std::size_t index, const ReplayedRecord& replayed);
+  void note_restored(Shard& shard, group::Record& record) const;
   void loaded(std::size_t index);
   void unload(std::size_t index);
   std::size_t number_of(const std::string& group) const;
@@ -117,6 +133,8 @@ class GroupService {
   void carry_out(group::At at, Shard& shard, group::Effects effects, std::function<void(wire::ErrorCode)> done);
   wire::ErrorCode append(group::At at, Shard& shard, const group::Effects& effects, Offset& commit_at);
   void deliver(std::vector<group::Answer> answers, wire::ErrorCode error);
+  bool lower(group::At at, Shard& shard, const group::OffsetKey& key, Unchecked& unchecked,
+             const OffsetLimit& limit_of);
   void write_tombstones(group::At at, Shard& shard);
   void remove_offsets(group::At at, Shard& shard, const std::string& topic, const Uuid& topic_id);
   bool orphaned(const std::string& topic, const Uuid& topic_id) const;

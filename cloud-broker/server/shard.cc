@@ -326,6 +326,11 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr
     state.metrics.malformed.add();
     return refuse(context, "malformed request header");
   }
+  if (status == wire::HeaderStatus::good && header.api_key == wire::backup_api.key) {
+    context.api = &wire::backup_api;
+    context.correlation_id = header.correlation_id;
+    return state.transactions->backups().serve(context, body);
+  }
   const auto route = std::find_if(state.routes.begin(), state.routes.end(),
                                   [&](const Route& each) { return each.api->key == header.api_key; });
   const bool versions = header.api_key == wire::api_versions_api.key;

@@ -64,7 +64,8 @@ void TransactionCalls::send_if_due(Pending& pending, Instant now) {
 void TransactionCalls::finish(const TransactionOutcome& outcome) {
   const auto found = pending_.find(outcome.number);
   if (found == pending_.end()) return;
-  if (outcome.error == TransactionOutcome::retry)
+  const bool repeats_itself = found->second.call.kind == TransactionCall::Kind::unfinished;  // with the next sweep
+  if (outcome.error == TransactionOutcome::retry && !repeats_itself)
     found->second.sent_to = {};
   else
     pending_.extract(found).mapped().done(outcome);

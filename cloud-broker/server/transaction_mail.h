@@ -16,6 +16,9 @@ struct TransactionCall {
     verify = 0,       // to the coordinator: may `producer` write to `partition`?
     marker = 1,       // to the leader of `partition`
     producer_id = 2,  // to the controller
+    // To one coordinator: will it still send a marker for `producer` to `partition`? INVALID_TXN_STATE if not.
+    unfinished = 3,
+    valid_offset = 4,  // to the leader of `partition`: highest_valid_offset()
   };
   Kind kind{};
   PartitionId partition = {};
@@ -25,6 +28,17 @@ struct TransactionCall {
   LeaderEpoch coordinator_epoch{-1};
   Offset decision{-1};
   std::uint64_t number = 0;
+
+  // The later kinds keep their argument in `decision`, so that brokers of version 0.3 can still decode the mail.
+  static TransactionCall is_unfinished(PartitionId partition, transaction::Producer producer, PartitionIndex asked) {
+    return {.kind = Kind::unfinished, .partition = partition, .producer = producer, .decision = Offset{asked.value()}};
+  }
+  static TransactionCall valid_offset(PartitionId partition, WallMillis committed_at) {
+    return {.kind = Kind::valid_offset, .partition = partition, .decision = Offset{committed_at.value()}};
+  }
+  PartitionIndex coordinator() const { return PartitionIndex{static_cast<std::int32_t>(decision.value())}; }
+  WallMillis committed_at() const { return WallMillis{decision.value()}; }
+
   static void describe(auto& v, auto& m) {
     v.field(m.number);
     v.field(m.kind);
@@ -42,6 +56,10 @@ struct TransactionOutcome {
   wire::ErrorCode error = wire::ErrorCode::none;
   ProducerId producer_id{no_producer};
   std::uint64_t number = 0;  // of the call
+
+  static TransactionOutcome of(Offset offset) { return {wire::ErrorCode::none, ProducerId{offset.value()}}; }
+  Offset offset() const { return Offset{producer_id.value()}; }
+
   static void describe(auto& v, auto& m) {
     v.field(m.number);
     v.field(m.error);

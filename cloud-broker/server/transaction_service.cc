@@ -27,6 +27,10 @@ TransactionService::TransactionService(World& world, InternalLog& log, Replicati
       calls_(world.settings.node, Prng(seed).next() / 2, call_ports()),
       verifier_(
           world, calls_, [this](const TransactionCall& call) { return verify_here(call); }, std::move(serve)),
+      orphans_(world, calls_,
+               [this](const PartitionId& partition, const record::TransactionMarker& marker) {
+                 write_marker(partition, marker, at_.wall, [](ErrorCode) {});  // the next sweep tries again
+               }),
       host_(log, transaction_topic, host_events()),
       drivers_(transaction_partitions) {
   host_.open(drivers_.size());
@@ -99,6 +103,7 @@ void TransactionService::request(const Context& context, const std::string& id, 
   if (id.empty()) return done(ErrorCode::invalid_request, {});
   const Found found = find(id);
   if (found.driver == nullptr) return done(found.error, {});
+  if (backups_.holds_transactions(context.at.now)) return done(ErrorCode::concurrent_transactions, {});
   found.driver->request(context, id, std::move(request), std::move(done));
 }
 
@@ -120,10 +125,12 @@ bool TransactionService::end_of_turn(At at) {
   gate_.end_of_turn(at);
   const std::int32_t partitions = enabled() ? transaction_partitions : 0;
   if (partitions > 0 || obstacle_until_ <= at.now) obstacle_.clear();
+  if (partitions > 0) orphans_.advance(at.now);
   // Calls within this broker take effect in the same turn, and so share its fsync.
   do {
     calls_.exchange(at.now);
     verifier_.advance(at.now);
+    restored_offsets_.advance(at);
     for (std::int32_t index = 0; index < partitions; ++index)
       if (TransactionDriver* const driver = find(PartitionIndex{index}).driver) driver->advance(at);
   } while (calls_.has_work());
@@ -151,6 +158,7 @@ void TransactionService::update_metrics() {
 
 Instant TransactionService::deadline() const {
   Instant first = calls_.has_work() ? at_.now : std::min(calls_.deadline(), verifier_.deadline());
+  first = std::min({first, orphans_.deadline(), restored_offsets_.deadline()});
   for (std::size_t index = 0; index < drivers_.size(); ++index)
     if (drivers_[index] && host_.refusal(index) == ErrorCode::none)
       first = std::min(first, drivers_[index]->deadline());

@@ -1,13 +1,17 @@
 #pragma once
 // A broker's part in transactions: it hosts the coordinators of the partitions of `__transaction_state` that it leads,
-// verifies writes, and appends the markers that coordinators send. Shard thread only.
+// verifies writes, and appends the markers that coordinators send. Its calls between brokers also serve the repairs
+// after a restore. Shard thread only.
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cloud-broker/server/backup_service.h"
 #include "cloud-broker/server/coordinator_host.h"
 #include "cloud-broker/server/feature_gate.h"
+#include "cloud-broker/server/orphan_sweeper.h"
+#include "cloud-broker/server/restored_offsets.h"
 #include "cloud-broker/server/transaction_driver.h"
 #include "cloud-broker/server/transaction_verifier.h"
 
@@ -38,6 +42,7 @@ class TransactionService {
                TransactionDriver::Done done);
 
   TransactionVerifier& verifier() { return verifier_; }
+  BackupService& backups() { return backups_; }
   // Calls `done` once the marker is committed, or with the reason why it may not be.
   void write_marker(const PartitionId& id, const record::TransactionMarker& marker, WallMillis wall,
                     std::function<void(wire::ErrorCode)> done);
@@ -64,6 +69,8 @@ class TransactionService {
   void serve(const TransactionCall& call, const TransactionCalls::Done& done);
   void serve_marker(const TransactionCall& call, const TransactionCalls::Done& done);
   void serve_verify(const TransactionCall& call, const TransactionCalls::Done& done);
+  TransactionOutcome serve_unfinished(const TransactionCall& call);
+  TransactionOutcome serve_valid_offset(const TransactionCall& call) const;
   std::optional<wire::ErrorCode> verify_here(const TransactionCall& call);
 
   World& world_;
@@ -72,6 +79,9 @@ class TransactionService {
   FeatureGate gate_;
   TransactionCalls calls_;
   TransactionVerifier verifier_;
+  OrphanSweeper orphans_;
+  RestoredOffsets restored_offsets_{world_, calls_};
+  BackupService backups_{world_};
   CoordinatorHost host_;
   std::vector<std::unique_ptr<TransactionDriver>> drivers_;  // null where another broker leads
   std::string obstacle_;

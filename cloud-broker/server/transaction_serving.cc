@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "cloud-broker/server/transaction_service.h"
+#include "common/wire/reserved_topics.h"
 
 namespace edgelog::broker {
 
@@ -29,6 +30,9 @@ bool TransactionService::exists(const PartitionId& partition) const {
 
 Leader TransactionService::route(const TransactionCall& call) const {
   if (call.kind == TransactionCall::Kind::verify) return world_.cluster.leader(partition_of(call.transactional_id));
+  if (call.kind == TransactionCall::Kind::unfinished)
+    return world_.cluster.leader({wire::transaction_topic_id, call.coordinator()});
+  if (call.kind == TransactionCall::Kind::valid_offset) return world_.cluster.leader(call.partition);
   // Only the controller can tell a deleted topic from one that this broker has not heard of yet.
   const bool to_partition = call.kind == TransactionCall::Kind::marker && exists(call.partition);
   return world_.cluster.leader(to_partition ? call.partition : world_.metadata.partition().id());
@@ -38,12 +42,30 @@ void TransactionService::serve(const TransactionCall& call, const TransactionCal
   switch (call.kind) {
     case TransactionCall::Kind::verify: return serve_verify(call, done);
     case TransactionCall::Kind::marker: return serve_marker(call, done);
+    case TransactionCall::Kind::unfinished: return done(serve_unfinished(call));
+    case TransactionCall::Kind::valid_offset: return done(serve_valid_offset(call));
     case TransactionCall::Kind::producer_id:
       if (!controls()) break;
       return world_.metadata.producer_id(
           at_.wall, [done](ErrorCode error, ProducerId id) { done({success_or_retry(error), id}); });
   }
   done({TransactionOutcome::retry});
+}
+
+TransactionOutcome TransactionService::serve_unfinished(const TransactionCall& call) {
+  const PartitionIndex index = call.coordinator();
+  if (index.value() < 0 || index.value() >= transaction_partitions) return {ErrorCode::invalid_request};
+  const TransactionDriver* const driver = find(index).driver;
+  if (driver == nullptr) return {TransactionOutcome::retry};
+  const bool known = driver->coordinator().will_mark(call.producer, {call.partition.topic, call.partition.index});
+  return {known ? ErrorCode::none : ErrorCode::invalid_txn_state};
+}
+
+TransactionOutcome TransactionService::serve_valid_offset(const TransactionCall& call) const {
+  const Partition* const partition = world_.store.find(call.partition);
+  if (partition == nullptr || !partition->damage().empty() || world_.cluster.leading(call.partition) != Leading::yes)
+    return {TransactionOutcome::retry};
+  return TransactionOutcome::of(highest_valid_offset(world_.store, *partition, call.committed_at()));
 }
 
 std::optional<ErrorCode> TransactionService::verify_here(const TransactionCall& call) {

@@ -36,22 +36,33 @@ void Coordinator::replay(Record record, Offset offset, Instant now, WallMillis w
 void Coordinator::index(const std::string& id, const Entry& entry) {
   bytes_ += memory_of(id, entry.state);
   if (entry.state.phase == Phase::ongoing) ongoing_.emplace(entry.deadline, id);
-  if (entry.state.unfinished())
-    unfinished_.insert(entry.state.started);
-  else
-    idle_.emplace(entry.deadline, id);
+  if (!entry.state.unfinished()) return void(idle_.emplace(entry.deadline, id));
+  unfinished_.insert(entry.state.started);
+  unfinished_ids_.emplace(entry.state.producer.id, id);
 }
 
 void Coordinator::unindex(const std::string& id, const Entry& entry) {
   bytes_ -= memory_of(id, entry.state);
   ongoing_.erase({entry.deadline, id});
   idle_.erase({entry.deadline, id});
+  unfinished_ids_.erase({entry.state.producer.id, id});
   if (entry.state.unfinished()) unfinished_.erase(unfinished_.find(entry.state.started));
 }
 
 const Coordinator::Entry* Coordinator::find(std::string_view id) const {
   const auto found = entries_.find(id);
   return found != entries_.end() ? &found->second : nullptr;
+}
+
+bool Coordinator::will_mark(Producer producer, const Participant& partition) const {
+  for (auto each = unfinished_ids_.lower_bound({producer.id, {}});
+       each != unfinished_ids_.end() && each->first == producer.id; ++each) {
+    const State& state = find(each->second)->state;
+    // A prepared abort may have raised the epoch.
+    if ((state.prepared() || state.producer == producer) && std::ranges::binary_search(state.partitions, partition))
+      return true;
+  }
+  return false;
 }
 
 std::optional<Record> Coordinator::due(Instant now) const {

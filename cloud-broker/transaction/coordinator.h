@@ -36,6 +36,8 @@ class Coordinator {
   Instant deadline() const;
   // Unfinished transactions alone exceed the memory limit.
   bool full() const { return bytes_ > settings_.bytes_max && idle_.empty(); }
+  // Whether an unfinished transaction will end what this producer has open in that partition.
+  bool will_mark(Producer producer, const Participant& partition) const;
   // When each unfinished transaction began.
   const std::multiset<WallMillis>& unfinished() const { return unfinished_; }
 
@@ -50,6 +52,7 @@ class Coordinator {
   Entries entries_;
   Queue ongoing_, idle_;
   std::multiset<WallMillis> unfinished_;
+  std::set<std::pair<ProducerId, std::string_view>> unfinished_ids_;
   std::size_t bytes_ = 0;
 };
 

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/wire/api_versions.h"
+#include "common/wire/backup.h"
 #include "common/wire/header.h"
 #include "common/wire/sasl_authenticate.h"
 
@@ -205,7 +206,8 @@ wire::Version BrokerLink::version(const wire::Api& api) const {
 void BrokerLink::send(Call& call) {
   const auto& connection = std::get<Ready>(state_);
   const auto spoken = connection.spoken.find(call.api->key);
-  const wire::Versions theirs = spoken == connection.spoken.end() ? wire::only(1, 0) : spoken->second;
+  const wire::Versions unlisted = call.api->key >= wire::first_private_api_key ? wire::always : wire::only(1, 0);
+  const wire::Versions theirs = spoken == connection.spoken.end() ? unlisted : spoken->second;
   const wire::Version version = std::min({call.api->last, call.version_max, theirs.last});
   if (!theirs.has(version) || version < call.api->first) {
     refused_.push_back({std::move(call.done), ErrorCode::unsupported_version});

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "common/wire/all.h"
+#include "common/wire/backup.h"
 
 namespace edgelog::wire {
 namespace {
@@ -63,6 +64,7 @@ constexpr std::array table{
 std::span<const Api> apis() { return table; }
 
 const Api* find_api(std::int16_t key) {
+  if (key == backup_api.key) return &backup_api;
   const auto found = std::find_if(table.begin(), table.end(), [key](const Api& api) { return api.key == key; });
   return found == table.end() ? nullptr : &*found;
 }

@@ -7,7 +7,8 @@ namespace edgelog::sim {
 
 // Every simulator, by name.
 const std::vector<Kind>& kinds() {
-  static const std::vector<Kind> all{edge::kind(), broker::kind(), cluster::kind(), cluster::transactions_kind()};
+  static const std::vector<Kind> all{edge::kind(), broker::kind(), cluster::kind(), cluster::transactions_kind(),
+                                     cluster::restore_kind()};
   return all;
 }
 

@@ -1,6 +1,7 @@
 // ListOffsets (2), versions 1-10. Timestamps: -1 the committed end (read_committed: the last stable offset),
 // -2 and -4 the log's start, -3 the record with the largest timestamp, -5 none (nothing is tiered), else the
 // first record not older, looked for inside of compressed batches too; none is offset -1 and no error.
+// Our own two timestamps (common/wire/backup.h) give the leader epoch, and where the log went back to since an epoch.
 // Refuses per partition: 29, 3, 6, 74, 75, 78 (a leader that was just elected), 56, 35 (a mark that the request's
 // version does not have), and 42, once, for one that is named twice.
 #include "common/wire/list_offsets.h"
@@ -9,8 +10,10 @@
 #include <set>
 #include <string_view>
 
+#include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "common/wire/backup.h"
 
 namespace edgelog::broker {
 
@@ -57,6 +60,16 @@ void look_up(Partition& partition, std::int64_t timestamp, Offset limit, Answer&
   }
 }
 
+bool asks_about_restores(std::int64_t timestamp) {
+  return timestamp >= wire::present_leader_epoch && timestamp < wire::went_back_since_epoch + epochs_end;
+}
+
+Offset restore_fact(const World& world, const Partition& partition, std::int64_t timestamp) {
+  if (timestamp == wire::present_leader_epoch) return Offset{partition.position().epoch.value()};
+  const LeaderEpoch known{static_cast<std::int32_t>(timestamp - wire::went_back_since_epoch)};
+  return went_back_to(partition.epochs(), known, world.settings.controller.nodes.empty()).value_or(Offset{-1});
+}
+
 Answer answer_one(World& world, const Context& context, const std::string& topic,
                   const wire::ListOffsetsRequest::Topic::Partition& wanted, std::int8_t isolation) {
   Answer answer;
@@ -71,7 +84,11 @@ Answer answer_one(World& world, const Context& context, const std::string& topic
   } else {
     answer.error_code = check_leader_epoch(world, *partition, wanted.current_leader_epoch);
     if (answer.error_code != ErrorCode::none) return answer;
-    look_up(*partition, wanted.timestamp, isolation == 1 ? partition->last_stable() : partition->committed(), answer);
+    const Offset limit = isolation == 1 ? partition->last_stable() : partition->committed();
+    if (asks_about_restores(wanted.timestamp))
+      answer.offset = restore_fact(world, *partition, wanted.timestamp);
+    else
+      look_up(*partition, wanted.timestamp, limit, answer);
   }
   return answer;
 }

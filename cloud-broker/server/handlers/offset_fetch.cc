@@ -114,7 +114,8 @@ bool shows_offset_in_doubt(GroupService& groups, const group::Coordinator& coord
   for (const auto& topic : group.topics) {
     for (const auto& each : topic.partitions) {
       const auto* const offset = coordinator.committed(group.group_id, topic.name, each.partition_index);
-      if (offset != nullptr && groups.in_doubt(group.group_id, topic.name, *offset)) return true;
+      if (offset != nullptr && groups.in_doubt({group.group_id, topic.name, each.partition_index}, *offset))
+        return true;
     }
   }
   return false;

@@ -2,6 +2,7 @@
 #include "tests/sim/kind.h"
 
 namespace edgelog::sim::cluster {
-Kind kind();
-Kind transactions_kind();  // the same cluster and faults, with transactional clients  // three whole brokers
+Kind kind();               // three whole brokers
+Kind transactions_kind();  // the same cluster and faults, with transactional clients
+Kind restore_kind();       // brokers whose old copies are put back
 }  // namespace edgelog::sim::cluster

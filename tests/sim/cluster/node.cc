@@ -57,6 +57,7 @@ void Node::back_up() {
 bool Node::return_disk() {
   if (!old_disk_) return false;
   disk_ = std::move(old_disk_);
+  ++disks_returned_;
   clock_file_ = old_clock_file_;
   empty_disk();
   watch_disk();
@@ -148,6 +149,7 @@ void Node::start() {
   store.clock_jumps = &clock_->history().jumps;
   store.cluster_id = cluster_->id();
   store.journal_file_bytes = 64 << 10;
+  store.birth = [this] { return shard::Birth{at().wall, std::to_string(disks_returned_)}; };
   store.journal_files = 3;
   store.direct_bytes = 10'000;
   store.free_bytes_min = reserve_bytes;

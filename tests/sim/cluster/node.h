@@ -126,7 +126,7 @@ class Node {
   std::unique_ptr<SimTimer> alarm_, cluster_alarm_;
   std::unique_ptr<edgelog::broker::cluster::Cluster> cluster_;
   std::unique_ptr<edgelog::broker::Shard> shard_;
-  std::uint64_t dies_after_ = 0, lives_ = 0;
+  std::uint64_t dies_after_ = 0, lives_ = 0, disks_returned_ = 0;
   std::size_t syncing_ = 0;
   bool turn_ = false, dying_ = false, stopping_ = false, full_ = false;
 };

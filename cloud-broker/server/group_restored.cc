@@ -1,0 +1,59 @@
+// What the group service does with records that are older than a restore. RestoredOffsets asks the partitions' leaders.
+#include <algorithm>
+
+#include "cloud-broker/server/group_service.h"
+#include "common/base/log.h"
+
+namespace edgelog::broker {
+
+void GroupService::note_restored(Shard& shard, group::Record& record) const {
+  if (const auto* const offset = std::get_if<group::OffsetRecord>(&record)) {
+    if (!offset->value) return;
+    WallMillis& newest = shard.unchecked[offset->key].committed_at;
+    newest = std::max(newest, offset->value->committed_at);
+    return;
+  }
+  // Members that kept running have positions in the log that was lost. Without their membership they join again and
+  // fetch the offsets.
+  auto& snapshot = std::get<group::GroupRecord>(record).value;
+  if (!snapshot || snapshot->members.empty()) return;
+  *snapshot = {snapshot->protocol_type, snapshot->generation + 1, std::nullopt, std::nullopt, at_.wall, {}};
+}
+
+bool GroupService::has_unchecked() const {
+  return std::ranges::any_of(shards_, [](const Shard& shard) { return shard.coordinator && !shard.unchecked.empty(); });
+}
+
+void GroupService::check_restored(group::At at, const OffsetLimit& limit_of) {
+  for (Shard& shard : shards_) {
+    if (!shard.coordinator) continue;
+    for (auto each = shard.unchecked.begin(); each != shard.unchecked.end();) {
+      auto& [key, unchecked] = *each;
+      // An open transaction may still bring an offset from before the restore.
+      const bool done = lower(at, shard, key, unchecked, limit_of) && !shard.coordinator->pending(key);
+      each = done ? shard.unchecked.erase(each) : std::next(each);
+    }
+  }
+}
+
+// True if the committed offset is valid now.
+bool GroupService::lower(group::At at, Shard& shard, const group::OffsetKey& key, Unchecked& unchecked,
+                         const OffsetLimit& limit_of) {
+  const group::CommittedOffset* const offset = shard.coordinator->committed(key.group, key.topic, key.partition);
+  if (offset == nullptr || !unchecked.rejects(*offset) || orphaned(key.topic, offset->topic_id)) return true;
+  if (!unchecked.limit) unchecked.limit = limit_of(key, unchecked.committed_at);
+  if (!unchecked.limit) return false;
+  if (!unchecked.rejects(*offset)) return true;
+
+  const Offset was = offset->offset;
+  group::Effects effects;
+  effects.records.emplace_back(group::OffsetRecord{
+      key, group::CommittedOffset{*unchecked.limit, LeaderEpoch{-1}, offset->metadata, at.wall, offset->expires_at}});
+  carry_out(at, shard, std::move(effects), [](wire::ErrorCode) {});
+  if (shard.coordinator->committed(key.group, key.topic, key.partition)->offset == was) return false;  // no room
+  LOG(warning, "group {:?}: lowered its offset in {}-{} from {} to {}, where the restored log ends",
+      key.group.substr(0, 200), key.topic, key.partition.value(), was.value(), unchecked.limit->value());
+  return true;
+}
+
+}  // namespace edgelog::broker
