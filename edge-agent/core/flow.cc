@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/delivered.h"
 #include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/recovery.h"
@@ -139,6 +140,23 @@ std::string why_not_listed(const State& state, const Stream& stream) {
          std::to_string(partition + 1);
 }
 
+// Rule 9 needs the topic, so a stream asks for one that vanished while leader epochs leapt (decision 0059), even
+// without events. A topic that an operator deleted stays deleted.
+bool restore_took_topic(State& state, Stream& stream, bool listed) {
+  constexpr std::int32_t leap_min = 1'000;
+  StreamRow& row = stream.row;
+  if (!row.acknowledged.any() || listed != row.topic_deleted) return false;
+  LeaderEpoch highest{-1};
+  for (const auto& [name, topic] : state.topics)
+    for (const uplink::TopicPartition& partition : topic.partitions)
+      highest = std::max(highest, partition.leader_epoch);
+  if (!listed && highest.value() < 0) return false;
+  if (!listed && highest.value() - leap_min >= row.leader_epoch.value()) return true;
+  row.topic_deleted = !listed;
+  put_stream(state, stream);
+  return false;
+}
+
 bool can_place(const State& state, const Stream& stream) {
   const auto entry = state.topics.find(stream.row.topic);
   if (entry == state.topics.end() || entry->second.partitions.empty()) return false;
@@ -172,6 +190,7 @@ void acknowledge_prefix(State& state, Instant now, Stream& stream, std::uint64_t
                                row.origin,
                                std::max(stream.row.acknowledged.last_index, row.last),
                                batch.offset};
+    note_delivered(stream.row.delivered, {row.origin, row.first, row.last, row.taken, row.newest, batch.offset});
     const bool other_epoch = stream.row.leader_epoch != batch.leader_epoch;
     stream.row.leader_epoch = batch.leader_epoch;
     if (!stream.has_earlier_lanes(state.opening()))
@@ -309,7 +328,8 @@ void pump(State& state, Moment moment, Stream& stream, Effects& out) {
   if (stream.row.partition.value() < 0) on_listed(state, stream);  // it began after the list came
   const bool listed = told(state, stream) != nullptr;
   // Gateways create a topic only for an agent that has events for it, so an empty stream would wait without an end.
-  stream.lacks_topic = !listed && oldest_index(stream) < stream.row.next;
+  const bool taken_by_restore = restore_took_topic(state, stream, listed);
+  stream.lacks_topic = !listed && (taken_by_restore || oldest_index(stream) < stream.row.next);
   if (stream.lacks_topic) stream.waits_for = why_not_listed(state, stream);
   if (!listed) return;
   if (stream.in_state(Flowing{})) flow(state, moment, stream, out);

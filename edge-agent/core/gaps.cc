@@ -12,6 +12,7 @@ namespace {
 bool merge(Gap& into, const Gap& gap) {
   // A hole ends where a number was taken: one that seems to go on there is of another round of the count.
   if (gap.reason == gap_reason::source_hole) return false;
+  if (gap.reason == gap_reason::log_went_back) return false;  // each restore has its own
   if (gap.stream.empty()) {
     if (gap.source_first < 0 || into.source_last + 1 != gap.source_first) return false;
     into.source_last = gap.source_last;

@@ -79,7 +79,7 @@ void fence_all_known(Stream& stream) {
 void begin_look(State& state, Stream& stream) {
   Looking looking;
   looking.look_id = ++state.last_look_id;
-  looking.from = std::max(stream.row.look_from, Offset{0});
+  looking.from = stream.row.went_back ? Offset{0} : std::max(stream.row.look_from, Offset{0});
   stream.state = looking;
 }
 
@@ -124,7 +124,7 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   if (checking.reads_all && answer.leader_epoch < checking.told && !stale_for_long(state, moment, stream)) return;
   stream.verified_until = moment.now + verified_for;
   stream.stale_since = never;
-  if (replaced) return went_back(state, moment, stream, answer.leader_epoch);
+  if (replaced) return went_back(state, stream, answer.leader_epoch);
   if (look_from_less(state, stream, answer.leader_epoch) && checking.reads_all)
     return begin_check(state, stream, answer.leader_epoch);
   if (answer.leader_epoch != stream.row.leader_epoch) {
@@ -172,7 +172,7 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   const bool replaced = answer.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced);
   if (replaced && !believed(state, moment, stream, answer)) return;
   stream.stale_since = never;
-  if (replaced) return went_back(state, moment, stream, answer.leader_epoch);
+  if (replaced) return went_back(state, stream, answer.leader_epoch);
   if (look_from_less(state, stream, answer.leader_epoch)) {
     stream.row.leader_epoch = answer.leader_epoch;
     return begin_look(state, stream);

@@ -26,6 +26,15 @@ struct Acknowledged {
   bool any() const { return offset.value() >= 0; }
 };
 
+// Events that the log has acknowledged, from `first` to `last`. See delivered.h.
+struct DeliveredSpan {
+  ProducerId origin{no_producer};  // no_producer: of several
+  EventIndex first, last;
+  WallMillis first_time{-1}, last_time{-1};  // -1: not known
+  Offset offset;                             // none of their batches begins above it
+  bool operator==(const DeliveredSpan&) const = default;
+};
+
 struct StreamRow {
   StreamId id;
   std::string topic;
@@ -35,6 +44,9 @@ struct StreamRow {
   LeaderEpoch leader_epoch{-1};  // of the partition, as of `acknowledged` or of the choice of the partition
   Offset look_from{-1};          // no unresolved event of ours lies below it (rule 7); -1: not known
   Acknowledged acknowledged;
+  bool went_back = false;      // the next look has to find out what the log lost of `delivered`
+  bool topic_deleted = false;  // the topic went missing without a restore
+  std::vector<DeliveredSpan> delivered = {};
 };
 
 // What one opening of the log took for one stream, and the producer id under which it goes.

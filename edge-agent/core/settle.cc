@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
 #include "common/wire/errors.h"
+#include "edge-agent/core/delivered.h"
 #include "edge-agent/core/gaps.h"
 #include "edge-agent/core/sealing.h"
 
@@ -88,12 +89,24 @@ struct Settlement {
   Lane& lane;
   const Found& found;
   bool range_is_gone;
+  Offset end;  // of the look
   std::deque<Batch> kept;
 
   void name(const BatchRow& row, EventIndex first, EventIndex last, const char* reason) {
     state.counts.events_dropped += static_cast<std::uint64_t>(last - first + 1);
     add_gap(state, moment,
             {reason, stream.row.topic, row.origin, first, last, last - first + 1, row.taken, row.newest});
+  }
+  void note_found(const BatchRow& row, const std::vector<std::pair<EventIndex, EventIndex>>& missing) {
+    EventIndex next = row.first;
+    const auto note_before = [&](EventIndex stop) {
+      if (next < stop) note_delivered(stream.row.delivered, {row.origin, next, stop + -1, row.taken, row.newest, end});
+    };
+    for (const auto& [first, last] : missing) {
+      note_before(first);
+      next = last + 1;
+    }
+    note_before(row.last + 1);
   }
   void drop(const Batch& batch) {
     account(stream, -batch.row.bytes);
@@ -128,6 +141,7 @@ struct Settlement {
     std::int64_t missing = 0;
     for (const auto& [first, last] : pieces) missing += last - first + 1;
     state.counts.events_found += static_cast<std::uint64_t>(row.count() - missing);
+    note_found(row, pieces);
     if (pieces.empty()) return drop(batch);
     if (row.damaged) {
       for (const auto& [first, last] : pieces) name(row, first, last, gap_reason::log_lost);
@@ -169,6 +183,8 @@ struct Settlement {
         continue;
       }
       ++state.counts.events_found;
+      note_delivered(stream.row.delivered,
+                     {lane.row.origin, event.index, event.index, event.timestamp, event.timestamp, end});
       account(stream, -event.bytes);
       lane.unsealed_bytes -= event.bytes;
       state.journal.add(DeleteEvents{stream.row.id, event.index, event.index});
@@ -208,7 +224,8 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   lane.row.opening = state.opening();
   lane.row.late_before = std::max(lane.row.late_before, later_seen ? stream.row.next : found.highest());
   learn_producer(state, stream, lane.row.producer, false);
-  Settlement settlement{state, moment, stream, lane, found, range_is_gone, {}};
+  const std::vector<Gap> lost = stream.row.went_back ? take_lost(stream.row, answer) : std::vector<Gap>();
+  Settlement settlement{state, moment, stream, lane, found, range_is_gone, answer.to, {}};
   for (const Batch& batch : lane.batches) settlement.one(batch);
   lane.batches = std::move(settlement.kept);
   settlement.unsealed();
@@ -226,12 +243,12 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   stream.cause = {};
   state.urgent = true;
   stream.state = Settling{state.journal.open_id()};
+  for (const Gap& gap : lost) add_gap(state, moment, gap);
 }
 
-void went_back(State& state, Moment moment, Stream& stream, LeaderEpoch now) {
+void went_back(State& state, Stream& stream, LeaderEpoch now) {
   ++state.counts.went_back;
-  const Acknowledged& last = stream.row.acknowledged;
-  add_gap(state, moment, {gap_reason::log_went_back, stream.row.topic, last.origin, EventIndex{-1}, last.last_index});
+  stream.row.went_back = true;
   stream.row.acknowledged = {};
   stream.row.look_from = Offset{0};
   stream.row.leader_epoch = now;

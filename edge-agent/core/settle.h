@@ -7,6 +7,6 @@ namespace edgelog::agent {
 
 void settle(State&, Moment, Stream&, const uplink::LookAnswer&);
 // The log was put back behind what it had acknowledged (rule 9): a gap says so.
-void went_back(State&, Moment, Stream&, LeaderEpoch now);
+void went_back(State&, Stream&, LeaderEpoch now);
 
 }  // namespace edgelog::agent

@@ -1,5 +1,9 @@
 #include "edge-agent/adapters/log/log_rows.h"
 
+#include <array>
+#include <type_traits>
+
+#include "common/record/varint.h"
 #include "common/wire/codec.h"
 
 namespace edgelog::agent {
@@ -83,11 +87,60 @@ void describe(V& v, auto& version, auto& row, const BatchRow&) {
   v.field(row.anew);
 }
 
+// What follows a stream's fields since version 0.4. The row is written in every round, so each number of a span is a
+// varint of its difference to that of the span before.
+using SpanNumbers = std::array<std::int64_t, 6>;
+enum StreamFlag : std::uint8_t { flag_went_back = 1, flag_topic_deleted = 2 };
+
+std::int64_t wrapped(std::uint64_t sum) { return static_cast<std::int64_t>(sum); }
+
+void append_delivered(const StreamRow& row, Buffer& out) {
+  out.push_back(
+      static_cast<std::byte>((row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0)));
+  SpanNumbers before{};
+  for (const DeliveredSpan& span : row.delivered) {
+    const SpanNumbers numbers{span.origin.value(),     span.first.value(),     span.last.value(),
+                              span.first_time.value(), span.last_time.value(), span.offset.value()};
+    for (std::size_t i = 0; i < numbers.size(); ++i) {
+      std::array<std::byte, 10> bytes{};
+      const auto step = wrapped(static_cast<std::uint64_t>(numbers[i]) - static_cast<std::uint64_t>(before[i]));
+      out.insert(out.end(), bytes.data(), record::put_varint(bytes.data(), step));
+    }
+    before = numbers;
+  }
+}
+
+bool take_delivered(Bytes rest, StreamRow& row) {
+  row.delivered.clear();
+  if (rest.empty()) {  // of version 0.3, which knew only the last event
+    const Acknowledged& last = row.acknowledged;
+    if (last.any() && last.last_index.value() >= 0)
+      row.delivered.push_back({no_producer, EventIndex{0}, last.last_index, WallMillis{-1}, row.floor, last.offset});
+    return true;
+  }
+  const auto flags = std::to_integer<std::uint8_t>(rest.front());
+  row.went_back = (flags & flag_went_back) != 0;
+  row.topic_deleted = (flags & flag_topic_deleted) != 0;
+  SpanNumbers n{};
+  for (rest = rest.subspan(1); !rest.empty();) {
+    for (std::int64_t& number : n) {
+      std::int64_t step = 0;
+      if (!record::take_varint(rest, step, INT64_MIN, INT64_MAX)) return false;
+      number = wrapped(static_cast<std::uint64_t>(number) + static_cast<std::uint64_t>(step));
+    }
+    row.delivered.push_back(
+        {ProducerId{n[0]}, EventIndex{n[1]}, EventIndex{n[2]}, WallMillis{n[3]}, WallMillis{n[4]}, Offset{n[5]}});
+  }
+  return true;
+}
+
 template <class Row>
 Buffer encode(const Row& row) {
   Buffer out;
   wire::Encoder encoder(out, 0, false);
   describe(encoder, row_version, row, row);
+  if constexpr (std::is_same_v<Row, StreamRow>)
+    if (row.acknowledged.any() || row.went_back || !row.delivered.empty()) append_delivered(row, out);
   return out;
 }
 
@@ -96,7 +149,9 @@ bool decode(Bytes bytes, Row& row) {
   wire::Decoder decoder(bytes, 0, false);
   std::int8_t version = 0;
   describe(decoder, version, row, row);
-  return decoder.ok() && decoder.left() == 0 && version == row_version;
+  if (!decoder.ok() || version != row_version) return false;
+  if constexpr (std::is_same_v<Row, StreamRow>) return take_delivered(decoder.rest(), row);
+  return decoder.left() == 0;
 }
 
 template <class Row, class Key>

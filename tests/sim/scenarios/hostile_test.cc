@@ -222,7 +222,7 @@ TEST(Lanes, AnEmptyOneGoesBeforeTheOneThatBeginsWhereItDoes) {
     b.connect(Offset{3}, LeaderEpoch{2});  // the log ends before what it acknowledged
     ASSERT_EQ(b.looks.size(), 1U);
     b.answer_look(b.looks[0], Offset{3}, {}, uplink::Expectation::replaced, Offset{0}, LeaderEpoch{2});
-    ASSERT_FALSE(b.gaps.empty());
+    ASSERT_TRUE(b.store.stream("climate")->went_back);
     b.crash();  // the lane that waits to be resolved is empty
     b.open(seed + 200);
     for (int i = 0; i < 40; ++i) b.take("climate");

@@ -449,6 +449,18 @@ struct Acknowledged : Bench {
   }
 };
 
+// Answers the fences and the look that follow a loss, for a log that has none of the agent's events.
+void find_nothing(Bench& b) {
+  b.tick();
+  std::vector<uplink::Sighting> fences;
+  for (const agent::PublishFence& fence : std::vector(b.fences)) {
+    b.answer_fence(fence, Offset{1}, LeaderEpoch{2});
+    fences.push_back(fence_at(fence.id, 1));
+  }
+  b.tick();
+  b.answer_look(b.looks.back(), Offset{2}, fences, uplink::Expectation::found, Offset{0}, LeaderEpoch{2});
+}
+
 TEST(Rule9, ALogThatWentBackIsNamed) {
   Acknowledged b;
   b.list(Offset{0}, LeaderEpoch{2});
@@ -459,10 +471,11 @@ TEST(Rule9, ALogThatWentBackIsNamed) {
   b.pass(milliseconds(1));
   EXPECT_EQ(b.batches.size(), 1U) << "nothing is sent while nobody knows";
   b.answer_look(b.looks[0], Offset{0}, {}, uplink::Expectation::replaced, Offset{0}, LeaderEpoch{2});
+  find_nothing(b);
   ASSERT_FALSE(b.gaps.empty());
   EXPECT_EQ(b.gaps[0].reason, agent::gap_reason::log_went_back);
   EXPECT_EQ(b.gaps[0].last, EventIndex{0});
-  b.tick();
+  EXPECT_EQ(b.gaps[0].count, 1);
   EXPECT_EQ(b.fences.size(), 1U);
 }
 
@@ -512,6 +525,7 @@ TEST(Rule9, WhatALookFoundAheadIsNamedTooWhereTheLogGoesBack) {  // seed 61842
   b.tick();
   ASSERT_EQ(b.looks.size(), 2U);
   b.answer_look(b.looks[1], Offset{1}, {}, uplink::Expectation::replaced, Offset{0}, LeaderEpoch{2});
+  find_nothing(b);
   ASSERT_EQ(b.gaps.size(), 1U);
   EXPECT_EQ(b.gaps[0].reason, agent::gap_reason::log_went_back);
   EXPECT_EQ(b.gaps[0].last, EventIndex{2}) << "it was acknowledged before the two";
@@ -560,6 +574,7 @@ TEST(Rule9, WhatALaterLaneFoundIsNamedTooWhereTheLogGoesBack) {  // seed 482900
   b.tick();
   ASSERT_EQ(b.looks.size(), 3U);
   b.answer_look(b.looks[2], Offset{0}, {}, uplink::Expectation::replaced, Offset{0}, LeaderEpoch{2});
+  find_nothing(b);
   ASSERT_FALSE(b.gaps.empty());
   EXPECT_EQ(b.gaps[0].last, EventIndex{1});
 }

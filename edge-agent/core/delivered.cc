@@ -1,0 +1,127 @@
+#include "edge-agent/core/delivered.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace edgelog::agent {
+namespace {
+
+using IndexRange = std::pair<EventIndex, EventIndex>;  // both included
+
+// The offset of a span that a gap has named. It is remembered, since a later restore may lose that gap.
+constexpr Offset named_as_lost{-1};
+
+bool is_named(const DeliveredSpan& span) { return span.offset == named_as_lost; }
+
+// Merging across a hole counts events that were never acknowledged, and merging origins lets another life's events pass
+// for ours. Otherwise the price is the precision of a gap's first time, relative to its age.
+std::tuple<bool, bool, std::int64_t> price_of_merging(const DeliveredSpan& a, const DeliveredSpan& b,
+                                                      WallMillis newest) {
+  constexpr std::int64_t hour_ms = 3'600'000, second_ms = 1'000;
+  const std::int64_t age = std::max<std::int64_t>(0, newest.value() - b.last_time.value());
+  const std::int64_t length = std::clamp<std::int64_t>(b.last_time.value() - a.first_time.value(), 0, INT64_MAX / 1024);
+  return {a.last + 1 < b.first || is_named(a) != is_named(b), a.origin != b.origin && age < hour_ms,
+          1024 * length / (age + second_ms)};
+}
+
+void merge_cheapest_spans(std::vector<DeliveredSpan>& spans) {
+  const WallMillis newest = spans.back().last_time;
+  auto best = spans.begin();
+  for (auto each = best + 1; each + 1 != spans.end(); ++each)
+    if (price_of_merging(each[0], each[1], newest) < price_of_merging(best[0], best[1], newest)) best = each;
+  const DeliveredSpan &a = best[0], &b = best[1];
+  *best = {a.origin == b.origin ? a.origin : no_producer,
+           a.first,
+           std::max(a.last, b.last),
+           std::min(a.first_time, b.first_time),
+           std::max(a.last_time, b.last_time),
+           std::max(a.offset, b.offset)};
+  spans.erase(best + 1);
+}
+
+// The parts of a span that stand in the log, ascending.
+std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
+  std::vector<IndexRange> seen;
+  for (const uplink::Sighting& s : answer.sightings) {
+    const bool ours = span.origin == no_producer || s.origin == span.origin;
+    if (!s.is_fence && ours && s.first <= span.last && s.last >= span.first)
+      seen.emplace_back(std::max(s.first, span.first), std::min(s.last, span.last));
+  }
+  std::ranges::sort(seen);
+  return seen;
+}
+
+struct Verdicts {
+  const StreamRow& row;
+  std::vector<DeliveredSpan> kept = {};
+  std::vector<Gap> gaps = {};
+
+  void keep(DeliveredSpan span, EventIndex first, EventIndex last) {
+    span.first = first;
+    span.last = last;
+    if (first <= last) note_delivered(kept, span);
+  }
+  void lose(DeliveredSpan span, EventIndex first, EventIndex last) {
+    if (first > last) return;
+    span.offset = named_as_lost;
+    keep(span, first, last);
+    if (gaps.empty() || gaps.back().last + 1 != first)
+      gaps.push_back({gap_reason::log_went_back, row.topic, span.origin, first, last, 0, span.first_time});
+    Gap& gap = gaps.back();
+    gap.origin = span.origin;
+    gap.last = last;
+    gap.count = last - gap.first + 1;
+    gap.last_time = std::max(gap.last_time, span.last_time);
+  }
+};
+
+}  // namespace
+
+void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span) {
+  spans.insert(std::ranges::upper_bound(spans, span.first, {}, &DeliveredSpan::first), span);
+  if (spans.size() > delivered_spans_max) merge_cheapest_spans(spans);
+}
+
+std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {
+  Verdicts verdicts{row};
+  bool seen_any = false, expired_any = false;
+  EventIndex last_seen{-1}, last_expired{-1};
+  for (const DeliveredSpan& span : row.delivered) {
+    if (is_named(span)) continue;
+    if (!sighted_of(span, answer).empty())
+      last_seen = span.last;
+    else if (span.offset < answer.log_start)
+      last_expired = span.last;
+  }
+  for (DeliveredSpan span : row.delivered) {
+    // Its gap went out with the events that follow it, so it has shared their fate.
+    if (is_named(span) && span.last < std::max(last_seen, last_expired)) {
+      if (span.last > last_expired) verdicts.keep(span, span.first, span.last);
+      continue;
+    }
+    const std::vector<IndexRange> seen = sighted_of(span, answer);
+    if (seen.empty() && !is_named(span) && span.offset < answer.log_start) {
+      expired_any = true;
+      continue;
+    }
+    // Retention may have taken the beginning of the oldest span that is left.
+    const bool is_oldest = !seen_any && verdicts.gaps.empty() && answer.log_start > Offset{0};
+    EventIndex next = is_oldest && !seen.empty() ? seen.front().first : span.first;
+    span.offset = is_named(span) ? answer.to : std::min(span.offset, answer.to);
+    for (const auto& [first, last] : seen) {
+      verdicts.lose(span, next, first + -1);
+      verdicts.keep(span, std::max(next, first), last);
+      next = std::max(next, last + 1);
+    }
+    verdicts.lose(span, next, span.last);
+    seen_any = seen_any || !seen.empty();
+  }
+  // Without a survivor, the restore may as well have taken what now lies below the log's start.
+  if (expired_any && !seen_any && !verdicts.gaps.empty()) verdicts.gaps.front().first = EventIndex{-1};
+  row.delivered = std::move(verdicts.kept);
+  row.went_back = false;
+  return std::move(verdicts.gaps);
+}
+
+}  // namespace edgelog::agent

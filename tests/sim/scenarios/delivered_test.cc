@@ -1,0 +1,77 @@
+#include "edge-agent/core/delivered.h"
+
+#include <gtest/gtest.h>
+
+namespace edgelog::agent {
+namespace {
+
+constexpr ProducerId our_origin{7};
+
+// Event n is taken in second n, and stored alone at offset n.
+StreamRow row_after(std::int64_t events) {
+  StreamRow row;
+  for (std::int64_t n = 0; n < events; ++n)
+    note_delivered(row.delivered,
+                   {our_origin, EventIndex{n}, EventIndex{n}, WallMillis{n * 1000}, WallMillis{n * 1000}, Offset{n}});
+  return row;
+}
+
+uplink::LookAnswer log_with(std::int64_t first, std::int64_t last, ProducerId origin = our_origin) {
+  uplink::LookAnswer answer;
+  answer.log_start = Offset{first};
+  answer.to = Offset{last + 1};
+  if (first <= last) answer.sightings.push_back({origin, origin, EventIndex{first}, EventIndex{last}, Offset{first}});
+  return answer;
+}
+
+TEST(Delivered, TheCountIsExactAndTheFirstTimeIsNeverLate) {
+  const StreamRow week = row_after(604'800);
+  EXPECT_EQ(week.delivered.size(), delivered_spans_max);
+  for (const std::int64_t lost : {1, 40, 3'600, 86'400}) {
+    StreamRow row = week;
+    const auto gaps = take_lost(row, log_with(0, 604'799 - lost));
+    ASSERT_EQ(gaps.size(), 1U);
+    EXPECT_EQ(gaps[0].count, lost);
+    EXPECT_EQ(gaps[0].last_time.value(), 604'799'000);
+    EXPECT_LE(gaps[0].first_time.value(), (604'800 - lost) * 1000);
+    EXPECT_GE(gaps[0].first_time.value(), (604'800 - 4 * lost) * 1000);
+  }
+}
+
+TEST(Delivered, ASecondRestoreNamesALossAgainOnlyIfItsGapIsLostToo) {
+  StreamRow row = row_after(90);
+  EXPECT_EQ(take_lost(row, log_with(0, 49)).at(0).count, 40);
+  note_delivered(row.delivered,
+                 {our_origin, EventIndex{90}, EventIndex{99}, WallMillis{90'000}, WallMillis{99'000}, Offset{51}});
+  StreamRow same_backup = row;
+  EXPECT_EQ(take_lost(same_backup, log_with(0, 49)).at(0).count, 50);
+  uplink::LookAnswer later_backup = log_with(0, 49);
+  later_backup.sightings.push_back(log_with(90, 94).sightings.at(0));
+  const auto gaps = take_lost(row, later_backup);
+  ASSERT_EQ(gaps.size(), 1U);
+  EXPECT_EQ(gaps[0].first, EventIndex{95});
+  EXPECT_EQ(gaps[0].count, 5);
+}
+
+TEST(Delivered, WhatRetentionTookIsNoLoss) {
+  StreamRow row = row_after(1000);
+  const auto gaps = take_lost(row, log_with(333, 899));
+  ASSERT_EQ(gaps.size(), 1U);
+  EXPECT_EQ(gaps[0].count, 100);
+}
+
+TEST(Delivered, WithoutASurvivorTheFirstEventIsUnknown) {
+  StreamRow row = row_after(10);
+  const auto gaps = take_lost(row, log_with(6, 5));
+  ASSERT_EQ(gaps.size(), 1U);
+  EXPECT_EQ(gaps[0].first, EventIndex{-1});
+  EXPECT_EQ(gaps[0].count, 4);
+}
+
+TEST(Delivered, EventsOfAnotherLifeDoNotPassForOurs) {
+  StreamRow row = row_after(10);
+  EXPECT_EQ(take_lost(row, log_with(0, 9, ProducerId{8})).at(0).count, 10);
+}
+
+}  // namespace
+}  // namespace edgelog::agent
