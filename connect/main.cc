@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/http/admin.h"
 #include "common/io/loop.h"
+#include "common/worker/pause.h"
 #include "common/worker/wait.h"
 #include "connect/worker/connectors.h"
 #include "connect/worker/removal.h"
@@ -22,6 +23,7 @@ int main(int argc, char** argv) {
   if (config.checks) return connect::try_config(config);
   if (config.removes) return connect::remove_source(config, *config.removes);
 
+  worker::watch_for_pause(argc, argv);
   http::Readiness readiness;
   const connect::Connectors connectors = connect::make_connectors(config, readiness);
   MetricList metrics;

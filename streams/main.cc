@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/io/process.h"
+#include "common/worker/pause.h"
 #include "streams/runtime/routes.h"
 #include "streams/runtime/settings.h"
 #include "streams/trial/command.h"
@@ -70,6 +71,7 @@ int main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "try") return streams::try_command(argc - 1, argv + 1);
   streams::StreamsConfig config;
   if (const auto code = streams::read_config(argc, argv, config)) return *code;
+  worker::watch_for_pause(argc, argv);
   const Status status = serve(config);
   if (!status) LOG(error, "{}", status.error().what);
   return status ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -72,6 +72,13 @@ class LogReader {
   virtual std::int64_t lag() const = 0;
   // Why nothing can be read now; empty if all is well.
   virtual std::string trouble() const = 0;
+  // Counts the times that no broker could be reached. The log may have been restored meanwhile, so check the positions
+  // before trusting the records that follow.
+  virtual std::uint64_t outages() const { return 0; }
+  // The partition's leader epoch, and the offset to which a restore took it back after an epoch. Only edgelog's brokers
+  // tell these; -1 means unknown, or no restore.
+  virtual Result<std::int64_t> leader_epoch(const Place&) { return -1; }
+  virtual Result<std::int64_t> went_back_to(const Place&, std::int64_t /*since_epoch*/) { return -1; }
   // Fails once this reader has to be replaced. Code::locked: another member took its group.instance.id.
   virtual Status usable() const { return Ok{}; }
 };

@@ -188,7 +188,9 @@ void KafkaReader::on_rebalance(rd_kafka_t* client, rd_kafka_resp_err_t error, rd
 }
 
 void KafkaReader::on_error(rd_kafka_t*, int error, const char* reason, void* opaque) {
-  note_error(error, reason, static_cast<KafkaReader*>(opaque)->trouble_);
+  auto& self = *static_cast<KafkaReader*>(opaque);
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) ++self.outages_;
+  note_error(error, reason, self.trouble_);
 }
 
 // A request only times out; the cause, such as a refused login, arrives through the error callback.
@@ -312,6 +314,16 @@ Result<Ends> KafkaReader::ends(const Place& place) {
   const auto end = offsets_at({place}, RD_KAFKA_OFFSET_END);
   if (!end) return end.error();
   return Ends{first->at(place), end->at(place)};
+}
+
+Result<std::int64_t> KafkaReader::leader_epoch(const Place& place) { return went_back_to(place, -1); }
+
+// Timestamps that no record has carry both questions: docs/formats.md, "Backup".
+Result<std::int64_t> KafkaReader::went_back_to(const Place& place, std::int64_t since_epoch) {
+  constexpr std::int64_t first_question = std::int64_t{1} << 62;
+  const auto answers = offsets_at({place}, first_question + since_epoch);
+  if (!answers) return answers.error();
+  return std::max<std::int64_t>(answers->at(place), -1);
 }
 
 Result<Positions> KafkaReader::high_watermarks() {

@@ -39,6 +39,9 @@ class KafkaReader : public LogReader {
   Result<bool> at_end() override;
   const Positions& positions() const override { return next_; }
   Result<Positions> high_watermarks() override;
+  std::uint64_t outages() const override { return outages_; }
+  Result<std::int64_t> leader_epoch(const Place& place) override;
+  Result<std::int64_t> went_back_to(const Place& place, std::int64_t since_epoch) override;
   Status usable() const override;
 
   std::vector<Header> headers(const Record& record) const;
@@ -63,7 +66,7 @@ class KafkaReader : public LogReader {
   KafkaSettings settings_;
   std::vector<std::string> topics_;  // of the subscription
   bool unverified_ = false;          // a static member that may have inherited an outdated assignment
-  std::uint64_t generation_ = 1;
+  std::uint64_t generation_ = 1, outages_ = 0;
   bool has_assignment_ = false;
   std::vector<Place> assigned_;
   std::vector<Place> places_;                     // every partition that a record came from

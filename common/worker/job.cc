@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/io/loop.h"
 #include "common/worker/backoff.h"
+#include "common/worker/pause.h"
 #include "common/worker/wait.h"
 
 namespace edgelog::worker {
@@ -56,6 +57,11 @@ void Job::start() {
 }
 
 void Job::work() {
+  while (!stop_ && is_paused()) {
+    set_state("waiting", std::string(pause_reason));
+    wait_for(milliseconds(500), stop_);
+  }
+  if (last_.reason == pause_reason) set_state("starting", "");
   Backoff backoff;
   Instant failed = io::boottime_now();
   while (!stop_) {

@@ -52,7 +52,7 @@ void Sink::step() {
     generation_ = generation;
   }
   gather();
-  if (generation_ != reader_.generation() || !check_identity()) return;
+  if (generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (const auto status = write(); !status) return pause(status.error());
   look_at_stopped();
   // After a failure, only a written batch or an empty backlog shows that it is over.
@@ -64,13 +64,24 @@ void Sink::step() {
   health_.running(stopped_.empty() ? std::string() : stopped_.begin()->second);
 }
 
+// Once the brokers are back, the sink checks its offsets again: their log may be a restored one.
+bool Sink::waits_out_outage() {
+  if (outages_ == reader_.outages()) return false;
+  health_.look_for(settings_.topics);
+  health_.running(stopped_.empty() ? std::string() : stopped_.begin()->second);
+  if (!records_.empty() || reader_.trouble().empty()) generation_ = 0;
+  return true;
+}
+
 Status Sink::begin() {
+  outages_ = reader_.outages();
   TRY(store_.connect());
   auto known = store_.offsets();
   if (!known) return std::move(known).error();
   stored_.clear();
   stopped_.clear();
   unchecked_.clear();
+  doubted_.clear();
   std::vector<std::pair<Place, std::int64_t>> from;
   for (const Place& place : reader_.assigned()) TRY(begin_place(place, *known, from));
   return reader_.read_from(from);
@@ -81,9 +92,12 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
   const auto ends = reader_.ends(place);
   if (!ends) return ends.error();
   if (!known.contains(place)) TRY(store_.begin_at(place, ends->first));
-  const Stored stored = known.contains(place) ? known.at(place) : Stored{ends->first};
+  Stored stored = known.contains(place) ? known.at(place) : Stored{ends->first};
   stored_[place] = stored.next;
-  writer_.recall(place, stored.last_record);
+  const auto epoch = reader_.leader_epoch(place);
+  if (!epoch) return epoch.error();
+  writer_.recall(place, stored.last_record, *epoch);
+  TRY(follow_restore(place, *ends, *epoch, stored));
   const auto start = start_from(stored.next, ends->first, ends->end);
   if (start.stopped || (replaced_.contains(place) && replaced_[place] == stored)) {
     stop_place(place,
@@ -103,12 +117,49 @@ Status Sink::begin_place(const Place& place, const std::map<Place, Stored>& know
   return Ok{};
 }
 
+// Continues where a restore took the log back to. The rows of the records that it lost stay in the table.
+Status Sink::follow_restore(const Place& place, const Ends& ends, std::int64_t epoch, Stored& stored) {
+  const std::int64_t checked_in = epoch_in(stored.last_record), last = offset_in(stored.last_record);
+  if (checked_in < 0 || checked_in == epoch) return Ok{};
+  const auto fork = reader_.went_back_to(place, checked_in);
+  if (!fork) return fork.error();
+  if (*fork < 0) return Ok{};
+  if (std::min(*fork, stored.next) > ends.end)
+    return Error{Code::timeout,
+                 fmt::format("{}-{}: a transaction is open since the restore", place.topic, place.partition)};
+  if (*fork >= stored.next) return Ok{};
+  // A broker whose directory was only moved looks the same, so the last record decides where it can be read again.
+  const bool replaced = replaced_.contains(place) && replaced_[place] == stored;
+  if (!replaced && last >= std::max(*fork, ends.first) && stored.next <= ends.end) {
+    doubted_.insert(place);
+    return Ok{};
+  }
+  LOG(warning,
+      "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps "
+      "the rows of the lost records",
+      settings_.name, place.topic, place.partition, stored.next, *fork);
+  const Stored moved{*fork, "-1:0" + epoch_word(epoch)};
+  TRY(move_to(place, moved.next, moved.last_record));
+  stored = moved;
+  return Ok{};
+}
+
 void Sink::stop_place(const Place& place, const std::string& problem) {
+  const std::string row = fmt::format("WHERE connector = '{}' AND topic = '{}' AND \"partition\" = {}", settings_.name,
+                                      place.topic, place.partition);
+  // Offsets that version 0.3 stored name no epoch, so only a person knows whether this restore is the cause.
+  const auto fork = reader_.went_back_to(place, 0);
+  const std::string after_restore =
+      fork && *fork >= 0 && *fork < stored_[place]
+          ? fmt::format(
+                "To continue where a restore took it back to: UPDATE edgelog_offsets SET next = {}, "
+                "last_record = NULL {}; ",
+                *fork, row)
+          : "";
   stopped_[place] = fmt::format(
-      "{0}-{1}: the database has offset {2}, but {3}: was the topic deleted, or the log restored? To read the topic "
-      "from its start again: DELETE FROM edgelog_offsets WHERE connector = '{4}' AND topic = '{0}' AND \"partition\" = "
-      "{1}",
-      place.topic, place.partition, stored_[place], problem, settings_.name);
+      "{}-{}: the database has offset {}, but {}: was the topic deleted, or the log restored? {}To read the topic from "
+      "its start again, which repeats the rows that it still has: DELETE FROM edgelog_offsets {}",
+      place.topic, place.partition, stored_[place], problem, after_restore, row);
   LOG(error, "{}: {}", settings_.name, stopped_[place]);
 }
 
@@ -119,8 +170,8 @@ bool Sink::check_identity() {
     const Place& place = reader_.place(record.place);
     const auto found = unchecked_.find(place);
     if (found == unchecked_.end()) return false;
-    if (record.offset == offset_in(found->second) &&
-        signature_of(record) != found->second.substr(0, found->second.find(' '))) {
+    const bool decides = doubted_.erase(place) > 0 || record.offset == offset_in(found->second);
+    if (decides && signature_of(record) != found->second.substr(0, found->second.find(' '))) {
       replaced_[place] = {stored_[place], found->second};
       generation_ = 0;
     }
@@ -161,8 +212,8 @@ bool Sink::going_on() {
   return stop_ == nullptr || !*stop_;
 }
 
-Status Sink::move_to(const Place& place, std::int64_t offset) {
-  const auto outcome = store_.write({"", {}, "", {}, {}, {{place, stored_[place], offset}}});
+Status Sink::move_to(const Place& place, std::int64_t offset, const std::string& last_record) {
+  const auto outcome = store_.write({"", {}, "", {}, {}, {{place, stored_[place], offset, last_record}}});
   if (outcome.verdict != Verdict::written)
     return Error{outcome.verdict == Verdict::fenced ? Code::exists : Code::io, outcome.reason};
   stored_[place] = offset;
@@ -181,7 +232,7 @@ Status Sink::write() {
 
 void Sink::commit() {
   committed_ = clock_();
-  if (generation_ != reader_.generation() || stored_.empty()) return;
+  if (generation_ != reader_.generation() || outages_ != reader_.outages() || stored_.empty()) return;
   std::vector<std::pair<Place, std::int64_t>> offsets;
   for (const auto& entry : stored_)
     if (!stopped_.contains(entry.first)) offsets.push_back(entry);

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,13 +38,15 @@ class Sink {
   Status begin();
   Status begin_place(const Place& place, const std::map<Place, Stored>& known,
                      std::vector<std::pair<Place, std::int64_t>>& from);
+  Status follow_restore(const Place& place, const Ends& ends, std::int64_t epoch, Stored& stored);
+  bool waits_out_outage();
   void look_at_stopped();
   void gather();
   // Reports progress during a long batch. False if the sink is to stop.
   bool going_on();
   void stop_place(const Place& place, const std::string& problem);
   bool check_identity();
-  Status move_to(const Place& place, std::int64_t offset);
+  Status move_to(const Place& place, std::int64_t offset, const std::string& last_record = {});
   Status write();
   void commit();
   void pause(const Error& error);
@@ -58,6 +61,7 @@ class Sink {
   const std::atomic<bool>* stop_ = nullptr;
 
   std::uint64_t generation_ = 0;  // of the reader's assignment that stored_ belongs to; 0: begin again
+  std::uint64_t outages_ = 0;     // of the reader, when stored_ was checked
   Instant retry_{};               // nothing is tried before
   Instant looked_{};              // when stopped partitions were last looked at
   Instant committed_{};
@@ -65,6 +69,7 @@ class Sink {
   std::map<Place, std::string> stopped_;    // partitions that need a person, and why
   std::map<Place, std::string> unchecked_;  // Stored::last_record, until it was read again
   std::map<Place, Stored> replaced_;        // what the database has of partitions whose last record differs
+  std::set<Place> doubted_;                 // a restore may have taken their last record
   bool paused_ = false;                     // the last try failed
   bool refused_ = false;                    // because the table accepted no record
   std::vector<Record> records_;             // read and not yet written

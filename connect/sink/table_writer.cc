@@ -8,6 +8,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/text/numbers.h"
 #include "connect/core/violation.h"
 
 namespace edgelog::connect {
@@ -22,6 +23,13 @@ std::string accepting_mark(const Description& table) { return fmt::format(" {:x}
 std::string signature_of(const Record& record) {
   const auto seed = static_cast<std::uint64_t>(record.at_ms);
   return fmt::format("{}:{:x}", record.offset, fnv1a(record.value.value_or(""), fnv1a(record.key.value_or(""), seed)));
+}
+
+std::string epoch_word(std::int64_t epoch) { return epoch < 0 ? "" : fmt::format(" @{}", epoch); }
+
+std::int64_t epoch_in(const std::string& last_record) {
+  const std::size_t at = last_record.find(" @");
+  return at == std::string::npos ? -1 : text::number_in<std::int64_t>(last_record.substr(at + 2), -1);
 }
 
 TableWriter::TableWriter(const SinkSettings& settings, const LogReader& reader, DeadLetters& dead_letters,
@@ -190,7 +198,9 @@ std::vector<Advance> TableWriter::advances(Records records, const std::string& m
   std::vector<Advance> moves;
   for (const auto& [index, record] : last) {
     const Place& place = reader_.place(index);
-    moves.push_back({place, stored_.at(place), record->offset + 1, signature_of(*record) + mark});
+    const auto epoch = epoch_words_.find(place);
+    const std::string words = signature_of(*record) + (epoch == epoch_words_.end() ? "" : epoch->second) + mark;
+    moves.push_back({place, stored_.at(place), record->offset + 1, words});
   }
   // In one order, so that two workers cannot wait for each other's rows.
   std::sort(moves.begin(), moves.end(), [](const auto& a, const auto& b) { return a.place < b.place; });

@@ -33,6 +33,9 @@ struct SinkSettings {
 
 // The first word of Stored::last_record.
 std::string signature_of(const Record& record);
+// Its second word, with a leading space: the leader epoch in which the sink last checked its position. -1 is none.
+std::string epoch_word(std::int64_t epoch);
+std::int64_t epoch_in(const std::string& last_record);
 
 class TableWriter {
  public:
@@ -42,8 +45,12 @@ class TableWriter {
 
   // Code::exists: the database has other offsets. Code::invalid: a table refuses every record.
   Status write(const std::vector<Record>& records);
-  // Takes Stored::last_record, which tells whether the table accepted rows before this start.
-  void recall(const Place& place, const std::string& last_record) { recalled_[place] = last_record; }
+  // Takes Stored::last_record, which tells whether the table accepted rows before this start, and the leader epoch to
+  // store with the records that follow.
+  void recall(const Place& place, const std::string& last_record, std::int64_t epoch) {
+    recalled_[place] = last_record;
+    epoch_words_[place] = epoch_word(epoch);
+  }
 
  private:
   using Records = std::span<const Record* const>;
@@ -92,7 +99,7 @@ class TableWriter {
   std::function<bool()> going_on_;
   Batch batch_;
   std::map<std::string, Table> tables_;
-  std::map<Place, std::string> recalled_;
+  std::map<Place, std::string> recalled_, epoch_words_;
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch
   std::size_t searches_ = 0;                       // varies the records that accepts_any() tries
 };

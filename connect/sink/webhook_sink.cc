@@ -58,6 +58,13 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   records_.clear();
   reader_.poll(records_at_once, bytes_at_once, turn, records_);
   if (generation_ != reader_.generation()) return;
+  // After an outage the log may be a restored one, whose group has other offsets.
+  if (outages_ != reader_.outages()) {
+    health_.look_for(topics_);
+    health_.running("");
+    if (!records_.empty() || reader_.trouble().empty()) generation_ = 0;
+    return;
+  }
   const Positions before = next_;
   Status status = Ok{};
   for (const Record& record : records_) {
@@ -81,12 +88,16 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
 }
 
 Status WebhookSink::begin() {
+  outages_ = reader_.outages();
   auto committed = reader_.committed();
   if (!committed) return std::move(committed).error();
   next_.clear();
   for (const Place& place : reader_.assigned()) {
     const auto ends = reader_.ends(place);
     if (!ends) return ends.error();
+    const auto fork = reader_.went_back_to(place, 0);
+    if (!fork) return fork.error();
+    reused_from_[place] = *fork < 0 ? INT64_MAX : *fork;
     const auto found = committed->find(place);
     const auto start =
         start_from(found == committed->end() ? std::nullopt : std::optional(found->second), ends->first, ends->end);
@@ -103,8 +114,10 @@ Status WebhookSink::begin() {
 
 Status WebhookSink::deliver(const Record& record) {
   const Place& place = reader_.place(record.place);
-  std::vector<Header> headers{{"Idempotency-Key", fmt::format("{}-{}-{}", place.topic, place.partition, record.offset)},
-                              {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
+  // A restore gives offsets out again, and the receiver must not take the new records for repeats of the lost ones.
+  std::string key = fmt::format("{}-{}-{}", place.topic, place.partition, record.offset);
+  if (record.offset >= reused_from_[place]) key += fmt::format("-{}", record.at_ms);
+  std::vector<Header> headers{{"Idempotency-Key", key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
   if (record.key) headers.emplace_back("X-Kafka-Key", header_value(*record.key));
   constexpr std::size_t key_bytes_max = 64 << 10;  // servers drop the connection instead of answering
   const auto reply = headers.back().second.size() > key_bytes_max

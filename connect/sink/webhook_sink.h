@@ -52,10 +52,11 @@ class WebhookSink {
   Clock clock_;
   Health health_;
   worker::Backoff backoff_;
-  std::uint64_t generation_ = 0;
+  std::uint64_t generation_ = 0, outages_ = 0;
   Instant retry_{};
   Duration asked_{};  // how long the server wants to be left alone
   std::map<Place, std::int64_t> next_;
+  Positions reused_from_;         // the first offset that a restore has given out again
   std::map<Place, int> failing_;  // partitions whose next record has failed, and how often with 409
   std::vector<Record> records_;
 };

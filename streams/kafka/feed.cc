@@ -12,6 +12,9 @@ namespace {
 constexpr Duration probe_interval = milliseconds(500);
 constexpr Duration probe_interval_for_merge = milliseconds(20), poll_for_merge = milliseconds(5);
 
+// The log may be a restored one, so the task begins again from its commit there.
+Error back_from_outage() { return {Code::io, "the brokers are back"}; }
+
 }  // namespace
 
 Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream& upstream, bool in_time_order)
@@ -20,6 +23,7 @@ Feed::Feed(const Assignment& task, KafkaReader& reader, Engine& engine, Upstream
       engine_(engine),
       upstream_(upstream),
       generation_(reader.generation()),
+      outages_(reader.outages()),
       partitions_(task.inputs.size()) {
   if (in_time_order && task.inputs.size() > 1) merge_.emplace(task.inputs.size(), task.query.memory / 4);
 }
@@ -51,6 +55,7 @@ Status Feed::step(Duration wait, const std::function<Status()>& between) {
 }
 
 Status Feed::take_records(const std::function<Status()>& between) {
+  if (reader_.outages() != outages_) return records_.empty() ? reader_.usable() : back_from_outage();
   const Millis now = io::wall_now().value();
   const auto take = [&](std::size_t input, const Event& event) -> Status {
     TRY(engine_.take(input, event, now));
@@ -105,6 +110,7 @@ Status Feed::probe() {
   const auto ends = reader_.high_watermarks();
   trouble_ = ends ? "" : ends.error().what;
   if (!ends) return ends.error().code == Code::timeout ? Ok{} : check_topics_exist();
+  if (reader_.outages() != outages_) return back_from_outage();
   const Instant now = io::boottime_now();
   for (const auto& [place, end] : *ends) {
     const std::size_t input = index_of(place);

@@ -55,7 +55,7 @@ class Feed {
   Engine& engine_;
   Upstream& upstream_;
   std::optional<TimeMerge> merge_;
-  const std::uint64_t generation_;
+  const std::uint64_t generation_, outages_;
   std::vector<Partition> partitions_;
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;

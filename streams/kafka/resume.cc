@@ -15,6 +15,16 @@ namespace {
 
 using Checkpoints = std::vector<Checkpoint>;
 
+// After a restore, the brokers may have lowered the offset below those that its metadata names.
+Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata) {
+  auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
+  if (!checkpoint) return checkpoint;
+  for (std::int64_t* const each : {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at})
+    *each = std::min(*each, offset);
+  for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
+  return checkpoint;
+}
+
 class Resumption {
  public:
   Resumption(const Assignment& task, KafkaReader& reader, Select& select)
@@ -113,7 +123,7 @@ class Resumption {
     for (const Place& place : task_.inputs) {
       const auto found = stored.find(place);
       auto checkpoint = found == stored.end() ? Checkpoint::starting_at(first_.at(place))
-                                              : read_checkpoint(found->second.offset, found->second.metadata);
+                                              : read_lowered(found->second.offset, found->second.metadata);
       if (!checkpoint) return checkpoint.error();
       // Tasks of the two kinds neither fence each other nor correct each other's results.
       if (found != stored.end() && !found->second.metadata.empty() && (checkpoint->split != 0) != query_.split)

@@ -7,26 +7,51 @@
 namespace edgelog::streams {
 namespace {
 
+// The leader epoch in which a position was checked is stored like a position, under a name that no topic can have.
+Place epoch_place(const Place& place) { return {place.topic + " epoch", place.partition}; }
+
+// Takes the epochs out of `stored`, and tells whether a restore has taken one of its positions away since.
+Result<bool> lost_to_restore(KafkaReader& reader, const std::vector<Place>& places, Positions& stored) {
+  bool lost = false;
+  for (const Place& place : places) {
+    const auto epoch = stored.extract(epoch_place(place));
+    if (epoch.empty() || epoch.mapped() < 0 || !stored.contains(place)) continue;
+    const auto fork = reader.went_back_to(place, epoch.mapped());
+    if (!fork) return fork.error();
+    lost = lost || (*fork >= 0 && *fork < stored.at(place));
+  }
+  return lost;
+}
+
 Status seek_kept(KafkaReader& reader, const std::vector<Place>& places, KeptResults& kept) {
   auto from = offsets_from(reader, places, no_time), ends = offsets_from(reader, places, end_of_time),
        stored = kept.positions();
   for (const auto* positions : {&from, &ends, &stored})
     if (!*positions) return positions->error();
+  Positions epochs;
+  for (const Place& place : places) {
+    const auto epoch = reader.leader_epoch(place);
+    if (!epoch) return epoch.error();
+    epochs[epoch_place(place)] = *epoch;
+  }
+  const auto restored = lost_to_restore(reader, places, *stored);
+  if (!restored) return restored.error();
   const bool other_topic = std::any_of(stored->begin(), stored->end(), [&](const auto& next) {
     return !ends->contains(next.first) || next.second > ends->at(next.first);
   });
-  if (other_topic) {
+  if (other_topic || *restored) {
     TRY(kept.clear());
     stored->clear();
   }
+  TRY(kept.store({}, epochs, io::wall_now().value()));
   for (const auto& [place, next] : *stored) from->at(place) = std::max(from->at(place), next);
   return reader.read_from({from->begin(), from->end()});
 }
 
-Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept) {
+Status copy_batch(const Query& query, KafkaReader& reader, KeptResults& kept, std::uint64_t outages) {
   std::vector<Record> records;
   reader.poll(10 * poll_records, poll_bytes, milliseconds(200), records);
-  if (records.empty()) return Ok{};
+  if (records.empty() || reader.outages() != outages) return Ok{};
   std::vector<Output> results;
   for (const Record& record : records)
     if (record.value && written_by(query, reader, record)) results.push_back(result_of(reader, record));
@@ -42,7 +67,7 @@ Status keep_results(const Environment& environment, const Query& query, worker::
   const auto opened = open_reader(environment.kafka, query);
   if (!opened) return opened.error();
   KafkaReader& reader = **opened;
-  std::uint64_t generation = 0;
+  std::uint64_t generation = 0, outages = 0;
   while (!stop) {
     const auto places = reader.partitions(query.to);
     if (!places) {
@@ -50,12 +75,14 @@ Status keep_results(const Environment& environment, const Query& query, worker::
       worker::wait_for(milliseconds(500), stop);
       continue;
     }
-    if (std::exchange(generation, reader.generation()) != reader.generation() ||
+    const bool was_down = std::exchange(outages, reader.outages()) != reader.outages();
+    if (std::exchange(generation, reader.generation()) != reader.generation() || was_down ||
         places->size() != reader.positions().size())
       TRY(seek_kept(reader, *places, kept));
     job.set_state("running", "");
-    for (const Instant end = io::boottime_now() + seconds(10); !stop && io::boottime_now() < end;)
-      TRY(copy_batch(query, reader, kept));
+    for (const Instant end = io::boottime_now() + seconds(10);
+         !stop && outages == reader.outages() && io::boottime_now() < end;)
+      TRY(copy_batch(query, reader, kept, outages));
   }
   return Ok{};
 }
