@@ -71,11 +71,11 @@ Status check_arguments(const Command& command, const Call& call) {
   for (const auto& [name, value] : call.flags)
     if (std::ranges::find(known, name, &Flag::name) == known.end())
       return Error{Code::invalid, fmt::format("{0} has no flag --{1}; see edgelog {0} --help", command.name, name)};
-  const std::size_t needed = command.words.empty() ? 0 : 1;
-  const bool too_many = call.words.size() > needed && !command.words.ends_with("...]");
+  const std::size_t allowed = command.words.empty() ? 0 : 1, needed = command.words.starts_with('[') ? 0 : allowed;
+  const bool too_many = call.words.size() > allowed && !command.words.ends_with("...]");
   if (too_many || call.words.size() < needed || std::ranges::count(call.words, std::string()) > 0)
     return Error{Code::invalid, fmt::format("{} expects {}, got \"{}\"", command.name,
-                                            needed ? command.words : "only flags", joined(call.words))};
+                                            allowed ? command.words : "only flags", joined(call.words))};
   return Ok{};
 }
 

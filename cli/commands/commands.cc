@@ -124,6 +124,20 @@ std::vector<Command> user_commands() {
     {"user remove", "USER", "Remove a user's password and ACLs", user_remove, {yes_flag}, {"billing"}},
   };
 }
+
+std::vector<Command> backup_commands() {
+  constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
+  return {
+    {"backup", "FILE", "Save the log, settings, CAs and sites in one file, without an outage", backup_command,
+     {root_flag}, {"/backup/edgelog.backup"}},
+    {"restore", "[FILE]", "Take this server back to a backup", restore_command,
+     {{"take-over", "", "this is no rehearsal: let connectors and queries run; also later, without FILE"},
+      {"join", "", "on a cluster's other servers, without FILE: set the log aside and copy the restored one"},
+      root_flag, {"data", "DIR", "the broker's data directory; default: as in broker.toml"},
+      {"node", "N", "the broker's id; default: as in broker.toml"}, yes_flag},
+     {"/backup/edgelog.backup", "--take-over", "--join", "edgelog.backup --root /tmp/rehearsal"}},
+  };
+}
 // clang-format on
 
 }  // namespace
@@ -141,7 +155,7 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), log_commands(), broker_commands(), user_commands()})
+    for (const auto& family : {fleet_commands(), log_commands(), broker_commands(), user_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     all.push_back({"completion",
                    "bash|zsh|fish",

@@ -64,6 +64,8 @@ Status user_password(Call& call);
 Status user_remove(Call& call);
 Status consume(Call& call);
 Status produce(Call& call);
+Status backup_command(Call& call);
+Status restore_command(Call& call);
 Status completion(Call& call);
 
 }  // namespace edgelog::cli

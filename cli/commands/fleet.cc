@@ -44,7 +44,11 @@ void print_totals(const Snapshot& snapshot) {
   print_line(fmt::format("Log       {} in {}, {}, {}", plural(sum.events, "event"), plural(sum.topics, "topic"),
                          size_text(sum.bytes), rate_text(sum.events_per_s)));
   print_line(fmt::format("Groups    {} of lag, at most {}", plural(sum.lag, "event"), duration_text(sum.lag_ms)));
-  print_line(fmt::format("Losses    {}, {}", plural(sum.lost, "lost event"), plural(sum.dead_letters, "dead letter")));
+  std::int64_t uncounted = 0;
+  for (const Loss& loss : snapshot.losses) uncounted += loss.uncounted;
+  std::string lost = plural(sum.lost, "lost event");
+  if (uncounted > 0) lost = (sum.lost > 0 ? lost + " and " : "") + plural(uncounted, "gap") + " of unknown size";
+  print_line(fmt::format("Losses    {}, {}", lost, plural(sum.dead_letters, "dead letter")));
 }
 
 Error no_agent(const std::string& name) {

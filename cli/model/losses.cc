@@ -63,7 +63,9 @@ void Losses::add(const std::string& topic, const EventView& record, std::int64_t
   if (tallies_.size() >= causes_max && !tallies_.contains(cause)) cause = {topic, "", "(others)"};
   LossTally& tally = tallies_[cause];
   if (tally.records++ == 0) tally.first_ms = noticed_ms;
-  tally.events += cause.is_gap() ? gap_size(told) : 1;
+  const std::int64_t events = cause.is_gap() ? gap_size(told) : 1;
+  tally.events += events;
+  if (events == 0) ++tally.uncounted;
   tally.last_ms = std::max(tally.last_ms, noticed_ms);
 }
 

@@ -25,6 +25,7 @@ struct LossTally {
   std::int64_t records = 0;
   std::int64_t events = 0;  // at least: some gaps do not know their size
   std::int64_t first_ms = 0, last_ms = 0;
+  std::int64_t uncounted = 0;  // gaps that do not know their size
 };
 
 struct Loss : LossCause, LossTally {};

@@ -1,0 +1,164 @@
+#include "cli/backup/cut.h"
+
+#include <fmt/format.h>
+
+#include "cloud-broker/controller/controller.h"
+#include "common/io/process.h"
+#include "common/record/check.h"
+#include "common/wire/reserved_topics.h"
+
+namespace edgelog::backup {
+namespace {
+
+using broker::PartitionId;
+
+constexpr PartitionId metadata_partition{broker::metadata_topic_id, PartitionIndex{0}};
+constexpr Duration renewal_interval = seconds(20);
+
+bool of_transactions(const PartitionId& id) { return id.topic == wire::transaction_topic_id; }
+
+Offset end_of(Bytes batches) {
+  Offset end{-1};
+  while (const auto batch = record::next_batch(batches))
+    if (const auto header = record::parse_header(*batch)) end = header->next_offset();
+  return end;
+}
+
+}  // namespace
+
+Result<Heading> Cut::take() {
+  TRY(cluster_.retrying([this] { return attempt(); }));
+  Heading heading{at_, cluster_.id(), nodes_, LeaderEpoch{0}};
+  for (const auto& [id, partition] : ends_) heading.epoch = std::max(heading.epoch, partition.epoch);
+  return heading;
+}
+
+Status Cut::attempt() {
+  number_ = static_cast<std::int64_t>(io::random_seed());
+  nodes_.clear();
+  for (const auto& [node, address] : cluster_.brokers()) nodes_.push_back(node);
+  Status outcome = fix_ends();
+  tell_all(outcome ? Step::release : Step::finish);
+  return outcome;
+}
+
+// The order of the three readings is what makes the cut consistent. What a log refers to was written before it, so
+// each reading covers all that the earlier ones refer to.
+Status Cut::fix_ends() {
+  for (const NodeId node : nodes_) TRY(ask(node, {Step::hold, number_}, "backup"));
+  TRY(cluster_.refresh());
+  at_ = io::wall_now();
+  topics_ = {{broker::metadata_topic_id, broker::metadata_topic}};
+  wanted_ = {metadata_partition};
+  for (const cli::Topic& topic : cluster_.topics()) {
+    topics_[topic.id] = topic.name;
+    for (const cli::Partition& partition : topic.partitions) wanted_.push_back({topic.id, partition.index});
+  }
+  // Decisions from before the hold may still be on their way to the disks.
+  const auto undecided = [](const auto& each) {
+    return of_transactions(each.first) && each.second.committed < each.second.end;
+  };
+  auto coordinators = read_ends();
+  for (; coordinators && std::ranges::any_of(*coordinators, undecided); coordinators = read_ends())
+    cluster_.pause(milliseconds(2));
+  if (!coordinators) return coordinators.error();
+  auto records = read_ends();
+  if (!records) return records.error();
+  const auto last = read_ends();
+  if (!last) return last.error();
+
+  ends_.clear();
+  for (const PartitionId& id : wanted_) {
+    if (of_transactions(id) && coordinators->at(id).epoch != last->at(id).epoch)
+      return Error{Code::timeout, "a transaction coordinator moved while the backup began"};
+    const bool coordinates = of_transactions(id) || topics_.at(id.topic) == broker::offsets_topic;
+    ends_[id] = (coordinates ? *coordinators : id == metadata_partition ? *last : *records).at(id);
+  }
+  return Ok{};
+}
+
+Result<Cut::Ends> Cut::read_ends() {
+  Ends ends;
+  for (const NodeId node : nodes_) {
+    const auto response = ask(node, {Step::ends, number_}, "backup");
+    if (!response) return response.error();
+    if (!response->held)
+      return Error{Code::timeout, "the brokers took more than 5 s to agree on a moment; is a disk slow?"};
+    for (const auto& partition : response->partitions) {
+      auto& known = ends[{partition.topic, partition.index}];
+      if (partition.epoch >= known.epoch) known = partition;
+    }
+  }
+  for (const PartitionId& id : wanted_)
+    if (!ends.contains(id))
+      return Error{Code::timeout, name_of(id) +
+                                      " has no leader or is damaged, so a backup would lack it; "
+                                      "`edgelog status` says why"};
+  return ends;
+}
+
+Result<wire::BackupResponse> Cut::ask(NodeId node, const wire::BackupRequest& request, const std::string& subject) {
+  auto response = cluster_.ask<wire::BackupResponse>(node, request);
+  if (!response && request.step == Step::hold)
+    return Error{response.error().code,
+                 response.error().what + " (a backup needs edgelog's own brokers, of version 0.4 or later)"};
+  if (!response) return response;
+  if (response->error_code == wire::ErrorCode::cluster_authorization_failed)
+    return Error{Code::io, "a backup holds all events and logins, so only the user admin may take one"};
+  TRY(cli::check(response->error_code, subject, response->message));
+  return response;
+}
+
+// A broker that misses this lets its leases run out, which reads notice where it matters.
+void Cut::tell_all(Step step) {
+  renewed_ = io::boottime_now();
+  for (const auto& [node, address] : cluster_.brokers())
+    std::ignore = cluster_.ask<wire::BackupResponse>(node, wire::BackupRequest{step, number_});
+}
+
+void Cut::finish() { tell_all(Step::finish); }
+
+Status Cut::copy(ArchiveWriter& archive, const std::function<void(const std::string&)>& progress) {
+  for (const auto& each : ends_) TRY(copy_partition(each.first, archive, [&] { progress(name_of(each.first)); }));
+  return Ok{};
+}
+
+Status Cut::copy_partition(const PartitionId& id, ArchiveWriter& archive, const std::function<void()>& progress) {
+  PartitionEnd whole{id, ends_.at(id).start, ends_.at(id).committed};
+  Offset from = whole.start;
+  const auto read_some = [&]() -> Status {
+    const cli::Topic* const topic = cli::find_named(cluster_.topics(), topics_.at(id.topic));
+    if (id != metadata_partition && (topic == nullptr || topic->id != id.topic)) {  // it was deleted meanwhile
+      from = whole.start = whole.end;
+      return Ok{};
+    }
+    const NodeId leader = id == metadata_partition ? cluster_.controller() : cluster_.leader(topic->name, id.index);
+    const auto read = ask(leader, {Step::read, number_, id.topic, id.index, from, whole.end}, name_of(id));
+    if (!read) return read.error();
+    if (read->start > from) from = whole.start = std::min(read->start, whole.end);  // retention was faster
+    if (from >= whole.end) return Ok{};
+    if (end_of(read->batches) <= from)
+      return Error{Code::io, fmt::format("{}: the broker has nothing from offset {} to {}; run the backup again",
+                                         name_of(id), from.value(), whole.end.value())};
+    from = end_of(read->batches);
+    return archive.add(Batches{id, read->segment, read->append_ms, read->batches});
+  };
+  while (from < whole.end) {
+    if (io::boottime_now() - renewed_ > renewal_interval) tell_all(Step::renew);
+    TRY(cluster_.retrying(read_some));
+    progress();
+  }
+  return archive.add(whole);
+}
+
+std::string Cut::name_of(const PartitionId& id) const {
+  return fmt::format("{}-{}", topics_.at(id.topic), id.index.value());
+}
+
+std::int64_t Cut::bytes() const {
+  std::int64_t sum = 0;
+  for (const auto& [id, partition] : ends_) sum += partition.bytes;
+  return sum;
+}
+
+}  // namespace edgelog::backup

@@ -1,0 +1,50 @@
+#pragma once
+// Copies a consistent cut of all partitions from running brokers (decision 0060): a transaction that has committed has
+// all its records in it, and no committed offset lies beyond a partition's end.
+#include <functional>
+#include <map>
+#include <string>
+
+#include "cli/backup/archive.h"
+#include "cli/kafka/cluster.h"
+#include "common/wire/backup.h"
+
+namespace edgelog::backup {
+
+class Cut {
+ public:
+  explicit Cut(cli::Cluster& cluster) : cluster_(cluster) {}
+
+  // Fixes the ends. Every partition needs a leader.
+  Result<Heading> take();
+  // `progress` gets the name of the partition that is being copied.
+  Status copy(ArchiveWriter& archive, const std::function<void(const std::string&)>& progress);
+  // Lets the brokers compact again, which they would otherwise do after two minutes.
+  void finish();
+
+  std::size_t partitions() const { return ends_.size(); }
+  std::int64_t bytes() const;  // an estimate
+
+ private:
+  using Step = wire::BackupRequest::Step;
+  using Ends = std::map<broker::PartitionId, wire::BackupResponse::Partition>;
+
+  Status attempt();
+  Status fix_ends();
+  Result<Ends> read_ends();
+  Result<wire::BackupResponse> ask(NodeId node, const wire::BackupRequest& request, const std::string& subject);
+  void tell_all(Step step);
+  Status copy_partition(const broker::PartitionId& id, ArchiveWriter& archive, const std::function<void()>& progress);
+  std::string name_of(const broker::PartitionId& id) const;
+
+  cli::Cluster& cluster_;
+  std::int64_t number_ = 0;
+  std::vector<NodeId> nodes_;
+  std::map<Uuid, std::string> topics_;
+  std::vector<broker::PartitionId> wanted_;
+  Ends ends_;
+  WallMillis at_;
+  Instant renewed_{};
+};
+
+}  // namespace edgelog::backup

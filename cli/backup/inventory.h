@@ -1,0 +1,33 @@
+#pragma once
+// What a stopped broker's log holds, so that a restore can say what went back.
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/backup/folders.h"
+#include "cloud-broker/controller/controller.h"
+#include "cloud-broker/partition/store.h"
+
+namespace edgelog::backup {
+
+struct Inventory {
+  struct Range {
+    Offset start, end;
+  };
+  // By topic and index. Nothing: this broker has no whole copy.
+  std::map<std::pair<std::string, PartitionIndex>, std::optional<Range>> partitions;
+  // Each user's passwords and rights, as the metadata encodes them.
+  std::map<std::string, std::map<Buffer, Buffer>> users;
+  broker::Controller controller{{}};
+  ProducerId next_producer_id{0};
+  LeaderEpoch epoch{0};  // above all that it has used
+};
+
+Result<Inventory> take_inventory(broker::Store& store);
+
+// These give nothing if the directory holds no log that can be read.
+std::optional<NodeId> node_of_log(const Path& directory);
+std::optional<Inventory> inventory_of_log(const Path& directory);
+
+}  // namespace edgelog::backup

@@ -1,0 +1,44 @@
+#pragma once
+// Builds a broker's data directory from the frames of a backup. The broker is the only voter of every partition, as if
+// it had always run alone, so others can join it as when a cluster grows.
+#include <memory>
+#include <optional>
+
+#include "cli/backup/archive.h"
+#include "cli/backup/inventory.h"
+#include "common/io/loop.h"
+#include "common/io/posix_disk.h"
+
+namespace edgelog::backup {
+
+class LogBuilder {
+ public:
+  LogBuilder(Heading heading, NodeId node) : heading_(std::move(heading)), node_(node) {}
+
+  Status open(const Path& empty_directory);
+  Status add(const Batches& frame);
+  Status add(const PartitionEnd& frame);
+  // Makes the directory durable. Its epochs and producer ids continue above those of `replaced`, if that is known.
+  Result<Inventory> finish(const std::optional<Inventory>& replaced);
+
+ private:
+  Result<broker::Partition*> partition(const broker::PartitionId& id);
+  Status begin_at(broker::Partition& partition, Offset base);
+  Status append_metadata(const broker::MetadataRecord& record);
+  Status fence_producers(broker::Partition& coordinator_log);
+  Status lead_all(const Inventory& inventory, LeaderEpoch epoch);
+  // Starts something, and runs the disk until it calls back.
+  Status await(const std::function<void(std::function<void()>)>& start);
+  Status flush();
+
+  const Heading heading_;
+  const NodeId node_;
+  io::Loop loop_;
+  std::unique_ptr<io::PosixDisk> disk_;
+  std::unique_ptr<broker::Store> store_;
+  std::optional<Error> failure_;
+  Offset segment_{-1};  // of the latest frame of the partition under way
+  std::size_t unflushed_ = 0;
+};
+
+}  // namespace edgelog::backup

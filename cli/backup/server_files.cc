@@ -1,0 +1,174 @@
+#include "cli/backup/server_files.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/stat.h>
+
+#include <set>
+
+#include "common/enrol/files.h"
+#include "common/enrol/form.h"
+#include "common/text/strings.h"
+#include "common/worker/pause.h"
+
+namespace edgelog::backup {
+namespace {
+
+using Type = ServerFile::Type;
+
+constexpr const char* units_folder = "etc/systemd/system";
+constexpr const char* register_path = "var/lib/edgelog-enrol/register";
+constexpr const char* site_ca_key = "var/lib/edgelog-enrol/ca.key";
+constexpr std::size_t server_bytes_max = 1 << 30;
+constexpr mode_t kept_modes = 02777;  // without setuid
+
+bool is_top_folder(const Path& path) {
+  const std::string name = path.filename();
+  if (path.parent_path() == units_folder) return name.starts_with("edgelog-") && name.ends_with(".d");
+  return path == settings_folder || path == "var/lib/edgelog-enrol" || path == "var/lib/edgelog-mosquitto";
+}
+
+Result<std::string> content_at(const Path& path, const struct stat& about) {
+  if (S_ISREG(about.st_mode)) return enrol::read_file(path);
+  std::error_code ignored;
+  return S_ISLNK(about.st_mode) ? std::filesystem::read_symlink(path, ignored).string() : std::string();
+}
+
+Status add_tree(const Path& root, const Path& path, ArchiveWriter& archive) {
+  struct stat about{};
+  if ((is_top_folder(path) ? ::stat : ::lstat)((root / path).c_str(), &about) != 0)
+    return errno == ENOENT ? Status(Ok{}) : enrol::system_error("read", root / path);
+  if (!S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode) && !S_ISLNK(about.st_mode)) return Ok{};
+  const auto content = content_at(root / path, about);
+  if (!content) return content.error().code == Code::not_found ? Status(Ok{}) : content.error();
+  const passwd* const owner = ::getpwuid(about.st_uid);
+  const group* const members = ::getgrgid(about.st_gid);
+  const Type type = S_ISDIR(about.st_mode) ? Type::folder : S_ISLNK(about.st_mode) ? Type::link : Type::file;
+  TRY(archive.add(ServerFile{path, type, static_cast<std::int32_t>(about.st_mode & kept_modes),
+                             owner ? owner->pw_name : "root", members ? members->gr_name : "root",
+                             as_bytes(*content)}));
+  if (type != Type::folder) return Ok{};
+  const auto names = content_of(root / path);
+  if (!names) return names.error();
+  for (const std::string& name : *names)
+    if (path / name != Path(settings_folder) / worker::pause_file) TRY(add_tree(root, path / name, archive));
+  return Ok{};
+}
+
+// A user or group that this machine lacks becomes root, which opens the file to nobody else.
+Status set_owner_and_mode(const Path& path, const ServerFile& file, std::set<std::string>& missing) {
+  if (::geteuid() == 0) {
+    const passwd* const owner = ::getpwnam(file.owner.c_str());
+    const group* const members = ::getgrnam(file.group.c_str());
+    if (owner == nullptr) missing.insert(file.owner);
+    if (members == nullptr) missing.insert(file.group);
+    if (::lchown(path.c_str(), owner ? owner->pw_uid : 0, members ? members->gr_gid : 0) != 0)
+      return enrol::system_error("change the owner of", path);
+  }
+  const mode_t mode = static_cast<mode_t>(file.mode) & (file.type == Type::folder ? kept_modes : 0777);
+  if (file.type != Type::link && ::chmod(path.c_str(), mode) != 0) return enrol::system_error("chmod", path);
+  return Ok{};
+}
+
+Status create_entry(const Path& path, Type type, const std::string& content) {
+  if (type == Type::file) return enrol::replace_file(path, content);
+  const int made = type == Type::folder ? ::mkdir(path.c_str(), 0700) : ::symlink(content.c_str(), path.c_str());
+  return made == 0 ? sync_folder(path.parent_path()) : enrol::system_error("create", path);
+}
+
+// A last line without its end was never confirmed to anybody.
+std::string whole_lines(std::string lines) {
+  lines.erase(lines.rfind('\n') + 1);
+  return lines;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> add_server_files(const Path& root, ArchiveWriter& archive) {
+  std::vector<std::string> folders;
+  for (const Path parent : {"etc", units_folder, "var/lib"}) {
+    const auto names = content_of(root / parent);
+    if (!names) return names.error();
+    for (const std::string& name : *names) {
+      if (!is_top_folder(parent / name)) continue;
+      if (const Status added = add_tree(root, parent / name, archive); !added)
+        return Error{Code::io, added.error().what + (::geteuid() == 0 ? "" : "; run the backup with sudo")};
+      folders.push_back(parent / name);
+    }
+  }
+  return folders;
+}
+
+Status ServerFiles::add(const ServerFile& file) {
+  const Path path = file.path;
+  const auto parent = entries_.find(path.parent_path());
+  const bool inside = parent != entries_.end() && parent->second.file.type == Type::folder;
+  const bool top = is_top_folder(path) && file.type == Type::folder;
+  const bool plain =
+      path.lexically_normal().native() == file.path && path.has_filename() && file.path.find('\0') == std::string::npos;
+  if (!plain || !(top || inside) || entries_.contains(file.path))
+    return Error{Code::corrupt, fmt::format("it holds the path {:?}, which is no file of a server", file.path)};
+  bytes_ += file.content.size() + file.path.size();
+  if (bytes_ > server_bytes_max) return Error{Code::corrupt, "its settings are larger than 1 GiB"};
+  Entry& entry = entries_[file.path] = {file, std::string(as_text(file.content))};
+  entry.file.content = {};
+  if (top) folders_.push_back(file.path);
+  return Ok{};
+}
+
+std::string ServerFiles::text(const std::string& path) const {
+  const auto found = entries_.find(path);
+  return found != entries_.end() && found->second.file.type == Type::file ? found->second.content : "";
+}
+
+// The register is a set of lines, each with a checksum of its own (enrol/README.md).
+ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
+  const auto present = enrol::read_file(root / register_path), key = enrol::read_file(root / site_ca_key);
+  if (!present || !key || *key != text(site_ca_key) || text(register_path).empty()) return {};
+  std::string& restored = entries_.at(register_path).content;
+  restored = whole_lines(restored);
+  const std::vector<std::string> known_lines = text::split(restored, '\n');
+  const std::set<std::string> known(known_lines.begin(), known_lines.end());
+  Sites sites{{}, true};
+  for (const std::string& line : text::split(whole_lines(*present), '\n')) {
+    const std::vector<std::string> words = text::split(line, ' ');
+    if (known.contains(line)) continue;
+    restored += line + '\n';
+    if (words.size() == 3 && words[1] == "revoke")
+      sites.revoked_since.push_back(enrol::Form::parse(words[2]).text("name"));
+  }
+  return sites;
+}
+
+void ServerFiles::pause_workers() {
+  const std::string path = Path(settings_folder) / worker::pause_file;
+  if (entries_.contains(settings_folder))
+    entries_[path] = {{path, Type::file, 0644, "root", "root", {}}, std::string(worker::pause_reason) + '\n'};
+}
+
+Result<std::vector<std::string>> ServerFiles::stage(const Path& root) const {
+  std::set<std::string> missing;
+  for (const std::string& folder : folders_) {
+    const auto staging = begin_staging(root / folder);
+    if (!staging) return staging.error();
+    for (const auto& [path, entry] : entries_) {
+      if (!path.starts_with(folder + '/')) continue;
+      const Path staged = *staging / path.substr(folder.size() + 1);
+      TRY(create_entry(staged, entry.file.type, entry.content));
+      TRY(set_owner_and_mode(staged, entry.file, missing));
+    }
+    TRY(set_owner_and_mode(root / folder, entries_.at(folder).file, missing));
+  }
+  std::vector<std::string> warnings;
+  warnings.reserve(missing.size());
+  for (const std::string& name : missing)
+    warnings.push_back(
+        fmt::format("This machine has no user or group {:?}, so its files belong to root. Install its "
+                    "package, and restore again.",
+                    name));
+  return warnings;
+}
+
+}  // namespace edgelog::backup

@@ -1,0 +1,50 @@
+#include "cli/backup/services.h"
+
+#include <fmt/ranges.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/enrol/files.h"
+
+namespace edgelog::backup {
+namespace {
+
+Status systemctl(std::vector<std::string> words, const std::vector<std::string>& units = {}) {
+  words.insert(words.begin(), "systemctl");
+  words.insert(words.end(), units.begin(), units.end());
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t child = 0;
+  int status = 0;
+  if (::posix_spawnp(&child, argv[0], nullptr, nullptr, argv.data(), environ) == 0 &&
+      ::waitpid(child, &status, 0) == child && status == 0)
+    return Ok{};
+  return Error{Code::io, fmt::format("`{}` failed", fmt::join(words, " "))};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> stop_services() {
+  std::vector<std::string> running;
+  if (!enrol::file_exists("/run/systemd/system")) return running;
+  for (const char* name : {"connect", "streams", "console", "gateway", "enrol", "mqtt", "broker"}) {
+    const std::string unit = fmt::format("edgelog-{}.service", name);
+    // A service that keeps failing is not active, but would start in the middle of the restore.
+    if (systemctl({"is-active", "--quiet", unit}) ||
+        enrol::file_exists("/etc/systemd/system/multi-user.target.wants/" + unit))
+      running.push_back(unit);
+  }
+  if (!running.empty()) TRY(systemctl({"stop"}, running));
+  return running;
+}
+
+Status start_services(const std::vector<std::string>& units) {
+  if (units.empty()) return Ok{};
+  TRY(systemctl({"daemon-reload"}));
+  return systemctl({"start"}, units);
+}
+
+}  // namespace edgelog::backup

@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""The file of `edgelog backup`, and what `edgelog restore` refuses, keeps and reports."""
+import gzip
+import json
+import os
+import sys
+import tarfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
+from procs import Process, ready, write_text
+
+
+def snapshot(folder):
+    return {path: path.read_bytes() for path in folder.rglob('*') if path.is_file()}
+
+
+class Backup(harness.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.root, self.file = self.folder / 'root', self.folder / 'server.backup'
+        self.address, self.admin = (f'127.0.0.1:{harness.free_port()}' for _ in range(2))
+        self.public = f'127.0.0.1:{harness.free_port()}'
+        self.data = self.root / 'srv/log'
+        self.data.parent.mkdir(parents=True)
+        write_text(self.root / 'etc/edgelog/broker.toml', 'node = 7\ndata = "/srv/log"\n')
+        password = write_text(self.root / 'etc/edgelog/broker/admin.password', 'a long secret\n')
+        password.chmod(0o640)
+        self.broker = Process('broker', [
+            self.bin / 'edgelog-broker', '--node', 7, '--data', self.data, '--listen', self.address, '--admin', self.admin,
+            '--listeners', f'public=sasl_plaintext://{self.public}', '--superuser-password-file', password],
+            self.folder / 'broker.log')
+        self.addCleanup(self.broker.stop)
+        self.start_broker()
+        self.edgelog('topic', 'create', 'doors', '--partitions', 2, '--retention', '30d')
+        self.produce('doors', range(5))
+
+    def start_broker(self):
+        self.broker.start()
+        harness.wait_until(lambda: ready(f'http://{self.admin}'), 'the broker is ready', 60, [self.broker])
+
+    def login(self, user, password):
+        rows = {'security.protocol': 'sasl_plaintext', 'sasl.mechanism': 'SCRAM-SHA-256', 'sasl.username': user,
+                'sasl.password_file': str(write_text(self.folder / f'{user}.secret', password))}
+        text = '[kafka]\n' + ''.join(f'"{key}" = {json.dumps(value)}\n' for key, value in rows.items())
+        return '--brokers', self.public, '--kafka-config', write_text(self.folder / f'{user}.toml', text)
+
+    def edgelog(self, *words, code=0, stdin=''):
+        place = self.login('admin', 'a long secret') if words[0] in ('user', 'backup') else ('--brokers', self.address)
+        done = self.call('edgelog', *words, *place, stdin=stdin)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stderr if code else done.stdout
+
+    def produce(self, topic, values):
+        self.edgelog('produce', topic, stdin=''.join(f'{value}\n' for value in values))
+
+    def back_up(self):
+        return self.edgelog('backup', self.file, '--root', self.root)
+
+    def restore(self, *flags, code=0):
+        return self.edgelog('restore', self.file, '--root', self.root, *flags, code=code)
+
+    def test_a_new_machine_gets_settings_topics_and_events(self):
+        (self.root / 'etc/edgelog/link').symlink_to('/nowhere')
+        before = self.edgelog('consume', 'doors', '--json')
+        self.assertIn('etc/edgelog', self.back_up())
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        self.broker.stop()
+        self.root.rename(self.folder / 'old')
+        self.assertIn('doors-0: continues at offset 5', self.restore())
+        self.assertEqual((self.root / 'etc/edgelog/broker/admin.password').stat().st_mode & 0o777, 0o640)
+        self.assertEqual(os.readlink(self.root / 'etc/edgelog/link'), '/nowhere')
+        self.start_broker()
+        self.assertEqual(self.edgelog('consume', 'doors', '--json'), before)
+        self.assertIn('2592000000', self.edgelog('topic', 'describe', 'doors', '--json'))
+
+    def test_the_report_names_what_went_back_and_revocations_stay(self):
+        enrol = self.root / 'var/lib/edgelog-enrol'
+        places = '--dir', enrol
+        enrol.parent.mkdir(parents=True)
+        made = self.call('edgelog-enrol', 'init', 'localhost', *places, '--mosquitto-dir', enrol.parent / 'edgelog-mosquitto')
+        self.assertEqual(made.returncode, 0, made.stderr)
+        self.assertEqual(self.call('edgelog-enrol', 'invite', 'ams', *places).returncode, 0)
+        for user in ('left', 'stays'):
+            self.edgelog('user', 'add', user, '--role', 'reader', '--topics', 'doors')
+        self.back_up()
+        self.produce('doors', range(3))
+        self.edgelog('topic', 'create', 'lifts')
+        self.edgelog('user', 'remove', 'left', '--yes')
+        self.edgelog('user', 'add', 'came', '--role', 'reader', '--topics', 'doors')
+        self.assertEqual(self.call('edgelog-enrol', 'revoke', 'ams', '--force', *places).returncode, 0)
+        sites = self.call('edgelog-enrol', 'list', *places).stdout
+        self.broker.stop()
+        report = self.restore('--yes')
+        for line in ('doors-0: went back from offset 8 to 5', 'lifts-0: created after the backup', 'remove them again: left\n',
+                     'Added since, and gone: came\n', 'were kept: ams.'):
+            self.assertIn(line, report)
+        self.assertEqual(self.call('edgelog-enrol', 'list', *places).stdout, sites)
+        self.assertTrue(list(self.data.glob('replaced-*/meta')))
+
+    def test_a_log_is_neither_replaced_unasked_nor_under_a_broker(self):
+        self.back_up()
+        self.assertIn('a broker is using', self.restore('--yes', code=1))
+        self.broker.stop()
+        before = snapshot(self.root)
+        self.assertIn('--yes', self.restore(code=2))
+        self.assertIn('neither empty nor', self.restore('--yes', '--data', self.root / 'etc', code=2))
+        self.assertEqual(snapshot(self.root), before)
+
+    def test_a_bad_file_is_refused_by_name_before_anything_changes(self):
+        self.back_up()
+        self.broker.stop()
+        before, good = snapshot(self.root), self.file.read_bytes()
+        with tarfile.open(self.folder / 'old.tar', 'w') as archive:
+            archive.add(self.root / 'etc')
+        cases = [(b'', 'is empty'), (gzip.compress(good), 'is not a file of'), (good + b'\n', 'appended'),
+                 ((self.folder / 'old.tar').read_bytes(), 'is not a file of'),
+                 (good.replace(b'backup 1', b'backup 2', 1), 'newer format')]
+        cases += [(good[:size], 'is truncated') for size in (5, 17, 30, len(good) // 2, len(good) - 13, len(good) - 1)]
+        cases += [(good[:at] + bytes([good[at] ^ 4]) + good[at + 1:], 'is damaged')
+                  for at in (*range(17, 32), *range(32, len(good), 97), len(good) - 1)]
+        for content, verdict in cases:
+            self.file.write_bytes(content)
+            self.assertRegex(self.restore('--yes', code=1), f'{self.file}.*{verdict}')
+        self.assertEqual(snapshot(self.root), before)
+
+    def test_only_admin_backs_up_and_only_over_an_earlier_backup(self):
+        self.back_up()
+        self.back_up()
+        earlier, other = self.file.read_bytes(), write_text(self.folder / 'notes.txt', 'mine')
+        self.assertIn('not an earlier backup', self.edgelog('backup', other, code=1))
+        password = self.folder / 'reader.password'
+        self.edgelog('user', 'add', 'reader', '--role', 'reader', '--topics', '*', '--password-file', password)
+        done = self.call('edgelog', 'backup', self.file, '--root', self.root, *self.login('reader', password.read_text().strip()))
+        self.assertIn('only the user admin', done.stderr)
+        self.assertEqual((done.returncode, self.file.read_bytes(), other.read_text()), (1, earlier, 'mine'))
+        self.assertFalse(list(self.folder.glob('*.partial')))
+
+    def test_compacted_and_expired_topics_keep_their_offsets(self):
+        self.edgelog('topic', 'create', 'states', '--compact', 'segment.bytes=300', 'min.cleanable.dirty.ratio=0.01')
+        self.edgelog('topic', 'create', 'short', 'segment.bytes=300', 'retention.bytes=600')
+        for n in range(12):
+            self.edgelog('produce', 'states', '--key', f'k{n % 2}', stdin=f'{n:060}\n')
+            self.produce('short', [f'{n:060}'])
+
+        def contents():
+            return [self.edgelog('consume', topic, '--json').splitlines() for topic in ('states', 'short')]
+        harness.wait_until(lambda: all(len(lines) < 12 for lines in contents()), 'compaction and retention', 120)
+        self.back_up()
+        before = contents()
+        self.broker.stop()
+        self.restore('--yes')
+        self.start_broker()
+        self.assertEqual([lines[-2:] for lines in contents()], [lines[-2:] for lines in before])
+        self.assertTrue(all(len(lines) < 12 for lines in contents()))
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
