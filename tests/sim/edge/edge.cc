@@ -238,6 +238,8 @@ class World {
       for (auto& site : sites_) out += site->empty() ? "" : "a ring is not empty\n";
       return out;
     });
+    pass(plan_.deletion_linger);
+    pass(seconds(5));  // for the commit
     for (auto& agent : agents_) agent->judge_accounts();
     for (std::size_t i = 0; i < agents_.size() && base_.failure.empty(); ++i)
       checker_.finish(static_cast<int>(i), agents_[i]->store());

@@ -16,10 +16,12 @@ std::map<std::string, std::int64_t> AgentNode::accounts() const {
 void AgentNode::judge_accounts() {
   if (!driver_ || !core().all_durable()) return;
   auto held = store_.accounts();
+  const bool deletions_wait = plan_.deletion_linger > Duration{0} && !healed_;
   for (const auto& [topic, bytes] : accounts())
-    base_.check(Check::account_is_right, bytes == held[topic], [&, at = topic, counted = bytes] {
-      return fmt::format("{}: {} counts {} bytes, and holds {}", name_, at, counted, held[at]);
-    });
+    base_.check(Check::account_is_right, deletions_wait ? bytes <= held[topic] : bytes == held[topic],
+                [&, at = topic, counted = bytes] {
+                  return fmt::format("{}: {} counts {} bytes, and holds {}", name_, at, counted, held[at]);
+                });
 }
 
 // Something is turned away or dropped only where there is no room, and no more than has to be.
