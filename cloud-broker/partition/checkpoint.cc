@@ -13,6 +13,8 @@ namespace edgelog::broker {
 namespace {
 // Each holds a descriptor, and what it needs of this thread must not hold up requests.
 constexpr std::size_t syncs_max = 64;
+// Removing a file can take milliseconds. After thousands of partitions have rolled, retention removes the others.
+constexpr std::size_t pruned_snapshots_max = 32;
 }  // namespace
 
 void StoreState::begin_checkpoint(bool clean) {
@@ -194,8 +196,15 @@ void StoreState::end_checkpoint() {
   checkpoint_twins_ = {};
   std::erase_if(removed_,
                 [this](const auto& each) { return each.second.round != 0 && each.second.round <= checkpoint_->round; });
-  for (const auto& written : checkpoint_->manifests)
-    if (!written.log->removed()) written.log->snapshot_confirmed(written.snapshot, written.truncations);
+  std::size_t pruned = 0;
+  for (const auto& written : checkpoint_->manifests) {
+    if (written.log->removed()) continue;
+    written.log->snapshot_confirmed(written.snapshot, written.truncations);
+    if (pruned < pruned_snapshots_max)
+      pruned += written.log->prune_snapshots();
+    else
+      context.retain_soon.insert(written.log->id());
+  }
   for (const PartitionLog* const log : checkpoint_->logs)
     if (!log->removed() && log->trim_waits()) context.retain_soon.insert(log->id());
   checkpoint_.reset();

@@ -52,8 +52,9 @@ void StoreState::look_around(Instant now) {
 void StoreState::retain(Instant now, WallMillis wall) {
   const std::uint64_t last_change = context.last_change + retention_changes_max;
   // The round that makes a deletion durable removes all of its files in one turn.
+  std::size_t pruned = 0;
   const auto enough = [&] {
-    return context.last_change >= last_change ||
+    return context.last_change >= last_change || pruned >= retention_files_max ||
            (context.doomed.size() >= retention_files_max && !context.pending_meta.empty());
   };
   for (int visits = 0; visits < retention_visits_max && !to_retain_.empty() && !enough(); ++visits) {
@@ -61,6 +62,7 @@ void StoreState::retain(Instant now, WallMillis wall) {
     to_retain_.pop_front();
     if (partition == nullptr) continue;
     PartitionLog& log = partition->log();
+    if (log.damage().empty() && !log.truncating()) pruned += log.prune_snapshots();
     log.retain(wall);
     log.expire_producers(wall);
     trim_waits_ |= log.trim_waits();

@@ -159,6 +159,7 @@ class PartitionLog {
   std::uint64_t manifest_sequence() const { return manifest_sequence_; }
   Offset durable_snapshot() const { return durable_snapshot_; }
   void snapshot_confirmed(Offset snapshot, std::uint64_t truncations);
+  std::size_t prune_snapshots();  // returns how many files it has removed
   const disklog::Twins& manifest_twins() const { return manifest_twins_; }
   void manifest_durable();  // both copies, and their names: at start
   Status write_ending();    // snapshot and index of the active segment, before a clean end

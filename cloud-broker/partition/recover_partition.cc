@@ -552,6 +552,10 @@ Status PartitionRecovery::keep_tail() {
       at += *got;
       if (*got == 0) return Error{Code::io, log_.segment_path(segment.info) + ": ends while it is read"};
     }
+    // The durable records keep their age by this mark, although their segment loses it.
+    const bool marked = !log_.marks_.empty() && log_.marks_.back().offset >= durable_;
+    if (!marked && segment.info.last_append_ms >= 0 && durable_ > segment.info.base && durable_ <= segment.info.end)
+      log_.marks_.push_back({durable_, segment.info.last_append_ms});
     segment.named = false;             // to be synced
     segment.info.last_append_ms = -1;  // when that came no journal tells
     if (number + 1 < log_.segments_.size()) log_.manifest_dirty_ = true;

@@ -119,12 +119,16 @@ void PartitionLog::snapshots_synced(Offset newest, std::uint64_t truncations) {
   if (truncations == truncations_) durable_snapshot_ = std::max(durable_snapshot_, newest);
 }
 
-// Two snapshots are kept: if one cannot be read, the other and the log after it tell the same. One of them must be of
-// what is committed, since a truncation costs the later ones.
 void PartitionLog::snapshot_confirmed(Offset snapshot, std::uint64_t truncations) {
   if (truncations != truncations_) return;
   confirmed_snapshot_ = snapshot;
   durable_compacted_ = sealed_compacted_;
+}
+
+// Two snapshots are kept: if one cannot be read, the other and the log after it tell the same. One of them must be of
+// what is committed, since a truncation costs the later ones.
+std::size_t PartitionLog::prune_snapshots() {
+  const std::size_t before = snapshots_.size();
   while (snapshots_.size() > 2 && snapshots_[2] <= confirmed_snapshot_ && snapshots_[1] <= settled()) {
     if (auto removed = context_.disk.remove(snapshot_path(snapshots_[0])); !removed)
       LOG(warning, "{}", removed.error().what);
@@ -132,6 +136,7 @@ void PartitionLog::snapshot_confirmed(Offset snapshot, std::uint64_t truncations
     std::erase_if(horizons_, [&](const auto& horizon) { return horizon.at < snapshots_[0]; });
     horizons_applied_ = horizons_.size();
   }
+  return before - snapshots_.size();
 }
 
 Status PartitionLog::write_snapshot() {

@@ -19,6 +19,22 @@ bool World::has_voters(std::size_t count) {
   return true;
 }
 
+// K10, by what each leader knows.
+void World::check_voters() {
+  for (const auto& node : nodes_) {
+    if (!node->running() || net_.paused(node->machine()) || !node->cluster().certain()) continue;
+    auto& store = node->shard().store();
+    const auto metadata = store.find({edgelog::broker::metadata_topic_id, PartitionIndex{0}})->epochs();
+    for (const auto* const partition : store.all()) {
+      if (node->cluster().leading(partition->id()) != edgelog::broker::Leading::yes) continue;
+      for (const NodeId voter : partition->epochs().back().voters)
+        checker_.expect(std::ranges::count(metadata.back().voters, voter) > 0, Check::removed, [&] {
+          return fmt::format("broker {} votes in a partition, but not in the metadata", voter.value());
+        });
+    }
+  }
+}
+
 void World::shrink() {
   // Damage that nobody has found yet does not go together with moves: see draw_weather().
   if (old_disk_ || checker_.flipped >= 0 || !pass_until(seconds(30), [this] { return all_vote(); })) return;
@@ -45,7 +61,10 @@ void World::shrink() {
   checker_.expect(begun, Check::removed, [] { return "the request is refused"; });
   faulty_ = true;
   trouble();
-  pass(between(100, 6'000));
+  std::ignore = pass_until(between(100, 6'000), [this] {
+    check_voters();
+    return false;
+  });
   calm();
   checker_.expect(pass_until(seconds(60), [this] { return has_voters(brokers); }), Check::removed,
                   [] { return "they keep a vote or a replica"; });

@@ -195,6 +195,7 @@ class World {
 
   // shrinking.cc
   void shrink();
+  void check_voters();
   bool has_voters(std::size_t count);
 
   // Asks any broker, again and again, until `good` holds of an answer. False: that takes too long.

@@ -114,6 +114,33 @@ TEST_F(TightRetention, AShorterRetentionReachesIntoSegmentsOfTheLongerOne) {
   EXPECT_EQ(testing::read_all(log()), kept);
 }
 
+TEST_F(TightRetention, ACrashInTheMiddleOfAWriteDoesNotMakeEarlierRecordsYoung) {
+  world.create(1, keeping(day_ms));
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(write(), 0);
+  pass(6);
+  ASSERT_EQ(write(300'000), 0);  // so large that the journal does not hold it
+  restart(keeping(day_ms));
+  world.tick(milliseconds(day_ms + hour_ms));
+  pass(10);
+  EXPECT_GE(log().log_start(), Offset{3});
+}
+
+TEST_F(TightRetention, ManyPartitionsExpireAFewFilesAtATime) {
+  for (int number = 1; number <= 200; ++number) world.create(number, keeping(600'000));
+  for (int rolls = 0; rolls < 4; ++rolls) {
+    for (Partition* const partition : world.store->all()) ASSERT_EQ(world.append(*partition, {}).error, 0);
+    world.commit();
+    pass(30);
+  }
+  world.wall = world.wall + milliseconds(hour_ms);
+  for (int steps = 0; steps < 600; ++steps) {
+    const std::size_t before = world.disk.files().size();
+    world.tick(milliseconds(100));
+    ASSERT_LT(before, world.disk.files().size() + 100);
+  }
+  for (const Partition* const partition : world.store->all()) ASSERT_EQ(partition->size_bytes(), 0U);
+}
+
 TEST_F(TightRetention, PartitionsRollAtDifferentTimes) {
   const TopicSettings settings = keeping(7 * day_ms);
   const std::int64_t period_ms = *segment_period_ms(settings), step_ms = period_ms / 100;
