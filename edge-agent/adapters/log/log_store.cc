@@ -93,7 +93,7 @@ Status LogStore::initialise() {
   TRY(database_.execute(fmt::format("PRAGMA page_size = {}", log_page_bytes)));  // of a new database only
   // Debian's SQLite overwrites what is deleted; in a log that goes round, that only doubles the writing.
   for (const char* pragma : {"PRAGMA locking_mode = EXCLUSIVE", "PRAGMA journal_mode = WAL",
-                             "PRAGMA synchronous = FULL", "PRAGMA cache_size = -768", "PRAGMA secure_delete = OFF",
+                             "PRAGMA synchronous = FULL", "PRAGMA cache_size = -192", "PRAGMA secure_delete = OFF",
                              "PRAGMA temp_store = MEMORY", "PRAGMA cell_size_check = ON"})
     TRY(database_.execute(pragma));
   TRY(database_.execute(fmt::format("PRAGMA journal_size_limit = {}", wal_file_bytes_max).c_str()));
