@@ -147,6 +147,11 @@ Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
                }});
   for (Status status = run(all); !status; status = run([&](const BadRows::Take& take) { return bad.good_rows(take); }))
     TRY(bad.find_more(status.error()));
+  std::erase_if(results, [&](const Output& result) {
+    if (result.key.size() + result.value.size() <= result_bytes_max) return false;
+    reject({.partition = -1, .offset = -1, .key = result.key, .value = result.value}, select_.too_large(result).what);
+    return true;
+  });
   add_window_members(results, window, closed);
   auto changes = store.written().revise(window, std::move(results));
   if (!changes) return changes.error();

@@ -69,7 +69,9 @@ class Comparison {
   void index_table(const Expression& operand, const Expression& number) {
     const Column& column = *plain(operand).column;
     draft_.compared_as_numbers.emplace(column.table, column.stored_name);
-    if (whole_.name == "=" && !whole_.negated && plain(number).column != nullptr)
+    if (plain(number).correlated)
+      draft_.wrap(number, "+", "");
+    else if (whole_.name == "=" && !whole_.negated && plain(number).column != nullptr)
       draft_.wrap(whole_, "(", fmt::format(" AND {} = +{})", draft_.text(operand), draft_.text(number)));
   }
 
@@ -220,6 +222,8 @@ void compute_with_numbers(Draft& draft, const Expression& expression) {
       if (operand.kind == Kind::from_json) draft.call("comparable", operand);
     }
   }
+  if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos)
+    draft.call("within_integers", operands[0]);
   // SQLite's % cuts off fractions.
   if (is_operation(expression, {"%"}) && has([](Kind kind) { return kind == Kind::real; })) {
     draft.replace(operands[0].last + 1, ",");

@@ -107,6 +107,19 @@ void call_json_of(sqlite3_context* context, int, sqlite3_value** arguments) {
   return_text(context, written);
 }
 
+void call_keep_json(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_subtype(arguments[0]) != json_subtype) return sqlite3_result_value(context, arguments[0]);
+  const std::string marked = std::string(kept_json_mark).append(text_of(arguments[0]));
+  sqlite3_result_blob64(context, marked.data(), marked.size(), SQLITE_TRANSIENT);
+}
+
+// CAST would give the greatest integer instead.
+void call_within_integers(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_FLOAT && std::abs(sqlite3_value_double(arguments[0])) >= 0x1p63)
+    return sqlite3_result_error(context, "a number is too large for CAST to an integer", -1);
+  sqlite3_result_value(context, arguments[0]);
+}
+
 // Two numbers compare by value, and two other texts by their bytes. `number_against_text` decides the rest; 0 leaves
 // that to the bytes too, which is no order to sort by.
 template <int number_against_text>
@@ -176,6 +189,9 @@ void NonNumbers::note() {
 void add_conversions(sqlite::Database& database, NonNumbers& non_numbers) {
   add_function(database, "as_number", 1, call_as_number, &non_numbers);
   add_function(database, "castable", 1, call_castable, &non_numbers);
+  add_function(database, "within_integers", 1, call_within_integers);
+  sqlite3_create_function(database.handle(), "keep_json", 1, SQLITE_UTF8 | SQLITE_SUBTYPE, nullptr, call_keep_json,
+                          nullptr, nullptr);
   add_function(database, "comparable", 1, call_comparable);
   add_function(database, "unquoted", 1, call_unquoted);
   add_function(database, "json_of_number", 1, call_json_of<false>);

@@ -19,6 +19,10 @@ std::string_view key_text(sqlite3_value* value, std::string& buffer);
 // With all digits. 21.0 keeps its fraction, so that a consumer which infers types does not take it for an integer.
 void append_real(std::string& to, double real);
 
+inline constexpr unsigned json_subtype = 'J';  // marks the results of json_object() and its like
+// Sorting drops the subtype, so keep_json() turns a text that has it into a blob that begins with this.
+inline constexpr std::string_view kept_json_mark = "\xffJSON";
+
 // Warns in the log when texts that are no numbers count as NULL.
 class NonNumbers {
  public:

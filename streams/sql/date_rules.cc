@@ -100,11 +100,10 @@ Status check_dates(Draft& draft, sqlite::Database& database, const Expression& e
   if (arguments[0].kind == Kind::json) draft.call("unquoted", arguments[0]);
   if (null_expected) return Ok{};
   // Only a text can name a day that does not exist, so a number is looked at only after a failure.
-  const std::string value = draft.text(arguments[0]);
-  if (is_numeric(arguments[0].kind))
-    draft.wrap(expression, "coalesce(", fmt::format(", checked_date(NULL, {}))", value));
-  else
-    draft.wrap(expression, "checked_date(", fmt::format(", {})", value));
+  const bool number = is_numeric(arguments[0].kind);
+  draft.wrap(expression, number ? "coalesce(" : "checked_date(", number ? ", checked_date(NULL," : ",");
+  draft.repeat_argument(expression, arguments[0]);
+  draft.wrap(expression, "", number ? "))" : ")");
   return Ok{};
 }
 

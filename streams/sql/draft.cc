@@ -10,6 +10,16 @@ void Draft::wrap(const Expression& expression, std::string_view before, std::str
   changes_[expression.last].after += fmt::format("{} ", after);
 }
 
+void Draft::wrap_column(const Expression& column, std::string_view before, std::string_view after) {
+  changes_[column.first].before += fmt::format(" {}", before);
+  changes_[column.last].after.insert(0, fmt::format("{} ", after));
+}
+
+void Draft::repeat_argument(const Expression& call, const Expression& argument) {
+  changes_[call.last].repeated = &argument;
+  changes_[call.last].repeated_at = changes_[call.last].after.size();
+}
+
 void Draft::call(std::string_view function, const Expression& argument) {
   wrap(argument, fmt::format("{}(", function), ")");
 }
@@ -24,6 +34,8 @@ std::string Draft::text(std::size_t first, std::size_t last) const {
     if (i > first) text.append(query.sql, tokens[i - 1].end, tokens[i].at - tokens[i - 1].end);
     const Change& change = changes_[i];
     text.append(change.before).append(change.instead.empty() ? written(i, i) : change.instead).append(change.after);
+    if (change.repeated != nullptr)
+      text.insert(text.size() - change.after.size() + change.repeated_at, this->text(*change.repeated));
   }
   return text;
 }

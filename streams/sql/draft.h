@@ -19,6 +19,10 @@ class Draft {
 
   // A later call encloses what earlier ones have added.
   void wrap(const Expression& expression, std::string_view before, std::string_view after);
+  // Goes inside all that earlier calls have added.
+  void wrap_column(const Expression& column, std::string_view before, std::string_view after);
+  // Adds `argument` after `call`, with the changes that it has in the end.
+  void repeat_argument(const Expression& call, const Expression& argument);
   void call(std::string_view function, const Expression& argument);
   void replace(std::size_t token, std::string text) { changes_[token].instead = std::move(text); }
 
@@ -37,6 +41,8 @@ class Draft {
  private:
   struct Change {
     std::string before, instead, after;
+    const Expression* repeated = nullptr;  // goes into `after`, at `repeated_at`
+    std::size_t repeated_at = 0;
   };
   std::string text(std::size_t first, std::size_t last) const;
 

@@ -16,8 +16,6 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr unsigned json_subtype = 'J';  // marks the results of json_object() and its like
-
 template <class Number>
 void append_number(std::string& to, Number number) {
   std::array<char, 32> digits;
@@ -87,6 +85,9 @@ bool Encoder::encode(const sqlite::Statement& statement, Output& result) {
       append_real(text, real);
     } else if ((member.json || sqlite3_value_subtype(value) == json_subtype) && is_one_json_value(text_of(value))) {
       text += text_of(value);
+    } else if (type == SQLITE_BLOB && text_of(value).starts_with(kept_json_mark) &&
+               is_one_json_value(text_of(value).substr(kept_json_mark.size()))) {
+      text += text_of(value).substr(kept_json_mark.size());
     } else if (member.boolean && is_zero_or_one(value)) {
       text += sqlite3_value_int64(value) == 1 ? "true" : "false";
     } else {

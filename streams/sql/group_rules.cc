@@ -50,7 +50,10 @@ class BareColumns {
       if (calls(*aggregate, {"min", "max"}) &&
           std::ranges::none_of(extremes_, [&](const Expression* each) { return same_expression(*each, *aggregate); }))
         extremes_.push_back(aggregate);
-    for (const Expression* bare : bare_) TRY(bare->form == Expression::Form::star ? settle_star(*bare) : settle(*bare));
+    for (const Expression* bare : bare_)
+      TRY(bare->form == Expression::Form::star ? settle_star(*bare) : settle(*bare, {}));
+    // The WHERE of a subquery allows no aggregate itself.
+    for (const Expression* bare : looked_up_) TRY(settle(*bare, {"(SELECT ", ")"}));
     return Ok{};
   }
 
@@ -68,19 +71,37 @@ class BareColumns {
 
   void collect(const Expression& expression) {
     if (is_aggregate(expression)) return aggregates_.push_back(&expression);
-    if (expression.aliased != nullptr) return;
-    for (const Expression& term : core_.group)
-      if (expression.form != Expression::Form::star && same_expression(meaning_of(term), expression)) return;
-    const bool ours = std::ranges::any_of(core_.from, [&](const FromItem& item) { return &item == expression.item; });
-    if (ours || expression.form == Expression::Form::star) bare_.push_back(&expression);
+    if (expression.aliased != nullptr || is_grouped(expression)) return;
+    if (is_ours(expression) || expression.form == Expression::Form::star) bare_.push_back(&expression);
     for (const auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
       for (const Expression& each : *list) collect(each);
+    if (expression.select)
+      for (const SelectCore& inner : expression.select->cores)
+        for (const Expression& condition : inner.conditions)
+          if (std::ranges::none_of(inner.from, has_time)) collect_in_lookup(condition);
   }
 
-  Status settle(const Expression& bare) {
+  // A subquery that looks a bare column up in a table.
+  void collect_in_lookup(const Expression& expression) {
+    if (is_ours(expression) && !is_grouped(expression)) looked_up_.push_back(&expression);
+    for (const Expression& operand : expression.operands) collect_in_lookup(operand);
+  }
+
+  bool is_ours(const Expression& expression) const {
+    return std::ranges::any_of(core_.from, [&](const FromItem& item) { return &item == expression.item; });
+  }
+
+  bool is_grouped(const Expression& expression) const {
+    return expression.form != Expression::Form::star && std::ranges::any_of(core_.group, [&](const Expression& term) {
+             return same_expression(meaning_of(term), expression);
+           });
+  }
+
+  Status settle(const Expression& bare, const Wrapping& outer) {
     const auto wrapping = choose_row(bare, *bare.item, *bare.column);
     if (!wrapping) return wrapping.error();
-    if (!wrapping->before.empty()) draft_.wrap(bare, wrapping->before, wrapping->after);
+    if (!wrapping->before.empty())
+      draft_.wrap_column(bare, outer.before + wrapping->before, wrapping->after + outer.after);
     return Ok{};
   }
 
@@ -143,7 +164,7 @@ class BareColumns {
 
   Draft& draft_;
   const SelectCore& core_;
-  std::vector<const Expression*> bare_, aggregates_;
+  std::vector<const Expression*> bare_, looked_up_, aggregates_;
   std::vector<const Expression*> extremes_;  // the different calls of min() and max()
 };
 

@@ -89,6 +89,7 @@ class Resolver {
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
     for (const Expression& condition : core.conditions) index_joined_expressions(draft_, core, condition);
+    if (scope.outer->outer == nullptr && !order.empty()) keep_extracted_json(core);
     keep_names(core);
     return Ok{};
   }
@@ -150,6 +151,7 @@ class Resolver {
         name.column = name.table.empty() || name.table == item.alias ? find_column(item, name.name) : nullptr;
         if (name.column == nullptr) continue;
         name.item = &item;
+        name.correlated = scope != &innermost;
         name.kind = name.column->kind;
         return;
       }
@@ -172,6 +174,13 @@ class Resolver {
     if (result.alias) return draft_.tokens[*result.alias].text;
     const Column* const column = plain(result.expression).column;
     return column != nullptr ? column->name : std::string(draft_.written(result.expression));
+  }
+
+  // Only while the SELECT runs is it known whether json_extract() gives a text or a nested value.
+  void keep_extracted_json(const SelectCore& core) {
+    for (const ResultItem& result : core.results)
+      if (result.expression.kind == Kind::from_json && name_of(result) != "key")
+        draft_.call("keep_json", result.expression);
   }
 
   // SQLite names a result after its text.

@@ -148,17 +148,18 @@ Status Select::collect(Millis time, std::vector<Output>& results) {
     if (!encoder_.encode(compiled_.statement, result))
       return query_.sql_error(Code::invalid, "a result is beyond the range of numbers, which ends at 1.8e308");
     const std::size_t size = result.key.size() + result.value.size();
-    // In a window, it is the sum of the rows that is too large, and dropping some would falsify it.
-    if (size > result_bytes_max)
-      return query_.sql_error(
-          query_.windows ? Code::full : Code::invalid,
-          fmt::format("a result has {} bytes, and the limit is {}; select less, or group more finely", size,
-                      result_bytes_max));
+    if (size > result_bytes_max && !query_.windows) return too_large(result);
     if (uses_previous() && result.key.empty())
       return query_.sql_error(Code::invalid, "a result has no key, which previous() needs");
     bytes += 2 * sizeof(Output) + size;
   }
   return query_.out_of_memory("the results of one run", "look for a join without ON or a recursion without end");
+}
+
+Error Select::too_large(const Output& result) const {
+  return query_.sql_error(Code::invalid,
+                          fmt::format("a result has {} bytes, and the limit is {}; select less, or group more finely",
+                                      result.key.size() + result.value.size(), result_bytes_max));
 }
 
 Error Select::explain(int code) {

@@ -32,6 +32,8 @@ class Select {
   // takes_batches(); after an error, run each alone.
   Status run_records(std::size_t source, std::span<const Row> records, std::vector<Output>& results);
   bool takes_batches() const { return compiled_.takes_batches; }
+  // A window's results can be larger than result_bytes_max. No single row is the cause, so the caller leaves them out.
+  Error too_large(const Output& result) const;
   // Empties `results`, and keeps their memory for the next ones.
   void recycle(std::vector<Output>& results);
 

@@ -55,6 +55,7 @@ struct Expression {
   Kind kind = Kind::unknown;
   const FromItem* item = nullptr;
   const Column* column = nullptr;
+  bool correlated = false;              // the column is one of an enclosing SELECT
   const Expression* aliased = nullptr;  // if a column's name is that of a result
 
   bool is(Form wanted, std::string_view called) const { return form == wanted && name == called; }

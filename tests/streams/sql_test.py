@@ -223,6 +223,15 @@ class BadValues(Queries):
         self.expect([('SELECT sum(s ->> 0) AS r FROM t GROUP BY key', [20, 18, *[20] * 148])], records, 's = "text"', WINDOW)
         self.assertIn(' 1501 dead letters', self.stderr)
 
+    def test_a_result_that_is_too_large_harms_no_other_key(self):
+        records = [record('chatty', n, s='x' * 500_000) for n in range(2)] + [record('good', s='y')]
+        self.expect([('SELECT key, group_concat(s) AS r FROM t GROUP BY key', ['y'])], records, 's = "text"', WINDOW)
+        self.assertRegex(self.stderr, 'a result has .*"key":"chatty"')
+
+    def test_a_number_beyond_the_integers_is_not_cut_down(self):
+        self.expect([('SELECT CAST(v AS INTEGER) AS r FROM t', [2])], readings(3.4e38, 2.5), 'v = "number"')
+        self.assertIn('too large for CAST', self.stderr)
+
     def test_records_that_fail_only_together_harm_no_other_key(self):
         records = [record('broken', n, v=1e308) for n in range(500)] + [record('good', n, v=2) for n in range(500)]
         self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [1e308, 1000.0])], records, 'v = "number"', WINDOW)
@@ -247,6 +256,8 @@ class Groups(Queries):
                     ('x AS r, avg(x)', '', 22),
                     ('x + 1 AS r, max(time_ms)', 'HAVING max(x) > 25 AND x < 25 ORDER BY min(x)', 23),
                     (f'time_ms - {START} AS r, max(x)', '', 1000),
+                    ('(SELECT value FROM json_each(json_array(22, 29)) WHERE value = x) AS r, max(time_ms), max(x)', '', 22),
+                    ('(SELECT value FROM json_each(json_array(22, 29)) WHERE value = x) AS r, max(x)', '', 29),
                     ('latest(x) AS r', '', 22),
                     ('earliest(x) AS r', '', 20),
                     ('latest("on") AS r', '', True),
@@ -262,6 +273,24 @@ class Groups(Queries):
             self.FIELDS,
             WINDOW,
         )
+
+    def test_a_bare_column_is_converted_like_any_other(self):
+        (self.folder / 'r.csv').write_text('id,name\n7,Hall\n8,Lab\n')
+        self.expect(
+            [
+                (f'SELECT key, {expression} AS r, max(time_ms), max(n) FROM t GROUP BY key', [wanted])
+                for expression, wanted in [
+                    ("j ->> 't' > 26", 0),
+                    ("'1' || n > 17", 0),
+                    ('(SELECT name FROM r WHERE id = n)', 'Hall'),
+                    ('date(day)', None),
+                ]
+            ],
+            [record(at=0, j={'t': '100'}, n=8, day='2026-03-01'), record(at=1, j={'t': '9'}, n=7)],
+            'j = "json", n = "integer", day = "text?"',
+            WINDOW + 'tables.r = "r.csv"',
+        )
+        self.assertIn(' 0 dead letters', self.stderr)
 
     def test_a_doubtful_bare_column_is_refused(self):
         self.refused(
@@ -415,6 +444,8 @@ class Json(Queries):
                 ),
                 ("SELECT * FROM (SELECT j -> 'a' AS r FROM t UNION SELECT json_array(2)) ORDER BY 1", [[1], [2]]),
                 ("SELECT coalesce(latest(j), '{}') AS r FROM t", [{'a': [1]}]),
+                ("SELECT json_extract(j, '$.a') AS r FROM t ORDER BY v", [[1]]),
+                ("SELECT json_extract(json_array(s), '$[0]') AS r FROM t ORDER BY v", ['[2]']),
                 ('SELECT latest(s) AS r FROM t', ['[2]']),
                 ('SELECT json_array(big) AS r FROM t', [[1767225600123456]]),
             ],
