@@ -43,9 +43,8 @@ METHOD = f"""How the months were projected:
          begins after noon of the recording's middle day, at {PACE} times the pace, but shortens no pause below {PAUSE_MIN} s.
          The metered site's linger is shortened alike. Doors and motion go at once. Pings that events save still count.
   lone:  door events two seconds apart: on the link, the median of the second after each, less an idle second; on the
-         disk, the mean of the process's write_bytes, which leaves out the file system's journal. The agent's WAL grows
-         for about 120 events after a start, which also writes file system metadata. That is over
-         in the second half of a full run."""
+         disk, the mean of the process's write_bytes, which leaves out the file system's journal. Without a journal it
+         includes metadata, which other writers on the same disk raise. The agent's WAL grows for the first 120 events."""
 
 
 def enter_own_network():
