@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <set>
 
@@ -69,7 +70,31 @@ bool is_topic_filter(std::string_view filter) {
   return true;
 }
 
+// Web pages and word processors leave these behind, and Mosquitto takes them for part of a name.
+bool has_invisible_character(std::string_view rule) {
+  constexpr std::array<std::string_view, 12> invisible{"\u00a0", "\u00ad", "\u2002", "\u2003", "\u2009", "\u200b",
+                                                       "\u200e", "\u200f", "\u202f", "\u2060", "\u3000", "\ufeff"};
+  return std::ranges::any_of(invisible, [&](std::string_view one) { return rule.find(one) != std::string_view::npos; });
+}
+
+bool begins_with_quote(std::string_view name) {
+  constexpr std::array<std::string_view, 5> quotes{"\"", "'", "\u2018", "\u201c", "\u201e"};
+  return std::ranges::any_of(quotes, [&](std::string_view quote) { return name.starts_with(quote); });
+}
+
+// Mosquitto accepts these slips as part of the topic. The rule then never applies, and a `deny` denies nothing.
+Status check_meaning(std::string_view kind, std::string_view topic) {
+  if (begins_with_quote(topic)) return expected("a topic without quotes");
+  std::string_view rest = topic;
+  if (is_access(take_word(rest)) && !rest.empty()) return expected("only one of read, write, readwrite and deny");
+  for (const std::string& level : text::split(topic, '/'))
+    if (kind == "topic" && (level == "%u" || level == "%c"))
+      return expected(fmt::format("pattern instead of topic, since only that replaces {}", level));
+  return Ok{};
+}
+
 Result<std::string> checked_rule(std::string_view rest) {
+  if (has_invisible_character(rest)) return expected("plain spaces, got an invisible character; type the line anew");
   const std::string_view kind = take_word(rest);
   if (kind != "user" && kind != "topic" && kind != "pattern")
     return expected(fmt::format("user, topic or pattern, got \"{}\"", kind));
@@ -80,6 +105,7 @@ Result<std::string> checked_rule(std::string_view rest) {
   }
   if (kind == "user") {
     if (rest.empty()) return expected("a name after user");
+    if (begins_with_quote(rest)) return expected("a name without quotes");
     return fmt::format("user {}", rest);
   }
   std::string_view access = take_word(rest);
@@ -87,6 +113,7 @@ Result<std::string> checked_rule(std::string_view rest) {
   if (!is_access(access)) return expected(fmt::format("read, write, readwrite or deny, got \"{}\"", access));
   if (!is_topic_filter(rest))
     return expected(fmt::format("a topic in which + and # are whole levels and # is the last, got \"{}\"", rest));
+  TRY(check_meaning(kind, rest));
   return fmt::format("{} {} {}", kind, access, rest);
 }
 

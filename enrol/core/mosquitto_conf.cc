@@ -67,11 +67,19 @@ Status check_safeguards(std::string_view conf, const std::string& folder, const 
   for (const auto& [option, file] : {std::pair{"acl_file", "acl"}, std::pair{"password_file", "passwd"}})
     if (option_values(conf, option).empty() && option_values(conf, "include_dir").empty())
       return refuse(fmt::format("expected the line \"{} {}/{}\", which keeps sites apart", option, folder, file));
-  for (const Listener& listener : listeners_of(conf))
-    if (listener.option("cafile") == folder + "/ca.pem" && listener.option("require_certificate") == "true" &&
-        listener.option("crlfile").empty())
-      return refuse(fmt::format("expected \"crlfile {}/crl.pem\" for port {}, which keeps revoked sites out", folder,
-                                listener.port));
+  const std::vector<std::string> separate = option_values(conf, "per_listener_settings");
+  const bool per_listener = !separate.empty() && separate.back() == "true";
+  for (const Listener& listener : listeners_of(conf)) {
+    const auto lacks = [&](std::string_view line, std::string_view purpose) {
+      return refuse(fmt::format("expected \"{}\" for port {}, which {}", line, listener.port, purpose));
+    };
+    const bool for_sites = listener.option("cafile") == folder + "/ca.pem";
+    if (per_listener &&
+        (for_sites ? listener.option("acl_file") != folder + "/acl" : listener.option("acl_file").empty()))
+      return lacks(fmt::format("acl_file {}/acl", folder), "needs its own line with per_listener_settings true");
+    if (for_sites && listener.option("require_certificate") == "true" && listener.option("crlfile").empty())
+      return lacks(fmt::format("crlfile {}/crl.pem", folder), "keeps revoked sites out");
+  }
   return Ok{};
 }
 

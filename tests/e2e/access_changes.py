@@ -5,6 +5,7 @@
 """
 import argparse
 import os
+import re
 import shutil
 import signal
 import socket
@@ -67,6 +68,22 @@ class Edits(Case):
         for path, text in good.items():
             path.write_bytes(text)
         wait_until(lambda: ready(server.admin), 'the server is ready again', PATIENCE, [server.service])
+
+    def test_settings_for_each_listener_must_not_leave_the_sites_without_rules(self):
+        server = self.server().set_up('init', '127.0.0.1')
+        server.start(gateway=False)
+        south = self.site(server, 'south')
+        conf = server.files / 'mosquitto.conf'
+        before = conf.read_text()
+        shared = ''.join(re.findall(r'^(?:allow_anonymous|password_file|acl_file) .*\n', before, re.M))
+        after = before.replace(shared, '').replace('per_listener_settings false', 'per_listener_settings true')
+        conf.write_text(after.replace('\n# Sites.', f'{shared}\n# Sites.'))
+        server.mosquitto.stop()
+        await_reasons(server, 'per_listener_settings')
+        server.mosquitto.start()
+        wait_until(lambda: port_answers(server.mqtt_port), 'Mosquitto starts', PATIENCE, [server.mosquitto])
+        self.assertTrue(may_publish(server, south, 'edgelog/1/ack/south'))
+        self.assertFalse(may_publish(server, south, 'edgelog/1/ack/north'))
 
     def test_a_mosquitto_that_loses_its_rules_is_stopped(self):
         server = self.first_server()

@@ -30,6 +30,23 @@ TEST(AccessFiles, ABadRuleIsNamedByItsLine) {
   EXPECT_FALSE(checked_rules("# nothing\n", "acl"));
 }
 
+TEST(AccessFiles, ARuleThatMosquittoWouldMisreadIsRefused) {
+  for (const std::string line :
+       {"topic deny\u00a0a/#", "topic deny a\u200b", "user b\u00a0", "topic deny \"a/b\"", "user \u201cb\u201d",
+        "topic deny read a/#", "topic read write a", "topic deny a/%u/#"})
+    EXPECT_THAT(text_or_error(checked_rules("user a\n" + line, "acl")), testing::StartsWith("acl:2: expected")) << line;
+  EXPECT_TRUE(checked_rules("# \u00a0\nuser o'brien\ntopic deny read\ntopic read read/a\ntopic read a/5%up", "acl"));
+}
+
+TEST(AccessFiles, WithSettingsForEachListenerEachNeedsTheRules) {
+  const std::string listeners = "listener 1\npassword_file /m/passwd\nacl_file /m/acl\nlistener 2\n";
+  EXPECT_TRUE(check_safeguards(listeners, "/m", "conf"));
+  const Status checked = check_safeguards("per_listener_settings true\n" + listeners, "/m", "conf");
+  ASSERT_FALSE(checked);
+  EXPECT_THAT(checked.error().what, testing::HasSubstr("acl_file /m/acl\" for port 2"));
+  EXPECT_TRUE(check_safeguards("per_listener_settings true\n" + listeners + "acl_file /m/acl\n", "/m", "conf"));
+}
+
 TEST(AccessFiles, OnlyHashedPasswordsPassAndEachUserHasOne) {
   const std::string good = password_line("a", "secret");
   EXPECT_EQ(text_or_error(checked_passwords("# first\r\n" + good, "passwd")), good);
