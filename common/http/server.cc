@@ -24,7 +24,8 @@ namespace {
 
 constexpr std::size_t head_bytes_max = 32 << 10;
 constexpr std::size_t small_body_bytes_max = 64 << 10;  // larger ones need a share of the budget
-constexpr std::chrono::seconds budget_patience{10};
+// A body of unknown length first gets a share of this size, so that a few slow ones do not take the whole budget.
+constexpr std::size_t first_share_bytes = 512 << 10;
 constexpr Duration unannounced_body_patience = milliseconds(50);
 constexpr char tls_handshake_record = 0x16;
 
@@ -166,6 +167,7 @@ class Server::Engine final : private httplib::Server {
   std::string why_surplus() const;
   std::optional<Answer> check_login(Exchange& exchange, const Login& login) const;
   std::optional<Answer> answer_head(Exchange& exchange) const;
+  bool make_room(Exchange& exchange, BodyBudget::Share& share, std::size_t bytes) const;
   Answer answer_body(Exchange& exchange) const;
   void respond(Answer answer, httplib::Response& response) const;
 
@@ -180,6 +182,7 @@ class Server::Engine final : private httplib::Server {
 
   const ServerOptions options_;
   mutable BodyBudget budget_{2 * options_.body_bytes_max};
+  mutable BodyBudget first_shares_{options_.body_bytes_max};
   mutable std::optional<Digests> digests_;  // if a route needs them
   std::optional<io::TlsContext> tls_;       // used by the listener's thread
   Dispatcher dispatcher_{options_.threads, [this](Dispatcher::Client& client) { return serve(client); }};
@@ -343,6 +346,19 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
   return answer;
 }
 
+// It waits as long as another sender may take, since many devices never repeat a post. That time is not the client's.
+bool Server::Engine::make_room(Exchange& exchange, BodyBudget::Share& share, std::size_t bytes) const {
+  if (share.held()) return true;
+  if (!share.take(bytes, {})) {
+    const auto patience =
+        std::chrono::ceil<std::chrono::seconds>(std::chrono::nanoseconds(options_.client_timeout.value()));
+    if (!share.take(bytes, patience) || svr_sock_ == INVALID_SOCKET) return false;
+    exchange.connection.allow_time(options_.client_timeout);
+  }
+  exchange.request.body.reserve(bytes);
+  return true;
+}
+
 Answer Server::Engine::answer_body(Exchange& exchange) const {
   BodyFormat format;
   if (auto refusal = find_body_format(exchange.request, format)) return std::move(*refusal);
@@ -351,16 +367,17 @@ Answer Server::Engine::answer_body(Exchange& exchange) const {
   exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
   const bool exact = !format.chunked && !format.compressed;
   const std::size_t bytes_max = exact ? format.length : options_.body_bytes_max;
-  BodyBudget::Share share(budget_);
+  const std::size_t first_bytes_max = exact || bytes_max <= first_share_bytes ? 0 : first_share_bytes;
+  BodyBudget::Share first_share(first_shares_), share(budget_);
   bool busy = false;
   exchange.read_whole = !too_large && read_body(exchange.connection, format, [&](std::string_view piece) {
-    too_large = body.size() + piece.size() > options_.body_bytes_max;
+    const std::size_t size = body.size() + piece.size();
+    too_large = size > options_.body_bytes_max;
     if (too_large) return false;
-    if (body.size() + piece.size() > small_body_bytes_max && !share.held()) {
-      busy = !share.take(bytes_max, budget_patience);
-      if (busy) return false;
-      body.reserve(bytes_max);
-    }
+    if (size > small_body_bytes_max)
+      busy = size <= first_bytes_max ? !make_room(exchange, first_share, first_bytes_max)
+                                     : !make_room(exchange, share, bytes_max);
+    if (busy) return false;
     body.append(piece);
     return true;
   });

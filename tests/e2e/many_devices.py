@@ -9,7 +9,10 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 import urllib.request
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
@@ -80,6 +83,23 @@ class Connections(Input):
         for link, request, cut in stalled:
             link.sendall(request[cut:])
         self.assertEqual({status_of(link) for link, _, _ in stalled}, {200})
+
+    def test_five_hundred_slow_devices_with_pictures_lose_no_post(self):
+        def finish(link, request):
+            link.sendall(request[cut:])
+            return status_of(link)
+        self.start_agent()
+        cut, body = 70_000, b'{"a":1}'.ljust(100_000)
+        head = POST.partition(b'Content-Length')[0]
+        requests = (head + b'Content-Length: %d\r\n\r\n%s' % (len(body), body),
+                    head + b'Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n' % (len(body), body))
+        slow = [(self.connect(), request) for _ in range(250) for request in requests]
+        for link, request in slow:
+            link.sendall(request[:cut])
+        time.sleep(11)  # the devices pause
+        with ThreadPoolExecutor(len(slow)) as pool:
+            self.assertEqual(Counter(pool.map(finish, *zip(*slow, strict=True))), {200: 500})
+        self.await_metric('backlog_events', 500)
 
     def test_handshakes_that_stall_delay_nobody(self):
         pem, key = self.folder / 'input.pem', self.folder / 'input.key'
