@@ -3,6 +3,7 @@
 #include <utf8proc.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <memory>
@@ -17,21 +18,29 @@ namespace {
 // A dead letter holds its payload as a string, so that is escaped twice.
 constexpr int escape_layers_max = 2;
 
-std::string folded_utf8(std::string_view utf8) {
-  utf8proc_uint8_t* mapped = nullptr;
-  const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(utf8.data()), std::ssize(utf8), &mapped,
-                                 static_cast<utf8proc_option_t>(UTF8PROC_COMPOSE | UTF8PROC_CASEFOLD));
-  const std::unique_ptr<utf8proc_uint8_t, void (*)(void*)> owner(mapped, std::free);
-  if (size < 0) return std::string(utf8);
-  // The Turkish İ folds to an i with a second dot, which nobody types.
-  constexpr std::string_view dotted_i = "i\u0307";
-  std::string_view rest(reinterpret_cast<const char*>(mapped), static_cast<std::size_t>(size));
+// The Turkish İ folds to an i with a second dot, and the capital of ı is I. Phones type curled apostrophes.
+constexpr std::array<std::pair<std::string_view, char>, 6> look_alikes{
+    {{"i\u0307", 'i'}, {"\u0131", 'i'}, {"\u2018", '\''}, {"\u2019", '\''}, {"\u02bc", '\''}, {"\u2010", '-'}}};
+
+std::string with_replaced(std::string_view rest, std::string_view from, char to) {
   std::string out;
-  for (std::size_t at = rest.find(dotted_i); at != std::string_view::npos; at = rest.find(dotted_i)) {
-    out += rest.substr(0, at + 1);
-    rest.remove_prefix(at + dotted_i.size());
+  for (std::size_t at = rest.find(from); at != std::string_view::npos; at = rest.find(from)) {
+    out.append(rest.substr(0, at)).push_back(to);
+    rest.remove_prefix(at + from.size());
   }
   return out += rest;
+}
+
+std::string folded_utf8(std::string_view utf8) {
+  utf8proc_uint8_t* mapped = nullptr;
+  const auto size =
+      utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(utf8.data()), std::ssize(utf8), &mapped,
+                   static_cast<utf8proc_option_t>(UTF8PROC_COMPOSE | UTF8PROC_COMPAT | UTF8PROC_CASEFOLD));
+  const std::unique_ptr<utf8proc_uint8_t, void (*)(void*)> owner(mapped, std::free);
+  if (size < 0) return std::string(utf8);
+  std::string out(reinterpret_cast<const char*>(mapped), static_cast<std::size_t>(size));
+  for (const auto& [from, to] : look_alikes) out = with_replaced(out, from, to);
+  return out;
 }
 
 // Bytes that are no UTF-8 stay as they are.

@@ -19,6 +19,18 @@ TEST(SearchText, FindsANameHoweverItIsSpelled) {
   EXPECT_TRUE(SearchText().is_in(""));
 }
 
+TEST(SearchText, FindsWhatAnotherKeyboardWrote) {
+  for (const auto& [one, other] : {std::pair{"YILMAZ", "Yılmaz"},
+                                   {"o'brien", "O\u2019Brien"},
+                                   {"van dijk", "Van\u00a0D\u0133k"},
+                                   {"ヤマダ", "ﾔﾏﾀﾞ"},
+                                   {"a-12", "Ａ\u2011１２"},
+                                   {"ΟΔΥΣΣΕΎΣ", "Οδυσσεύς"}}) {
+    EXPECT_TRUE(SearchText(one).is_in(other)) << one;
+    EXPECT_TRUE(SearchText(other).is_in(one)) << other;
+  }
+}
+
 TEST(SearchText, AnAccentStillTellsNamesApart) {
   EXPECT_FALSE(SearchText("Zoë").is_in(R"({"person":"Zoe"})"));
   EXPECT_FALSE(SearchText("Zoë").is_in(R"({"person":"Zo\u00e9"})"));
