@@ -18,6 +18,12 @@ constexpr std::int64_t least_ms = -62'135'596'800'000, most_ms = 253'402'300'799
 using text::skip;
 
 bool iso8601(std::string_view written, std::int64_t& ms, bool& local) {
+  // Some devices write the offset +08:00 as +8:00.
+  constexpr std::size_t short_offset = 4;
+  std::string mended;
+  if (const std::size_t sign = written.find_last_of("+-");
+      sign != std::string_view::npos && written.size() - sign - 1 == short_offset && written[sign + 2] == ':')
+    written = mended.assign(written).insert(sign + 1, "0");
   const auto at = text::parse_iso8601(written);
   if (!at || !at->has_time) return false;
   ms = at->wall().value();
