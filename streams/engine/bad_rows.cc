@@ -1,13 +1,21 @@
 #include "streams/engine/bad_rows.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace edgelog::streams {
+namespace {
 
-Status BadRows::good_rows(const Take& take, std::size_t end) {
+void add_fingerprints(std::set<std::size_t>& to, const std::vector<Output>& results) {
+  for (const Output& result : results) to.insert(std::hash<std::string>()(result.key + '\0' + result.value));
+}
+
+}  // namespace
+
+Status BadRows::good_rows(const Take& take) {
   number_ = 0;
   return window_.rows([&](std::size_t source, const Row& row) -> Status {
-    if (number_ < end && !skipped_.contains(number_)) TRY(take(source, row));
+    if (!skipped_.contains(number_)) TRY(take(source, row));
     ++number_;
     return Ok{};
   });
@@ -52,7 +60,87 @@ Status BadRows::search(std::span<const Copy> rows) {
   return Ok{};
 }
 
-// Other rows fail only together, as in a sum or a join. Finding the first takes about twenty runs over the whole
+Result<bool> BadRows::succeeds(const Choice& chosen) {
+  const Status status = window_.run([&](const Take& take) {
+    return good_rows(
+        [&](std::size_t source, const Row& row) -> Status { return chosen(source, row) ? take(source, row) : Ok{}; });
+  });
+  if (!status && status.error().code != Code::invalid) return status.error();
+  return static_cast<bool>(status);
+}
+
+Result<BadRows::Suspect> BadRows::first_failing(std::size_t end, std::size_t with) {
+  Suspect first;
+  while (first.number + 1 < end) {
+    const std::size_t middle = (first.number + end) / 2;
+    const auto fine = succeeds([&](std::size_t, const Row&) { return number_ < middle || number_ == with; });
+    if (!fine) return fine.error();
+    (*fine ? first.number : end) = middle;
+  }
+  TRY(good_rows([&](std::size_t source, const Row& row) -> Status {
+    if (number_ == first.number) first = {number_, source, std::string(row.key)};
+    return Ok{};
+  }));
+  return first;
+}
+
+// Whether some rows give a result with the suspect that neither they nor the suspect give alone. The key of `other` may
+// have more bad rows, so the first attempt leaves it out.
+Result<bool> BadRows::has_good_partner(const Suspect& suspect, const Suspect& other, std::size_t rows) {
+  constexpr std::size_t attempts_max = 48;
+  struct Stretch {
+    std::size_t from, to;
+    bool with_other_key;
+  };
+  std::set<std::size_t> alone;
+  const auto fine_alone = succeeds([&](std::size_t, const Row&) { return number_ == suspect.number; });
+  if (!fine_alone || !*fine_alone) return fine_alone;
+  add_fingerprints(alone, window_.results);
+  std::vector<Stretch> stretches{{0, rows, true}, {0, rows, false}};
+  for (std::size_t attempt = 0; attempt < attempts_max && !stretches.empty(); ++attempt) {
+    const Stretch stretch = stretches.back();
+    stretches.pop_back();
+    const auto is_partner = [&](std::size_t source, const Row& row) {
+      return number_ >= stretch.from && number_ < stretch.to && number_ != suspect.number && number_ != other.number &&
+             (stretch.with_other_key || source != other.source || row.key != other.key);
+    };
+    auto fine = succeeds(
+        [&](std::size_t source, const Row& row) { return number_ == suspect.number || is_partner(source, row); });
+    std::set<std::size_t> together, apart = alone;
+    if (fine && *fine) {
+      add_fingerprints(together, window_.results);
+      fine = succeeds(is_partner);
+    }
+    if (!fine) return fine;
+    if (*fine) {
+      add_fingerprints(apart, window_.results);
+      if (!std::ranges::includes(apart, together)) return true;
+    } else if (const std::size_t middle = (stretch.from + stretch.to) / 2; middle > stretch.from) {
+      stretches.push_back({middle, stretch.to, stretch.with_other_key});
+      stretches.push_back({stretch.from, middle, stretch.with_other_key});
+    }
+  }
+  return false;
+}
+
+// A bad value in a join fails only once its partner is there too. That partner may be the setpoint of many devices, so
+// it stays if it works with other rows and the earlier row does not.
+Result<std::size_t> BadRows::choose_culprit(std::size_t rows) {
+  const auto later = first_failing(rows, SIZE_MAX);
+  if (!later) return later.error();
+  const auto earlier = first_failing(later->number, later->number);
+  if (!earlier) return earlier.error();
+  if (skipped_.contains(earlier->number) || (earlier->source == later->source && earlier->key == later->key))
+    return later->number;
+  const auto later_works = has_good_partner(*later, *earlier, rows);
+  if (!later_works) return later_works.error();
+  if (!*later_works) return later->number;
+  const auto earlier_works = has_good_partner(*earlier, *later, rows);
+  if (!earlier_works) return earlier_works.error();
+  return *earlier_works ? later->number : earlier->number;
+}
+
+// Other rows fail only together, as in a sum or a join. Finding the first takes forty or more runs over the whole
 // window, so a key that is found again and again loses its remaining rows too.
 Status BadRows::find_first_of_several(const Error& failure) {
   constexpr std::size_t bisections_max = 100, blames_max = 3;
@@ -60,17 +148,12 @@ Status BadRows::find_first_of_several(const Error& failure) {
     return Error{Code::invalid,
                  failure.what + "; too many keys of one window cause this: exclude their records with WHERE or CASE"};
   TRY(good_rows([](std::size_t, const Row&) -> Status { return Ok{}; }));
-  std::size_t good = 0;
-  for (std::size_t bad = number_; good + 1 < bad;) {
-    const std::size_t middle = (good + bad) / 2;
-    Status status = window_.run([&](const Take& take) { return good_rows(take, middle); });
-    if (!status && status.error().code != Code::invalid) return status;
-    (status ? good : bad) = middle;
-  }
-  if (skipped_.contains(good)) return failure;  // it fails at random
+  const auto culprit = choose_culprit(number_);
+  if (!culprit) return culprit.error();
+  if (skipped_.contains(*culprit)) return failure;  // it fails at random
   const std::string* lost_key = nullptr;
   return good_rows([&](std::size_t source, const Row& row) -> Status {
-    if (number_ != good && (lost_key == nullptr || row.key != *lost_key)) return Ok{};
+    if (number_ != *culprit && (lost_key == nullptr || row.key != *lost_key)) return Ok{};
     if (const auto blamed = blames_.try_emplace(std::string(row.key)).first;
         ++blamed->second >= blames_max && !row.key.empty())
       lost_key = &blamed->first;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "streams/query/cells.h"
+#include "streams/query/output.h"
 #include "streams/query/query.h"
 
 namespace edgelog::streams {
@@ -20,12 +21,13 @@ class BadRows {
     Rows rows;
     std::function<Status(const Rows&)> run;  // the SELECT; Code::invalid if a row may be the cause
     std::function<void(std::size_t source, const Row& row, const std::string& reason)> reject;
+    const std::vector<Output>& results;  // of the last run
   };
 
   explicit BadRows(Window window) : window_(std::move(window)) {}
 
-  // The window's rows without those found so far, and at most those before the row numbered `end`.
-  Status good_rows(const Take& take, std::size_t end = SIZE_MAX);
+  // The window's rows without those found so far.
+  Status good_rows(const Take& take);
   // After the SELECT has failed with good_rows(): rejects at least one more row, or returns the reason to stop.
   Status find_more(const Error& failure);
 
@@ -39,6 +41,18 @@ class BadRows {
       return unpack_row(bytes);
     }
   };
+  struct Suspect {
+    std::size_t number = 0, source = 0;
+    std::string key;
+  };
+  using Choice = std::function<bool(std::size_t source, const Row& row)>;  // of the row numbered `number_`
+
+  // Whether the SELECT succeeds with the chosen ones of the good rows.
+  Result<bool> succeeds(const Choice& chosen);
+  // The row before `end` from which on the SELECT fails, if the row numbered `with` is there too.
+  Result<Suspect> first_failing(std::size_t end, std::size_t with);
+  Result<bool> has_good_partner(const Suspect& suspect, const Suspect& other, std::size_t rows);
+  Result<std::size_t> choose_culprit(std::size_t rows);
   Status find_single_rows();
   Status search(std::span<const Copy> rows);
   Status find_first_of_several(const Error& failure);

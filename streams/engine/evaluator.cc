@@ -142,9 +142,11 @@ Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
   const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, take); };
-  BadRows bad({all, run, [&](std::size_t source, const Row& row, const std::string& reason) {
+  BadRows bad({all, run,
+               [&](std::size_t source, const Row& row, const std::string& reason) {
                  reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);
-               }});
+               },
+               results});
   for (Status status = run(all); !status; status = run([&](const BadRows::Take& take) { return bad.good_rows(take); }))
     TRY(bad.find_more(status.error()));
   std::erase_if(results, [&](const Output& result) {

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <limits>
 #include <span>
+#include <tuple>
 
 #include "streams/sql/api.h"
 #include "streams/sql/functions.h"
@@ -166,6 +167,14 @@ void step_choice(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (keep_copy(context, choice->value, arguments[0])) keep_copy(context, choice->order, arguments[1]);
 }
 
+void refuse_several_values(sqlite3_context* context, sqlite3_value* column) {
+  const std::string message =
+      fmt::format("the column {0} has several values in one group; add it to GROUP BY, or choose one, as with max({0})",
+                  text_of(column));
+  sqlite3_result_error(context, message.c_str(), -1);
+  sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the query is wrong, not a record
+}
+
 // The second argument names the column.
 void step_only_value(sqlite3_context* context, int, sqlite3_value** arguments) {
   auto* const choice = state_of<Choice>(context);
@@ -173,12 +182,28 @@ void step_only_value(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (choice->value == nullptr) {
     keep_copy(context, choice->value, arguments[0]);
   } else if (compare_values(arguments[0], choice->value) != 0) {
-    const std::string message = fmt::format(
-        "the column {0} has several values in one group; add it to GROUP BY, or "
-        "choose one, as with max({0})",
-        text_of(arguments[1]));
-    sqlite3_result_error(context, message.c_str(), -1);
-    sqlite3_result_error_code(context, SQLITE_NOTFOUND);  // the query is wrong, not a record
+    refuse_several_values(context, arguments[1]);
+  }
+}
+
+// Begins like a Choice, so that finish_choice() serves both.
+struct RecordChoice {
+  Choice choice;
+  std::int64_t time, row;
+};
+
+// The arguments are a table's column, its name, and the time and rowid of the record that is joined to it.
+void step_value_of_newest(sqlite3_context* context, int, sqlite3_value** arguments) {
+  auto* const newest = state_of<RecordChoice>(context);
+  if (newest == nullptr || any_null(1, arguments)) return;
+  const std::pair<std::int64_t, std::int64_t> record{sqlite3_value_int64(arguments[2]),
+                                                     sqlite3_value_int64(arguments[3])};
+  const std::pair kept{newest->time, newest->row};
+  if (newest->choice.value == nullptr || record > kept) {
+    std::tie(newest->time, newest->row) = record;
+    keep_copy(context, newest->choice.value, arguments[0]);
+  } else if (record == kept && compare_values(arguments[0], newest->choice.value) != 0) {
+    refuse_several_values(context, arguments[1]);
   }
 }
 
@@ -217,6 +242,7 @@ void add_aggregates(sqlite::Database& database) {
   add("earliest", 2, step_choice<false, true>, finish_choice);
   add("value_at_max", 2, step_choice<true, false>, finish_choice);
   add("value_at_min", 2, step_choice<false, false>, finish_choice);
+  add("value_of_newest", 4, step_value_of_newest, finish_choice);
   add("only_value", 2, step_only_value, finish_choice);
 }
 

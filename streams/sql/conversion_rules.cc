@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "common/text/iso8601.h"
 #include "streams/sql/conversions.h"
@@ -11,6 +12,9 @@
 
 namespace edgelog::streams {
 namespace {
+
+constexpr std::array<std::string_view, 9> types_that_sqlite_lacks{
+    "date", "time", "datetime", "timestamp", "timestamptz", "string", "json", "jsonb", "uuid"};
 
 bool is_text_literal(const Expression& expression) { return plain(expression).form == Expression::Form::text; }
 
@@ -26,13 +30,15 @@ class Comparison {
       : draft_(draft), whole_(whole), operands_(std::move(operands)), orders_(orders) {}
 
   Status align() {
+    TRY(check_date_literals(draft_, operands_, orders_));
     if (const Expression* number = find(is_numeric)) {
       for (const Expression* operand : operands_)
         if (!is_numeric(operand->kind) && operand->kind != Kind::null) TRY(with_number(*operand, *number));
       return Ok{};
     }
     if (const Expression* time = find([](Kind kind) { return kind == Kind::time; })) return with_time(*time);
-    if (find([](Kind kind) { return kind == Kind::unknown; }) == nullptr) orders_ ? order_texts() : unquote_json();
+    if (find([](Kind kind) { return kind == Kind::unknown; }) != nullptr) return Ok{};
+    orders_ ? order_texts() : equate_texts();
     return Ok{};
   }
 
@@ -107,11 +113,15 @@ class Comparison {
     if (!calls(plain(time), {"date", "time", "datetime", "local_time"})) return Ok{};
     for (const Expression* operand : operands_) {
       if (operand->kind == Kind::time || operand->kind == Kind::unknown || operand->kind == Kind::null) continue;
-      if (orders_ && is_text_literal(*operand) && !is_time_for(plain(time).name, literal_text(plain(*operand))))
+      const std::string_view literal = is_text_literal(*operand) ? literal_text(plain(*operand)) : "";
+      if (is_text_literal(*operand) && (orders_ || !literal.empty()) && !is_time_for(plain(time).name, literal))
         return draft_.refuse(
             *operand, fmt::format("{} cannot be compared with {}; write it like {}", draft_.written(*operand),
                                   draft_.written(time), plain(time).name == "time" ? "'08:30'" : "'2026-03-01 08:30'"));
-      if (plain(time).name != "date") convert("comparable_time", *operand);
+      if (plain(time).name != "date")
+        convert("comparable_time", *operand);
+      else if (literal.size() > 10 && literal.find_first_not_of(" T0:.Z", 10) == std::string_view::npos)
+        draft_.call("date", *operand);  // midnight would sort after its day
     }
     return Ok{};
   }
@@ -124,20 +134,63 @@ class Comparison {
     return digits == 4 && (text.size() == 4 || (text.size() == 7 && text[4] == '-') || text::parse_iso8601(text));
   }
 
+  bool has_literal(bool (*wanted)(std::string_view)) const {
+    return std::ranges::any_of(operands_, [&](const Expression* each) {
+      return is_text_literal(*each) && wanted(literal_text(plain(*each)));
+    });
+  }
+
+  // A number that ->> has extracted equals no text, unless that text is a column, for which SQLite converts it.
+  void equate_texts() {
+    unquote_json();
+    const bool all_extracted =
+        std::ranges::all_of(operands_, [](const Expression* each) { return each->kind == Kind::from_json; });
+    const bool with_truth = has_literal([](std::string_view text) { return text == "true" || text == "false"; });
+    const bool with_text = std::ranges::any_of(operands_, [](const Expression* each) {
+      if (is_text_literal(*each)) return spelled_number(literal_text(plain(*each))).tag != Cell::is_null;
+      return each->kind != Kind::from_json && each->kind != Kind::null &&
+             (each->kind == Kind::json || plain(*each).column == nullptr ||
+              is_stored_in(*each, Column::Origin::computed));
+    });
+    for (const Expression* operand : operands_) {
+      if (operand->kind != Kind::from_json) continue;
+      if (with_truth)
+        convert("as_truth", *operand);
+      else if (has_literal([](std::string_view text) { return text.ends_with(".0"); }))
+        draft_.wrap(*operand, "CAST(", " AS TEXT)");
+      else if (with_text || (all_extracted && !joins_subqueries()))
+        convert("as_text", *operand);
+    }
+  }
+
+  // SQLite makes an index for a subquery's column only while it is bare.
+  bool joins_subqueries() const {
+    return std::ranges::all_of(operands_, [](const Expression* each) { return plain(*each).column != nullptr; });
+  }
+
   void order_texts() {
+    // A T between date and time sorts after every time of that day that is written with a space.
+    if (has_literal([](std::string_view text) {
+          const auto time = text::parse_iso8601(text);
+          return time && time->has_time;
+        })) {
+      unquote_json();
+      for (const Expression* operand : operands_) draft_.call("comparable_time", *operand);
+      return;
+    }
     if (find([](Kind kind) { return kind == Kind::name; }) != nullptr &&
         std::ranges::none_of(
             operands_, [](const Expression* each) { return each->kind != Kind::name && !is_text_literal(*each); }))
       return;
-    bool has_literal = false;
+    bool with_literal = false;
     for (const Expression* operand : operands_) {
       if (!is_text_literal(*operand)) continue;
       if (spelled_number(literal_text(plain(*operand))).tag == Cell::is_null) return unquote_json();
-      has_literal = true;
+      with_literal = true;
     }
     // With '2026' as a number, every date would be greater.
     for (const Expression* operand : operands_)
-      if (has_literal)
+      if (with_literal)
         draft_.wrap(*operand, "CAST(", " AS TEXT) COLLATE by_value");
       else
         draft_.call("comparable", *operand);
@@ -194,6 +247,22 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
     return Comparison(draft, expression, std::move(operands),
                       is_operation(expression, {"<", "<=", ">", ">=", "between"}))
         .align();
+  const auto& operands = expression.operands;
+  if (is_operation(expression, {"=", "is", "<", "<=", ">", ">="}) &&
+      plain(operands[0]).form == Expression::Form::list && plain(operands[1]).form == Expression::Form::list) {
+    const auto &left = plain(operands[0]).operands, &right = plain(operands[1]).operands;
+    for (std::size_t i = 0; i < std::min(left.size(), right.size()); ++i)
+      TRY(Comparison(draft, expression, {&left[i], &right[i]}, !is_operation(expression, {"=", "is"})).align());
+  }
+  if (calls(expression, {"nullif"}) && std::ranges::any_of(operands, is_numeric, &Expression::kind) &&
+      std::ranges::any_of(operands, may_spell_number, &Expression::kind))
+    draft.replace(expression.first, "nullif_by_value");
+  // SQLite takes every type that it does not know for a number, so that a date would become its year.
+  if (expression.form == Expression::Form::cast &&
+      std::ranges::count(types_that_sqlite_lacks, std::string_view(expression.name)) > 0)
+    return draft.refuse(expression, fmt::format("SQLite has no type {}, and would make a number of this; write "
+                                                "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT)",
+                                                expression.name));
   if (is_operation(expression, {"-"}) && expression.operands.size() == 2 && expression.operands[0].kind == Kind::time &&
       expression.operands[1].kind == Kind::time)
     return draft.refuse(expression,
@@ -225,9 +294,9 @@ void compute_with_numbers(Draft& draft, const Expression& expression) {
   if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos)
     draft.call("within_integers", operands[0]);
   // SQLite's % cuts off fractions.
-  if (is_operation(expression, {"%"}) && has([](Kind kind) { return kind == Kind::real; })) {
+  if (is_operation(expression, {"%"})) {
     draft.replace(operands[0].last + 1, ",");
-    draft.call("mod", expression);
+    draft.call("remainder_of", expression);
   }
 }
 
@@ -241,6 +310,13 @@ void sort_numbers_by_value(Draft& draft, const Expression& term) {
     draft.wrap(term, "(", ") COLLATE numbers_first");
 }
 
+bool passes_extracted_json(Draft& draft, const Expression& use) {
+  const Column* const column = use.column;
+  if (column == nullptr || column->extraction == nullptr) return false;
+  --draft.other_uses[column->extraction];
+  return true;
+}
+
 // SQLite marks a text as JSON only until it is stored, sorted or leaves a subquery. It also has no booleans, and writes
 // only 15 digits of a number.
 void nest_json(Draft& draft, const Expression& expression) {
@@ -250,6 +326,7 @@ void nest_json(Draft& draft, const Expression& expression) {
   for (std::size_t i = paths ? 2 : std::size_t{pairs}; i < expression.operands.size(); i += pairs || paths ? 2 : 1) {
     const Expression& value = expression.operands[i];
     if (value.kind == Kind::json) draft.call("json", value);
+    if (passes_extracted_json(draft, value)) draft.call("restored_json", value);
     if (value.kind == Kind::real) draft.wrap(value, "json(json_of_number(", "))");
     if (value.kind == Kind::boolean) draft.wrap(value, "json(json_of_boolean(", "))");
   }

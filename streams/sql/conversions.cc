@@ -113,6 +113,58 @@ void call_keep_json(sqlite3_context* context, int, sqlite3_value** arguments) {
   sqlite3_result_blob64(context, marked.data(), marked.size(), SQLITE_TRANSIENT);
 }
 
+void call_restored_json(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) != SQLITE_BLOB || !text_of(arguments[0]).starts_with(kept_json_mark))
+    return sqlite3_result_value(context, arguments[0]);
+  return_text(context, text_of(arguments[0]).substr(kept_json_mark.size()));
+  sqlite3_result_subtype(context, json_subtype);
+}
+
+// As %, which however cuts off the fractions of its operands.
+void call_remainder_of(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const bool whole = sqlite3_value_numeric_type(arguments[0]) == SQLITE_INTEGER &&
+                     sqlite3_value_numeric_type(arguments[1]) == SQLITE_INTEGER;
+  if (any_null(2, arguments) || sqlite3_value_double(arguments[1]) == 0) return;
+  if (!whole)
+    return sqlite3_result_double(context,
+                                 std::fmod(sqlite3_value_double(arguments[0]), sqlite3_value_double(arguments[1])));
+  const std::int64_t divisor = sqlite3_value_int64(arguments[1]);
+  sqlite3_result_int64(context, divisor == -1 ? 0 : sqlite3_value_int64(arguments[0]) % divisor);
+}
+
+Cell number_or_null(sqlite3_value* value) {
+  switch (sqlite3_value_type(value)) {
+    case SQLITE_INTEGER: return {Cell::is_integer, sqlite3_value_int64(value), sqlite3_value_double(value)};
+    case SQLITE_FLOAT: return {Cell::is_real, 0, sqlite3_value_double(value)};
+    default: return spelled_number(text_of(value));
+  }
+}
+
+void call_nullif_by_value(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const Cell one = number_or_null(arguments[0]), other = number_or_null(arguments[1]);
+  const bool whole = one.tag == Cell::is_integer && other.tag == Cell::is_integer;
+  const bool numbers = one.tag != Cell::is_null && other.tag != Cell::is_null;
+  if (whole ? one.integer != other.integer : !numbers || one.real != other.real)
+    sqlite3_result_value(context, arguments[0]);
+}
+
+// 7, 7.0 and '7' become one text, which differs from '007'.
+void call_as_text(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (any_null(1, arguments)) return;
+  if (sqlite3_value_type(arguments[0]) != SQLITE_FLOAT) return return_text(context, text_of(arguments[0]));
+  std::string written;
+  append_real(written, sqlite3_value_double(arguments[0]));
+  return_text(context, std::string_view(written).substr(0, written.size() - (written.ends_with(".0") ? 2 : 0)));
+}
+
+// ->> gives 1 for true.
+void call_as_truth(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const bool whole = sqlite3_value_type(arguments[0]) == SQLITE_INTEGER;
+  const std::int64_t number = whole ? sqlite3_value_int64(arguments[0]) : -1;
+  if (number != 0 && number != 1) return sqlite3_result_value(context, arguments[0]);
+  return_text(context, number == 1 ? "true" : "false");
+}
+
 // CAST would give the greatest integer instead.
 void call_within_integers(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (sqlite3_value_type(arguments[0]) == SQLITE_FLOAT && std::abs(sqlite3_value_double(arguments[0])) >= 0x1p63)
@@ -130,6 +182,7 @@ int collate_numbers(void*, int one_size, const void* one_text, int other_size, c
   if (left.tag != Cell::is_null && right.tag != Cell::is_null) {
     if (left.real != right.real) return left.real < right.real ? -1 : 1;
     const bool whole = left.tag == Cell::is_integer && right.tag == Cell::is_integer;
+    if (!whole && std::abs(left.real) >= 0x1p63) return one.compare(other);  // such as the 20 digits of a SIM card
     return whole ? int{left.integer > right.integer} - int{left.integer < right.integer} : 0;
   }
   if (left.tag == right.tag || number_against_text == 0) return one.compare(other);
@@ -192,6 +245,13 @@ void add_conversions(sqlite::Database& database, NonNumbers& non_numbers) {
   add_function(database, "within_integers", 1, call_within_integers);
   sqlite3_create_function(database.handle(), "keep_json", 1, SQLITE_UTF8 | SQLITE_SUBTYPE, nullptr, call_keep_json,
                           nullptr, nullptr);
+  constexpr int sets_subtype = 0x1000000;  // SQLITE_RESULT_SUBTYPE, which versions before 3.45 lack and ignore
+  sqlite3_create_function(database.handle(), "restored_json", 1, SQLITE_UTF8 | sets_subtype, nullptr,
+                          call_restored_json, nullptr, nullptr);
+  add_function(database, "remainder_of", 2, call_remainder_of);
+  add_function(database, "nullif_by_value", 2, call_nullif_by_value);
+  add_function(database, "as_text", 1, call_as_text);
+  add_function(database, "as_truth", 1, call_as_truth);
   add_function(database, "comparable", 1, call_comparable);
   add_function(database, "unquoted", 1, call_unquoted);
   add_function(database, "json_of_number", 1, call_json_of<false>);

@@ -3,10 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <span>
+#include <utility>
 
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 #include "streams/query/zone.h"
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
@@ -75,7 +79,85 @@ Status check_zone(const Draft& draft, const Expression& call) {
       zone, fmt::format("{} is not a time zone; expected a name such as 'Europe/Amsterdam' or 'UTC'", zone.name));
 }
 
+// The 3 of '+3 months' and the -12 of '-1 year'.
+std::optional<std::int64_t> months_of(const Expression& modifier) {
+  if (modifier.form != Expression::Form::text) return std::nullopt;
+  const std::string lower = text::lower_case(literal_text(modifier));
+  const std::size_t space = std::min(lower.find(' '), lower.size()), sign = lower.starts_with('+') ? 1 : 0;
+  const auto count = text::to_number<std::int32_t>(std::string_view(lower).substr(sign, space - sign));
+  const std::string_view unit = text::trim(std::string_view(lower).substr(space));
+  if (!count || !(unit.starts_with("month") || unit.starts_with("year"))) return std::nullopt;
+  return std::int64_t{*count} * (unit.starts_with("year") ? 12 : 1);
+}
+
+// For SQLite, a month after 31 January is in March. What comes before such a modifier becomes a call of its own.
+void stay_within_month(Draft& draft, std::span<const Expression> arguments) {
+  const std::size_t before = arguments[0].first - 1;
+  std::string opening(draft.written(before, before));
+  for (std::size_t i = 1; i < arguments.size(); ++i) {
+    const auto months = months_of(arguments[i]);
+    const std::string next = i + 1 < arguments.size() ? text::lower_case(arguments[i + 1].name) : "";
+    if (!months || next == "'ceiling'" || next == "'floor'") continue;
+    draft.replace(before, opening += "add_months(strftime('%Y-%m-%d %H:%M:%f', ");
+    draft.replace(arguments[i].first - 1, "),");
+    draft.replace(arguments[i].first, fmt::format("{})", *months));
+  }
+}
+
+std::string with_zeros(std::string_view text) {
+  std::string form(text);
+  std::ranges::replace_if(form, text::is_digit, '0');
+  return form;
+}
+
+struct DateFormat {
+  std::string example;
+  bool sorts = true;  // in the order of time
+};
+
+// Nothing if the format has other parts than those of a date and a time.
+std::optional<DateFormat> read_date_format(std::string_view format) {
+  constexpr std::string_view parts = "YmdHMS";
+  constexpr std::array<std::string_view, 6> examples{"2026", "03", "01", "08", "30", "00"};
+  DateFormat read;
+  for (std::size_t i = 0, last = 0; i < format.size(); ++i) {
+    if (format[i] != '%') {
+      read.example += format[i];
+      continue;
+    }
+    const std::size_t part = ++i < format.size() ? parts.find(format[i]) : std::string_view::npos;
+    if (part == std::string_view::npos) return std::nullopt;
+    read.example += examples[part];
+    read.sorts &= part >= std::exchange(last, part);
+  }
+  return read;
+}
+
 }  // namespace
+
+Status check_date_literals(const Draft& draft, const std::vector<const Expression*>& operands, bool orders) {
+  const auto found =
+      std::ranges::find_if(operands, [](const Expression* each) { return calls(plain(*each), {"strftime"}); });
+  if (found == operands.end()) return Ok{};
+  const auto& arguments = plain(**found).operands;
+  if (arguments.empty() || arguments[0].form != Expression::Form::text) return Ok{};
+  const auto format = read_date_format(literal_text(arguments[0]));
+  if (!format) return Ok{};
+  if (orders && !format->sorts)
+    return draft.refuse(**found, fmt::format("texts like '{}' do not sort in the order of time; compare date() with a "
+                                             "text like '2026-03-01'",
+                                             format->example));
+  const std::string form = with_zeros(format->example);
+  if (orders && form.find_first_not_of('0') == std::string::npos) return Ok{};  // it is compared as a number
+  for (const Expression* operand : operands) {
+    if (plain(*operand).form != Expression::Form::text) continue;
+    const std::string given = with_zeros(literal_text(plain(*operand)));
+    if (given.empty() || (orders ? form.starts_with(given) || given.starts_with(form) : given == form)) continue;
+    return draft.refuse(*operand, fmt::format("{} cannot be compared with {}; write it like '{}'",
+                                              draft.written(*operand), draft.written(**found), format->example));
+  }
+  return Ok{};
+}
 
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected) {
   if (calls(expression, {"local_time", "local_hour"})) {
@@ -98,6 +180,10 @@ Status check_dates(Draft& draft, sqlite::Database& database, const Expression& e
   if (arguments.empty()) return Ok{};
   TRY(check_time_value(draft, database, arguments));
   if (arguments[0].kind == Kind::json) draft.call("unquoted", arguments[0]);
+  // Without a modifier, SQLite takes the text 2026 for a Julian day, and a device's "now" for the present.
+  if (arguments.size() == 1 && may_spell_number(arguments[0].kind) && arguments[0].form != Expression::Form::text)
+    draft.call("written_date", arguments[0]);
+  stay_within_month(draft, arguments);
   if (null_expected) return Ok{};
   // Only a text can name a day that does not exist, so a number is looked at only after a failure.
   const bool number = is_numeric(arguments[0].kind);

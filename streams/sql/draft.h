@@ -1,5 +1,6 @@
 #pragma once
 // The text of a SELECT while it is rewritten. Changes are attached to tokens, so comments and lines stay as they are.
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +38,8 @@ class Draft {
   const std::vector<Token> tokens;
   ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()
   std::vector<std::string> joined_expressions;  // see SourceTable
+  // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
+  std::map<const Expression*, int> other_uses;
 
  private:
   struct Change {

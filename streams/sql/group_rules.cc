@@ -138,8 +138,20 @@ class BareColumns {
       return draft_.refuse(use,
                            "with several min() and max(), it is open which record's time_ms is meant; write "
                            "max(time_ms) for the newest, or latest(time_ms, x) for the time of the greatest x");
+    // One device that changes its room must not stop the query.
+    if (const FromItem* topic = grouped_by_key_of(); topic != nullptr && !has_time(item))
+      return Wrapping{"value_of_newest(", fmt::format(", {}, {}, {})", quoted_name(column),
+                                                      qualified(*topic, "time_ms"), qualified(*topic, "rowid"))};
     if (is_key || !has_time(item)) return Wrapping{"only_value(", fmt::format(", {})", quoted_name(column))};
     return Wrapping{"value_at_max(", fmt::format(", {})", qualified(item, "time_ms"))};
+  }
+
+  const FromItem* grouped_by_key_of() const {
+    for (const Expression& term : core_.group) {
+      const Expression& grouped = plain(meaning_of(term));
+      if (is_ours(grouped) && grouped.item->is_topic && grouped.name == "key") return grouped.item;
+    }
+    return nullptr;
   }
 
   static std::string quoted_name(const Column& column) {

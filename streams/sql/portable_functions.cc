@@ -15,11 +15,15 @@ namespace edgelog::streams {
 namespace {
 
 // Rounds the number as it is written, with halves away from zero: 2.675 gives 2.68, although the nearest double is a
-// little less. Negative places round to tens, hundreds and so on.
+// little less. Negative places round to tens, hundreds and so on. As in a spreadsheet, only 15 digits count, since an
+// average of exactly 4.95 often comes out as 4.949999999999999; that does not hold for rounding near the last of them.
 double round_decimal(double real, std::int64_t places) {
   std::array<char, 32> buffer{};
-  const char* const end =
-      std::to_chars(buffer.begin(), buffer.end(), std::abs(real), std::chars_format::scientific).ptr;
+  const double size = std::abs(real);
+  const bool coarse = size * std::pow(10.0, static_cast<double>(places)) < 1e12;
+  constexpr auto format = std::chars_format::scientific;
+  const char* const end = coarse ? std::to_chars(buffer.begin(), buffer.end(), size, format, 14).ptr
+                                 : std::to_chars(buffer.begin(), buffer.end(), size, format).ptr;
   const std::string_view written(buffer.data(), end);  // such as 2.675e+00
   const std::size_t mark = written.find('e');
   if (mark == std::string_view::npos) return real;  // infinite

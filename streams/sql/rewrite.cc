@@ -58,14 +58,21 @@ class Resolver {
  public:
   Resolver(Draft& draft, sqlite::Database& database) : draft_(draft), database_(database) {}
 
-  Status visit(SelectTree& tree, const Scope* outer) {
+  // `is_value`: the SELECT is part of an expression, and gives no table.
+  Status visit(SelectTree& tree, const Scope* outer, bool is_value = false) {
     const Scope scope{outer, &tree};
     for (SelectTree::With& with : tree.with) TRY(visit(*with.select, &scope));
     std::vector<Expression> no_order;
     for (SelectCore& core : tree.cores) {
       TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
       add_columns(tree, core);
+      for (const ResultItem& result : core.results)
+        if (!is_value && name_of(result) != "key") passes_extracted_json(draft_, result.expression);
     }
+    if (tree.cores.size() > 1) sort_compound(tree);
+    if (outer != nullptr) return Ok{};
+    for (const auto& [extraction, uses] : draft_.other_uses)
+      if (uses == 0) draft_.call("keep_json", *extraction);
     return Ok{};
   }
 
@@ -89,7 +96,8 @@ class Resolver {
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
     for (const Expression& condition : core.conditions) index_joined_expressions(draft_, core, condition);
-    if (scope.outer->outer == nullptr && !order.empty()) keep_extracted_json(core);
+    if (scope.outer->outer == nullptr && (!order.empty() || scope.outer->tree->cores.size() > 1))
+      keep_extracted_json(core);
     keep_names(core);
     return Ok{};
   }
@@ -116,7 +124,7 @@ class Resolver {
     for (auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
       for (Expression& each : *list) TRY(visit(each, scope, tests_null));
     if (expression.select) {
-      TRY(visit(*expression.select, &scope));
+      TRY(visit(*expression.select, &scope, true));
       if (!expression.select->columns.empty()) expression.kind = expression.select->columns[0].kind;
     } else if (expression.form == Expression::Form::column) {
       resolve(expression, scope);
@@ -153,6 +161,7 @@ class Resolver {
         name.item = &item;
         name.correlated = scope != &innermost;
         name.kind = name.column->kind;
+        if (name.column->extraction != nullptr) ++draft_.other_uses[name.column->extraction];
         return;
       }
       if (scope->aliases != Scope::Aliases::hidden && resolve_alias(name, *scope->core)) return;
@@ -165,6 +174,9 @@ class Resolver {
       if (!name.table.empty() || !result.alias || draft_.tokens[*result.alias].text != name.name) continue;
       name.aliased = &result.expression;
       name.kind = result.expression.kind;
+      const Column* const column = plain(result.expression).column;
+      if (const Expression* extraction = column != nullptr ? column->extraction : &result.expression)
+        ++draft_.other_uses[extraction];
       return true;
     }
     return false;
@@ -183,6 +195,17 @@ class Resolver {
         draft_.call("keep_json", result.expression);
   }
 
+  // The terms of its ORDER BY name or number its columns.
+  void sort_compound(SelectTree& tree) {
+    for (Expression& term : tree.order) {
+      for (std::size_t i = 0; i < tree.columns.size(); ++i)
+        if (term.is(Expression::Form::number, std::to_string(i + 1)) ||
+            term.is(Expression::Form::column, text::lower_case(tree.columns[i].name)))
+          term.kind = tree.columns[i].kind;
+      sort_numbers_by_value(draft_, term);
+    }
+  }
+
   // SQLite names a result after its text.
   void keep_names(const SelectCore& core) {
     for (const ResultItem& result : core.results) {
@@ -197,16 +220,23 @@ class Resolver {
     std::vector<Column> columns;
     for (const ResultItem& result : core.results) {
       if (result.expression.form == Expression::Form::star) {
-        for (const auto& [item, column] : columns_of_star(core, result.expression)) columns.push_back(*column);
+        for (const auto& [item, column] : columns_of_star(core, result.expression)) {
+          columns.push_back(*column);
+          if (column->extraction != nullptr) draft_.other_uses.try_emplace(column->extraction);
+        }
         continue;
       }
       const Column* const source = plain(result.expression).column;
       Column& column = columns.emplace_back(source == nullptr ? Column{"", result.expression.kind} : *source);
       column.name = core.is_values ? fmt::format("column{}", columns.size()) : name_of(result);
       column.hidden = false;
+      if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
+        column.extraction = &result.expression;
     }
     if (&core == tree.cores.data()) tree.columns = columns;
     for (std::size_t i = 0; i < std::min(columns.size(), tree.columns.size()); ++i) {
+      // Readers of the column know only the first SELECT's.
+      if (&core != tree.cores.data() && columns[i].extraction != nullptr) ++draft_.other_uses[columns[i].extraction];
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
       if (tree.columns[i].origin != columns[i].origin) tree.columns[i].origin = Column::Origin::computed;
     }

@@ -26,6 +26,7 @@ enum class Kind : unsigned char {
   from_json  // a number or a text, whichever the device sent
 };
 
+struct Expression;
 struct FromItem;
 struct SelectTree;
 
@@ -35,6 +36,7 @@ struct Column {
   enum class Origin : unsigned char { computed, topic, table } origin = Origin::computed;
   std::string table = {}, stored_name = {};  // where it is stored, unless it is computed
   bool hidden = false;                       // from SELECT *
+  const Expression* extraction = nullptr;    // the json_extract() of a subquery that gives it
 };
 
 struct Expression {

@@ -5,6 +5,7 @@
 
 #include "common/text/iso8601.h"
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "streams/query/zone.h"
 #include "streams/sql/api.h"
 #include "streams/sql/conversions.h"
@@ -68,6 +69,27 @@ void call_checked_date(sqlite3_context* context, int, sqlite3_value** arguments)
                        -1);
 }
 
+// What is no date, but would pass for one, becomes a text that no date function takes.
+void call_written_date(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const bool is_text = sqlite3_value_type(arguments[0]) == SQLITE_TEXT;
+  if (is_text &&
+      (spelled_number(text_of(arguments[0])).tag != Cell::is_null || text::lower_case(text_of(arguments[0])) == "now"))
+    return return_text(context, "no date");
+  sqlite3_result_value(context, arguments[0]);
+}
+
+// A day that the new month lacks becomes its last one.
+void call_add_months(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const std::string_view given = text_of(arguments[0]);
+  const auto time = text::parse_iso8601(given);
+  if (!time) return;
+  const std::int64_t month = time->date.year * 12 + time->date.month - 1 + sqlite3_value_int64(arguments[1]);
+  if (month < 0) return;
+  text::Date date{month / 12, month % 12 + 1, time->date.day};
+  while (date.day > 28 && !text::exists(date)) --date.day;
+  return_text(context, fmt::format("{:04}-{:02}-{:02}{}", date.year, date.month, date.day, given.substr(10)));
+}
+
 // Gives 2026-03-01T08:30 and 8:30 the form of datetime() and time(). A time with an offset becomes UTC.
 void call_comparable_time(sqlite3_context* context, int, sqlite3_value** arguments) {
   if (sqlite3_value_type(arguments[0]) != SQLITE_TEXT) return sqlite3_result_value(context, arguments[0]);
@@ -91,6 +113,8 @@ void add_time_functions(sqlite::Database& database, const Query& query) {
   }
   add_function(database, "local_time", 2, call_local_time);
   add_function(database, "local_hour", 2, call_local_hour);
+  add_function(database, "written_date", 1, call_written_date);
+  add_function(database, "add_months", 2, call_add_months);
   add_function(database, "checked_date", 2, call_checked_date);
   add_function(database, "comparable_time", 1, call_comparable_time);
 }

@@ -556,5 +556,133 @@ class Joins(Queries):
                 self.expect([(sql, [r for (r,) in plain.execute(sql)])], records, 's = "text?", n = "integer?"', WINDOW)
 
 
+class OneBadDevice(Queries):
+    def test_a_bad_value_in_a_join_does_not_cost_the_partner(self):
+        limit = [record('limit', topic='u', room='x', since='2026-01-01')]
+        for more in ('from.u = { room = "text", since = "text" }', 'around.u = { last = "1d", fields = { room = "text" } }'):
+            for keys in (['bad', 'k1', 'k2'], ['k1', 'bad', 'k2', 'bad2'], ['bad', 'k1', 'bad2', 'k2'] * 30):
+                with self.subTest(more=more, keys=keys[:5]):
+                    records = [
+                        record(key, n, topic='t', room='x', s='soon' if 'bad' in key else '2026-01-02')
+                        for n, key in enumerate(keys)
+                    ]
+                    sql = 'SELECT t.key, date(s) AS r FROM t JOIN u USING (room)'
+                    found = self.query(sql, limit + records, 'room = "text", s = "text"', WINDOW + more)
+                    self.assertCountEqual([row['key'] for row in found], [key for key in keys if 'bad' not in key])
+                    self.assertNotIn('"key":"limit"', self.stderr)
+
+    def test_a_bad_partner_is_blamed_itself(self):
+        records = [record(f'k{n}', topic='t', room='xy'[n % 2]) for n in range(300)]
+        records += [record('bad', topic='u', room='x', s='soon'), record('good', topic='u', room='y', s='2026-01-02')]
+        sql, more = 'SELECT t.key, date(s) AS r FROM t JOIN u USING (room)', 'from.u = { room = "text", s = "text" }'
+        self.assertEqual(len(self.query(sql, records, 'room = "text"', WINDOW + more)), 150)
+        self.assertRegex(self.stderr, r'(?s)"key":"bad".* 1 dead letters')
+
+    def test_a_device_that_changes_its_room_does_not_stop_the_query(self):
+        (self.folder / 'r.csv').write_text('id,name\n7,Hall\n8,Lab\n')
+        records = [record('a', room=7), record('b', 5, room=8), record('b', 1, room=7), record('c', room=8), record('c', room=7)]
+        arguments = records, 'room = "integer"', WINDOW + 'tables.r = "r.csv"'
+        sql = 'SELECT key, name AS r, count(*) FROM t JOIN r ON {} GROUP BY key'
+        self.expect([(sql.format('id = room'), ['Hall', 'Lab', 'Hall'])], *arguments)
+        self.refused([(sql.format('id >= room'), 'name has several values')], *arguments, code=1)
+
+
+class OtherDialects(Queries):
+    """What an analyst writes who knows PostgreSQL."""
+
+    FIELDS = 'v = "text", x = "number", s = "text", j = "json"'
+    RECORDS = (
+        record('a', v='9.5', x=9.5, s='2026-01-31T08:00:00Z', j={'id': 7, 'on': True, 'o': {'n': 1}, 't': 9.5}),
+        record('b', v='100.5', x=100.5, s='2026-03-31T09:00:00Z', j={'id': '7', 'on': False, 'o': '[1]', 't': 21.0}),
+        record('c', v='-999', x=1, s='2024-02-29T09:00:00Z', j={'id': '007', 'on': 'true', 'o': [2], 't': 3}),
+    )
+
+    def values(self, cases):
+        self.expect([(f'SELECT {each} AS r FROM t', wanted) for each, wanted in cases], self.RECORDS, self.FIELDS, WINDOW)
+
+    def test_an_extracted_value_equals_its_text(self):
+        self.values(
+            [
+                ("j ->> 'id' = '7'", [1, 1, 0]),
+                ("j ->> 'id' IN ('7', 'x')", [1, 1, 0]),
+                ("j ->> 'id' = split_part('site/7', '/', 2)", [1, 1, 0]),
+                ("j ->> 't' = '21.0'", [0, 1, 0]),
+                ("j ->> 'on' = 'true'", [1, 0, 1]),
+                ("j ->> 'on' != 'false'", [1, 0, 1]),
+                ("(SELECT count(*) FROM t b WHERE b.j ->> 'id' = t.j ->> 'id')", [2, 2, 1]),
+            ]
+        )
+
+    def test_texts_count_as_numbers_in_rarer_places(self):
+        self.values([('nullif(v, -999)', ['9.5', '100.5', None]), ('(v, 1) > (26, 0)', [0, 1, 0])])
+        sql = 'SELECT v AS r FROM t UNION SELECT v FROM t ORDER BY {}'
+        self.expect([(sql.format(by), ['-999', '9.5', '100.5']) for by in '1r'], self.RECORDS, self.FIELDS, WINDOW)
+        cards = ['89014103211118510720', '89014103211118510721']
+        self.expect([('SELECT max(v) AS r FROM t', cards[1:])], readings(*cards), 'v = "text"', WINDOW)
+
+    def test_an_average_that_ends_in_a_half_is_rounded_up(self):
+        self.expect([('SELECT round(avg(v - 21), 1) AS r FROM t', [5.0])], readings(25.9, 26.0), 'v = "number"', WINDOW)
+
+    def test_a_remainder_keeps_fractions(self):
+        self.values(
+            [
+                ('(x + 0.25) % 1', [0.75, 0.75, 0.25]),
+                ('v % 2', [1.5, 0.5, -1]),
+                ("j ->> 't' % 2.5", [2.0, 1.0, 0.5]),
+                ('9007199254740993 % 10 % 2 + length(key)', [2, 2, 2]),
+                ('time_ms % 0', [None, None, None]),
+            ]
+        )
+
+    def test_months_end_where_the_calendar_ends_them(self):
+        self.values(
+            [
+                ("date(s, '+1 month')", ['2026-02-28', '2026-04-30', '2024-03-29']),
+                ("datetime(s, '-1 months', '+1 year')", ['2026-12-31 08:00:00', '2027-02-28 09:00:00', '2025-01-29 09:00:00']),
+                ("strftime('%m', unixepoch(s), 'unixepoch', '+1 month', 'start of month')", ['02', '04', '03']),
+                ("date(s, 'start of month', '+1 month', '-1 day')", ['2026-01-31', '2026-03-31', '2024-02-29']),
+            ]
+        )
+
+    def test_times_compare_whatever_their_spelling(self):
+        self.values(
+            [
+                ("s > '2026-01-31 08:30'", [0, 1, 0]),
+                ("date(s) >= '2026-01-31 00:00'", [1, 1, 0]),
+                ("strftime('%H:%M', s) > '08:30'", [0, 1, 1]),
+                ("strftime('%H', s) < '9'", [1, 0, 0]),
+                ("strftime('%d.%m.%Y', s) = '31.01.2026'", [1, 0, 0]),
+            ]
+        )
+        cases = [
+            ("strftime('%H:%M', s) > '8:30'", "like '08:30'"),
+            ("strftime('%H', s) IN ('8', '9')", "like '08'"),
+            ("strftime('%d.%m.%Y', s) > '25.12.2025'", 'do not sort'),
+            ("date(s) = '31.01.2026'", 'write it like'),
+            ('CAST(s AS DATE)', r'date\(x\)'),
+            ('CAST(x AS STRING)', 'AS TEXT'),
+        ]
+        self.refused([(f'SELECT {each} AS r FROM t', remedy) for each, remedy in cases], [], self.FIELDS)
+
+    def test_a_year_alone_is_no_date(self):
+        self.expect([('SELECT date(v) AS r FROM t', ['2026-01-02'])], readings('2026', 'now', '2026-01-02'), 'v = "text"')
+        self.assertIn('2 dead letters', self.stderr)
+
+    def test_extracted_json_leaves_a_subquery(self):
+        inner, nested = "(SELECT key, json_extract(j, '$.o') AS r FROM t ORDER BY key LIMIT 9)", [{'n': 1}, '[1]', [2]]
+        self.expect(
+            [
+                (f'SELECT r FROM {inner}', nested),
+                (f'WITH e AS MATERIALIZED {inner} SELECT * FROM e ORDER BY key', nested),
+                (f'SELECT json_group_array(r) AS r FROM {inner}', [nested]),
+                (f"SELECT r ->> 'n' AS r FROM {inner}", [1, None, None]),
+                ("SELECT key, json_extract(j, '$.o') AS r FROM t UNION SELECT 'z', 1", [*nested, 1]),
+            ],
+            self.RECORDS,
+            self.FIELDS,
+            WINDOW,
+        )
+
+
 if __name__ == '__main__':
     sys.exit(harness.main())
