@@ -189,6 +189,7 @@ class AgentProcess {
     if (renewal_) tend_renewal();
     board_->refresh();
     const Instant now = io::boottime_now();
+    if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
     ticker_.wake_at(now + (stopping_ ? milliseconds(20) : refresh_period));
   }
