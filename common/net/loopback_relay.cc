@@ -14,6 +14,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "common/net/tcp_stream.h"
 #include "common/text/base64.h"
@@ -22,32 +23,69 @@ namespace edgelog::io {
 namespace {
 
 constexpr std::size_t relay_chunk_bytes = 32 << 10, relay_head_bytes_max = 1024;
-constexpr int relay_chunks_in_a_turn = 16, relay_head_patience_ms = 2000;
+constexpr std::size_t relay_callers_max = 64;  // then the oldest one goes
+constexpr int relay_chunks_in_a_turn = 16;
 
-// Answers before it has read the request, since Paho sleeps for 250 ms unless the answer is there when it looks.
-bool welcome(int socket, const std::string& credentials) {
-  constexpr std::string_view answer = "HTTP/1.1 200 OK\r\n\r\n";
-  if (::send(socket, answer.data(), answer.size(), MSG_NOSIGNAL) != std::ssize(answer)) return false;
-  std::string head;
-  while (!head.ends_with("\r\n\r\n")) {
-    pollfd wanted{socket, POLLIN, 0};
-    char byte = 0;
-    if (head.size() == relay_head_bytes_max || ::poll(&wanted, 1, relay_head_patience_ms) <= 0 ||
-        ::recv(socket, &byte, 1, 0) != 1)
-      return false;
-    head += byte;
+// A connection to the relay's port, from the library or from any other program of this machine.
+struct RelayCaller {
+  int socket;
+  std::string head = {};
+
+  // Answers before it has read the request, since Paho sleeps for 250 ms unless the answer is there when it looks.
+  void greet() const {
+    constexpr std::string_view answer = "HTTP/1.1 200 OK\r\n\r\n";
+    ::send(socket, answer.data(), answer.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
-  return head.find(credentials) != std::string::npos;
-}
 
-// The first connection that shows the credentials; -1 once the listener is shut down.
+  // Reads what has come, byte by byte, since what follows the head is the server's. False: more is to come.
+  bool has_finished() {
+    while (!head.ends_with("\r\n\r\n") && head.size() < relay_head_bytes_max) {
+      char byte = 0;
+      const ssize_t count = ::recv(socket, &byte, 1, MSG_DONTWAIT);
+      if (count != 1) return count == 0 || (errno != EAGAIN && errno != EINTR);
+      head += byte;
+    }
+    return true;
+  }
+
+  bool shows(const std::string& credentials) const {
+    return head.ends_with("\r\n\r\n") && head.find(credentials) != std::string::npos;
+  }
+};
+
+// The first connection that shows the credentials; -1 once the listener is shut down. All callers are heard at once, so
+// a slow one holds up neither the library nor the loop, which waits for this thread when it closes the relay.
 int await_library(int listener, const std::string& credentials) {
-  while (true) {
+  std::vector<RelayCaller> callers;
+  int library = -1;
+  while (library < 0) {
+    std::vector<pollfd> wanted{{listener, POLLIN, 0}};
+    for (const RelayCaller& caller : callers) wanted.push_back({caller.socket, POLLIN, 0});
+    if (::poll(wanted.data(), wanted.size(), -1) < 0 && errno != EINTR) break;
+    for (auto caller = callers.begin(); caller != callers.end() && library < 0;) {
+      if (!caller->has_finished()) {
+        ++caller;
+        continue;
+      }
+      if (caller->shows(credentials))
+        library = caller->socket;
+      else
+        ::close(caller->socket);
+      caller = callers.erase(caller);
+    }
+    if (library >= 0 || wanted.front().revents == 0) continue;
     const int socket = ::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC);
     if (socket < 0 && (errno == EINTR || errno == ECONNABORTED)) continue;
-    if (socket < 0 || welcome(socket, credentials)) return socket;
-    ::close(socket);
+    if (socket < 0) break;
+    if (callers.size() == relay_callers_max) {
+      ::close(callers.front().socket);
+      callers.erase(callers.begin());
+    }
+    callers.push_back({socket});
+    callers.back().greet();
   }
+  for (const RelayCaller& caller : callers) ::close(caller.socket);
+  return library;
 }
 
 }  // namespace
@@ -71,7 +109,7 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
     socklen_t size = sizeof at;
     auto* const address = reinterpret_cast<sockaddr*>(&at);
     listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (listener < 0 || ::bind(listener, address, size) != 0 || ::listen(listener, 4) != 0 ||
+    if (listener < 0 || ::bind(listener, address, size) != 0 || ::listen(listener, SOMAXCONN) != 0 ||
         ::getsockname(listener, address, &size) != 0)
       return Error{Code::io, fmt::format("cannot listen on 127.0.0.1: {}", std::strerror(errno))};
     std::random_device chance;
