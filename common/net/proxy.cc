@@ -1,8 +1,10 @@
 #include "common/net/proxy.h"
 
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "common/text/base64.h"
@@ -27,6 +29,24 @@ bool is_in_domain(std::string_view host, std::string_view domain) {
   text::skip(domain, '.');
   if (domain.empty() || host == domain) return true;
   return host.ends_with(domain) && host[host.size() - domain.size() - 1] == '.';
+}
+
+// `network` is like 10.0.0.0/8 or fd00::/8.
+bool is_in_network(const std::string& host, const std::string& network) {
+  const std::size_t slash = network.find('/');
+  if (slash == std::string::npos) return false;
+  const int family = host.find(':') == std::string::npos ? AF_INET : AF_INET6;
+  std::array<unsigned char, 16> address{}, prefix{};
+  std::size_t bits = 0;
+  const char* const end = network.data() + network.size();
+  const auto [stop, error] = std::from_chars(network.data() + slash + 1, end, bits);
+  if (error != std::errc{} || stop != end || bits > (family == AF_INET ? 32U : 128U) ||
+      ::inet_pton(family, host.c_str(), address.data()) != 1 ||
+      ::inet_pton(family, network.substr(0, slash).c_str(), prefix.data()) != 1)
+    return false;
+  for (std::size_t bit = 0; bit < bits; ++bit)
+    if (((address[bit / 8] ^ prefix[bit / 8]) & (0x80 >> (bit % 8))) != 0) return false;
+  return true;
 }
 
 }  // namespace
@@ -65,8 +85,9 @@ bool Proxy::serves(std::string_view host) const {
   std::string list = text::lower_case(exceptions);
   std::ranges::replace(list, ' ', ',');
   const std::string lower = text::lower_case(host);
-  return std::ranges::none_of(text::split(list, ','),
-                              [&](const std::string& domain) { return is_in_domain(lower, domain); });
+  return std::ranges::none_of(text::split(list, ','), [&](const std::string& entry) {
+    return is_in_domain(lower, entry) || is_in_network(lower, entry);
+  });
 }
 
 std::string Proxy::name() const { return "proxy " + text::host_and_port(address.host, address.port); }

@@ -23,5 +23,12 @@ TEST(ProxyTest, ExceptionsAreWholeHostsOrDomains) {
   EXPECT_FALSE(Proxy{}.serves("log"));
 }
 
+TEST(ProxyTest, ExceptionsMayBeNetworks) {
+  const Proxy proxy{{"proxy", 1}, "", "172.16.0.0/12,fd00::/8,10.0.0.0/33,11.0.0.0/"};
+  for (const char* host : {"172.16.0.1", "172.31.255.255", "fd12::1"}) EXPECT_FALSE(proxy.serves(host)) << host;
+  for (const char* host : {"172.32.0.1", "fe80::1", "10.0.0.0", "11.0.0.0", "log"})
+    EXPECT_TRUE(proxy.serves(host)) << host;
+}
+
 }  // namespace
 }  // namespace edgelog::io
