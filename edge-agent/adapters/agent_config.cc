@@ -402,8 +402,8 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       "the least delay; with 1s, a link that is paid by the byte carries a tenth, and a flash disk wears less");
   settings
       .add("link", config.link,
-           "metered: events linger 5 minutes, except in the streams doors, locks and alarms, and an idle site reports "
-           "once an hour; a linger that you set still counts",
+           "metered: events linger 5 minutes, except in streams that may hold doors or alarms, and an idle site "
+           "reports once an hour; a linger that you set still counts",
            "every event goes at once, and an idle site reports every 15 minutes")
       .choices = {"normal", "metered"};
   settings

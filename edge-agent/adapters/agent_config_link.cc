@@ -10,7 +10,9 @@ constexpr Duration metered_linger = seconds(300), metered_pulse = seconds(3600);
 // Many NATs forget an idle connection after four minutes.
 constexpr Duration normal_keep_alive = seconds(120), metered_keep_alive = seconds(230);
 constexpr std::int64_t link_bytes_per_second = 62'500;
-constexpr std::array urgent_streams{"doors", "locks", "alarms"};
+// The shipped mappings put smoke, leaks and forced doors into the stream that is named after their system.
+constexpr std::array urgent_streams{"doors",   "locks",     "alarms",  "zigbee", "tasmota",   "shelly", "homeassistant",
+                                    "esphome", "sparkplug", "lorawan", "nuki",   "hikvision", "dahua"};
 
 void let_readings_linger(AgentConfig& config) {
   Config& core = config.core;

@@ -54,6 +54,8 @@ TEST(AgentConfig, OnAMeteredLinkReadingsLingerAndDoorsGoAtOnce) {
   EXPECT_EQ(config.core.defaults.linger, seconds(300));
   EXPECT_EQ(streams.at("energy").linger, seconds(300));
   EXPECT_EQ(streams.at("locks").linger, seconds(2));
+  for (const char* with_alarms : {"zigbee", "shelly", "homeassistant", "hikvision"})
+    EXPECT_EQ(streams.at(with_alarms).linger, until_answered) << with_alarms;
   for (const char* name : {"doors", "alarms", "motion"}) EXPECT_EQ(streams.at(name).linger, until_answered) << name;
   EXPECT_EQ(streams.at("alarms").when_full, WhenFull::block);
 }
