@@ -80,7 +80,8 @@ struct Verdicts {
 
 void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span) {
   spans.insert(std::ranges::upper_bound(spans, span.first, {}, &DeliveredSpan::first), span);
-  if (spans.size() > delivered_spans_max) merge_cheapest_spans(spans);
+  if (spans.size() <= delivered_spans_max) return;
+  while (spans.size() > delivered_spans_merged) merge_cheapest_spans(spans);
 }
 
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {

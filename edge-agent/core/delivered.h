@@ -7,7 +7,8 @@
 
 namespace edgelog::agent {
 
-inline constexpr std::size_t delivered_spans_max = 24;
+// Eight spans are merged at a time, so that the older ones seldom change and need not be written with each event.
+inline constexpr std::size_t delivered_spans_merged = 24, delivered_spans_max = 31;
 
 // Spans are merged so that their length in time grows with their age.
 void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span);

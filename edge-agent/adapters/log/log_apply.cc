@@ -28,6 +28,8 @@ struct LogApply::Statements {
   Statement put_source, delete_source, put_recent, delete_recents;
   Statement put_run, delete_run, select_runs;
   Statement put_batch, put_head, delete_batch, select_batch, set_aside;
+  Statement put_spans;
+  bool has_former_version = false;
 };
 
 LogApply::LogApply(LogStore& store)
@@ -42,6 +44,9 @@ Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {
       {&s.commit, "COMMIT"},
       {&s.rollback, "ROLLBACK"},
       {&s.put_state, log_sql::put_state},
+      {&s.put_spans,
+       "INSERT INTO state VALUES (?1, ?2, ?3, ?4, row_crc(?1, ?2, ?3, ?4)) ON CONFLICT (kind, stream, id) DO UPDATE "
+       "SET row = excluded.row, crc = excluded.crc WHERE row IS NOT excluded.row"},
       {&s.delete_state, "DELETE FROM state WHERE kind = ?1 AND stream = ?2 AND id BETWEEN ?3 AND ?4"},
       {&s.select_state,
        "SELECT id, row, crc = row_crc(kind, stream, id, row) FROM state WHERE kind = ?1 AND stream = ?2 AND "
@@ -67,6 +72,9 @@ Result<std::unique_ptr<LogApply>> LogApply::create(LogStore& store) {
     if (!prepared) return std::move(prepared).error();
     *statement = std::move(*prepared);
   }
+  const auto version = store.database().pragma("PRAGMA user_version");
+  TRY(version);
+  s.has_former_version = *version < log_schema_version;
   return self;
 }
 
@@ -90,9 +98,14 @@ Status LogApply::apply(const CommitWork& work, CommitDone& done) {
 
 Status LogApply::perform_all(const CommitWork& work) {
   TRY(sql_->begin.run());
+  // Version 0.3 must refuse our rows as newer, and not take them for damage. So they never land without the version.
+  if (sql_->has_former_version)
+    TRY(store_.database().execute(fmt::format("PRAGMA user_version = {}", log_schema_version)));
   for (const Op& op : work.transaction.ops) TRY(std::visit([this](const auto& one) { return perform(one); }, op));
   TRY(flush_fresh());
-  return sql_->commit.run();
+  TRY(sql_->commit.run());
+  sql_->has_former_version = false;
+  return Ok{};
 }
 
 Status LogApply::put_state(int state_kind, StreamId stream, std::int64_t id, Bytes row) {
@@ -115,7 +128,16 @@ Status LogApply::perform(const PutMeta& op) {
 }
 Status LogApply::perform(const PutStream& op) {
   if (op.row.topic == uplink::gaps_topic) gaps_stream_ = op.row.id;
-  return put_state(kind(StateKind::stream), op.row.id, 0, encode_row(op.row));
+  const StreamRows rows = encode_apart(op.row);
+  std::int64_t number = 0;
+  for (const Bytes spans : rows.spans)
+    TRY(sql_->put_spans.bind(1, std::int64_t{kind(StateKind::spans)})
+            .bind(2, std::int64_t{op.row.id.value()})
+            .bind(3, number++)
+            .bind(4, spans)
+            .run());
+  TRY(delete_state(kind(StateKind::spans), op.row.id, number, INT64_MAX));
+  return put_state(kind(StateKind::stream), op.row.id, 0, rows.stream);
 }
 Status LogApply::perform(const PutOrigin& op) {
   return put_state(kind(StateKind::origin), op.row.stream, op.row.origin.value(), encode_row(op.row));

@@ -1,6 +1,8 @@
 #include "edge-agent/adapters/log/log_rows.h"
 
+#include <algorithm>
 #include <array>
+#include <span>
 #include <type_traits>
 
 #include "common/record/varint.h"
@@ -90,15 +92,14 @@ void describe(V& v, auto& version, auto& row, const BatchRow&) {
 // What follows a stream's fields since version 0.4. The row is written in every round, so each number of a span is a
 // varint of its difference to that of the span before.
 using SpanNumbers = std::array<std::int64_t, 6>;
+constexpr std::size_t spans_in_a_row = 8;
 enum StreamFlag : std::uint8_t { flag_went_back = 1, flag_topic_deleted = 2 };
 
 std::int64_t wrapped(std::uint64_t sum) { return static_cast<std::int64_t>(sum); }
 
-void append_delivered(const StreamRow& row, Buffer& out) {
-  out.push_back(
-      static_cast<std::byte>((row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0)));
+void append_spans(std::span<const DeliveredSpan> spans, Buffer& out) {
   SpanNumbers before{};
-  for (const DeliveredSpan& span : row.delivered) {
+  for (const DeliveredSpan& span : spans) {
     const SpanNumbers numbers{span.origin.value(),     span.first.value(),     span.last.value(),
                               span.first_time.value(), span.last_time.value(), span.offset.value()};
     for (std::size_t i = 0; i < numbers.size(); ++i) {
@@ -108,6 +109,26 @@ void append_delivered(const StreamRow& row, Buffer& out) {
     }
     before = numbers;
   }
+}
+
+bool take_spans(Bytes rest, std::vector<DeliveredSpan>& spans) {
+  SpanNumbers n{};
+  while (!rest.empty()) {
+    for (std::int64_t& number : n) {
+      std::int64_t step = 0;
+      if (!record::take_varint(rest, step, INT64_MIN, INT64_MAX)) return false;
+      number = wrapped(static_cast<std::uint64_t>(number) + static_cast<std::uint64_t>(step));
+    }
+    spans.push_back(
+        {ProducerId{n[0]}, EventIndex{n[1]}, EventIndex{n[2]}, WallMillis{n[3]}, WallMillis{n[4]}, Offset{n[5]}});
+  }
+  return true;
+}
+
+void append_delivered(const StreamRow& row, Buffer& out) {
+  out.push_back(
+      static_cast<std::byte>((row.went_back ? flag_went_back : 0) | (row.topic_deleted ? flag_topic_deleted : 0)));
+  append_spans(row.delivered, out);
 }
 
 bool take_delivered(Bytes rest, StreamRow& row) {
@@ -121,16 +142,15 @@ bool take_delivered(Bytes rest, StreamRow& row) {
   const auto flags = std::to_integer<std::uint8_t>(rest.front());
   row.went_back = (flags & flag_went_back) != 0;
   row.topic_deleted = (flags & flag_topic_deleted) != 0;
-  SpanNumbers n{};
-  for (rest = rest.subspan(1); !rest.empty();) {
-    for (std::int64_t& number : n) {
-      std::int64_t step = 0;
-      if (!record::take_varint(rest, step, INT64_MIN, INT64_MAX)) return false;
-      number = wrapped(static_cast<std::uint64_t>(number) + static_cast<std::uint64_t>(step));
-    }
-    row.delivered.push_back(
-        {ProducerId{n[0]}, EventIndex{n[1]}, EventIndex{n[2]}, WallMillis{n[3]}, WallMillis{n[4]}, Offset{n[5]}});
-  }
+  return take_spans(rest.subspan(1), row.delivered);
+}
+
+bool add_older_spans(std::vector<StreamRow>& streams, StreamId stream, std::int64_t number, Bytes bytes) {
+  const auto row = std::ranges::find(streams, stream, &StreamRow::id);
+  std::vector<DeliveredSpan> older;
+  if (row == streams.end() || !take_spans(bytes, older) || older.size() != spans_in_a_row) return false;
+  const std::size_t at = std::min(static_cast<std::size_t>(number) * spans_in_a_row, row->delivered.size());
+  row->delivered.insert(row->delivered.begin() + static_cast<std::ptrdiff_t>(at), older.begin(), older.end());
   return true;
 }
 
@@ -178,6 +198,16 @@ bool decode_row(Bytes bytes, GapRow& row) { return decode(bytes, row); }
 bool decode_row(Bytes bytes, ProducerRow& row) { return decode(bytes, row); }
 bool decode_row(Bytes bytes, BatchRow& row) { return decode(bytes, row); }
 
+StreamRows encode_apart(StreamRow row) {
+  StreamRows rows;
+  std::span<const DeliveredSpan> rest = row.delivered;
+  for (; rest.size() >= spans_in_a_row; rest = rest.subspan(spans_in_a_row))
+    append_spans(rest.first(spans_in_a_row), rows.spans.emplace_back());
+  row.delivered.erase(row.delivered.begin(), row.delivered.end() - std::ssize(rest));
+  rows.stream = encode(row);
+  return rows;
+}
+
 bool add_state_row(Persisted& to, std::int64_t kind, StreamId stream, std::int64_t id, Bytes bytes) {
   switch (static_cast<StateKind>(kind)) {
     case StateKind::meta: return decode(bytes, to.meta);
@@ -193,6 +223,7 @@ bool add_state_row(Persisted& to, std::int64_t kind, StreamId stream, std::int64
         row.id = ProducerId{id};
       });
     case StateKind::gap: return add(to.gaps, bytes, [&](GapRow& row) { row.index = EventIndex{id}; });
+    case StateKind::spans: return add_older_spans(to.streams, stream, id, bytes);
   }
   return false;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <string>
 
@@ -74,15 +75,24 @@ void forget_the_cloud(StreamRow& row) {
 // Rows that are malformed, or not as they were, are left out: what depended on them contradicts the rest then. But
 // without a stream's or an origin's row all of its events would be left out: these are taken at their word.
 void gather_state(Database& from, Persisted& out) {
+  std::map<std::pair<StreamId, std::int64_t>, Buffer> spans;  // they may be read twice, or before their stream
   each_row(from, log_sql::all_state, {"kind", "stream", "id"}, [&](Statement& row) {
     const auto kind = static_cast<StateKind>(row.integer(0));
     const bool whole = row.integer(4) != 0;
     if (!whole && kind != StateKind::stream && kind != StateKind::origin) return;
     const StreamId stream{static_cast<std::int32_t>(row.integer(1))};
+    if (kind == StateKind::spans) {
+      const Bytes bytes = row.blob(3);
+      spans.try_emplace({stream, row.integer(2)}, bytes.begin(), bytes.end());
+      return;
+    }
     const bool added = add_state_row(out, row.integer(0), stream, row.integer(2), row.blob(3));
     if (added && !whole && kind == StateKind::stream) forget_the_cloud(out.streams.back());
   });
   sort_and_unite(out.streams, [](const StreamRow& row) { return row.id; });
+  for (const auto& [key, bytes] : spans)
+    add_state_row(out, static_cast<std::int64_t>(StateKind::spans), key.first, key.second, bytes);
+  for (StreamRow& row : out.streams) std::ranges::stable_sort(row.delivered, {}, &DeliveredSpan::first);
   sort_and_unite(out.origins, [](const OriginRow& row) { return std::pair(row.stream, row.origin); });
   sort_and_unite(out.producers, [](const ProducerRow& row) { return std::pair(row.stream, row.id); });
   sort_and_unite(out.gaps, [](const GapRow& row) { return row.index; });

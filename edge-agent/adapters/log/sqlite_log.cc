@@ -1,6 +1,5 @@
 #include "edge-agent/adapters/log/sqlite_log.h"
 
-#include <fmt/format.h>
 #include <pthread.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -166,12 +165,6 @@ Status SqliteLog::State::read(const LogOptions& options, Persisted& out) {
   if (const char* what = contradiction(*rows)) return Error{Code::corrupt, what};
   const std::int64_t free = free_bytes(options.path);
   if (free < 0 || free >= migration_room_bytes) TRY((*opened)->use_small_pages());
-  // Version 0.3 must refuse the longer rows of streams as newer, and not take them for damage.
-  if (const auto version = (*opened)->database().pragma("PRAGMA user_version");
-      version && *version < log_schema_version) {
-    const Status raised = (*opened)->database().execute(fmt::format("PRAGMA user_version = {}", log_schema_version));
-    if (!raised && raised.error().code != Code::full) return raised.error();
-  }
   auto statements = LogApply::create(**opened);  // here too damage of the schema shows
   if (!statements) return std::move(statements).error();
   store = std::move(*opened);

@@ -201,6 +201,8 @@ DiskImage log_of_format_2(std::string& rows) {
     EXPECT_TRUE((*writer)->apply(workload.next(), done));
     if (i == 8) static_cast<void>((*store)->checkpoint());
   }
+  EXPECT_EQ(*(*store)->database().pragma("PRAGMA user_version"), log_schema_version) << "new rows under an old version";
+  EXPECT_TRUE((*store)->database().execute("PRAGMA user_version = 2"));
   rows = dump(**store);
   return vfs.cut();
 }
