@@ -49,7 +49,7 @@ bool split_oversize_batch(State& state, Stream& stream) {
     state.journal.add(Reseal{stream.row.id, front.first, {front, back.row}, lane.row.late_before});
     state.urgent = true;
     ++state.counts.batches_resealed;
-    lane.batches.insert(lane.batches.begin() + 1, std::move(back));
+    lane.batches.insert(lane.batches.begin() + 1, back);
   }
   return true;
 }

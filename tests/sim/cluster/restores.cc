@@ -101,12 +101,12 @@ class RestoredCluster {
            const std::function<ErrorCode(const Response&)>& take) {
     ErrorCode last = ErrorCode::network_exception;
     for (int attempt = 0; attempt < 300 && !judge_.failed(); ++attempt) {
-      bool over = false;
+      std::optional<ErrorCode> answer;
       callers_.back()->call<Response>(broker(), request, version, seconds(5), [&](const Response* response) {
-        last = response != nullptr ? take(*response) : ErrorCode::network_exception;
-        over = true;
+        answer = response != nullptr ? take(*response) : ErrorCode::network_exception;
       });
-      while (!over) pass(milliseconds(2));
+      while (!answer.has_value()) pass(milliseconds(2));
+      last = *answer;
       if (last == ErrorCode::none) return;
       pass(milliseconds(100));
     }

@@ -129,25 +129,19 @@ TEST_F(OneTransaction, ADelayedEndOnAnOlderConnectionHasNoEffect) {
   EXPECT_EQ(fetched().last_stable_offset, Offset{0});
 }
 
-TEST_F(OneTransaction, OneThatNoCoordinatorKnowsIsReportedUntilItIsAborted) {
+TEST_F(OneTransaction, OneThatNoCoordinatorKnowsIsAborted) {
   begin();
   end(true);
   settle();
   Buffer orphan = make_batch({.producer = producer, .epoch = 0, .sequence = sequence, .transactional = true});
   ASSERT_EQ(log().append(orphan, Appender::client, at.wall).error, 0);
   settle();
-  later(seconds(30));
-  later(settings.transactions.timeout_max);
-  EXPECT_EQ(shard->metrics().open_transactions.value(), 0);
-  EXPECT_EQ(shard->metrics().stable_offset_blocked_seconds.value(), 3600);
-  EXPECT_TRUE(shard->notes().empty());
-  later(seconds(60));
-  EXPECT_TRUE(shard->notes().at(0).starts_with("t-0: the transaction at offset 2 "));
-
-  add();
-  end(false);
-  settle();
-  later(seconds(5));
+  EXPECT_EQ(fetched().last_stable_offset, Offset{2});
+  for (int round = 0; round < 4; ++round) later(seconds(30));
+  EXPECT_EQ(fetched().last_stable_offset, fetched().high_watermark);
+  const auto aborted = log().aborted(Offset{0}, log().end());
+  ASSERT_EQ(aborted.size(), 1u);
+  EXPECT_EQ(aborted[0].first, Offset{2});
   EXPECT_EQ(shard->metrics().stable_offset_blocked_seconds.value(), 0);
   EXPECT_TRUE(shard->notes().empty());
 }
