@@ -13,6 +13,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 END_OF_CHECK = 'edgelog_end_of_check'
+ACCESS = '(?:read|write|readwrite|deny)'
+# Mosquitto takes each of these slips for part of a name. The rule then never applies, and a `deny` denies nothing.
+SLIPS = {
+    '[\u00a0\u00ad\u2002\u2003\u2009\u200b\u200e\u200f\u202f\u2060\u3000\ufeff]': 'plain spaces, got an invisible character',
+    f'^\\w+ +(?:{ACCESS} +)?["\'\u2018\u201c\u201e]': 'a name without quotes',
+    rf'^(?:topic|pattern) +{ACCESS} +{ACCESS} +\S': 'only one of read, write, readwrite and deny',
+    r'^topic.*[ /]%[uc](?:/|$)': 'pattern instead of topic, since only that replaces %u and %c',
+}
 
 
 def _errors(conf: str, expected: str) -> str:
@@ -45,6 +53,21 @@ def _check_certificates(listener: str) -> None:
         raise ValueError(f'{path}: {error}') from None
 
 
+def _check_meaning(acl: str) -> None:
+    for number, line in enumerate(Path(acl).read_text(errors='replace').split('\n'), 1):
+        for slip, expected in SLIPS.items():
+            if not line.startswith('#') and re.search(slip, line.strip(' \t\r')):
+                raise ValueError(f'{acl}:{number}: expected {expected}')
+
+
+def _check_every_listener_has_rules(path: Path, conf: str) -> None:
+    if _values(conf, 'per_listener_settings')[-1:] == ['true'] and _values(conf, 'acl_file'):
+        for listener in re.split(r'^ *listener ', conf, flags=re.M)[1:]:
+            if not _values(listener, 'acl_file'):
+                raise ValueError(f'{path}: expected an acl_file for port {listener.split()[0]}, '
+                                 'which needs its own with per_listener_settings true')
+
+
 def check(path: Path) -> None:
     """Raises a ValueError that names the file and the mistake."""
     conf = path.read_text()
@@ -56,6 +79,9 @@ def check(path: Path) -> None:
             # Mosquitto reads the file, and then fails to create this socket.
             if errors := _errors(f'{root}{option} {file}\nlistener 0 /dev/null/{END_OF_CHECK}\n', END_OF_CHECK):
                 raise ValueError(f'{file}: {errors}')
+    for file in _values(conf, 'acl_file'):
+        _check_meaning(file)
+    _check_every_listener_has_rules(path, conf)
     for listener in re.split(r'^ *listener ', conf, flags=re.M):
         _check_certificates(listener)
 
