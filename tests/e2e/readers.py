@@ -91,11 +91,11 @@ class Readers(harness.TestCase):
             loops[-1].start()
         return loops
 
-    def send(self, count, online=True):
+    def send(self, count, online=True, limit='256MiB'):
         """Starts the agent, gives it events, and lets it end: online when they are delivered, offline when they are stored."""
         config = agent_config(self.folder / 'agent.toml', self.stack, 'a1', 0, self.folder / 'agent',
                               self.stack.ports.mqtt if online else harness.free_port(),
-                              streams='[stream.doors]\nbytes = "128KiB"\nwhen_full = "drop-oldest"')
+                              streams=f'[stream.doors]\nbytes = "{limit}"\nwhen_full = "drop-oldest"')
         lines = ''.join(json.dumps({'stream': 'doors', 'device': 'front', 'i': i, 'badge': os.urandom(60).hex()}) + '\n'
                         for i in range(self.sent, self.sent + count))
         self.sent += count
@@ -133,7 +133,7 @@ class Readers(harness.TestCase):
         loops = self.start_loops()
         wait_until(lambda: all(len(printed(loop)) == 50 for loop in loops), 'the loops have read 50 events', SECONDS, loops)
 
-        self.send(5000, online=False)
+        self.send(5000, online=False, limit='128KiB')
         self.deliver(50)
         self.send(50, online=False)
         self.brokers.processes[leader].kill()
