@@ -158,14 +158,15 @@ class Comparison {
         convert("as_truth", *operand);
       else if (has_literal([](std::string_view text) { return text.ends_with(".0"); }))
         draft_.wrap(*operand, "CAST(", " AS TEXT)");
-      else if (with_text || (all_extracted && !joins_subqueries()))
+      else if (with_text || (all_extracted && !looks_column_up()))
         convert("as_text", *operand);
     }
   }
 
-  // SQLite makes an index for a subquery's column only while it is bare.
-  bool joins_subqueries() const {
-    return std::ranges::all_of(operands_, [](const Expression* each) { return plain(*each).column != nullptr; });
+  // SQLite indexes the columns of a correlated subquery only while they are bare.
+  bool looks_column_up() const {
+    return std::ranges::all_of(operands_, [](const Expression* each) { return plain(*each).column != nullptr; }) &&
+           std::ranges::any_of(operands_, [](const Expression* each) { return plain(*each).correlated; });
   }
 
   void order_texts() {

@@ -40,6 +40,7 @@ class Draft {
   std::vector<std::string> joined_expressions;  // see SourceTable
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
   std::map<const Expression*, int> other_uses;
+  std::size_t added_columns = 0;  // to subqueries, for joins
 
  private:
   struct Change {

@@ -1,8 +1,10 @@
 // SQLite tells a virtual table only about conditions on its columns. For a join on an expression, such as a nested
-// field or a part of the key, this rule adds a condition that the table can see, and that holds for every row.
+// field or a part of the key, this rule adds a condition that the table can see, and that holds for every row. Of a
+// subquery too, SQLite indexes only columns, so there the expression becomes one.
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
@@ -29,6 +31,56 @@ const FromItem* topic_to_look_up(const SelectCore& core, const Expression& side,
   return here && item->is_topic && !others.contains(item) ? item : nullptr;
 }
 
+// The subquery that needs `side` as a column. Only what is NULL in an outer join's empty row can move into it.
+const FromItem* subquery_to_extend(const Draft& draft, const Expression& side) {
+  const bool extracts = (is_operation(side, {"->", "->>"}) || calls(side, {"json_extract"})) &&
+                        side.operands.size() == 2 && side.operands[0].kind == Kind::json &&
+                        side.operands[1].form == Expression::Form::text;
+  const Expression& name = extracts ? side.operands[0] : side;
+  if (name.item == nullptr || !name.item->is_subquery) return nullptr;
+  const bool as_stored =
+      !extracts && name.column->origin != Column::Origin::computed && draft.text(side) == draft.written(side);
+  return as_stored ? nullptr : name.item;
+}
+
+// Returns the new column's name. OFFSET keeps SQLite from merging the subquery into the join. SQLite also guesses that
+// a GROUP BY gives too few rows for an index; the one row of json_each() multiplies that guess by 25.
+std::string add_column(Draft& draft, const FromItem& item, const Expression& value) {
+  std::string name = fmt::format("edgelog_join_{}", draft.added_columns++);
+  Expression whole;
+  whole.first = item.first;
+  whole.last = item.last;
+  draft.wrap(whole,
+             fmt::format("(SELECT *, {0} AS {1} FROM (SELECT 1 AS {1}_row FROM json_each('[0]')) CROSS JOIN ",
+                         draft.text(value), name),
+             " LIMIT -1 OFFSET 0)" + (item.alias.empty() ? "" : " AS " + sqlite::identifier(item.alias)));
+  return name;
+}
+
+// Returns the condition to add, if any. SELECT * would show the new columns.
+std::string index_subqueries(Draft& draft, const SelectCore& core, const Expression& condition) {
+  const auto& sides = condition.operands;
+  std::array<std::set<const FromItem*>, 2> items;
+  const auto is_ours = [&](const FromItem* item) {
+    return std::ranges::any_of(core.from, [&](const FromItem& each) { return &each == item; });
+  };
+  for (const std::size_t i : {0U, 1U})
+    if (!find_items(sides[i], items[i]) || items[i].empty() || !std::ranges::all_of(items[i], is_ours)) return "";
+  const std::array extended{subquery_to_extend(draft, sides[0]), subquery_to_extend(draft, sides[1])};
+  const auto is_star = [](const ResultItem& result) { return result.expression.form == Expression::Form::star; };
+  if ((extended[0] == nullptr && extended[1] == nullptr) || items[0] == items[1] ||
+      std::ranges::any_of(core.results, is_star))
+    return "";
+  // An index on a value without a declared type serves only other such values, which + makes.
+  const auto text_for = [&](std::size_t i) {
+    if (extended[i] != nullptr) return add_column(draft, *extended[i], sides[i]);
+    const bool typed = is_numeric(sides[i].kind) && draft.text(sides[i]) == draft.written(sides[i]);
+    return fmt::format("{}({})", typed ? "+" : "", draft.text(sides[i]));
+  };
+  const std::string left = text_for(0);
+  return fmt::format(" AND {} = {}", left, text_for(1));
+}
+
 }  // namespace
 
 void index_joined_expressions(Draft& draft, const SelectCore& core, const Expression& condition) {
@@ -36,7 +88,7 @@ void index_joined_expressions(Draft& draft, const SelectCore& core, const Expres
   if (is_operation(condition, {"and"}) || (condition.form == Expression::Form::list && condition.operands.size() == 1))
     for (const Expression& operand : condition.operands) index_joined_expressions(draft, core, operand);
   if (!draft.query.windows || !is_operation(condition, {"="}) || condition.negated) return;
-  std::string added;
+  std::string added = index_subqueries(draft, core, condition);
   for (const std::size_t i : {0U, 1U}) {
     const Expression &side = condition.operands[i], &other = condition.operands[1 - i];
     const bool as_stored =

@@ -61,7 +61,10 @@ class Resolver {
   // `is_value`: the SELECT is part of an expression, and gives no table.
   Status visit(SelectTree& tree, const Scope* outer, bool is_value = false) {
     const Scope scope{outer, &tree};
-    for (SelectTree::With& with : tree.with) TRY(visit(*with.select, &scope));
+    for (SelectTree::With& with : tree.with) {
+      TRY(visit(*with.select, &scope));
+      resolved_.insert(&with);
+    }
     std::vector<Expression> no_order;
     for (SelectCore& core : tree.cores) {
       TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
@@ -107,8 +110,10 @@ class Resolver {
     if (item.select) {
       TRY(visit(*item.select, scope.outer));
       item.columns = item.select->columns;
+      item.is_subquery = true;
     } else if (const SelectTree::With* with = find_with(item.name, &scope)) {
       item.columns = with->select->columns;
+      item.is_subquery = resolved_.contains(with);
       if (!with->columns.empty()) item.columns.resize(with->columns.size());
       for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
     } else {
@@ -244,6 +249,7 @@ class Resolver {
 
   Draft& draft_;
   sqlite::Database& database_;
+  std::set<const SelectTree::With*> resolved_;
 };
 
 }  // namespace

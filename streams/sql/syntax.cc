@@ -192,6 +192,7 @@ class Parser {
 
   void from_item(SelectCore& core) {
     FromItem item;
+    item.first = at_;
     if (skip("(")) {
       if (!at_select()) {
         from(core);
@@ -209,6 +210,7 @@ class Parser {
     const auto token = alias();
     item.alias = token ? tokens_[*token].text : item.name;
     if (skip("not")) expect("indexed");
+    item.last = at_ - 1;
     core.from.push_back(std::move(item));
   }
 

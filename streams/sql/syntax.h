@@ -69,10 +69,12 @@ struct FromItem {
   std::vector<Expression> arguments;   // of a function such as json_each()
   std::vector<std::string> joined_on;  // the names in USING
   bool natural = false;
+  std::size_t first = 0, last = 0;  // tokens, with the alias
 
   // The resolver fills in the rest.
   std::vector<Column> columns;
   bool is_topic = false;
+  bool is_subquery = false;  // also by its name in WITH, except inside itself
 };
 
 struct ResultItem {

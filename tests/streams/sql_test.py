@@ -556,6 +556,22 @@ class Joins(Queries):
                 self.expect([(sql, [r for (r,) in plain.execute(sql)])], records, 's = "text?", n = "integer?"', WINDOW)
 
 
+class JoinedSubqueries(Queries):
+    def test_they_are_not_compared_pair_by_pair(self):
+        count = 40_000  # 1.6 billion pairs exceed the timeout
+        records = [record(f'k{n % 9}', n, n=n, s=str(n), j={'id': n, 'text': str(n)}) for n in range(count)]
+        ids = "(SELECT j ->> 'id' AS i FROM t GROUP BY 1)"
+        joins = [
+            f"{ids} a JOIN (SELECT j ->> 'text' AS i FROM t) b ON a.i = b.i",
+            f"t LEFT JOIN {ids} ON i = j ->> 'text' WHERE i NOTNULL",
+            f't LEFT JOIN {ids} b ON b.i = n',
+            '(SELECT s FROM t GROUP BY 1) JOIN (SELECT n + 0 AS i FROM t GROUP BY 1) ON s = i',
+            "c a JOIN c b ON a.j ->> 'id' = b.j ->> 'text' AND a.n + 0 = b.n",
+        ]
+        cases = [(f'WITH c AS (SELECT * FROM t) SELECT count(*) AS r FROM {join}', [count]) for join in joins]
+        self.expect(cases, records, 'n = "integer", s = "text", j = "json"', WINDOW)
+
+
 class OneBadDevice(Queries):
     def test_a_bad_value_in_a_join_does_not_cost_the_partner(self):
         limit = [record('limit', topic='u', room='x', since='2026-01-01')]
