@@ -197,9 +197,12 @@ class Messages(unittest.TestCase):
         agent = self.agent(self.port, '--uplink-password-file', self.dir / 'a1.password')
         agent.says('uplink connected')
         (self.own / 'topics').write_bytes(struct.pack('>bqqi', 1, int((time.time() - 3.5 * 86400) * 1000), 86_400_000, 0))
-        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.port), '-V', 'mqttv5', '-u', 'gateway', '-P',
-                        (self.dir / 'gateway.password').read_text().strip(), '-q', '1', '-t', 'edgelog/1/topics', '-f',
-                        self.own / 'topics'], check=True)
+        # Like a gateway of 0.3, repeat the list: the agent listens for it once its heartbeat has gone unanswered.
+        gateway = subprocess.Popen(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.port), '-V', 'mqttv5', '-u', 'gateway',
+                                    '-P', (self.dir / 'gateway.password').read_text().strip(), '-t', 'edgelog/1/topics',
+                                    '-f', self.own / 'topics', '--repeat', '120', '--repeat-delay', '0.5'])
+        self.addCleanup(gateway.wait)
+        self.addCleanup(gateway.kill)
         text = "this machine's clock is 3 days ahead of the cloud's: set it, for example with timedatectl set-ntp true"
         self.assertIn(f'{text}\n', agent.says(text))
         self.assertIn(text, get(agent.ready())[1])

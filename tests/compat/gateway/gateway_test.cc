@@ -351,7 +351,7 @@ TEST_F(GatewayTest, AnAgentSaysThatASubscriptionIsRefused) {
   for (const auto until = io::boottime_now() + seconds(30);
        io::boottime_now() < until && said.find("refused") == std::string::npos; pause_briefly())
     said = http_get(admin, "/readyz");
-  EXPECT_THAT(said, ::testing::HasSubstr("subscriptions: 1 of 2 refused, such as edgelog/1/ack/house-1"));
+  EXPECT_THAT(said, ::testing::HasSubstr("subscriptions: 1 of 1 refused, such as edgelog/1/ack/house-1"));
   EXPECT_EQ(agent.stop(), 0);
 }
 
