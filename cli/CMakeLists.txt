@@ -1,7 +1,7 @@
 edgelog_library(cli/model DEPENDS common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
 edgelog_library(cli/kafka DEPENDS cli_model common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
-edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_server common_enrol)
+edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_cluster common_enrol)
 edgelog_library(cli/commands DEPENDS cli_adapters cli_backup)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 

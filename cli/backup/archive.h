@@ -10,6 +10,7 @@
 #include "common/base/result.h"
 #include "common/base/time.h"
 #include "common/enrol/descriptor.h"
+#include "common/wire/backup.h"
 #include "common/wire/codec.h"
 
 namespace edgelog::backup {
@@ -17,13 +18,15 @@ namespace edgelog::backup {
 struct Heading {
   WallMillis at;
   std::string cluster_id;
-  std::vector<NodeId> nodes;  // the brokers that answered
-  LeaderEpoch epoch;          // the highest of all partitions
+  std::vector<NodeId> nodes;                        // the brokers that answered
+  LeaderEpoch epoch;                                // the highest of all partitions
+  std::vector<wire::BackupResponse::Span> skipped;  // the time that did not count towards retention
   static void describe(auto& v, auto& m) {
     v.field(m.at);
     v.field(m.cluster_id);
     v.field(m.nodes);
     v.field(m.epoch);
+    v.field(m.skipped);
   }
 };
 

@@ -28,7 +28,7 @@ Offset end_of(Bytes batches) {
 
 Result<Heading> Cut::take() {
   TRY(cluster_.retrying([this] { return attempt(); }));
-  Heading heading{at_, cluster_.id(), nodes_, LeaderEpoch{0}};
+  Heading heading{at_, cluster_.id(), nodes_, LeaderEpoch{0}, skipped_};
   for (const auto& [id, partition] : ends_) heading.epoch = std::max(heading.epoch, partition.epoch);
   return heading;
 }
@@ -42,7 +42,7 @@ Status Cut::attempt() {
   return outcome;
 }
 
-// The order of the three readings is what makes the cut consistent. What a log refers to was written before it, so
+// The order of the four readings is what makes the cut consistent. What a log refers to was written before it, so
 // each reading covers all that the earlier ones refer to.
 Status Cut::fix_ends() {
   for (const NodeId node : nodes_) TRY(ask(node, {Step::hold, number_}, "backup"));
@@ -62,7 +62,10 @@ Status Cut::fix_ends() {
   for (; coordinators && std::ranges::any_of(*coordinators, undecided); coordinators = read_ends())
     cluster_.pause(milliseconds(2));
   if (!coordinators) return coordinators.error();
-  auto records = read_ends();
+  // A coordinator may complete a transaction during the hold, so its markers for the offsets need a later reading.
+  const auto offsets = read_ends();
+  if (!offsets) return offsets.error();
+  const auto records = read_ends();
   if (!records) return records.error();
   const auto last = read_ends();
   if (!last) return last.error();
@@ -71,8 +74,12 @@ Status Cut::fix_ends() {
   for (const PartitionId& id : wanted_) {
     if (of_transactions(id) && coordinators->at(id).epoch != last->at(id).epoch)
       return Error{Code::timeout, "a transaction coordinator moved while the backup began"};
-    const bool coordinates = of_transactions(id) || topics_.at(id.topic) == broker::offsets_topic;
-    ends_[id] = (coordinates ? *coordinators : id == metadata_partition ? *last : *records).at(id);
+    if (of_transactions(id))
+      ends_[id] = coordinators->at(id);
+    else if (topics_.at(id.topic) == broker::offsets_topic)
+      ends_[id] = offsets->at(id);
+    else
+      ends_[id] = (id == metadata_partition ? *last : *records).at(id);
   }
   return Ok{};
 }
@@ -87,6 +94,7 @@ Result<Cut::Ends> Cut::read_ends() {
     for (const auto& partition : response->partitions) {
       auto& known = ends[{partition.topic, partition.index}];
       if (partition.epoch >= known.epoch) known = partition;
+      if (partition.topic == broker::metadata_topic_id) skipped_ = response->skipped;
     }
   }
   for (const PartitionId& id : wanted_)

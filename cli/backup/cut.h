@@ -43,6 +43,7 @@ class Cut {
   std::map<Uuid, std::string> topics_;
   std::vector<broker::PartitionId> wanted_;
   Ends ends_;
+  std::vector<wire::BackupResponse::Span> skipped_;  // as the controller tells it
   WallMillis at_;
   Instant renewed_{};
 };

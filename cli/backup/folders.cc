@@ -58,6 +58,8 @@ void abandon_staging(const Path& folder) {
   std::filesystem::remove_all(folder / staging_name, ignored);
 }
 
+bool has_staging(const Path& folder) { return enrol::file_exists(folder / staging_name); }
+
 Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const std::string& keystone) {
   const Path staging = folder / staging_name;
   auto old_names = content_of(folder), new_names = content_of(staging);

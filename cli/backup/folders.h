@@ -18,6 +18,8 @@ Result<std::vector<std::string>> content_of(const Path& folder);
 // Creates the folder if it is missing, and in it an empty private one for the new content.
 Result<Path> begin_staging(const Path& folder);
 void abandon_staging(const Path& folder);
+// Whether an interrupted restore has left its staging folder there.
+bool has_staging(const Path& folder);
 // Moves the content to FOLDER/replaced-STAMP and the staged content into its place. The entry `keystone` goes first and
 // comes last, so a program that needs it never starts on a mixture. Returns where the old content is, if there was any.
 Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const std::string& keystone);

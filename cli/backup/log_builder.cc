@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cloud-broker/cluster/clock_file.h"
 #include "cloud-broker/partition/partition_log.h"
 #include "cloud-broker/partition/start_record.h"
 #include "cloud-broker/server/internal_log.h"
@@ -31,6 +32,14 @@ broker::TopicSettings unbounded_segments() {
   settings.segment_bytes = INT32_MAX;
   settings.segment_ms = INT64_MAX;
   return settings;
+}
+
+// Events that outlived a long stop or an earlier restore must outlive this one too.
+broker::cluster::ClockHistory clock_at(const Heading& heading) {
+  broker::cluster::ClockHistory history{heading.at, {}};
+  for (const auto& span : heading.skipped)
+    if (span.from < heading.at) history.jumps.skipped.push_back({span.from, std::min(span.to, heading.at)});
+  return history;
 }
 
 Error refused(const broker::Partition& partition, const broker::Store& store) {
@@ -132,6 +141,7 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
     });
   }));
   TRY(std::move(closed));
+  TRY(broker::cluster::ClockFile(*disk_).store_now(clock_at(heading_)));
   TRY(broker::mark_as_restored(*disk_, heading_.at));
   return inventory;
 }

@@ -54,7 +54,7 @@ Status Restoration::check() {
     const auto is_of_log = [](const std::string& name) {
       return name == "meta" || name == "partitions" || name == "lock";
     };
-    if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_of_log))
+    if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_of_log) && !has_staging(folder))
       return Error{Code::invalid, folder.string() + " is neither empty nor a broker's data directory"};
   }
   return options_.file.empty() ? Ok{} : check_room();

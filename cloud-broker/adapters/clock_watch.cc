@@ -29,6 +29,15 @@ std::optional<cluster::ClockHistory> load_clock_history(cluster::ClockFile& file
   return cluster::ClockHistory{};
 }
 
+// Only the first start on a copy notices it, and that start may fail before it has stored the time, as on a port that
+// is taken. The stored time is then still from before the restore.
+bool predates_restore(cluster::ClockFile& file, const std::optional<Restore>& restore) {
+  constexpr Duration opening_time = seconds(60);  // from the reading that a start stores to its noticing the copy
+  if (!restore) return false;
+  const auto stored = file.load();
+  return !stored || !*stored || (*stored)->last + opening_time < restore->at;
+}
+
 }  // namespace
 
 ClockWatch::ClockWatch(io::Loop& loop, port::Disk& disk, http::Readiness& readiness, cluster::ClockGuard::Mode mode)
@@ -40,7 +49,8 @@ ClockWatch::ClockWatch(io::Loop& loop, port::Disk& disk, http::Readiness& readin
       next_look_(loop, [this] { await_synchronisation(); }) {}
 
 void ClockWatch::start(Store& opened) {
-  guard_.opened({opened.identity().restored, opened.newest_append()});
+  const StoreIdentity& identity = opened.identity();
+  guard_.opened({identity.restored || predates_restore(file_, identity.last_restore), opened.newest_append()});
   await_synchronisation();
   started_ = true;
   report(io::boottime_now());

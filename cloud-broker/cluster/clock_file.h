@@ -16,6 +16,8 @@ class ClockFile {
   Result<std::optional<ClockHistory>> load();
   // In the background. A failure is logged and does no harm: an older file makes the next start count less time.
   void store(const ClockHistory& history);
+  // For a directory that no broker runs on.
+  Status store_now(const ClockHistory& history);
 
  private:
   void write_next();

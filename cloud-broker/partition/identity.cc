@@ -80,6 +80,11 @@ Status StoreState::open_identity() {
     return Ok{};
   }
   if (bytes.error().code != Code::not_found) return std::move(bytes).error();
+  // `edgelog restore` builds the log in this folder. An empty log in its place would take writes.
+  if (const auto staged = disk_.list("restoring"); staged && !staged->empty())
+    return Error{Code::corrupt,
+                 "a restore into this directory was interrupted; run `edgelog restore` again, or delete the folder "
+                 "`restoring` to start with an empty log"};
   if (auto names = disk_.list(disklog::partitions_directory); names && !names->empty())
     return Error{Code::corrupt, fmt::format("{} is missing, but there are partitions", disklog::meta_file)};
   context.identity.cluster_id =

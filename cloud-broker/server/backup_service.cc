@@ -52,6 +52,8 @@ void BackupService::keep_leases(Instant now, const wire::BackupRequest& request)
 }
 
 void BackupService::list_ends(wire::BackupResponse& response) const {
+  if (const ClockJumps* const jumps = world_.settings.groups.clock_jumps)
+    for (const ClockJump& span : jumps->skipped) response.skipped.push_back({span.from, span.to});
   for (const Partition* const partition : world_.store.all()) {
     if (world_.cluster.leading(partition->id()) != Leading::yes || !partition->damage().empty()) continue;
     response.partitions.push_back({partition->id().topic, partition->id().index, partition->leader_epoch(),

@@ -25,8 +25,8 @@ Offset highest_valid_offset(const Store& store, const Partition& partition, Wall
 void RestoredOffsets::advance(At at) {
   if (!world_.groups.has_unchecked() || at.now < check_at_) return;
   check_at_ = at.now + restored_check_interval;
-  for (auto& [partition, question] : questions_) {
-    if (question.limit || world_.cluster.leader(partition).node.value() < 0) continue;
+  for (auto& [subject, question] : questions_) {
+    if (question.limit || world_.cluster.leader(subject.first).node.value() < 0) continue;
     if (++question.unanswered >= unanswered_checks_max) question.limit = no_limit;
   }
   world_.groups.check_restored(at, [this](const group::OffsetKey& key, WallMillis committed_at) {
@@ -37,11 +37,11 @@ void RestoredOffsets::advance(At at) {
     return limit_of({topic->id, key.partition}, committed_at);
   });
   if (world_.groups.has_unchecked()) return;
-  for (const auto& [partition, question] : std::exchange(questions_, {})) calls_.cancel(question.call);
+  for (const auto& [subject, question] : std::exchange(questions_, {})) calls_.cancel(question.call);
 }
 
 std::optional<Offset> RestoredOffsets::limit_of(const PartitionId& partition, WallMillis committed_at) {
-  const auto [place, added] = questions_.try_emplace(partition);
+  const auto [place, added] = questions_.try_emplace({partition, committed_at});
   Question& question = place->second;
   if (!added) return question.limit;
   TransactionCall call = TransactionCall::valid_offset(partition, committed_at);

@@ -4,6 +4,7 @@
 // service does not show it. Shard thread only.
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "cloud-broker/server/transaction_calls.h"
 #include "cloud-broker/server/world.h"
@@ -32,7 +33,8 @@ class RestoredOffsets {
 
   World& world_;
   TransactionCalls& calls_;
-  std::map<PartitionId, Question> questions_;
+  // The answer depends on the time too: the leader's own restore may lie between the commits of two groups.
+  std::map<std::pair<PartitionId, WallMillis>, Question> questions_;
   Instant check_at_{};
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // Backup: our own API, by which `edgelog backup` copies a consistent cut of all partitions. Only the superuser may call
 // it, and ApiVersions does not list it. docs/formats.md, "Backup".
+#include "common/base/time.h"
 #include "common/wire/message.h"
 
 namespace edgelog::wire {
@@ -56,10 +57,18 @@ struct BackupResponse {
       v.field(m.bytes);
     }
   };
+  struct Span {
+    WallMillis from, to;
+    static void describe(auto& v, auto& m) {
+      v.field(m.from);
+      v.field(m.to);
+    }
+  };
   ErrorCode error_code = ErrorCode::none;
   std::string message;
   bool held = false;  // without a break since this backup asked for it
   std::vector<Partition> partitions;
+  std::vector<Span> skipped;  // the time that this broker's retention does not count
   // Of a read: whole batches of one segment.
   Offset start, segment;
   std::int64_t append_ms = -1;  // of the segment's last batch
@@ -69,6 +78,7 @@ struct BackupResponse {
     v.field(m.message);
     v.field(m.held);
     v.field(m.partitions);
+    v.field(m.skipped);
     v.field(m.start);
     v.field(m.segment);
     v.field(m.append_ms);

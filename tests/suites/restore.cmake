@@ -4,3 +4,5 @@ edgelog_script(cli.backup.long LABEL full COMMAND ${PYTHON3} tests/cli/backup_te
 edgelog_script(e2e.restore LABEL e2e COMMAND ${PYTHON3} tests/e2e/restore.py --bin ${CMAKE_BINARY_DIR}/bin --short
   OneBroker.test_backup_more_events_restore)
 edgelog_script(e2e.restore.long LABEL full TIMEOUT 1800 COMMAND ${PYTHON3} tests/e2e/restore.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(e2e.copies LABEL e2e COMMAND ${PYTHON3} tests/e2e/copies_test.py --bin ${CMAKE_BINARY_DIR}/bin OldBackup)
+edgelog_script(e2e.copies.moved LABEL full COMMAND ${PYTHON3} tests/e2e/copies_test.py --bin ${CMAKE_BINARY_DIR}/bin MovedBrokers)
