@@ -13,6 +13,13 @@ namespace edgelog::broker::cluster {
 
 namespace {
 constexpr Duration forward_timeout = seconds(30);
+
+// A broker that restarts during a recovery keeps the votes that it has regained. A second salvage would skip more
+// epochs, and overtake those of a later restore of the same copies.
+bool votes_since(const std::optional<Restore>& restore, const Partition& partition) {
+  return restore && partition.term() > restore->epoch && partition.damage().empty() &&
+         (partition.vote() != observer || partition.vote_floor().set);
+}
 }  // namespace
 
 Cluster::Cluster(Self self, ClusterPorts ports, std::uint64_t seed)
@@ -230,7 +237,8 @@ void Cluster::open(Partition& partition, const Placement& placement) {
   if (!partition.damage().empty())
     LOG(error, "{}: this broker's copy is damaged and is copied again from the others: {}",
         disklog::partition_path(partition.id()), partition.damage());
-  if (state_->salvager.consented()) partition.note_vote(std::max(partition.term(), LeaderEpoch{0}), observer);  // K22
+  if (state_->salvager.consented() && !votes_since(state_->store.identity().last_restore, partition))  // K22
+    partition.note_vote(std::max(partition.term(), LeaderEpoch{0}), observer);
   // A copy of what others have, or the broker that had this number before may have voted in it.
   const bool older = !placement.founded && !lone_voter();
   const bool fresh = partition.term().value() < 0 && partition.epochs().empty();

@@ -6,6 +6,7 @@
 #include "cloud-broker/cluster/restorer.h"
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/partition/start_record.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker::cluster {
@@ -23,6 +24,15 @@ bool needs_consent(const Replica& replica, NodeId self) {
     const auto holding = core.holdings().find(node);
     return holding != core.holdings().end() && holding->second.log == no_log;
   });
+}
+
+// The other replicas were quicker, and have elected a leader above the epochs that the restore and their own salvage
+// skipped. Skipping again would depose it, and overtake the epochs of a later restore of the same copies.
+bool follows_recovered_leader(const raft::Core& core, port::Disk& disk) {
+  const auto is_ahead = [&core](const auto& each) { return each.second.epoch > core.epoch(); };
+  if (!core.leader() || std::ranges::any_of(core.holdings(), is_ahead)) return false;
+  const std::optional<StartRecord> started = read_start_record(disk);
+  return started && started->last_restore && core.epoch() > started->last_restore->epoch;
 }
 }  // namespace
 
@@ -61,7 +71,7 @@ void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
   Partition& partition = *replica.partition;
   auto holdings = core.holdings();
   holdings[replicas_.self()] = {core.epoch(), position_of(partition), core.voters(), true};
-  const auto outcome = raft::salvage(replicas_.self(), holdings, core.copies());
+  auto outcome = raft::salvage(replicas_.self(), holdings, core.copies());
   if (!outcome) return;
   if (!consented_) {
     if (assignments_.moves(partition.id())) return;  // the voters may be others by now
@@ -70,7 +80,9 @@ void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
   }
   // An unfinished copy has not received the producers of deleted records, and nobody else has them.
   if (!outcome->floor && lacks_snapshot(partition) && !partition.log().write_ending()) return;
-  if (!outcome->lossless)
+  if (!outcome->lossless && follows_recovered_leader(core, disk_))
+    outcome->epoch = core.epoch();
+  else if (!outcome->lossless)
     LOG(warning, "{}: continuing from the best replica, which ends at offset {}; any later records are lost",
         name_(partition.id()), outcome->floor.value_or(core.log()).end.value());
   replicas_.salvage(now, partition.id(), *outcome);
