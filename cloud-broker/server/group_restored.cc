@@ -8,7 +8,9 @@ namespace edgelog::broker {
 
 void GroupService::note_restored(Shard& shard, group::Record& record) const {
   if (const auto* const offset = std::get_if<group::OffsetRecord>(&record)) {
-    if (!offset->value) return;
+    // A single broker also leaps after a long pause, or over a flipped bit in a batch's epoch. Its offsets and records
+    // share one journal, so only a copy of its files can leave an offset beyond an end.
+    if (!offset->value || (!leads_ && !store_.identity().last_restore)) return;
     WallMillis& newest = shard.unchecked[offset->key].committed_at;
     newest = std::max(newest, offset->value->committed_at);
     return;

@@ -79,6 +79,9 @@ void World::read_offsets(Committer& committer, std::size_t connection, std::func
         };
         const auto look = [&](const auto& answer) {
           if (storage(answer.error_code)) return;
+          if (!model_.expect(answer.error_code == ErrorCode::none, Check::answers,
+                             fmt::format("error {} for the offsets of {}", static_cast<int>(answer.error_code), group)))
+            return;
           for (const auto& place : places) {
             std::int64_t offset = -1;
             std::string metadata;
