@@ -12,7 +12,10 @@ WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventI
                      WallMillis newest) {
   const bool refused = first < lane.stamp_before;
   if (!refused && !is_old(state, moment.now, oldest, newest)) return WallMillis{-1};
-  return state.clock.known() ? state.clock.time(moment.now) : moment.wall;
+  const WallMillis cloud = state.clock.known() ? state.clock.time(moment.now) : moment.wall;
+  if (refused) return cloud;
+  // The site's clock may be a little ahead. A gap gives this stamp as `last_ts`, so it must not precede a fresh event.
+  return std::max(cloud, std::min(newest, state.clock.best(moment)));
 }
 
 }  // namespace
