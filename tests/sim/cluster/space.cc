@@ -11,6 +11,17 @@ namespace {
 constexpr const char* filler_topic = "filler";
 constexpr int filler_batches = 240;
 constexpr std::size_t filler_batch_bytes = 10'000;
+constexpr std::uint64_t room_left_max = 600'000;
+
+std::string describe_disks(const std::vector<Node*>& nodes) {
+  std::string text;
+  for (Node* const node : nodes)
+    text += fmt::format("; broker {} has {} bytes free and is {}", node->id().value(), *node->disk().free_bytes(),
+                        !node->running()               ? "down"
+                        : node->shard().store().full() ? "full"
+                                                       : "not full");
+  return text;
+}
 }  // namespace
 
 // Returns the brokers that keep it.
@@ -89,18 +100,26 @@ void World::fill_and_free() {
   if (chance(1, 3)) full.resize(1);
   for (Node* const node : full) {
     fault(Fault::full_disk);
-    node->fill_disk(chance(1, 2) ? 0 : random_.below(600'000));
+    node->fill_disk(chance(1, 2) ? 0 : random_.below(room_left_max));
     if (chance(1, 2)) node->kill(chance(1, 2));
   }
   const auto all_are = [&](bool wanted) {
     return std::ranges::all_of(full,
                                [&](Node* node) { return node->running() && node->shard().store().full() == wanted; });
   };
-  checker_.expect(pass_until(seconds(5), [&] { return all_are(true); }), Check::freed,
-                  [] { return "a broker does not start on its full disk, or does not notice it"; });
+  // A power cut returns space that was allocated ahead, and a broker with that much room is right to accept writes.
+  // So the world takes that space too.
+  const auto all_noticed = [&] {
+    for (Node* const node : full)
+      if (*node->disk().free_bytes() > 2 * room_left_max) node->fill_disk(room_left_max);
+    return all_are(true);
+  };
+  checker_.expect(pass_until(seconds(5), all_noticed), Check::freed, [&] {
+    return "a broker does not start on its full disk, or does not notice it" + describe_disks(full);
+  });
   checker_.expect(free_space(), Check::freed, [] { return "the request is refused"; });
   checker_.expect(pass_until(seconds(30), [&] { return all_are(false); }), Check::freed,
-                  [] { return "a disk stays full"; });
+                  [&] { return "a disk stays full" + describe_disks(full); });
   topics_.erase(filler_topic);
   for (Node* const node : full) node->empty_disk();
 }
