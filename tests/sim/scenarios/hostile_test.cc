@@ -123,6 +123,22 @@ TEST(Time, ABatchOfMixedStampsIsNotPublishedWithThem) {
   for (const auto& batch : b.batches) EXPECT_LT(batch.batch.newest, b.cloud_time() + milliseconds(year_ms));
 }
 
+// A gap gives the batch's newest timestamp as the time of its last event.
+TEST(Time, ANewStampDoesNotPrecedeAFreshEvent) {  // seed 230
+  Bench b;
+  b.config.defaults.linger = seconds(100'000);
+  b.wall_offset = WallMillis{5'000};
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.pass(seconds(50'000));  // more than half of the log's memory
+  for (int i = 0; i < 50 && b.store.read().batches.empty(); ++i) b.take("climate");
+  const agent::BatchRow batch = b.store.read().batches.at(0);
+  ASSERT_GT(batch.count(), 1);
+  EXPECT_LT(batch.taken, batch.oldest) << "it was stamped anew";
+  EXPECT_EQ(batch.newest, b.cloud_time() + seconds(5));
+}
+
 // The clock that was ahead is set right while its events wait: the newest of them is not the last.
 TEST(Time, StampsThatGoBackAreLookedForToo) {
   Bench b;
