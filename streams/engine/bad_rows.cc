@@ -134,19 +134,46 @@ Result<std::size_t> BadRows::choose_culprit(std::size_t rows) {
     return later->number;
   const auto later_works = has_good_partner(*later, *earlier, rows);
   if (!later_works) return later_works.error();
-  if (!*later_works) return later->number;
   const auto earlier_works = has_good_partner(*earlier, *later, rows);
   if (!earlier_works) return earlier_works.error();
-  return *earlier_works ? later->number : earlier->number;
+  if (*later_works == *earlier_works) return later->number;
+  const Suspect &good = *later_works ? *later : *earlier, &bad = *later_works ? *earlier : *later;
+
+  // One pass beside the good row finds all others that fail with it, however many they are.
+  constexpr std::size_t searches_before_pass = 3;
+  if (++bisections_ <= searches_before_pass) return bad.number;
+  Copy partner{good.number, good.source, ""};
+  TRY(good_rows([&](std::size_t, const Row& row) -> Status {
+    if (number_ == good.number) pack_row(partner.packed, row);
+    return Ok{};
+  }));
+  BadRows beside({window_.rows,
+                  [&](const Rows& some) {
+                    return window_.run([&](const Take& take) -> Status {
+                      TRY(take(partner.source, partner.row()));
+                      return some(take);
+                    });
+                  },
+                  window_.reject, window_.results});
+  // Rows of the partner's own kind stay out of it, and the caller rejects the culprit.
+  std::vector<std::size_t> left_out;
+  TRY(good_rows([&](std::size_t source, const Row& row) -> Status {
+    if (number_ == bad.number || (source == good.source && (source != bad.source || row.key == good.key)))
+      left_out.push_back(number_);
+    return Ok{};
+  }));
+  beside.skipped_ = skipped_;
+  beside.skipped_.insert(left_out.begin(), left_out.end());
+  TRY(beside.find_single_rows());
+  for (const std::size_t number : left_out) beside.skipped_.erase(number);
+  skipped_ = std::move(beside.skipped_);
+  return bad.number;
 }
 
 // Other rows fail only together, as in a sum or a join. Finding the first takes forty or more runs over the whole
 // window, so a key that is found again and again loses its remaining rows too.
 Status BadRows::find_first_of_several(const Error& failure) {
-  constexpr std::size_t bisections_max = 100, blames_max = 3;
-  if (++bisections_ > bisections_max)
-    return Error{Code::invalid,
-                 failure.what + "; too many keys of one window cause this: exclude their records with WHERE or CASE"};
+  constexpr std::size_t blames_max = 3;
   TRY(good_rows([](std::size_t, const Row&) -> Status { return Ok{}; }));
   const auto culprit = choose_culprit(number_);
   if (!culprit) return culprit.error();

@@ -135,7 +135,7 @@ Status check_without_window(sqlite::Database& database, const Query& query, cons
 bool takes_batches(sqlite::Database& database, const Compiled& compiled) {
   const std::string sql = sqlite3_sql(compiled.statement.handle());
   const auto carries_over = [](const Token& token) {
-    return token.is_any({"limit", "distinct", "over", "right", "full", "random", "randomblob"});
+    return token.is_any({"limit", "distinct", "over", "right", "full", "random", "randomblob", "event_now"});
   };
   auto plan = database.prepare("EXPLAIN QUERY PLAN " + sql);
   if (!plan || compiled.uses_previous || std::ranges::any_of(tokens_of(sql), carries_over)) return false;

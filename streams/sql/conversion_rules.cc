@@ -7,6 +7,7 @@
 
 #include "common/text/iso8601.h"
 #include "streams/sql/conversions.h"
+#include "streams/sql/exact_functions.h"
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 
@@ -23,6 +24,8 @@ bool is_stored_in(const Expression& expression, Column::Origin origin) {
   return column != nullptr && column->origin == origin;
 }
 
+bool is_of_subquery(const Expression& expression) { return expression.item != nullptr && expression.item->is_subquery; }
+
 // One subject and what it is compared with: the other operand, the bounds of BETWEEN, or a list.
 class Comparison {
  public:
@@ -31,6 +34,12 @@ class Comparison {
 
   Status align() {
     TRY(check_date_literals(draft_, operands_, orders_));
+    for (const Expression* operand : operands_)
+      if (!orders_ && plain(*operand).form == Expression::Form::number && is_wide_integer(plain(*operand).name) &&
+          find(may_spell_number) != nullptr)
+        return draft_.refuse(*operand, fmt::format("{0} has more than 64 bits, and would equal its neighbours too; "
+                                                   "write '{0}'",
+                                                   draft_.written(*operand)));
     if (const Expression* number = find(is_numeric)) {
       for (const Expression* operand : operands_)
         if (!is_numeric(operand->kind) && operand->kind != Kind::null) TRY(with_number(*operand, *number));
@@ -87,6 +96,7 @@ class Comparison {
     if (operand.kind == Kind::json || !is_stored_in(operand, Column::Origin::topic)) return false;
     if (plain(number).form == Expression::Form::number) return operand.kind == Kind::name;
     if (whole_.name != "=" || number.kind == Kind::boolean) return false;
+    if (is_of_subquery(operand)) return false;  // an index on its texts finds no number
     if (!is_stored_in(number, Column::Origin::topic) && !is_stored_in(number, Column::Origin::table))
       draft_.wrap(number, "CAST(", " AS NUMERIC)");
     return true;
@@ -145,6 +155,9 @@ class Comparison {
     unquote_json();
     const bool all_extracted =
         std::ranges::all_of(operands_, [](const Expression* each) { return each->kind == Kind::from_json; });
+    const bool with_column = whole_.name == "=" && std::ranges::any_of(operands_, [](const Expression* each) {
+                               return each->kind != Kind::from_json && plain(*each).column != nullptr;
+                             });
     const bool with_truth = has_literal([](std::string_view text) { return text == "true" || text == "false"; });
     const bool with_text = std::ranges::any_of(operands_, [](const Expression* each) {
       if (is_text_literal(*each)) return spelled_number(literal_text(plain(*each))).tag != Cell::is_null;
@@ -158,15 +171,11 @@ class Comparison {
         convert("as_truth", *operand);
       else if (has_literal([](std::string_view text) { return text.ends_with(".0"); }))
         draft_.wrap(*operand, "CAST(", " AS TEXT)");
-      else if (with_text || (all_extracted && !looks_column_up()))
+      else if (with_text || all_extracted)
         convert("as_text", *operand);
+      else if (with_column && is_of_subquery(*operand))
+        draft_.wrap(*operand, "CAST(", " AS TEXT)");  // as SQLite would, but this can be indexed
     }
-  }
-
-  // SQLite indexes the columns of a correlated subquery only while they are bare.
-  bool looks_column_up() const {
-    return std::ranges::all_of(operands_, [](const Expression* each) { return plain(*each).column != nullptr; }) &&
-           std::ranges::any_of(operands_, [](const Expression* each) { return plain(*each).correlated; });
   }
 
   void order_texts() {
@@ -289,7 +298,7 @@ void compute_with_numbers(Draft& draft, const Expression& expression) {
     } else if (extreme && operand.kind != Kind::name) {
       // One "n/a" among a device's readings is neither their maximum nor their minimum.
       draft.wrap(operand, "(", expression.name == "max" ? ") COLLATE numbers_last" : ") COLLATE numbers_first");
-      if (operand.kind == Kind::from_json) draft.call("comparable", operand);
+      if (operand.kind == Kind::from_json) draft.call("comparable_exactly", operand);
     }
   }
   if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos)
@@ -309,6 +318,18 @@ void sort_numbers_by_value(Draft& draft, const Expression& term) {
   const Kind kind = plain(term).kind;
   if (kind == Kind::text || kind == Kind::json || kind == Kind::from_json)
     draft.wrap(term, "(", ") COLLATE numbers_first");
+}
+
+// ->> and json_extract() round an integer beyond 64 bits, while -> gives all its digits.
+void extract_exactly(Draft& draft, const Expression& expression) {
+  if (is_operation(expression, {"->>"})) {
+    draft.replace(expression.operands[0].last + 1, "->");
+    draft.call("value_of_json", expression);
+  } else if (calls(expression, {"json_extract"}) && expression.operands.size() == 2) {
+    draft.replace(expression.first, "value_or_json(");
+    draft.replace(expression.operands[0].last + 1, ") -> (");
+    draft.wrap(expression, "", ")");
+  }
 }
 
 bool passes_extracted_json(Draft& draft, const Expression& use) {

@@ -104,6 +104,60 @@ void stay_within_month(Draft& draft, std::span<const Expression> arguments) {
   }
 }
 
+bool is_now(const Expression& value) {
+  return value.form == Expression::Form::text && text::lower_case(literal_text(value)) == "now";
+}
+
+bool is_clock_keyword(const Expression& name) {
+  return name.form == Expression::Form::column && name.column == nullptr && name.aliased == nullptr &&
+         (name.name == "current_timestamp" || name.name == "current_date" || name.name == "current_time");
+}
+
+// Without a time, a date function takes the present.
+bool lacks_time(const Expression& call) {
+  return is_date_function(call) && call.operands.size() == (call.name == "strftime" ? 1U : 0U);
+}
+
+bool reads_clock(const Expression& expression) {
+  return is_clock_keyword(expression) || lacks_time(expression) ||
+         (is_date_function(expression) && std::ranges::any_of(expression.operands, is_now));
+}
+
+bool has_part(const Expression& expression, bool (*wanted)(const Expression&)) {
+  return wanted(plain(expression)) || std::ranges::any_of(plain(expression).operands, [&](const Expression& each) {
+           return has_part(each, wanted);
+         });
+}
+
+void replace_now(Draft& draft, const Expression& value) {
+  if (is_now(value)) draft.replace(value.first, " event_now() ");
+  for (const Expression* each : alternatives(value)) replace_now(draft, *each);
+}
+
+// The machine's clock would give a replay other results, so the present is the record's time or the window's end.
+Status use_event_time(Draft& draft, const Expression& expression) {
+  if (!draft.query.windows && is_operation(expression, {"-", "<", "<=", ">", ">=", "between"}) &&
+      has_part(expression, reads_clock) && has_part(expression, is_milliseconds))
+    return draft.refuse(expression,
+                        "'now' is the record's own time, so that a replay gives the same results, and cannot tell its "
+                        "age; use `start` to skip old records, or a window, in which 'now' is the window's end");
+  if (is_clock_keyword(expression))
+    draft.replace(expression.first,
+                  fmt::format("{}(event_now())",
+                              expression.name == "current_timestamp" ? "datetime" : expression.name.substr(8)));
+  if (lacks_time(expression))
+    draft.replace(expression.last, expression.operands.empty() ? "event_now())" : ", event_now())");
+  if (is_date_function(expression) || calls(expression, {"timediff"}))
+    for (const Expression& operand : expression.operands) replace_now(draft, operand);
+  return Ok{};
+}
+
+bool gives_seconds(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  return calls(inner, {"unixepoch"}) ||
+         (calls(inner, {"strftime"}) && !inner.operands.empty() && inner.operands[0].name == "'%s'");
+}
+
 std::string with_zeros(std::string_view text) {
   std::string form(text);
   std::ranges::replace_if(form, text::is_digit, '0');
@@ -160,9 +214,18 @@ Status check_date_literals(const Draft& draft, const std::vector<const Expressio
 }
 
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected) {
+  TRY(use_event_time(draft, expression));
   if (calls(expression, {"local_time", "local_hour"})) {
     if (is_seconds(expression.operands[0]) && draft.written(plain(expression.operands[0]).operands[1]) == "1000")
       return draft.refuse(expression, fmt::format("{}() takes milliseconds; remove the division", expression.name));
+    const Expression& time = expression.operands[0];
+    if (gives_seconds(time))
+      return draft.refuse(time,
+                          fmt::format("{}() takes milliseconds; multiply these seconds by 1000", expression.name));
+    const Column* const column = plain(time).column;
+    if (column == nullptr || column->origin != Column::Origin::topic ||
+        (column->stored_name != "time_ms" && column->stored_name != "window_start_ms"))
+      draft.call("checked_millis", time);
     return check_zone(draft, expression);
   }
   if (!is_date_function(expression) || expression.operands.empty()) return Ok{};
@@ -181,8 +244,8 @@ Status check_dates(Draft& draft, sqlite::Database& database, const Expression& e
   TRY(check_time_value(draft, database, arguments));
   if (arguments[0].kind == Kind::json) draft.call("unquoted", arguments[0]);
   // Without a modifier, SQLite takes the text 2026 for a Julian day, and a device's "now" for the present.
-  if (arguments.size() == 1 && may_spell_number(arguments[0].kind) && arguments[0].form != Expression::Form::text)
-    draft.call("written_date", arguments[0]);
+  if (may_spell_number(arguments[0].kind) && arguments[0].form != Expression::Form::text)
+    draft.call(arguments.size() == 1 ? "written_date" : "not_now", arguments[0]);
   stay_within_month(draft, arguments);
   if (null_expected) return Ok{};
   // Only a text can name a day that does not exist, so a number is looked at only after a failure.

@@ -7,6 +7,7 @@
 
 #include "streams/sql/api.h"
 #include "streams/sql/conversions.h"
+#include "streams/sql/exact_functions.h"
 
 namespace edgelog::streams {
 namespace {
@@ -78,6 +79,7 @@ void add_functions(sqlite::Database& database, const Query& query, Previous& pre
   sqlite3_create_function(database.handle(), "previous", 2, SQLITE_UTF8, &previous, call_previous, nullptr, nullptr);
   add_function(database, "split_part", 3, call_split_part);
   add_aggregates(database);
+  add_exact_functions(database);
   add_portable_functions(database);
   add_time_functions(database, query);
 }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "common/text/strings.h"
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 #include "streams/sql/source_table.h"
@@ -57,20 +58,66 @@ std::string add_column(Draft& draft, const FromItem& item, const Expression& val
   return name;
 }
 
-// Returns the condition to add, if any. SELECT * would show the new columns.
+// The columns of `*` by their names. Nothing if a name would not tell which column it is.
+std::optional<std::string> spelled_out(const SelectCore& core, const Expression& star) {
+  const auto columns = columns_of_star(core, star);
+  const bool merges = star.table.empty() && std::ranges::any_of(core.from, [](const FromItem& each) {
+                        return each.natural || !each.joined_on.empty();
+                      });
+  std::string list;
+  for (const auto& [item, column] : columns) {
+    const std::string name = text::lower_case(column->name);
+    const bool unique =
+        std::ranges::count(columns, name, [](const auto& each) { return text::lower_case(each.second->name); }) == 1;
+    if (find_column(*item, name) != column || (item->alias.empty() && !unique)) return std::nullopt;
+    const bool bare = item->alias.empty() || (merges && unique);
+    list += fmt::format("{0}{1}{2} AS {2}", list.empty() ? " " : ", ",
+                        bare ? "" : sqlite::identifier(item->alias) + '.', sqlite::identifier(column->name));
+  }
+  return list + ' ';
+}
+
+// SELECT * would show the new columns. False if that cannot be avoided.
+bool spell_out_stars(Draft& draft, const SelectCore& core) {
+  for (const ResultItem& result : core.results) {
+    const Expression& star = result.expression;
+    if (star.form != Expression::Form::star || draft.text(star) != draft.written(star)) continue;
+    const auto list = spelled_out(core, star);
+    if (!list) return false;
+    for (std::size_t token = star.first; token <= star.last; ++token)
+      draft.replace(token, token == star.last ? *list : " ");
+  }
+  return true;
+}
+
+// Side number `own` is looked up for each row of an enclosing SELECT. That may still change the other side, which is
+// therefore not copied: the new column takes the place of `own` in the comparison.
+void index_lookup(Draft& draft, const FromItem& item, const Expression& condition, std::size_t own) {
+  const Expression &side = condition.operands[own], &other = condition.operands[1 - own];
+  const std::string name = add_column(draft, item, side);
+  if (is_numeric(other.kind) && draft.text(other) == draft.written(other)) draft.wrap(other, "+(", ")");
+  draft.wrap(side, own == 0 ? "" : name + " AND ", own == 0 ? " NOTNULL AND " + name : " NOTNULL");
+}
+
+// Returns the condition to add, if any.
 std::string index_subqueries(Draft& draft, const SelectCore& core, const Expression& condition) {
   const auto& sides = condition.operands;
   std::array<std::set<const FromItem*>, 2> items;
   const auto is_ours = [&](const FromItem* item) {
     return std::ranges::any_of(core.from, [&](const FromItem& each) { return &each == item; });
   };
-  for (const std::size_t i : {0U, 1U})
-    if (!find_items(sides[i], items[i]) || items[i].empty() || !std::ranges::all_of(items[i], is_ours)) return "";
-  const std::array extended{subquery_to_extend(draft, sides[0]), subquery_to_extend(draft, sides[1])};
-  const auto is_star = [](const ResultItem& result) { return result.expression.form == Expression::Form::star; };
-  if ((extended[0] == nullptr && extended[1] == nullptr) || items[0] == items[1] ||
-      std::ranges::any_of(core.results, is_star))
+  std::array<const FromItem*, 2> extended{};
+  for (const std::size_t i : {0U, 1U}) {
+    if (!find_items(sides[i], items[i]) || items[i].empty()) return "";
+    if (std::ranges::all_of(items[i], is_ours)) extended[i] = subquery_to_extend(draft, sides[i]);
+  }
+  if ((extended[0] == nullptr && extended[1] == nullptr) || items[0] == items[1] || !spell_out_stars(draft, core))
     return "";
+  for (const std::size_t i : {0U, 1U}) {
+    if (std::ranges::all_of(items[1 - i], is_ours)) continue;
+    if (!items[1 - i].contains(extended[i])) index_lookup(draft, *extended[i], condition, i);
+    return "";
+  }
   // An index on a value without a declared type serves only other such values, which + makes.
   const auto text_for = [&](std::size_t i) {
     if (extended[i] != nullptr) return add_column(draft, *extended[i], sides[i]);

@@ -7,6 +7,7 @@
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "streams/sql/api.h"
+#include "streams/sql/divisions.h"
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 
@@ -66,12 +67,15 @@ class Resolver {
       resolved_.insert(&with);
     }
     std::vector<Expression> no_order;
+    std::vector<std::vector<Column>> columns;
     for (SelectCore& core : tree.cores) {
       TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
-      add_columns(tree, core);
+      columns.push_back(add_columns(tree, core));
+      divisions_.note_results(tree, core);
       for (const ResultItem& result : core.results)
         if (!is_value && name_of(result) != "key") passes_extracted_json(draft_, result.expression);
     }
+    if (tree.cores.size() > 1 && !is_recursive(tree, scope)) match_compound(draft_, tree, columns);
     if (tree.cores.size() > 1) sort_compound(tree);
     if (outer != nullptr) return Ok{};
     for (const auto& [extraction, uses] : draft_.other_uses)
@@ -111,14 +115,17 @@ class Resolver {
       TRY(visit(*item.select, scope.outer));
       item.columns = item.select->columns;
       item.is_subquery = true;
+      divisions_.note_columns(item, item.select.get());
     } else if (const SelectTree::With* with = find_with(item.name, &scope)) {
       item.columns = with->select->columns;
       item.is_subquery = resolved_.contains(with);
       if (!with->columns.empty()) item.columns.resize(with->columns.size());
       for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
+      divisions_.note_columns(item, with->select.get());
     } else {
       item.columns = stored_columns(database_, draft_.query, item.name);
       item.is_topic = !item.columns.empty() && item.columns[0].origin == Column::Origin::topic;
+      divisions_.note_columns(item, nullptr);
     }
     return Ok{};
   }
@@ -142,6 +149,8 @@ class Resolver {
   Status apply_rules(const Expression& expression, const SelectCore& core, bool null_expected) {
     TRY(compare_like_with_like(draft_, expression));
     compute_with_numbers(draft_, expression);
+    divisions_.keep_fraction(draft_, expression);
+    extract_exactly(draft_, expression);
     nest_json(draft_, expression);
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
     for (const Expression& term : expression.order) sort_numbers_by_value(draft_, term);
@@ -154,6 +163,14 @@ class Resolver {
       for (std::size_t i = 0; scope->tree != nullptr && i < scope->tree->with.size(); ++i)
         if (scope->tree->with[i].name == name) return &scope->tree->with[i];
     return nullptr;
+  }
+
+  static bool is_recursive(const SelectTree& tree, const Scope& scope) {
+    for (const SelectCore& core : tree.cores)
+      for (const FromItem& item : core.from)
+        if (const auto* with = find_with(item.name, &scope); with != nullptr && with->select.get() == &tree)
+          return true;
+    return false;
   }
 
   void resolve(Expression& name, const Scope& innermost) const {
@@ -221,7 +238,8 @@ class Resolver {
     }
   }
 
-  void add_columns(SelectTree& tree, const SelectCore& core) const {
+  // Returns the columns of `core` alone.
+  std::vector<Column> add_columns(SelectTree& tree, const SelectCore& core) const {
     std::vector<Column> columns;
     for (const ResultItem& result : core.results) {
       if (result.expression.form == Expression::Form::star) {
@@ -245,11 +263,13 @@ class Resolver {
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
       if (tree.columns[i].origin != columns[i].origin) tree.columns[i].origin = Column::Origin::computed;
     }
+    return columns;
   }
 
   Draft& draft_;
   sqlite::Database& database_;
   std::set<const SelectTree::With*> resolved_;
+  Divisions divisions_;
 };
 
 }  // namespace

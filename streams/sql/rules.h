@@ -11,6 +11,7 @@ Status compare_like_with_like(Draft& draft, const Expression& expression);
 void compute_with_numbers(Draft& draft, const Expression& expression);
 void test_as_number(Draft& draft, const Expression& condition);
 void sort_numbers_by_value(Draft& draft, const Expression& term);
+void extract_exactly(Draft& draft, const Expression& expression);
 void nest_json(Draft& draft, const Expression& expression);
 // Whether `use` is a subquery's json_extract(). If so, it is taken out of Draft::other_uses.
 bool passes_extracted_json(Draft& draft, const Expression& use);
@@ -19,6 +20,9 @@ bool passes_extracted_json(Draft& draft, const Expression& use);
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected);
 // Refuses to compare what strftime() gives with a text of another form. `orders`: by < or its like.
 Status check_date_literals(const Draft& draft, const std::vector<const Expression*>& operands, bool orders);
+
+// compound_rules.cc. `columns` has those of each of the tree's cores.
+void match_compound(Draft& draft, SelectTree& tree, const std::vector<std::vector<Column>>& columns);
 
 // join_rules.cc. `condition` is an ON or a WHERE.
 void index_joined_expressions(Draft& draft, const SelectCore& core, const Expression& condition);

@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/io/loop.h"
+#include "common/text/iso8601.h"
 #include "streams/sql/api.h"
 
 namespace edgelog::streams {
@@ -35,6 +36,18 @@ Status Select::set_up(const std::string& directory) {
   TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
   add_functions(database_, query_, previous_);
   add_conversions(database_, non_numbers_);
+  // This stands for 'now': the time of the record, or the end of the window.
+  const SqlFunction event_now = [](sqlite3_context* context, int, sqlite3_value**) {
+    const auto& self = *static_cast<const Select*>(sqlite3_user_data(context));
+    Millis now = self.query_.windows ? self.query_.windows.end_of(self.sources_.front().window) : 0;
+    if (self.timed_by_ != nullptr) {
+      std::string_view cells = self.timed_by_->records[self.timed_by_->current].cells;
+      now = take_cell(cells).integer;
+    }
+    const std::string iso = text::format_iso8601(WallMillis{now});
+    return_text(context, std::string_view(iso).substr(0, iso.size() - 1));
+  };
+  sqlite3_create_function(database_.handle(), "event_now", 0, SQLITE_UTF8, this, event_now, nullptr, nullptr);
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
       return Error{Code::invalid,

@@ -51,6 +51,24 @@ void call_local_hour(sqlite3_context* context, int count, sqlite3_value** argume
     sqlite3_result_int64(context, divide_down(*local, hour) - 24 * divide_down(*local, 24 * hour));
 }
 
+// Seconds since 1970, taken for milliseconds, fall into its first years.
+void call_checked_millis(sqlite3_context* context, int, sqlite3_value** arguments) {
+  constexpr double march_1973 = 1e11;
+  const bool is_text = sqlite3_value_type(arguments[0]) == SQLITE_TEXT;
+  const double time = is_text ? spelled_number(text_of(arguments[0])).real : sqlite3_value_double(arguments[0]);
+  if (any_null(1, arguments) || time >= march_1973 || time <= -march_1973)
+    return sqlite3_result_value(context, arguments[0]);
+  sqlite3_result_error(context,
+                       "a local time needs the milliseconds since 1970, such as time_ms; multiply seconds by 1000", -1);
+}
+
+// A device's "now" would be the time at which the SELECT runs.
+void call_not_now(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) == SQLITE_TEXT && text::lower_case(text_of(arguments[0])) == "now")
+    return return_text(context, "no date");
+  sqlite3_result_value(context, arguments[0]);
+}
+
 // SQLite takes 30 February for a day in March.
 bool names_missing_day(std::string_view text) {
   if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
@@ -114,6 +132,8 @@ void add_time_functions(sqlite::Database& database, const Query& query) {
   add_function(database, "local_time", 2, call_local_time);
   add_function(database, "local_hour", 2, call_local_hour);
   add_function(database, "written_date", 1, call_written_date);
+  add_function(database, "not_now", 1, call_not_now);
+  add_function(database, "checked_millis", 1, call_checked_millis);
   add_function(database, "add_months", 2, call_add_months);
   add_function(database, "checked_date", 2, call_checked_date);
   add_function(database, "comparable_time", 1, call_comparable_time);

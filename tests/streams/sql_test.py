@@ -566,13 +566,126 @@ class JoinedSubqueries(Queries):
             f"t LEFT JOIN {ids} ON i = j ->> 'text' WHERE i NOTNULL",
             f't LEFT JOIN {ids} b ON b.i = n',
             '(SELECT s FROM t GROUP BY 1) JOIN (SELECT n + 0 AS i FROM t GROUP BY 1) ON s = i',
+            'c a LEFT JOIN c b ON a.n = b.s',
+            'c a LEFT JOIN c b ON a.s = b.n',
+            'c a LEFT JOIN t b ON a.s = b.n',
+            f'{ids} a LEFT JOIN t ON i = s',
             "c a JOIN c b ON a.j ->> 'id' = b.j ->> 'text' AND a.n + 0 = b.n",
         ]
         cases = [(f'WITH c AS (SELECT * FROM t) SELECT count(*) AS r FROM {join}', [count]) for join in joins]
         self.expect(cases, records, 'n = "integer", s = "text", j = "json"', WINDOW)
 
+    def test_nor_are_they_under_a_star_or_in_a_lookup(self):
+        count = 40_000
+        records = [record(f'k{n % 9}', n, n=n, s=str(n), j={'id': n, 'text': str(n)}) for n in range(count)]
+        arguments = records, 'n = "integer", s = "text", j = "json"', WINDOW
+        texts, ids = '(SELECT s AS i FROM t GROUP BY 1)', "(SELECT j ->> 'id' AS i FROM t GROUP BY 1)"
+        for sql in [
+            f'SELECT * FROM (SELECT n + 0 AS m FROM t GROUP BY 1) JOIN {texts} ON i = m',
+            f'SELECT a.*, b.* FROM (SELECT n + 0 AS m FROM t GROUP BY 1) a LEFT JOIN {texts} b ON m = i',
+        ]:
+            with self.subTest(sql):
+                found = self.query(sql + ' ORDER BY m', *arguments)
+                self.assertEqual((len(found), found[7]), (count, {'key': None, 'window_start_ms': START, 'm': 7, 'i': '7'}))
+        lookups = [
+            f'SELECT count((SELECT i FROM {texts} b WHERE b.i = t.n)) AS r FROM t',
+            f'SELECT count(*) AS r FROM t WHERE EXISTS (SELECT * FROM {texts} WHERE n + 0 = i)',
+            f"WITH c AS {ids} SELECT count((SELECT 1 FROM c WHERE i = j ->> 'text')) AS r FROM t",
+            f'WITH c AS {ids} SELECT count((SELECT 1 FROM c WHERE i = n)) AS r FROM t',
+            f'WITH c AS {ids} SELECT count((SELECT 1 FROM c WHERE i = s)) AS r FROM t',
+            f"SELECT count((SELECT 1 FROM {ids} b WHERE b.i = a.i)) AS r FROM (SELECT j ->> 'text' AS i FROM t) a",
+        ]
+        self.expect([(sql, [count]) for sql in lookups], *arguments)
+
+
+class Compounds(Queries):
+    def test_texts_match_numbers_and_stay_as_they_are(self):
+        self.expect(
+            [
+                ('SELECT s AS r FROM t EXCEPT SELECT n FROM t ORDER BY 1', ['1.1', '1.10', 'n/a']),
+                ('SELECT n AS r FROM t EXCEPT SELECT s FROM t ORDER BY t.n DESC', [9, 3]),
+                ('SELECT s AS r FROM t INTERSECT SELECT n FROM t ORDER BY r', [None, '007', '21.0']),
+                ('SELECT n AS r FROM t UNION SELECT s FROM t WHERE s > 5 ORDER BY 1', [None, 3, 7, 9, 21]),
+                ('SELECT n AS r FROM t WHERE n > 8 UNION SELECT s FROM t WHERE s > 5 ORDER BY 1', ['007', 9, 21]),
+                ("SELECT j ->> 0 AS r FROM t EXCEPT VALUES ('7'), ('x') EXCEPT SELECT 8 ORDER BY 1", [None, 9]),
+                ('SELECT s AS r FROM t WHERE s > 5 EXCEPT SELECT 7 UNION ALL SELECT 1 ORDER BY r LIMIT 5', [1, '21.0']),
+                ('SELECT count(*) AS r FROM (SELECT key, s FROM t INTERSECT SELECT key, n FROM t)', [2]),
+                ('SELECT n AS r FROM t WHERE n IN (SELECT s FROM t EXCEPT SELECT 21)', [7]),
+            ],
+            [
+                record(f'k{i}', s=s, n=n, j=[j])
+                for i, (s, n, j) in enumerate(
+                    [('007', 7, 7), ('21.0', 3, '7'), ('n/a', 21, '8'), ('1.1', 9, 9), ('1.10', 9, 'x'), (None, None, None)]
+                )
+            ],
+            's = "text?", n = "integer?", j = "json"',
+            WINDOW,
+        )
+
+
+class ExactValues(Queries):
+    def test_a_reading_is_divided_with_its_fraction(self):
+        self.expect(
+            [
+                *[(f'SELECT {x} / 2 AS r FROM t', [13.5]) for x in ('v', "'27'", 'j ->> 0', 'sum(v)', '(trim(v) + 0)')],
+                ('WITH c AS (SELECT max(v) + 0 AS m FROM t) SELECT m / 2 AS r FROM (SELECT * FROM c)', [13.5]),
+                *[(f'SELECT {x} / 2 AS r FROM t', [13]) for x in ('n', 'CAST(v AS INTEGER)')],
+                ('SELECT json_array(v / 3, v / 0, v / 10 * 10, 10 * (v / 10), v / 3 / 2) AS r FROM t', [[9, None, 20, 20, 4.5]]),
+                ("SELECT strftime('%H', time_ms / 1000, 'unixepoch') / 6 AS r FROM t", [1]),
+            ],
+            [record(at=7 * HOUR, v='27', n=27, j=[27])],
+            'v = "text", n = "integer", j = "json"',
+            WINDOW,
+        )
+
+    def test_an_extracted_integer_keeps_its_digits(self):
+        cards = [89014103211118510720, 89014103211118510721]
+        arguments = readings(*[{'id': card} for card in cards]), 'v = "json"', WINDOW
+        self.expect(
+            [
+                ("SELECT v ->> 'id' AS r FROM t GROUP BY 1", [str(card) for card in cards]),
+                ("SELECT max(json_extract(v, '$.id')) AS r FROM t", [str(cards[1])]),
+                (f"SELECT key AS r FROM t WHERE v ->> 'id' = '{cards[1]}'", ['k1']),
+                ("SELECT count(*) AS r FROM t a JOIN t b ON a.v ->> 'id' = b.v ->> 'id' AND a.v ->> 'id' > 5", [2]),
+            ],
+            *arguments,
+        )
+        self.refused([(f"SELECT key FROM t WHERE v ->> 'id' = {cards[1]}", "write '8901")], *arguments)
+        values = ['', 'é"\\\n😀', 'true', '7', -(2**63), 2.0, 1e300, None]
+        self.expect([('SELECT v ->> 0 AS r FROM t', [*values, 1])], readings(*[[x] for x in [*values, True]]), 'v = "json"')
+
+    def test_seconds_are_no_local_time(self):
+        for call, wanted in [('local_time', '2026-01-01 00:00:00'), ('local_hour', 0)]:
+            for declared, form in [('integer', int), ('text', str)]:
+                records = readings(form(START // 1000), form(START))
+                self.expect([(f"SELECT {call}(v, 'UTC') AS r FROM t", [wanted])], records, f'v = "{declared}"')
+                self.assertRegex(self.stderr, r'(?s)multiply seconds by 1000.* 1 dead letters')
+        self.refused([("SELECT local_hour(unixepoch(v), 'UTC') FROM t", 'by 1000')], [], 'v = "text"')
+
+    def test_now_is_the_time_of_the_record_or_the_end_of_the_window(self):
+        forms = ["datetime('NOW')", 'datetime()', 'CURRENT_TIMESTAMP', "(SELECT datetime(coalesce(NULL, 'now')))"]
+        forms += ["current_date || ' ' || current_time", "strftime('%Y-%m-%d %H:%M:%S')", "datetime('now', '+0 months')"]
+        records = [record(), record(at=HOUR)]
+        self.expect([(f'SELECT {x} AS r FROM t', ['2026-01-01 00:00:00', '2026-01-01 01:00:00']) for x in forms], records)
+        self.expect([("SELECT unixepoch('now') - max(time_ms) / 1000 AS r FROM t", [23 * 3600])], records, '', WINDOW)
+        self.refused([("SELECT unixepoch('now') - time_ms / 1000 FROM t", "record's own time")], records)
+        self.expect([("SELECT date(v, '+1 day') AS r FROM t", ['2026-01-02'])], readings('now', '2026-01-01'), 'v = "text"')
+
 
 class OneBadDevice(Queries):
+    def test_hundreds_of_bad_devices_in_a_join_stop_nothing(self):
+        for devices, rooms in [(3000, 2), (360, 120)]:
+            with self.subTest(rooms=rooms):
+                records = [record(f'limit{n}', topic='u', room=n) for n in range(rooms)]
+                bad = [n // rooms % 3 == 1 for n in range(devices)]
+                records += [
+                    record(f'k{n}', topic='t', room=n % rooms, s='soon' if bad[n] else '2026-01-02') for n in range(devices)
+                ]
+                sql = 'SELECT t.key, date(s) AS r FROM t JOIN u USING (room)'
+                found = self.query(sql, records, 'room = "integer", s = "text"', WINDOW + 'from.u = { room = "integer" }')
+                self.assertCountEqual([row['key'] for row in found], [f'k{n}' for n in range(devices) if not bad[n]])
+                self.assertIn(f' {sum(bad)} dead letters', self.stderr)
+
     def test_a_bad_value_in_a_join_does_not_cost_the_partner(self):
         limit = [record('limit', topic='u', room='x', since='2026-01-01')]
         for more in ('from.u = { room = "text", since = "text" }', 'around.u = { last = "1d", fields = { room = "text" } }'):
