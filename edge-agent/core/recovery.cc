@@ -136,6 +136,11 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   stream.row.leader_epoch = answer.leader_epoch;
   put_stream(state, stream);
   stream.state = Flowing{};
+  // A quiet site gets its next list only with its pulse. Until then its looks would begin below the list's end, which
+  // after a move is in the former log. So the list that raised the question counts now, as if it had come again.
+  const uplink::TopicPartition* there = told(state, stream);
+  if (there != nullptr && there->leader_epoch == answer.leader_epoch && there->end > stream.row.acknowledged.offset)
+    on_listed(state, stream);
 }
 
 bool has_fence(const uplink::LookAnswer& answer, ProducerId id) {

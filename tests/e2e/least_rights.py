@@ -23,7 +23,7 @@ from fleet import ROLES, SECONDS, Fleet, events, records
 
 # isort: split
 import kafka
-from procs import get, raise_when_stopped, wait_until, write_text
+from procs import get, metrics, raise_when_stopped, wait_until, write_text
 from secured import LOGS, Authority, SecuredBroker
 
 LOG_PORT, FORMER_PORT, FLEET_PORT, ROOMS = 28_000, 28_400, 29_000, 50
@@ -233,6 +233,7 @@ def move(log, folder):
         busy.await_flow()
         old.stop()
         new.await_ready()
+        wait_until(lambda: metrics(idle.admin).get('edgelog_agent_checks_total'), 'the idle site has met the new log', SECONDS)
         busy.await_flow()
         move_sink(sink, fleet, former, log)
         cut_off.link.restore()
