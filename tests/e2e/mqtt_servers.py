@@ -31,8 +31,8 @@ class Limited(LinkCase):
         return f'[[input]]\nname = "site"\nkind = "mqtt"\nmapping = "plain-json"\nhost = "127.0.0.1"\nport = {port}\n'
 
     def publish_door_event(self):
-        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.mqtt), '-t', 'events/doors/front', '-m', '{}'],
-                       check=True, timeout=60)
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.mqtt), '-V', 'mqttv5', '-t', 'events/doors/front',
+                        '-m', '{}'], check=True, timeout=60)
 
 
 class Announced(Limited):
