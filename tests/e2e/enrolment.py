@@ -24,6 +24,7 @@ import unittest
 import urllib.error
 import urllib.parse
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from enrolled_server import NOBODY, EnrolledServer  # also puts deploy/ on the path
@@ -80,9 +81,13 @@ class Session:
             self.accepted = False
 
     def ask(self, packet):
-        try:
+        def exchange():
             self.socket.sendall(packet)
             return self.socket.recv(4)
+        try:
+            # On Debian 13, Python reports the reset of one TLS socket again for the next one that the same thread reads.
+            with ThreadPoolExecutor(1) as thread:
+                return thread.submit(exchange).result()
         except OSError:
             return b''
 
