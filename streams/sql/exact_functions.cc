@@ -37,6 +37,26 @@ void call_value_of_json(sqlite3_context* context, int, sqlite3_value** arguments
   }
 }
 
+// The length of the string, number or other character with which `json` begins.
+std::size_t json_token_size(std::string_view json) {
+  if (json[0] != '"') return std::clamp<std::size_t>(json.find_first_not_of("0123456789+-.eE"), 1, json.size());
+  std::size_t end = 1;
+  while (end < json.size() && json[end] != '"') end += json[end] == '\\' ? 2 : 1;
+  return std::min(end + 1, json.size());
+}
+
+// Puts the wide integers of a JSON text in quotes, since json_each() and json_tree() would round them.
+void call_quote_wide_integers(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (sqlite3_value_type(arguments[0]) != SQLITE_TEXT) return sqlite3_result_value(context, arguments[0]);
+  std::string quoted;
+  for (std::string_view rest = text_of(arguments[0]); !rest.empty();) {
+    const std::string_view token = rest.substr(0, json_token_size(rest));
+    is_wide_integer(token) ? quoted.append("\"").append(token).append("\"") : quoted.append(token);
+    rest.remove_prefix(token.size());
+  }
+  return_text(context, quoted);
+}
+
 // As comparable(), but a wide integer stays a text, which is greater than all numbers.
 void call_comparable_exactly(sqlite3_context* context, int, sqlite3_value** arguments) {
   const std::string_view given = sqlite3_value_type(arguments[0]) == SQLITE_TEXT ? text_of(arguments[0]) : "";
@@ -69,6 +89,7 @@ void add_exact_functions(sqlite::Database& database) {
                           nullptr, call_value_of_json<true>, nullptr, nullptr);
   add_function(database, "value_of_json", 1, call_value_of_json<false>);
   add_function(database, "comparable_exactly", 1, call_comparable_exactly);
+  add_function(database, "quote_wide_integers", 1, call_quote_wide_integers);
   add_function(database, "quotient_of", 2, call_quotient_of);
 }
 

@@ -111,6 +111,7 @@ class Resolver {
 
   Status visit(FromItem& item, const Scope& scope) {
     for (Expression& argument : item.arguments) TRY(visit(argument, scope));
+    if (!item.arguments.empty()) draft_.wrap(item.arguments.front(), "quote_wide_integers(", ")");  // json_each()
     if (item.select) {
       TRY(visit(*item.select, scope.outer));
       item.columns = item.select->columns;

@@ -207,6 +207,14 @@ class Numbers(Queries):
         records = [record('a', v=2**63 - 1)] * 2 + [record('b', v=n) for n in (2**63 - 1, 5, -9)]
         self.expect([('SELECT sum(v) AS r FROM t GROUP BY key', [2**64, 2**63 - 5])], records, 'v = "integer"', WINDOW)
 
+    def test_walking_a_list_keeps_integers_beyond_64_bits(self):
+        sim = 89310410106543789301
+        values = [sim, -sim, 7, 0.5, f'a"{sim}']
+        expected = [str(sim), str(-sim), *values[2:]]
+        self.expect([('SELECT j.value AS r FROM t, json_each(v) j', expected),
+                     ('SELECT j.atom AS r FROM t, json_tree(t.v) j WHERE j.atom IS NOT NULL', expected)],
+                    [record('a', v=values)], 'v = "json"')
+
     def test_an_infinite_result_is_a_dead_letter(self):
         self.expect([('SELECT v * v AS r FROM t', [4.0])], readings(1e200, 2), 'v = "number"')
         self.assertIn('beyond the range of numbers', self.stderr)
