@@ -24,6 +24,8 @@ class Peer {
     socklen_t size = sizeof at;
     EXPECT_EQ(::bind(listener_, reinterpret_cast<sockaddr*>(&at), size), 0);
     EXPECT_EQ(::getsockname(listener_, reinterpret_cast<sockaddr*>(&at), &size), 0);
+    const int buffer_bytes = 1 << 20;  // Left to itself, the kernel may grow it until it takes a test's whole queue.
+    EXPECT_EQ(::setsockopt(listener_, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof buffer_bytes), 0);
     EXPECT_EQ(::listen(listener_, 4), 0);
     port = ntohs(at.sin_port);
   }
