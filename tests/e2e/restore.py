@@ -235,7 +235,7 @@ class Pipeline(harness.TestCase):
     def back_up_at_work(self):
         wait_until(lambda: self.events('left') and self.events('passed') and self.rows(), 'the workers work', PATIENCE)
         self.edgelog('backup', self.file, '--root', self.root)
-        return time.time() * 1000
+        return int(time.time() * 1000)
 
     def backup_more_events_restore(self, times):
         self.start_workers()
