@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "cloud-broker/log/names.h"
 #include "cloud-broker/partition/settings.h"
 #include "common/base/ids.h"
 
