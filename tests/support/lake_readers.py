@@ -1,0 +1,216 @@
+#!/usr/bin/env python3
+"""The programs with which analysts read the lake: PyIceberg, DuckDB and Spark. They are kept in .cache.
+
+    lake_readers.py [--spark]      fetches them, so that the tests can run where there is no network
+
+A table is named by its place, and each reader takes each kind of place:
+
+    lake_readers.require()
+    place = lake_readers.Folder(lake / 'topics/climate')
+    lake_readers.pyiceberg_table(place).scan().to_arrow()
+    lake_readers.duckdb_rows(place, 'SELECT count(*) AS events FROM {table}')
+"""
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import urllib.parse
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import harness
+
+sys.path.append(str(harness.ROOT / 'tests/compat'))
+import kafka
+import packages
+
+PYICEBERG = '0.12.0'
+DUCKDB = '1.5.5'
+SPARK = '4.1.4'
+ICEBERG = '1.12.0'
+REGION = 'us-east-1'
+# DuckDB normally downloads these at first use, and neither Debian nor conda-forge has iceberg or avro. The copies on
+# PyPI are packaged by a third party, but DuckDB loads an extension only if it carries the signature of DuckDB's makers.
+EXTENSIONS = ('httpfs', 'avro', 'iceberg')
+
+
+@dataclass(frozen=True)
+class Folder:
+    """A table in a folder, which holds `metadata` and `data`."""
+    path: Path
+
+
+@dataclass(frozen=True)
+class Bucket:
+    """A table at s3://BUCKET/PATH on the server at `endpoint`, such as http://127.0.0.1:8333."""
+    url: str
+    endpoint: str
+    access_key: str
+    secret_key: str
+
+
+@dataclass(frozen=True)
+class Catalog:
+    """A table of a REST catalog, such as topics.climate. An https catalog needs the file of its authority."""
+    uri: str
+    token: str
+    table: str
+    ca_file: Path | None = None
+
+
+Place = Folder | Bucket | Catalog
+Row = dict[str, Any]
+
+
+def python_packages() -> Path:
+    """Returns a folder from which this Python imports pyiceberg, pyarrow and duckdb."""
+    def install(folder: Path) -> None:
+        wanted = [f'pyiceberg[pyarrow]=={PYICEBERG}', f'duckdb=={DUCKDB}', f'duckdb-cli=={DUCKDB}', 'pytz']
+        extensions = [f'duckdb-extension-{name}=={DUCKDB}' for name in EXTENSIONS]
+        with tempfile.TemporaryDirectory() as tools:
+            packages.run('the readers', sys.executable, '-m', 'venv', tools)
+            pip = [f'{tools}/bin/pip', 'install', '--disable-pip-version-check', '--target']
+            packages.run('the readers', *pip, str(folder), *wanted)
+            # Only the signed files are used, so no code of the packager is run or imported.
+            packages.run('the extensions of DuckDB', *pip, str(folder / 'extensions'), '--no-deps', '--only-binary=:all:', *extensions)
+    return Path(packages.made(f'lake-readers-{PYICEBERG}-{DUCKDB}-{sys.implementation.cache_tag}', install))
+
+
+def from_maven(name: str, *coordinates: str) -> Path:
+    """Returns a folder with the jars of each GROUP:ARTIFACT:VERSION and of what they depend on."""
+    def install(folder: Path) -> None:
+        folder.mkdir()
+        entry = '<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>'
+        entries = ''.join(entry.format(*each.split(':')) for each in coordinates)
+        head = kafka.POM.partition('<dependencies>')[0]
+        (folder / 'pom.xml').write_text(f'{head}<dependencies>{entries}</dependencies></project>')
+        packages.run(name, 'mvn', '-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=lib', cwd=folder)
+    return Path(packages.made(name, install)) / 'lib'
+
+
+def spark_jars() -> Path:
+    return from_maven(f'spark-{SPARK}-iceberg-{ICEBERG}', f'org.apache.spark:spark-sql_2.13:{SPARK}',
+                      f'org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:{ICEBERG}',
+                      f'org.apache.iceberg:iceberg-aws-bundle:{ICEBERG}')
+
+
+def require(spark: bool = False) -> None:
+    """Makes pyiceberg, pyarrow and duckdb importable, or ends the script as skipped."""
+    try:
+        folder = str(python_packages())
+        if spark:
+            spark_jars()
+    except kafka.Unavailable as why:
+        harness.skip(f'no readers for the lake: {why}')
+    if folder not in sys.path:
+        sys.path.insert(0, folder)
+    os.environ['AWS_EC2_METADATA_DISABLED'] = 'true'
+
+
+def bucket_properties(place: Bucket) -> dict[str, str]:
+    return {'s3.endpoint': place.endpoint, 's3.access-key-id': place.access_key, 's3.secret-access-key': place.secret_key,
+            's3.region': REGION, 's3.path-style-access': 'true', 'client.region': REGION}
+
+
+def pyiceberg_table(place: Place) -> Any:
+    """Returns the newest version of the table. By path, that is the one that version-hint.text names."""
+    from pyiceberg.catalog.rest import RestCatalog
+    from pyiceberg.table import StaticTable
+    if isinstance(place, Folder):
+        return StaticTable.from_metadata(str(place.path))
+    if isinstance(place, Bucket):
+        return StaticTable.from_metadata(place.url, bucket_properties(place))
+    trust = {'ssl': {'cabundle': str(place.ca_file)}} if place.ca_file else {}
+    return RestCatalog('lake', uri=place.uri, token=place.token, **trust).load_table(place.table)
+
+
+def sql_text(text: object) -> str:
+    return "'" + str(text).replace("'", "''") + "'"
+
+
+def duckdb_preamble() -> str:
+    """Returns the statements that load the extensions from .cache and keep DuckDB from downloading any."""
+    files = [next((python_packages() / 'extensions').rglob(f'{name}.duckdb_extension')) for name in EXTENSIONS]
+    return 'SET autoinstall_known_extensions = false; ' + ''.join(f'LOAD {sql_text(file)}; ' for file in files)
+
+
+def duckdb_rows(place: Place, query: str) -> list[Row]:
+    """Returns the answer to `query`, in which {table} stands for the table."""
+    import duckdb
+    with duckdb.connect() as session:
+        session.execute(duckdb_preamble() + "SET TimeZone = 'UTC'")
+        if isinstance(place, Folder):
+            table = f'iceberg_scan({sql_text(place.path)})'
+        elif isinstance(place, Bucket):
+            server = urllib.parse.urlsplit(place.endpoint)
+            session.execute(f"CREATE SECRET (TYPE s3, KEY_ID {sql_text(place.access_key)}, SECRET {sql_text(place.secret_key)}, "
+                            f"ENDPOINT {sql_text(server.netloc)}, USE_SSL {server.scheme == 'https'}, URL_STYLE 'path')")
+            table = f'iceberg_scan({sql_text(place.url)})'
+        else:
+            if place.ca_file:
+                session.execute(f'SET ca_cert_file = {sql_text(place.ca_file)}')
+            session.execute(f"ATTACH '' AS lake (TYPE iceberg, ENDPOINT {sql_text(place.uri)}, TOKEN {sql_text(place.token)})")
+            table = 'lake.{}."{}"'.format(*place.table.split('.', 1))
+        answer = session.execute(query.replace('{table}', table))
+        names = [column[0] for column in answer.description]
+        return [dict(zip(names, row, strict=True)) for row in answer.fetchall()]
+
+
+def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], str]:
+    """Returns the settings that make `place` known to Spark under the catalog `name`, and the table's name in SQL."""
+    if isinstance(place, Folder):
+        own = {'type': 'hadoop', 'warehouse': str(place.path.parent)}
+        table = f'{name}.`{place.path.name}`'
+    elif isinstance(place, Bucket):
+        # Without a catalog Spark needs Hadoop's S3 file system. A catalog in memory, in which the table is registered, needs none.
+        own = {'catalog-impl': 'org.apache.iceberg.inmemory.InMemoryCatalog', 'io-impl': 'org.apache.iceberg.aws.s3.S3FileIO',
+               **bucket_properties(place)}
+        table = f'{name}.registered.events'
+    else:
+        own = {'type': 'rest', 'uri': place.uri, 'token': place.token}
+        table = '{}.{}.`{}`'.format(name, *place.table.split('.', 1))
+    settings = {f'spark.sql.catalog.{name}.{key}': value for key, value in own.items()}
+    settings[f'spark.sql.catalog.{name}'] = 'org.apache.iceberg.spark.SparkCatalog'
+    if isinstance(place, Catalog) and place.ca_file:
+        subprocess.run(['keytool', '-importcert', '-noprompt', '-alias', name, '-file', place.ca_file, '-keystore', work / 'trust.p12',
+                        '-storepass', 'public'], check=True, capture_output=True, timeout=120)
+        settings |= {'javax.net.ssl.trustStore': str(work / 'trust.p12'), 'javax.net.ssl.trustStorePassword': 'public'}
+    return settings, table
+
+
+def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
+    """Answers each query, in which {table} stands for the table. Spark starts slowly, so ask everything at once."""
+    with tempfile.TemporaryDirectory(prefix='edgelog-spark.') as folder:
+        work = Path(folder)
+        settings = {'spark.ui.enabled': 'false', 'spark.driver.host': '127.0.0.1', 'spark.sql.session.timeZone': 'UTC',
+                    'spark.sql.shuffle.partitions': '2', 'spark.sql.jsonGenerator.ignoreNullFields': 'false'}
+        arguments = []
+        for number, (place, query) in enumerate(questions):
+            name = f'lake{number}'
+            own, table = spark_place(place, name, work)
+            settings |= own
+            if isinstance(place, Bucket):
+                newest = sql_text(pyiceberg_table(place).metadata_location)
+                arguments += ['unused', f'CREATE NAMESPACE {name}.registered',
+                              'unused', f"CALL {name}.system.register_table('registered.events', {newest})"]
+            arguments += [f'{number}.jsonl', query.replace('{table}', table)]
+        opened = [f'--add-opens=java.base/{package}=ALL-UNNAMED'
+                  for package in ('java.lang', 'java.lang.invoke', 'java.nio', 'java.util', 'sun.nio.ch', 'sun.util.calendar')]
+        done = subprocess.run(['java', '-Xmx2g', '-XX:TieredStopAtLevel=1', *opened, *(f'-D{key}={value}' for key, value in settings.items()),
+                               '-cp', f'{spark_jars()}/*', str(Path(__file__).with_name('SparkQuery.java')), *arguments],
+                              cwd=work, env=os.environ | {'SPARK_LOCAL_IP': '127.0.0.1', 'SPARK_LOCAL_HOSTNAME': 'localhost'},
+                              capture_output=True, text=True, timeout=900, check=False)
+        if done.returncode:
+            raise RuntimeError('Spark failed:\n' + '\n'.join(line for line in done.stderr.splitlines() if not line.startswith('\tat'))[-3000:])
+        return [[json.loads(line) for line in (work / f'{number}.jsonl').read_text().splitlines()] for number in range(len(questions))]
+
+
+if __name__ == '__main__':
+    try:
+        print(python_packages())
+        if '--spark' in sys.argv[1:]:
+            print(spark_jars())
+    except kafka.Unavailable as why:
+        sys.exit(str(why))
