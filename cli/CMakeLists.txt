@@ -1,4 +1,4 @@
-edgelog_library(cli/model DEPENDS common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
+edgelog_library(cli/model DEPENDS common_csv common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
 edgelog_library(cli/kafka DEPENDS cli_model common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
 edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_cluster common_enrol)

@@ -5,6 +5,7 @@
 #include "cli/commands/commands.h"
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
+#include "cli/model/event_sheet.h"
 #include "cli/model/object.h"
 #include "common/config/quantity.h"
 
@@ -28,6 +29,9 @@ class Consumption {
   Status read_flags();
   Status drain(Scan& scan, const std::function<bool(const Event&)>& take);
   Status rewind_to_last();
+  Status learn_columns(const Search& search, const std::vector<Range>& ranges, std::int64_t events_max);
+  Status begin_sheet();
+  void print_rows(const std::string& before = "");
   Status print_ranges();
   Status extend_ranges();
   Status follow();
@@ -40,6 +44,8 @@ class Consumption {
   std::vector<Range> ranges_;  // not printed yet
   std::int64_t printed_ = 0, scanned_ = 0;
   json::Reader reader_;
+  std::optional<EventSheet> sheet_;  // with --csv
+  csv::Writer rows_;
 };
 
 Status Consumption::read_flags() {
@@ -53,6 +59,10 @@ Status Consumption::read_flags() {
   TRY(call_.number("max", max_, {1, INT32_MAX}));
   if (offset_ >= 0 && partition_ < 0) return Error{Code::invalid, "--offset needs --partition"};
   if (to_ms != at_end && to_ms <= from_ms_) return Error{Code::invalid, "expected --from to be earlier than --to"};
+  if (call_.has("csv") && (call_.has("json") || call_.has("values")))
+    return Error{Code::invalid, "--csv cannot be combined with --json or --values"};
+  if (call_.has("semicolons") && !call_.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
+  if (call_.has("semicolons")) rows_ = csv::Writer(';');
   if (from_ms_ >= 0) search_.filter.from_ms = from_ms_;
   if (to_ms != at_end) search_.filter.to_ms = to_ms;
   return Ok{};
@@ -85,14 +95,48 @@ Status Consumption::rewind_to_last() {
   });
 }
 
+Status Consumption::learn_columns(const Search& search, const std::vector<Range>& ranges, std::int64_t events_max) {
+  Scan scan(call_.cluster(), search, ranges);
+  return drain(scan, [&](const Event& event) {
+    sheet_->learn(event);
+    return --events_max > 0;
+  });
+}
+
+// The events are read twice, first for their columns, so that none has to be kept in memory.
+Status Consumption::begin_sheet() {
+  sheet_.emplace(EventSheet::Options{local_time_text, call_.has("headers"), call_.has("follow")});
+  TRY(learn_columns(search_, ranges_, max_));
+  if (call_.has("follow")) {
+    constexpr std::int64_t recent_offsets = 10'000;  // they show the columns of the events to come
+    auto recent = ranges_since(call_.cluster(), search_.topic, at_start, partition_);
+    if (!recent) return recent.error();
+    for (Range& range : *recent) range.from = std::max(range.from, range.to - recent_offsets);
+    TRY(learn_columns({search_.topic, {search_.filter.key}}, *recent, INT64_MAX));
+  }
+  sheet_->write_header(rows_);
+  print_rows(csv::byte_order_mark);
+  return flush_output();
+}
+
+void Consumption::print_rows(const std::string& before) {
+  std::string text = before + rows_.take();
+  text.pop_back();  // print_line() adds the line feed again
+  print_line(text);
+}
+
 Status Consumption::print_ranges() {
   Scan scan(call_.cluster(), search_, ranges_);
-  Status drained = drain(scan, [this](const Event& event) {
-    print(event);
-    return ++printed_ < max_;
+  Status written = Ok{};
+  Status drained = drain(scan, [&](const Event& event) {
+    if (!sheet_)
+      print(event);
+    else if ((written = sheet_->write_row(event, rows_)))
+      print_rows();
+    return written && ++printed_ < max_;
   });
   ranges_ = scan.remaining();
-  return drained;
+  return written ? drained : written;
 }
 
 Status Consumption::extend_ranges() {
@@ -162,6 +206,7 @@ Status Consumption::run() {
   ranges_ = *ranges;
   for (Range& range : ranges_) range.from = std::max(range.from, offset_);
   if (last_ > 0) TRY(rewind_to_last());
+  if (call_.has("csv")) TRY(begin_sheet());
   if (call_.has("follow")) return follow();
   TRY(print_ranges());
   tell_of_open_transactions();

@@ -1,0 +1,104 @@
+#include "cli/model/event_sheet.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/model/object.h"
+#include "common/json/writer.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string_view header_of_event(const Event& event, std::string_view wanted) {
+  for (const auto& [name, value] : event.headers)
+    if (name == wanted && value) return *value;
+  return {};
+}
+
+// The device's time if its clock can be trusted, otherwise when the agent took the event.
+std::int64_t happened_at_ms(const Event& event) {
+  constexpr std::int64_t year_10000_ms = 253'402'300'800'000;
+  const bool trusted = header_of_event(event, "edgelog.clock") == "ok";
+  const auto ms =
+      text::to_number<std::int64_t>(header_of_event(event, trusted ? "edgelog.time" : uplink::header_taken));
+  return ms && *ms >= 0 && *ms < year_10000_ms ? *ms : event.time_ms;
+}
+
+void add_json_member(std::string& object, std::string_view name, std::string_view json) {
+  if (!object.empty()) object.pop_back();
+  object += fmt::format("{}{}:{}}}", object.empty() ? '{' : ',', json::quoted(name), json);
+}
+
+}  // namespace
+
+EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
+  Cells cells{std::vector<json::Value>(names_.size()), event.value.value_or("(tombstone)")};
+  if (!event.value) return cells;
+  const Object object = Object::parse(reader_, *event.value);
+  if (!object.valid()) return cells;
+  cells.other.clear();
+  for (const json::Field& field : object.fields()) {
+    auto column = columns_.find(field.name);
+    if (column == columns_.end() && adds_columns && names_.size() < fields_max) {
+      column = columns_.emplace(field.name, names_.size()).first;
+      names_.emplace_back(field.name);
+      cells.fields.emplace_back();
+    }
+    if (column != columns_.end() && cells.fields[column->second].raw.empty())
+      cells.fields[column->second] = field.value;
+    else
+      add_json_member(cells.other, field.name, field.value.raw);
+  }
+  return cells;
+}
+
+void EventSheet::learn(const Event& event) {
+  if (!cells_of(event, true).other.empty()) has_other_ = true;
+}
+
+void EventSheet::write_header(csv::Writer& out) const {
+  std::vector<std::string> all{"event_time", "arrival_time", "site", "device"};
+  if (options_.with_places) all.insert(all.end(), {"partition", "offset", "headers"});
+  all.insert(all.end(), names_.begin(), names_.end());
+  if (has_other_) all.emplace_back("other");
+  std::set<std::string> used;
+  for (const std::string& name : all) {
+    std::string unique = name;
+    for (int number = 2; used.contains(unique) || (unique != name && columns_.contains(unique)); ++number)
+      unique = fmt::format("{}_{}", name, number);
+    out.text(unique);
+    used.insert(std::move(unique));
+  }
+  out.end_row();
+}
+
+Status EventSheet::write_row(const Event& event, csv::Writer& out) {
+  const Cells cells = cells_of(event, false);
+  if (!cells.other.empty() && !has_other_)
+    return Error{Code::closed, "the topic changed while its columns were being found; run the command again"};
+  const std::string key = event.key.value_or("");
+  std::string_view device = key;
+  const std::string_view site = key.find('/') == std::string::npos ? "" : text::take_until(device, '/');
+  out.text(options_.time_text(happened_at_ms(event))).text(options_.time_text(event.time_ms)).text(site).text(device);
+  if (options_.with_places) {
+    std::string headers;
+    for (const auto& [name, value] : event.headers)
+      add_json_member(headers, name, value ? json::quoted(*value) : "null");
+    out.number(std::to_string(event.partition.value())).number(std::to_string(event.offset)).text(headers);
+  }
+  for (const json::Value& value : cells.fields) {
+    if (value.kind == json::Kind::number)
+      out.number(value.text);
+    else
+      out.text(value.kind == json::Kind::null ? "" : value.text);
+  }
+  if (has_other_) out.text(cells.other);
+  out.end_row();
+  return Ok{};
+}
+
+}  // namespace edgelog::cli
