@@ -17,6 +17,11 @@ void SegmentIndex::add(const record::BatchHeader& header, std::uint64_t position
   max_timestamp_ = std::max(max_timestamp_, header.max_timestamp);
 }
 
+void SegmentIndex::forget_from(std::uint64_t position) {
+  for (; !entries_.empty() && entries_.back().position >= position; entries_.pop_back())
+    max_timestamp_ = entries_.back().max_timestamp_before;
+}
+
 SegmentIndex::Place SegmentIndex::place(std::vector<Entry>::const_iterator after) const {
   if (after == entries_.begin()) return {0, base_};
   const Entry& entry = *std::prev(after);

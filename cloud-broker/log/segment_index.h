@@ -19,6 +19,9 @@ class SegmentIndex {
   // The next batch of the segment.
   void add(const record::BatchHeader& header, std::uint64_t position);
 
+  // Forgets the batches from a position on that find_position() gave.
+  void forget_from(std::uint64_t position);
+
   struct Place {
     std::uint64_t position = 0;
     Offset offset;  // base offset of the batch there, the expected one of an empty segment

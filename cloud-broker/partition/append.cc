@@ -1,5 +1,6 @@
 // The end of a partition: append, roll, and the bookkeeping of what stands in the log.
 #include <algorithm>
+#include <cstdlib>
 
 #include "cloud-broker/log/sealed.h"
 #include "cloud-broker/partition/partition_log.h"
@@ -17,7 +18,7 @@ constexpr std::uint64_t reserve_min = 64 << 10, reserve_max = 4 << 20;
 constexpr std::uint64_t unread_cached_bytes = 32 << 20;  // for a first consumer, and for followers
 constexpr std::uint64_t crowding_bytes_min = 8 << 20;    // a smaller segment can be rewritten within the reserve
 constexpr std::size_t piece_bytes = 1 << 20;
-constexpr std::int64_t mark_interval_ms = 3'600'000;
+constexpr std::int64_t mark_interval_ms = 20'000, durable_mark_interval_ms = 3'600'000;
 
 }  // namespace
 
@@ -156,8 +157,7 @@ void PartitionLog::take(Bytes batch, const record::BatchHeader& header, std::int
   context_.metrics.appended_bytes.add(batch.size());
   context_.metrics.appended_batches.add();
   if (to.info.first_append_ms < 0) to.info.first_append_ms = append_ms;
-  to.info.last_append_ms = append_ms;
-  mark_time(append_ms);
+  mark_time(std::exchange(to.info.last_append_ms, append_ms), append_ms);
   note_batch(to, header, to.info.size);
   apply_producer(header, batch);
   save_segments();
@@ -173,11 +173,18 @@ void PartitionLog::keep(PendingChunk& chunk, Bytes batch) {
   chunk.bytes += batch.size();
 }
 
-void PartitionLog::mark_time(std::int64_t append_ms) {
-  if (!marks_.empty() && append_ms - marks_.back().ms < mark_interval_ms) return;
-  marks_.push_back({end_, append_ms});
+// A mark says that everything below it was appended by its time. One mark an hour is made durable. The others cost no
+// write and reach the disk with the next manifest, so a crash can make old records look up to an hour younger.
+void PartitionLog::mark_time(std::int64_t previous_ms, std::int64_t append_ms) {
+  const bool first = marks_.empty();
+  if (!first && append_ms - marks_.back().ms < mark_interval_ms) return;
+  if (!first && durable_mark_ms_ < 0) durable_mark_ms_ = marks_.back().ms;
+  const std::int64_t ms = first || previous_ms < marks_.back().ms ? append_ms : previous_ms;
+  marks_.push_back({end_, ms});
+  if (!first && std::abs(append_ms - durable_mark_ms_) < durable_mark_interval_ms) return;
+  durable_mark_ms_ = append_ms;
   save_manifest();
-  change(disklog::Mark{end_, append_ms});
+  change(disklog::Mark{end_, ms});
 }
 
 void PartitionLog::note_batch(Segment& segment, const record::BatchHeader& header, std::uint64_t position) {

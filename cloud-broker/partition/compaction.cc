@@ -46,26 +46,6 @@ std::optional<Offset> PartitionLog::compaction_due(WallMillis wall) {
   return worth_compacting(end, wall) ? std::optional(end) : std::nullopt;
 }
 
-// A segment that is larger than retention allows now would hold its deleted records, and their space, until its last
-// record goes. It is rewritten when that halves it, so no record is copied often, or when the disk is full.
-bool PartitionLog::shedding_due() {
-  constexpr std::uint64_t gain_min = 64 << 10;
-  if (!why_damaged_.empty() || truncating() || compacting_ > 0 || segments_.size() < 2) return false;
-  Segment& oldest = segments_.front();
-  const disklog::SegmentInfo& info = oldest.info;
-  const Offset from = std::max(info.base, shed_through_);
-  if (log_start_ <= from || log_start_ >= info.end || info.end > settled()) return false;
-  if (!spans_periods(info) && !exceeds_bytes(info)) return false;
-  // A follower that is behind copes with the holes (S11), but only a full disk is a reason not to wait for it.
-  if (log_start_ > kept_by_all() && !context_.full) return false;
-  const auto index = index_of(oldest);
-  if (!index) return false;
-  const std::uint64_t cut = (*index)->find_offset(log_start_).position;
-  const std::uint64_t gain = cut - (*index)->find_offset(from).position, rest = info.size - cut;
-  if (gain < gain_min) return false;
-  return context_.full ? context_.has_room(rest, Purpose::retention) : gain >= rest && context_.has_room(2 * rest);
-}
-
 // Only where every file was swapped is all below compacted with what the pass saw: one that was not may hold older
 // values of the others' keys, which would come back once their tombstones go.
 void PartitionLog::end_pass() {
@@ -86,9 +66,21 @@ void PartitionLog::replace_segments(Replacement made, port::FileId file) {
                        const bool gone = !status && status.error().code == Code::not_found && removed_;
                        if (!status && !gone) return context_.fail(std::move(status).error());
                        named_ = true;
-                       swap_in(made);
+                       const bool splits = made.info.base > made.input_base;
+                       splits ? split_in(made) : swap_in(made);
                        end_pass();
                      });
+}
+
+Segment PartitionLog::segment_of(const Replacement& replacement) {
+  Segment made;
+  made.info = replacement.info;
+  made.key = context_.files.new_key();
+  made.synced = made.reserved = made.info.size;
+  made.named = true;
+  made.index = std::make_unique<disklog::SegmentIndex>(replacement.index);  // or the first read walks the whole file
+  write_index(made);
+  return made;
 }
 
 // The new file is durable. It takes the place of the old ones unless they changed meanwhile, or somebody copies the log
@@ -115,14 +107,7 @@ void PartitionLog::swap_in(const Replacement& replacement) {
     context_.doomed.push_back(path() + "/" + disklog::index_name(at->info.base, at->info.version));
   }
   recent_.clear();
-  Segment made;
-  made.info = info;
-  made.key = context_.files.new_key();
-  made.synced = made.reserved = info.size;
-  made.named = true;
-  made.index = std::make_unique<disklog::SegmentIndex>(replacement.index);  // or the first read walks the whole file
-  write_index(made);
-  *first = std::move(made);
+  *first = segment_of(replacement);
   segments_.erase(std::next(first), std::next(first, static_cast<std::ptrdiff_t>(count)));
   save_manifest();
   context_.metrics.compactions.add();

@@ -22,9 +22,15 @@ CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log, Offset 
       transactions_(log.aborted(Offset{0}, end)),
       through_(log.compacted_through()) {}
 
-CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log)
+CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log, disklog::SegmentIndex::Place from)
     : CompactionPass(context, log, log.segments().front().info.end) {
-  shed_below_ = log.shed_through_ = log.log_start();
+  if (from.position == 0) {
+    shed_below_ = log.shed_through_ = log.log_start();
+  } else {
+    shed_below_ = Offset{0};  // every batch of the piece is kept
+    split_at_ = from.offset;
+    cursor_ = {log.segments().front().key, from.position, from.offset};
+  }
   groups_.push_back({log.segments().front().info});
   log.pass_ = {log.compacted_through(), Offset{0}};
   phase_ = Phase::rewriting;
@@ -149,7 +155,7 @@ Result<port::FileId> CompactionPass::output_file(port::OpenMode mode) {
 
 Status CompactionPass::begin_output(const Group& group) {
   disklog::SegmentInfo info;
-  info.base = group.front().base;
+  info.base = split_at_.value_or(group.front().base);
   info.end = group.back().end;
   info.version = log_.next_version_++;
   info.compacted = true;
@@ -183,7 +189,7 @@ Status CompactionPass::end_output(const Group& group) {
   output_->info.max_timestamp = rewriter_->index().max_timestamp();
   std::vector<std::uint32_t> versions;
   for (const disklog::SegmentInfo& input : group) versions.push_back(input.version);
-  log_.replace_segments({output_->info, rewriter_->index(), std::move(versions)}, *file);
+  log_.replace_segments({output_->info, rewriter_->index(), std::move(versions), group.front().base}, *file);
   context_.files.close(output_->file);
   output_.reset();
   return Ok{};

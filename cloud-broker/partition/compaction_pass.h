@@ -16,8 +16,9 @@ class CompactionPass {
  public:
   // `end`: from PartitionLog::compaction_due().
   CompactionPass(StoreContext& context, PartitionLog& log, Offset end);
-  // After PartitionLog::shedding_due(): rewrites only the oldest segment, and drops only what lies below log start.
-  CompactionPass(StoreContext& context, PartitionLog& log);
+  // `from`: from PartitionLog::shedding_due(). Copies only the oldest segment, and drops only what lies below log
+  // start.
+  CompactionPass(StoreContext& context, PartitionLog& log, disklog::SegmentIndex::Place from);
   CompactionPass(const CompactionPass&) = delete;
   CompactionPass& operator=(const CompactionPass&) = delete;
 
@@ -60,6 +61,7 @@ class CompactionPass {
   const std::uint64_t truncations_;
   const Offset end_;
   std::optional<Offset> shed_below_;
+  std::optional<Offset> split_at_;  // the new segment begins there, inside the old one
   Phase phase_ = Phase::collecting;
   CompactedTransactions transactions_;
   LatestOffsets latest_;

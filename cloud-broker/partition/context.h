@@ -62,8 +62,9 @@ struct StoreContext {
   std::vector<disklog::MetaEntry> pending_meta;
   std::vector<std::string> doomed;  // files and directories to go once pending_meta is durable
   std::uint64_t pending_bytes = 0;
-  std::uint64_t last_change = 0;  // number of the latest MetaEntry
-  std::uint64_t appends = 0;      // counts pending chunks
+  std::uint64_t last_change = 0;     // number of the latest MetaEntry
+  std::uint64_t durable_change = 0;  // number of the latest one that a finished round has written
+  std::uint64_t appends = 0;         // counts pending chunks
   bool full = false;
   std::function<Status(std::string_view)> require_feature;  // Store::require_feature
   std::function<void(Error)> fail;                          // the disk failed: the end

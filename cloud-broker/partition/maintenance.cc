@@ -105,8 +105,8 @@ void StoreState::compact(Instant now, WallMillis wall) {
     Partition* const partition = find(to_compact_.front());
     to_compact_.pop_front();
     if (partition == nullptr) continue;
-    if (partition->log().shedding_due())
-      compaction_ = std::make_unique<CompactionPass>(context, partition->log());
+    if (const auto from = partition->log().shedding_due())
+      compaction_ = std::make_unique<CompactionPass>(context, partition->log(), *from);
     else if (const auto end = partition->log().compaction_due(wall))
       compaction_ = std::make_unique<CompactionPass>(context, partition->log(), *end);
   }

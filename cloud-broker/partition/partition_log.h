@@ -31,6 +31,13 @@ struct Segment {
   bool index_rebuilt = false;                    // from the segment, since a walk that began at its index failed
 };
 
+// Shortens a segment whose last batches now stand, byte for byte, in the segment `tail`.
+inline void split_off(disklog::SegmentInfo& head, const disklog::SegmentInfo& tail) {
+  head.end = tail.base;
+  head.size -= tail.size;
+  head.compacted = true;
+}
+
 class PartitionLog {
  public:
   PartitionLog(StoreContext& context, PartitionId partition)
@@ -178,7 +185,9 @@ class PartitionLog {
   void evict_producers(std::size_t count);
   bool trim_waits() const { return trim_waits_; }
   std::optional<Offset> compaction_due(WallMillis wall);  // the end of the segments that are worth a pass
-  bool shedding_due();  // the oldest segment is worth rewriting without what lies below log start
+  // From where the oldest segment is worth copying. From its beginning, the copy leaves out what lies below log start.
+  // From a later place, the copy becomes a segment of its own.
+  std::optional<disklog::SegmentIndex::Place> shedding_due();
   Status roll(std::int64_t append_ms, Purpose purpose = Purpose::data);
 
  private:
@@ -228,10 +237,11 @@ class PartitionLog {
   void forget_aborted();
   Status require_features(const record::BatchHeader& header);
   Purpose purpose_of(const record::BatchHeader& header) const;
-  void mark_time(std::int64_t append_ms);
+  void mark_time(std::int64_t previous_ms, std::int64_t append_ms);
 
   void set_log_start(Offset offset);
   void correct_stamps(WallMillis wall);
+  void thin_marks(WallMillis wall);
   void release_preallocated();
   bool closes_active(WallMillis wall) const;
   // Whether it is beyond the limits that retention sets now: it was written under another retention, or by 0.3.
@@ -275,9 +285,12 @@ class PartitionLog {
     disklog::SegmentInfo info;
     disklog::SegmentIndex index;
     std::vector<std::uint32_t> versions;  // of the segments that it replaces
+    Offset input_base;                    // of the first of those; below `info.base` if it replaces only the end of one
   };
   void replace_segments(Replacement made, port::FileId file);  // once `file` is synced
   void swap_in(const Replacement& replacement);
+  void split_in(const Replacement& tail);
+  Segment segment_of(const Replacement& replacement);
   void end_pass();
   struct Pass {  // of compaction
     Offset through, kept_by_all;
@@ -302,6 +315,7 @@ class PartitionLog {
   std::vector<disklog::EpochStart> epochs_;
   LeaderEpoch manifest_epoch_{-1};  // the last one that the newest manifest has
   std::vector<disklog::TimeMark> marks_;
+  std::int64_t durable_mark_ms_ = -1;  // when a mark last went into the journal
   std::vector<disklog::ProducerHorizon> horizons_;
   std::size_t horizons_applied_ = 0;  // in recovery
   Producers producers_;
@@ -319,7 +333,8 @@ class PartitionLog {
   Offset sealed_compacted_, durable_compacted_;  // compacted_through_ in the newest manifest, and in a durable one
   int compacting_ = 0;                           // new files that are being synced
   Pass pass_;
-  Offset shed_through_;  // log start when the oldest segment was last rewritten
+  Offset shed_through_;             // log start when the oldest segment was last rewritten
+  std::uint64_t split_change_ = 0;  // number of the change that last split the oldest segment
 
   std::vector<PendingChunk> pending_;
   RecentBatches recent_;

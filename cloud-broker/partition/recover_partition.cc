@@ -254,6 +254,15 @@ void PartitionRecovery::apply_replaced(const disklog::Replaced& change) {
   info.version = change.version;
   info.size = change.bytes;
   info.compacted = true;
+  // A segment that begins inside another one was split off from it.
+  const auto head =
+      std::ranges::find_if(log_.segments_, [&](const Segment& s) { return s.info.base < base && s.info.end == end; });
+  if (head != log_.segments_.end()) {
+    Segment tail{head->info};
+    tail.info.base = base;
+    split_off(head->info, info);
+    log_.segments_.insert(std::next(head), std::move(tail));
+  }
   auto first =
       std::find_if(log_.segments_.begin(), log_.segments_.end(), [&](const Segment& s) { return s.info.base >= base; });
   auto last = first;

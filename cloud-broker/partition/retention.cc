@@ -101,8 +101,12 @@ void PartitionLog::correct_stamps(WallMillis wall) {
   }
 }
 
-// The space that a segment took ahead of its need would stay lost for as long as the segment lives.
+// The space that a segment took ahead of its need would stay lost for as long as the segment lives. So would the end of
+// a segment that was split, which its file must keep until the split is durable.
 void PartitionLog::release_preallocated() {
+  if (split_change_ > context_.durable_change) return void(context_.retain_soon.insert(id_));
+  // After a crash nobody knows that the file is longer than its segment.
+  if (Segment& oldest = segments_.front(); context_.full && oldest.info.compacted) oldest.reserved = UINT64_MAX;
   for (Segment& segment : std::span(segments_).first(segments_.size() - 1)) {
     if (segment.reserved <= segment.info.size || segment.info.end > flushed_) continue;
     segment.reserved = segment.info.size;
@@ -253,17 +257,22 @@ void PartitionLog::expire_producers(WallMillis wall) {
     forget_producers(ProducerKind::handed_out, expiry_horizon(context_.config.producer_memory, wall));
     forget_producers(ProducerKind::agent, expiry_horizon(context_.config.agent_producer_memory, wall));
   }
-  // Marks that no horizon needs any more, and fewer of those that are days old: a tenth of their age apart at most,
-  // since expired_end() may need them.
+  thin_marks(wall);
+}
+
+// Drops the marks that no horizon needs any more, and those whose neighbours are within a twelfth of their age. That
+// keeps expired_end() within a tenth of any retention that the topic may get later.
+void PartitionLog::thin_marks(WallMillis wall) {
+  constexpr std::int64_t hour_ms = 3'600'000;
   const std::int64_t age_max = to_millis(context_.config.agent_producer_memory);
-  const std::int64_t dense_age_max = 2 * to_millis(context_.config.producer_memory);
+  const std::int64_t hourly_age_max = 2 * to_millis(context_.config.producer_memory);
   std::size_t kept = 0;
   for (std::size_t i = 0; i < marks_.size(); ++i) {
-    const bool last = i + 1 == marks_.size();
-    if (!last && context_.age_ms(marks_[i + 1].ms, wall) >= age_max) continue;
-    const std::int64_t age_ms = context_.age_ms(marks_[i].ms, wall);
-    const std::int64_t spacing_ms = std::min<std::int64_t>(age_ms / 20, 86'400'000);
-    if (!last && kept > 0 && age_ms > dense_age_max && marks_[i].ms - marks_[kept - 1].ms < spacing_ms) continue;
+    if (i + 1 < marks_.size()) {
+      const std::int64_t next_ms = marks_[i + 1].ms, age_ms = context_.age_ms(next_ms, wall);
+      const std::int64_t spacing_ms = std::min(age_ms / 12, age_ms > hourly_age_max ? 48 * hour_ms : hour_ms);
+      if (age_ms >= age_max || (kept > 0 && next_ms - marks_[kept - 1].ms <= spacing_ms)) continue;
+    }
     marks_[kept++] = marks_[i];
   }
   marks_.resize(kept);

@@ -141,6 +141,7 @@ void StoreState::begin_round(RoundPlan plan) {
   std::erase_if(context.dirty, [](const PartitionLog* log) { return log->pending().empty(); });
   round.parts = std::move(plan.parts);
   for (const auto& change : plan.contents.meta) {
+    round.last_change = change.number;
     const auto kind = static_cast<disklog::MetaKind>(change.kind);
     if (kind == disklog::MetaKind::log_start)
       round.log_starts.emplace_back(change.partition, disklog::unpack<disklog::LogStart>(change).offset);
@@ -185,6 +186,7 @@ void StoreState::end_round(Status status) {
   round_.reset();
   journal_->named();
   durable_round_ = journal_->last_round();
+  context.durable_change = std::max(context.durable_change, round.last_change);
   std::vector<Partition*> advanced;
   for (const auto& part : round.parts) {
     if (part.log->removed()) continue;

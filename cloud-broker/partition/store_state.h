@@ -57,6 +57,7 @@ class StoreState {
     std::vector<std::pair<PartitionId, LeaderEpoch>> markers;
     std::vector<std::pair<PartitionId, Offset>> log_starts;
     std::vector<std::string> doomed;
+    std::uint64_t last_change = 0;
     std::vector<std::function<void()>> waiters;
   };
   // Called once every chunk and change up to these numbers is durable, whatever was appended since.

@@ -202,6 +202,65 @@ TEST_F(TightRetention, FewerBytesFreeAFullDiskThoughWhatStaysIsLargerThanTheRese
   EXPECT_EQ(testing::read_all(log()), 60);
 }
 
+class OversizedSegment : public TightRetention {
+ protected:
+  // One segment fills the disk, as 0.3 or a topic's own segment.bytes leaves it. Retention then keeps half of it.
+  void fill_and_halve() {
+    world.create(1, {.retention_ms = -1});
+    fill_disk();
+    ASSERT_EQ(log().segment_count(), 1U);
+    log().set_settings(halved());
+  }
+  static TopicSettings halved() { return keeping(-1, 3'000'000); }
+  void expect_freed_and_whole(Offset end) {
+    for (int steps = 0; steps < 400 && world.store->full(); ++steps)
+      world.tick(milliseconds(steps % 4 == 0 ? 2000 : 1));
+    EXPECT_FALSE(world.store->full());
+    restart(halved());
+    EXPECT_EQ(log().damage(), "");
+    EXPECT_EQ(log().end(), end);
+    EXPECT_GE(end - log().log_start(), 60) << "of 50,000 bytes each";
+    EXPECT_EQ(testing::read_all(log()), end - log().log_start());
+  }
+};
+
+TEST_F(OversizedSegment, IsFreedThoughWhatStaysIsLargerThanTheReserve) {
+  fill_and_halve();
+  expect_freed_and_whole(log().end());
+}
+
+class SplitUnderPowerCut : public OversizedSegment, public ::testing::WithParamInterface<int> {};
+
+TEST_P(SplitUnderPowerCut, LosesNothingAndContinues) {
+  fill_and_halve();
+  const Offset end = log().end();
+  int operations = 0;
+  world.disk.on_operation([&](std::string_view, std::string_view) {
+    if (++operations == GetParam()) world.disk.freeze();
+  });
+  for (int steps = 0; steps < 400 && operations < GetParam(); ++steps)
+    world.tick(milliseconds(steps % 4 == 0 ? 2000 : 1));
+  ASSERT_GE(operations, GetParam());
+  world.disk.on_operation({});
+  world.power_cut(GetParam() % 2 == 0 ? testing::Survival::mixed : testing::Survival::nothing);
+  world.open();
+  log().set_settings(halved());
+  expect_freed_and_whole(end);
+}
+INSTANTIATE_TEST_SUITE_P(AtEffect, SplitUnderPowerCut, ::testing::Range(1, 120, 3));
+
+TEST_F(TightRetention, AShorterRetentionHoldsToAMinuteInsideASegmentOfTheLongerOne) {
+  world.create(1, keeping(7 * day_ms));
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_EQ(write(), 0);
+    world.tick(seconds(10));
+  }
+  log().set_settings(keeping(600'000));
+  pass(32);
+  EXPECT_LE(oldest_age_ms(), 660'000);
+  EXPECT_GT(deleted_age_ms(), 600'000);
+}
+
 TEST_F(TightRetention, ADiskThatAnotherProgramFillsIsNoticedWithoutAWrite) {
   world.create(1, keeping(-1));
   world.commit();
