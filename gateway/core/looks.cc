@@ -12,8 +12,16 @@ std::uint32_t prefix_of(ProducerId id) {
   return static_cast<std::uint32_t>(static_cast<std::uint64_t>(id.value()) >> 32);
 }
 
+// A restored log leaps in its leader epochs (decision 0059). A batch from behind such a leap is not the one that was
+// acknowledged before it, but a late copy that has landed at the same offset.
+bool is_late_copy(const uplink::BatchAnswer& expected, const BatchSeen& batch) {
+  constexpr std::int32_t leap_min = 1'000;
+  return expected.leader_epoch.value() >= 0 && batch.leader_epoch.value() - leap_min >= expected.leader_epoch.value();
+}
+
 bool stands_there(const uplink::BatchAnswer& expected, const BatchSeen& batch) {
   const uplink::BatchName& name = expected.batch;
+  if (is_late_copy(expected, batch)) return false;
   return batch.base == expected.offset && batch.producer_id == name.producer_id && batch.first == name.first &&
          batch.producer_epoch == name.producer_epoch && batch.first + (batch.record_count - 1) == name.last;
 }

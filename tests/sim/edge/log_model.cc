@@ -201,13 +201,18 @@ void LogModel::put_back() {
   base_.injected(Fault::log_put_back);
   ++put_backs_;
   const Offset hw = p->hw;
+  const Entry last_lost = p->entries.back();
   truncate(*p, end);
   p->stale_until = Instant{};
-  p->highest = p->epoch = LeaderEpoch{p->highest.value() + 1};
+  const bool restored = base_.forger.chance(1, 2);  // otherwise a leader without all data was elected
+  p->highest = p->epoch = LeaderEpoch{p->highest.value() + (restored ? 1'001 : 1)};
   base_.say("log {}/{}: put back to {}, epoch {}", topic, index, p->end.value(), p->epoch.value());
   if (p->end < hw) {
     on_put_back(topic, index, p->end);
-    if (twin) append_twin(*p, *first_lost);
+    if (twin)
+      append_twin(*p, *first_lost);
+    else if (restored && last_lost.last() < hw)
+      append_late_copy(*p, last_lost);
   }
   std::vector<Waiting> waiting = std::move(p->waiting);
   p->waiting.clear();
@@ -234,6 +239,23 @@ void LogModel::append_twin(Partition& p, const Content& lost) {
   base_.say("log: {:08x}/{} {}..{} stands at {}, where {:08x} was lost", short_id(twin->producer), twin->epoch.value(),
             twin->first.value(), twin->last().value(), p.end.value(), short_id(lost.producer));
   append(p, std::move(twin), 0, base_.now);
+}
+
+// Other clients fill the partition up to where a lost batch stood, and a copy of it that was on its way lands there.
+void LogModel::append_late_copy(Partition& p, const Entry& lost) {
+  const Content& copy = *lost.content;
+  Offset duplicate{-1};
+  if (copy.stranger || copy.fence || lost.base == p.end || base_.now - lost.published > seconds(60)) return;
+  if (judge(p, copy, duplicate) != 0 || duplicate.value() >= 0) return;
+  auto filler = std::make_shared<Content>();
+  filler->stranger = true;
+  filler->producer = uplink::make_producer_id("intruder", static_cast<std::uint32_t>(p.epoch.value()));
+  filler->records.assign(static_cast<std::size_t>(lost.base - p.end),
+                         {filler->producer, EventIndex{0}, base_.wall(), false, nullptr});
+  append(p, std::move(filler), 0, base_.now);
+  base_.say("log: a late copy of {:08x} {} stands at {} again", short_id(copy.producer), copy.first.value(),
+            p.end.value());
+  append(p, lost.content, lost.branch, lost.published);
 }
 
 void LogModel::retain() {

@@ -123,6 +123,7 @@ class LogModel {
   void commit(const std::string& topic, std::int32_t index, Offset through, LeaderEpoch epoch);
   void truncate(Partition& p, Offset end);
   void append_twin(Partition& p, const Content& lost);
+  void append_late_copy(Partition& p, const Entry& lost);
   bool expired(const Producer& producer) const;
   bool refuses(const Content& content) const;  // for good
   Partition* any(std::string& topic, std::int32_t& index);

@@ -163,6 +163,11 @@ TEST_F(LooksTest, SaysWhatElseStandsThere) {
   auto other_epoch = seen("a", 10, 3, 2);
   other_epoch.producer_epoch = uplink::fence_epoch;
   EXPECT_EQ(expectation(0, 30, other_epoch).expectation, 2);
+  auto late_copy = seen("a", 10, 3, 2);
+  late_copy.leader_epoch = LeaderEpoch{5};  // the gateway may have answered with the epoch before an election
+  EXPECT_EQ(expectation(0, 30, late_copy).expectation, 1);
+  late_copy.leader_epoch = LeaderEpoch{1004};
+  EXPECT_EQ(expectation(0, 30, late_copy).expectation, 2);
   const auto ends_before = expectation(0, 10, std::nullopt);
   EXPECT_EQ(ends_before.expectation, 2);
   EXPECT_EQ(ends_before.found_epoch, LeaderEpoch{5});
