@@ -7,6 +7,7 @@
 
 #include "common/base/time.h"
 #include "common/config/quantity.h"
+#include "connect/lake/writer/settings.h"
 
 namespace edgelog::connect {
 
@@ -47,6 +48,7 @@ struct ConnectConfig {
   std::vector<std::pair<std::string, std::string>> kafka;  // librdkafka's properties
   std::vector<SinkConfig> sinks;
   std::vector<SourceConfig> sources;
+  std::vector<lake::Settings> lakes;
   std::optional<std::string> removes;  // --remove-source
   bool checks = false;                 // --check-config: try everything, change nothing
 };

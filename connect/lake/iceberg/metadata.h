@@ -1,0 +1,100 @@
+#pragma once
+// One version of an Iceberg table, and where a table's objects are. The source is https://iceberg.apache.org/spec/,
+// format version 2; docs/formats.md has our additions. Below a table's prefix, such as "topics/climate":
+//
+//   metadata/vN.metadata.json     a version; the highest N counts
+//   metadata/version-hint.text    that N, for readers that do not list
+//   metadata/ID-*.avro            manifest lists and manifests, not compressed
+//   data/MONTH/ID-*.parquet       rows
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/base/time.h"
+#include "common/bucket/bucket.h"
+#include "connect/lake/rows/rows.h"
+
+namespace edgelog::lake {
+
+// How far a table has read a partition. `next` also passes fences and transaction markers.
+struct Position {
+  std::int64_t next = 0;
+  std::int64_t last = -1;   // The offset of the last record that was read, or -1.
+  std::uint64_t hash = 0;   // Of that record. It tells a recreated topic from the old one.
+  std::int64_t epoch = -1;  // The leader epoch in which the position was last checked, or -1.
+  bool operator==(const Position&) const = default;
+};
+
+// What a request to erase has done to a table. The files of the table obey it.
+struct Erased {
+  std::int64_t rows = 0;
+  std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they hold the value.
+  bool complete = false;                               // No record that it covers is still to be read.
+  bool operator==(const Erased&) const = default;
+};
+
+// It is committed together with the rows.
+struct Progress {
+  std::map<std::int32_t, Position> positions;
+  std::map<std::string, Erased> erased;  // By the request's id.
+  WallMillis missing_at{};               // When retention was last found to have taken unread records, or 0.
+  bool operator==(const Progress&) const = default;
+};
+
+struct Totals {
+  std::int64_t files = 0, rows = 0, bytes = 0;
+};
+
+struct Snapshot {
+  std::int64_t sequence = 0;  // Also its id: the version that added it.
+  WallMillis at{};
+  std::int64_t age_ms = 0;  // Of the table at that time.
+  std::string operation;
+  std::string list;  // The manifest list, relative to the table.
+  Totals totals;
+};
+
+struct Metadata {
+  std::string uuid, location;
+  std::int64_t version = 0;
+  std::int64_t writer = 0;  // The version with which its writer claimed the table.
+  WallMillis updated{};     // It never goes back, as Iceberg demands.
+  WallMillis clock{};       // What the writer's clock showed.
+  std::int64_t age_ms = 0;  // Retention and expiry count by it, so that a clock that jumps deletes little.
+  bool by_month = false;    // The table is partitioned by the month of its first column.
+  Columns columns;
+  std::vector<Snapshot> snapshots;  // The oldest is first. A stored version has at least one.
+  Progress progress;
+
+  Totals totals() const { return snapshots.empty() ? Totals{} : snapshots.back().totals; }
+};
+
+std::string encode_metadata(const Metadata& metadata);
+// Code::corrupt unless edgelog wrote this version.
+Result<Metadata> decode_metadata(std::string_view text, std::int64_t version);
+std::string schema_json(const Columns& columns);
+std::string_view partition_fields_json(bool by_month);
+
+inline std::string topic_prefix(std::string_view topic) { return "topics/" + std::string(topic); }
+// The table's absolute address: "s3://acme/lake/topics/climate" or "file:///srv/lake/topics/climate".
+std::string location_of(const bucket::Bucket& bucket, const std::string& prefix);
+std::string version_key(const std::string& prefix, std::int64_t version);
+// In rising order.
+Result<std::vector<std::int64_t>> list_versions(bucket::Bucket& bucket, const std::string& prefix,
+                                                const bucket::Limits& limits = {});
+
+struct Version {
+  std::string key;  // In the bucket.
+  std::string json;
+  Metadata metadata;
+};
+
+// Nothing if there is no such table. Any thread may call it.
+Result<std::optional<Version>> load_newest(bucket::Bucket& bucket, const std::string& prefix,
+                                           const bucket::Limits& limits = {});
+
+}  // namespace edgelog::lake

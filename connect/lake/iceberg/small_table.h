@@ -1,0 +1,15 @@
+#pragma once
+// A table without partitions whose rows are always replaced as a whole.
+#include <string>
+
+#include "common/bucket/bucket.h"
+#include "connect/lake/rows/rows.h"
+
+namespace edgelog::lake {
+
+// Creates the table if it is missing, and expires its old versions. `columns` begin with those that it has.
+// Code::exists if another writer came between; calling again is always safe. Any thread may call it.
+Status replace_rows(bucket::Bucket& bucket, const std::string& prefix, const Columns& columns, const Rows& rows,
+                    WallMillis now, const bucket::Limits& limits = {});
+
+}  // namespace edgelog::lake
