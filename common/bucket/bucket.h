@@ -52,7 +52,7 @@ struct Object {
 
 struct Page {
   std::vector<Info> objects;  // At most 1,000, in byte order of their keys.
-  std::string next;           // Pass it to list() for the next page. It is empty after the last.
+  std::string next;           // The key after which the next page begins. It is empty after the last.
 };
 
 class Bucket {
@@ -65,8 +65,9 @@ class Bucket {
   // A range is cut at the object's end, so one that begins there or later gives no bytes.
   virtual Answer<Object> get(std::string_view key, std::optional<Range> range = {}, const Limits& limits = {}) = 0;
   virtual Answer<Info> head(std::string_view key, const Limits& limits = {}) = 0;
-  // The keys that begin with `prefix`, at any depth. The prefix may be empty, or end in the middle of a part.
-  virtual Answer<Page> list(std::string_view prefix, std::string_view page = {}, const Limits& limits = {}) = 0;
+  // The keys that begin with `prefix`, at any depth. The prefix may be empty, or end in the middle of a part. The
+  // page begins behind `after`, which need not be a key that exists.
+  virtual Answer<Page> list(std::string_view prefix, std::string_view after = {}, const Limits& limits = {}) = 0;
   // Removing a missing object succeeds.
   virtual Answer<Ok> remove(std::string_view key, const Limits& limits = {}) = 0;
 

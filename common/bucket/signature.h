@@ -33,6 +33,7 @@ std::string claimed_access_key(const Request& request);
 Answer<Ok> verify(const Request& request, const Credentials& credentials, WallMillis now);
 
 std::string sha256_hex(std::string_view bytes);
+std::string md5_base64(std::string_view bytes);
 // Encodes every byte except letters, digits, "-._~" and, in a path, "/".
 std::string percent_encode(std::string_view text, bool is_path);
 std::string percent_decode(std::string_view text);

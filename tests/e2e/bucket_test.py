@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+"""Runs the tests of common/bucket against SeaweedFS and Garage, directly and through a relay that fails."""
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import buckets
+import harness
+
+
+class Stores(harness.TestCase):
+    def passes(self, store, tests, **environment):
+        (self.folder / 'bucket.toml').write_text(store.toml('tests'))
+        done = subprocess.run([self.bin.parent / 'tests/test_common_bucket', '--gtest_also_run_disabled_tests',
+                               f'--gtest_filter={tests}'], capture_output=True, text=True, timeout=280, check=False,
+                              env={**os.environ, 'EDGELOG_TEST_BUCKET': str(self.folder / 'bucket.toml'), **environment})
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertIn('[       OK ]', done.stdout)
+
+    def test_seaweedfs(self):
+        with buckets.SeaweedFS(self.folder) as store, buckets.Relay(store, fail_share=0.3) as relay:
+            self.passes(store, 'Contract.*:*WrongKeys*')
+            self.assertGreater(len(store.objects('tests/')), 1010)
+            self.passes(relay, '*NeverDenies*')
+            relay.dead = 'hang'
+            self.passes(relay, '*Hangs')
+
+    def test_garage(self):
+        with buckets.Garage(self.folder) as store:
+            self.passes(store, 'Contract.*:*WrongKeys*:*WrongRegion', EDGELOG_TEST_BUCKET_OVERWRITES='1')
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
