@@ -1,5 +1,6 @@
 #pragma once
 // An HTTP request and its answer, as handlers see them.
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -35,6 +36,10 @@ struct Answer {
   std::string content_type = "application/json";
   std::string body;
   Headers headers = {};
+  // A large body comes from `stream` instead, a piece at a time, and the client's timeout counts for each piece. It
+  // returns bytes from an offset on; returning none ends the connection. HEAD does not call it.
+  std::uint64_t stream_bytes = 0;
+  std::function<std::string(std::uint64_t offset)> stream = {};
 };
 
 // {"error": message}

@@ -392,7 +392,16 @@ Answer Server::Engine::answer_body(Exchange& exchange) const {
 void Server::Engine::respond(Answer answer, httplib::Response& response) const {
   response.status = answer.status;
   response.body = std::move(answer.body);
-  if (!answer.content_type.empty()) response.set_header("Content-Type", answer.content_type);
+  if (answer.stream_bytes > 0)
+    response.set_content_provider(
+        answer.stream_bytes, answer.content_type,
+        [this, stream = std::move(answer.stream)](std::size_t offset, std::size_t left, httplib::DataSink& sink) {
+          const std::string piece = stream(offset);
+          current_exchange->connection.allow_time(options_.client_timeout);
+          return !piece.empty() && sink.write(piece.data(), std::min(left, piece.size()));
+        });
+  else if (!answer.content_type.empty())
+    response.set_header("Content-Type", answer.content_type);
   response.set_header("X-Content-Type-Options", "nosniff");
   for (const auto& [name, value] : options_.headers) response.set_header(name, value);
   // cpp-httplib 0.18 does not keep the order of headers with one name, and clients take the first challenge.
