@@ -12,7 +12,12 @@
 namespace edgelog::connect {
 namespace {
 
-std::size_t discard_body(char*, std::size_t, std::size_t size, void*) { return size; }
+std::size_t keep_start_of_body(char* data, std::size_t, std::size_t size, void* body) {
+  constexpr std::size_t bytes_max = 4096;
+  auto& kept = *static_cast<std::string*>(body);
+  kept.append(data, std::min(size, bytes_max - kept.size()));
+  return size;
+}
 
 std::size_t keep_reason_phrase(char* data, std::size_t, std::size_t size, void* reason) {
   constexpr std::size_t begin = sizeof "HTTP/1.1 200", phrase_max = 100;
@@ -45,8 +50,11 @@ Result<std::vector<std::string>> read_header_lines(const std::string& path) {
 }
 
 HttpWebhook::HttpWebhook(const std::string& url, std::string headers_file, Duration timeout,
-                         const std::atomic<bool>& stop)
-    : curl_(curl_easy_init(), curl_easy_cleanup), headers_file_(std::move(headers_file)), stop_(stop) {
+                         const std::atomic<bool>& stop, std::string content_type)
+    : curl_(curl_easy_init(), curl_easy_cleanup),
+      headers_file_(std::move(headers_file)),
+      content_type_(std::move(content_type)),
+      stop_(stop) {
   CURL* curl = curl_.get();
   ASSERT(curl != nullptr);
   std::string visible;
@@ -58,7 +66,7 @@ HttpWebhook::HttpWebhook(const std::string& url, std::string headers_file, Durat
   curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   curl_easy_setopt(curl, CURLOPT_USERAGENT, "edgelog-connect");
   curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(timeout))));
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
+  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, keep_start_of_body);
   curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, keep_reason_phrase);
   curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
   curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
@@ -80,7 +88,7 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
     if (!lines) return {0, lines.error().what, {}};
     if (std::none_of(lines->begin(), lines->end(),
                      [](const auto& line) { return folded(line, true).starts_with("content-type:"); }))
-      lines->emplace_back("Content-Type: application/json");
+      lines->push_back("Content-Type: " + content_type_);
     own_ = std::move(*lines);
   }
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> list(curl_slist_append(nullptr, "Expect:"),
@@ -89,7 +97,8 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
   for (const auto& [name, value] : headers)
     curl_slist_append(list.get(), (name + (value.empty() ? ";" : ": " + value)).c_str());
   CURL* curl = curl_.get();
-  std::string phrase;
+  std::string phrase, answer;
+  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer);
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, list.get());
   curl_easy_setopt(curl, CURLOPT_HEADERDATA, &phrase);
   curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
@@ -104,7 +113,8 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
     return {0,
             fmt::format("webhook: {}", code == CURLE_OUT_OF_MEMORY ? "a header is too long" : curl_easy_strerror(code)),
             {}};
-  return {static_cast<int>(status), std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400))};
+  return {static_cast<int>(status), std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400)),
+          std::move(answer)};
 }
 
 }  // namespace edgelog::connect

@@ -19,14 +19,15 @@ Result<std::vector<std::string>> read_header_lines(const std::string& path);
 class HttpWebhook : public Webhook {
  public:
   // `headers_file` is read again after each failure. Two seconds after `stop` is set, a request is abandoned.
-  HttpWebhook(const std::string& url, std::string headers_file, Duration timeout, const std::atomic<bool>& stop);
+  HttpWebhook(const std::string& url, std::string headers_file, Duration timeout, const std::atomic<bool>& stop,
+              std::string content_type = "application/json");
   Reply post(std::string_view body, const std::vector<Header>& headers) override;
 
  private:
   static int on_progress(void* self, std::int64_t, std::int64_t, std::int64_t, std::int64_t);
 
   std::unique_ptr<void, void (*)(void*)> curl_;
-  std::string headers_file_;
+  std::string headers_file_, content_type_;
   std::optional<std::vector<std::string>> own_;  // its lines
   const std::atomic<bool>& stop_;
   Instant abandon_ = never;

@@ -11,7 +11,7 @@ namespace edgelog::connect {
 namespace {
 
 constexpr Duration turn = milliseconds(200);
-constexpr std::size_t records_at_once = 100, bytes_at_once = 1 << 20;
+constexpr std::size_t bytes_at_once = 1 << 20;
 
 // Header values are visible ASCII; everything else of a key, and "%", is written as in a URL.
 std::string header_value(std::string_view key) {
@@ -56,7 +56,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     generation_ = generation;
   }
   records_.clear();
-  reader_.poll(records_at_once, bytes_at_once, turn, records_);
+  reader_.poll(records_at_once(), bytes_at_once, turn, records_);
   if (generation_ != reader_.generation()) return;
   // After an outage the log may be a restored one, whose group has other offsets.
   if (outages_ != reader_.outages()) {
@@ -66,15 +66,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     return;
   }
   const Positions before = next_;
-  Status status = Ok{};
-  for (const Record& record : records_) {
-    if (failing_.empty()) health_.busy();
-    status = stop ? Error{Code::closed, "stopping"} : deliver(record);
-    if (!status) break;
-    next_[reader_.place(record.place)] = record.offset + 1;
-    failing_.erase(reader_.place(record.place));
-    if (failing_.empty()) backoff_.succeeded();
-  }
+  const Status status = deliver_records(stop);
   if (status) next_ = reader_.positions();  // passes fences and transaction markers
   if (next_ != before) reader_.commit({next_.begin(), next_.end()});
   if (stop) return;
@@ -85,6 +77,18 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   failing_.clear();
   health_.look_for(topics_);
   health_.running("");
+}
+
+Status WebhookSink::deliver_records(const std::atomic<bool>& stop) {
+  for (const Record& record : records_) {
+    if (failing_.empty()) health_.busy();
+    if (stop) return Error{Code::closed, "stopping"};
+    TRY(deliver(record));
+    next_[reader_.place(record.place)] = record.offset + 1;
+    failing_.erase(reader_.place(record.place));
+    if (failing_.empty()) backoff_.succeeded();
+  }
+  return Ok{};
 }
 
 Status WebhookSink::begin() {
@@ -131,7 +135,12 @@ Status WebhookSink::deliver(const Record& record) {
       reply.status == 0 ? reply.reason : fmt::format("the webhook answered {} {}", reply.status, reply.reason);
   asked_ = reply.retry_after;
   if (!gives_up(reply, place)) return Error{Code::io, reason};
-  TRY(dead_letters_.add(record, place, "TASK_PUT", reason));
+  return give_up(record, "TASK_PUT", reason);
+}
+
+Status WebhookSink::give_up(const Record& record, const std::string& stage, const std::string& reason) {
+  const Place& place = reader_.place(record.place);
+  TRY(dead_letters_.add(record, place, stage, reason));
   report_.dead_letters.add();
   LOG(warning, "{}: {}-{} offset {}: {}; the record went to {}", name_, place.topic, place.partition, record.offset,
       reason, dead_letter_topic);

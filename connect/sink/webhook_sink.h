@@ -31,11 +31,16 @@ class WebhookSink {
         report_(report),
         clock_(std::move(clock)),
         health_(reader, report, clock_) {}
+  virtual ~WebhookSink() = default;
 
   // Until `stop` is set, or the reader has to be replaced.
   Status run(const std::atomic<bool>& stop);
 
- private:
+ protected:
+  virtual std::size_t records_at_once() const { return 100; }
+  // Delivers what was polled. If it fails, next_ says how far it came.
+  virtual Status deliver_records(const std::atomic<bool>& stop);
+  Status give_up(const Record& record, const std::string& stage, const std::string& reason);
   void step(const std::atomic<bool>& stop);
   bool gives_up(const Webhook::Reply& reply, const Place& place);
   Status begin();

@@ -15,6 +15,7 @@
 #include "connect/adapters/sqlite_cache.h"
 #include "connect/adapters/sqlite_store.h"
 #include "connect/adapters/sqlite_table.h"
+#include "connect/sink/influx_sink.h"
 #include "connect/sink/sink.h"
 #include "connect/sink/webhook_sink.h"
 #include "connect/source/changes.h"
@@ -50,6 +51,12 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
   return as_member(kafka, "sink", config.name, "connect-" + config.name, config.topics, [&](LogReader& reader) {
     if (config.webhook.empty())
       return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
+    if (config.format != "json") {
+      HttpWebhook database(config.webhook, config.headers_file, config.timeout, stop, "text/plain; charset=utf-8");
+      return InfluxSink(config.format == "victoriametrics", config.name, config.topics, reader, dead_letters, database,
+                        report, io::boottime_now)
+          .run(stop);
+    }
     HttpWebhook webhook(config.webhook, config.headers_file, config.timeout, stop);
     return WebhookSink(config.name, config.topics, reader, dead_letters, webhook, report, io::boottime_now).run(stop);
   });

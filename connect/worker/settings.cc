@@ -44,6 +44,11 @@ constexpr const char* sample = R"TOML(
 # headers_file = "/run/secrets/alarm-headers"      # "Name: value" lines, such as an Authorization
 # timeout = "10s"
 
+# [sink.charts]                            # topic -> InfluxDB 1 or 2, or VictoriaMetrics
+# topics = ["climate"]
+# url = "http://db:8086/write?db=building"         # or "http://db:8086/api/v2/write?org=acme&bucket=building"
+# format = "influxdb"                      # "victoriametrics": the same without text; "json": a webhook
+
 # [source.rooms]                           # table -> topic, kept up to date
 # database = "postgresql://edgelog@db/building"
 # password_file = "/run/secrets/building"
@@ -98,6 +103,10 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
       table.refuse("headers_file", "a file with an Authorization header, and no password in the URL");
     sink.headers_file = table.file("headers_file");
     sink.timeout = table.duration("timeout", sink.timeout);
+    sink.format = table.choice("format", sink.format, {"json", "influxdb", "victoriametrics"});
+    if (const std::size_t at = sink.webhook.find("precision=");
+        sink.format != "json" && at != std::string::npos && !sink.webhook.substr(at).starts_with("precision=n"))
+      table.refuse("format", "\"json\", or a url without precision=, because times are sent in nanoseconds");
     return sink;
   }
   sink.database = read_database(table);

@@ -1,0 +1,91 @@
+#include "connect/sink/influx_sink.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+
+namespace edgelog::connect {
+namespace {
+
+// InfluxDB 1 explains itself in the member "error", InfluxDB 2 in "message", and VictoriaMetrics in plain text.
+std::string complaint_in(const Webhook::Reply& reply) {
+  json::Reader reader;
+  std::vector<json::Field> fields;
+  reader.clear(reply.body.size(), 1);
+  if (reader.read(reply.body, fields))
+    for (const json::Field& field : fields)
+      if (field.name == "error" || field.name == "message") return std::string(field.value.text);
+  return reply.body.starts_with('<') || reply.body.empty() ? reply.reason : reply.body.substr(0, reply.body.find('\n'));
+}
+
+// The same codes answer a wrong URL, for which no record may be given up.
+bool blames_points(int status, std::string_view complaint) {
+  const auto says = [&](std::string_view words) { return complaint.find(words) != std::string_view::npos; };
+  if (status == 413) return true;
+  if (says("max-series") || says("max-values")) return false;  // The operator can raise these limits.
+  return (status == 400 || status == 422) &&
+         (says("partial write") || says("unable to parse") || says("type conflict"));
+}
+
+std::string_view remedy_for_status(int status) {
+  if (status == 401 || status == 403) return "; put \"Authorization: Token ...\" into headers_file";
+  if (status == 404) return "; create the database or bucket, or correct url";
+  return status < 400 ? "; expected 204, so url should end in /write?db=NAME or /api/v2/write?org=ORG&bucket=NAME" : "";
+}
+
+}  // namespace
+
+Status InfluxSink::append(const Record& record, std::string& body) {
+  const Place& place = reader_.place(record.place);
+  const bool trusted = reader_.header(record, "edgelog.clock") == "ok";
+  const auto own_ms = text::to_number<std::int64_t>(reader_.header(record, trusted ? "edgelog.time" : "edgelog.taken"));
+  return lines_.append({place.topic, place.partition, record.offset, own_ms.value_or(record.at_ms),
+                        record.key.value_or(""), record.value.value_or("{}")},
+                       body);
+}
+
+Status InfluxSink::deliver_records(const std::atomic<bool>& stop) {
+  if (records_.empty()) return Ok{};
+  if (failing_.empty()) health_.busy();
+  std::vector<const Record*> points;
+  for (const Record& record : records_) points.push_back(&record);
+  if (Status written = write(std::move(points), stop); !written) {
+    failing_.try_emplace(reader_.place(records_.front().place), 0);
+    return written;
+  }
+  failing_.clear();
+  backoff_.succeeded();
+  return Ok{};
+}
+
+Status InfluxSink::write(std::vector<const Record*> points, const std::atomic<bool>& stop) {
+  constexpr int lessons_max = 20;  // A field may have another type in each of InfluxDB's shards.
+  std::string complaint;
+  for (int lessons = 0; lessons == 0 || (lessons < lessons_max && lines_.learn_from(complaint)); ++lessons) {
+    if (stop) return Error{Code::closed, "stopping"};
+    std::string body;
+    for (const Record*& record : points)
+      if (const Status appended = append(*record, body); !appended)
+        TRY(give_up(*std::exchange(record, nullptr), "VALUE_CONVERTER", appended.error().what));
+    std::erase(points, nullptr);
+    if (points.empty()) return Ok{};
+    const Webhook::Reply reply = webhook_.post(body, {});
+    if (reply.status == 204) {
+      report_.records.add(points.size());
+      return Ok{};
+    }
+    asked_ = reply.retry_after;
+    if (reply.status == 0) return Error{Code::io, reply.reason};
+    complaint = fmt::format("the database answered {} {}", reply.status, complaint_in(reply));
+    if (!blames_points(reply.status, complaint))
+      return Error{Code::io, fmt::format("{}{}", complaint, remedy_for_status(reply.status))};
+  }
+  if (points.size() == 1) return give_up(*points.front(), "TASK_PUT", complaint);
+  const auto middle = points.begin() + std::ssize(points) / 2;
+  TRY(write({points.begin(), middle}, stop));
+  return write({middle, points.end()}, stop);
+}
+
+}  // namespace edgelog::connect

@@ -1,0 +1,25 @@
+#pragma once
+// Writes topics to InfluxDB or VictoriaMetrics in batches. A record that is sent again after a kill replaces its own
+// point (line_protocol.h). Offsets, pauses and health are those of a webhook. One thread: run().
+#include "connect/sink/line_protocol.h"
+#include "connect/sink/webhook_sink.h"
+
+namespace edgelog::connect {
+
+class InfluxSink final : public WebhookSink {
+ public:
+  // The further arguments are those of a WebhookSink.
+  explicit InfluxSink(bool numbers_only, auto&&... rest)
+      : WebhookSink(std::forward<decltype(rest)>(rest)...), lines_(numbers_only) {}
+
+ private:
+  std::size_t records_at_once() const override { return 5000; }  // as InfluxDB's manual advises
+  Status deliver_records(const std::atomic<bool>& stop) override;
+  Status append(const Record& record, std::string& body);
+  // Halves a refused batch until the records at fault stand alone. Those become dead letters.
+  Status write(std::vector<const Record*> points, const std::atomic<bool>& stop);
+
+  LineProtocol lines_;
+};
+
+}  // namespace edgelog::connect

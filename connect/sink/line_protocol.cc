@@ -1,0 +1,120 @@
+#include "connect/sink/line_protocol.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+#include "connect/core/fit.h"
+
+namespace edgelog::connect {
+namespace {
+
+constexpr std::int64_t nanoseconds_per_ms = 1'000'000;
+constexpr std::int64_t line_time_ms_max = INT64_MAX / nanoseconds_per_ms - 1;  // in the year 2262
+constexpr std::size_t field_types_max = 100'000;
+
+// The protocol has no escape for a line break, and its parsers disagree about backslashes and quotes in names.
+std::string expressible_name(std::string_view name) {
+  const bool is_utf8 = text::is_utf8(name);
+  std::string out;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < ' ' || c == '\\' || c == '"' || (byte >= 0x80 && !is_utf8))
+      out += fmt::format("%{:02X}", byte);
+    else
+      out += c;
+  }
+  return out;
+}
+
+void append_escaped(std::string& line, std::string_view text, std::string_view special) {
+  for (const char c : text) {
+    if (special.find(c) != std::string_view::npos) line += '\\';
+    line += c;
+  }
+}
+
+void append_tag(std::string& line, std::string_view name, std::string_view value) {
+  if (value.empty()) return;
+  line += fmt::format(",{}=", name);
+  append_escaped(line, expressible_name(value), ", =");
+}
+
+// InfluxDB drops a field called time without a word, and keeps names that begin with an underscore for itself.
+std::string allowed_field_name(std::string_view name) {
+  if (name.empty() || name.starts_with('_')) return "field" + expressible_name(name);
+  const bool taken = name == "time" || name == "site" || name == "device" || name == "partition";
+  return expressible_name(name) + (taken ? "_field" : "");
+}
+
+// A float would round a long integer, such as a card's number, so that is kept as text.
+std::string_view line_type_of(const json::Value& value) {
+  if (value.kind == json::Kind::boolean) return "boolean";
+  return value.kind == json::Kind::number && double_keeps(value.text) ? "float" : "string";
+}
+
+// Takes everything up to and including `mark` off `rest`, and returns what stood before the mark.
+std::optional<std::string_view> take_through(std::string_view& rest, std::string_view mark) {
+  const std::size_t at = rest.find(mark);
+  if (at == std::string_view::npos) return std::nullopt;
+  const std::string_view before = rest.substr(0, at);
+  rest.remove_prefix(at + mark.size());
+  return before;
+}
+
+}  // namespace
+
+std::string LineProtocol::name_for(std::string_view topic, std::string name, std::string_view type) {
+  if (numbers_only_) return name;
+  if (types_.size() >= field_types_max) types_.clear();  // The server's complaints teach them again.
+  while (types_.try_emplace(fmt::format("{} {}", topic, name), type).first->second != type)
+    name += type == "float" ? "_number" : type == "string" ? "_text" : "_flag";
+  return name;
+}
+
+Status LineProtocol::append(const LineEvent& event, std::string& lines) {
+  if (event.time_ms < -line_time_ms_max || event.time_ms > line_time_ms_max)
+    return Error{Code::invalid, "its time is outside the years 1677 to 2262, which InfluxDB can store"};
+  reader_.clear(event.value.size(), 1);
+  fields_.clear();
+  TRY(reader_.read(event.value, fields_));
+  std::string_view device = event.key;
+  const std::string_view site = device.find('/') == std::string_view::npos ? "" : text::take_until(device, '/');
+  lines += event.topic;
+  append_tag(lines, "device", device);
+  append_tag(lines, "partition", std::to_string(event.partition));
+  append_tag(lines, "site", site);
+  std::set<std::string> written;
+  for (const json::Field& field : fields_) {
+    const std::string_view type = line_type_of(field.value);
+    if (field.value.kind == json::Kind::null || (numbers_only_ && type == "string")) continue;
+    std::string name = name_for(event.topic, allowed_field_name(field.name), type);
+    const std::string first_choice = name;
+    for (std::size_t number = written.size(); written.contains(name); ++number)
+      name = name_for(event.topic, fmt::format("{}_{}", first_choice, number + 1), type);
+    lines += written.empty() ? ' ' : ',';
+    append_escaped(lines, name, ", =");
+    written.insert(std::move(name));
+    lines += type == "string" ? "=\"" : "=";
+    append_escaped(lines, field.value.text, "\\\"");
+    if (type == "string") lines += '"';
+  }
+  if (written.empty()) lines += fmt::format(" {}=true", name_for(event.topic, "no_fields", "boolean"));
+  lines += fmt::format(" {}\n", event.time_ms * nanoseconds_per_ms + event.offset % nanoseconds_per_ms);
+  return Ok{};
+}
+
+// InfluxDB 1 and 2 say: input field "open" on measurement "doors" is type string, already exists as type boolean
+bool LineProtocol::learn_from(std::string_view complaint) {
+  if (!take_through(complaint, "input field \"")) return false;
+  const auto field = take_through(complaint, "\" on measurement \"");
+  const auto topic = take_through(complaint, "\"");
+  if (!field || !topic || !take_through(complaint, "already exists as type ")) return false;
+  const std::string_view type = text::take_until(complaint, ' ');
+  std::string& known = types_[fmt::format("{} {}", *topic, *field)];
+  return std::exchange(known, type) != type;
+}
+
+}  // namespace edgelog::connect

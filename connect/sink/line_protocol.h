@@ -1,0 +1,45 @@
+#pragma once
+// Turns records into lines of InfluxDB's line protocol. The topic is the measurement; site, device and partition are
+// tags; each top-level field of the JSON is a field. One thread.
+//
+// InfluxDB overwrites a point that has the same tags and time. Events have milliseconds, so the six digits below them
+// carry the offset: two events of one millisecond both stay, and a record that is sent again replaces itself.
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/json/reader.h"
+
+namespace edgelog::connect {
+
+struct LineEvent {
+  std::string_view topic;
+  std::int32_t partition = 0;
+  std::int64_t offset = 0, time_ms = 0;
+  std::string_view key, value;
+};
+
+class LineProtocol {
+ public:
+  // VictoriaMetrics would store text as 0, so `numbers_only` leaves it out.
+  explicit LineProtocol(bool numbers_only) : numbers_only_(numbers_only) {}
+
+  // Appends one line. Code::invalid if the value is no JSON object or the time does not fit; nothing is appended then.
+  Status append(const LineEvent& event, std::string& lines);
+  // A field has one type, at first that of its first value. Values of other types go to NAME_number, NAME_text or
+  // NAME_flag. Returns whether the server's complaint told a field's type that was not known.
+  bool learn_from(std::string_view complaint);
+
+ private:
+  std::string name_for(std::string_view topic, std::string name, std::string_view type);
+
+  const bool numbers_only_;
+  std::map<std::string, std::string, std::less<>> types_;  // InfluxDB's name of the type, by "TOPIC FIELD"
+  json::Reader reader_;
+  std::vector<json::Field> fields_;
+};
+
+}  // namespace edgelog::connect
