@@ -37,6 +37,7 @@ struct Config {
   std::string data = "edgelog-data", admin = "127.0.0.1:9292";
   broker::ListenerConfig clients;
   std::int64_t node = 1, default_partitions = 1, offsets_partitions = 8, connections_max = 4000;
+  std::int64_t user_connections_max = 0, groups_max = 10'000;
   bool auto_create_topics = true;
   config::ByteSize request_bytes_max{100 << 20}, memory_max{256 << 20}, disk_reserve{32 << 20};
   Duration idle_max = seconds(600);
@@ -78,6 +79,25 @@ void describe_listeners(config::Settings& settings, broker::ListenerConfig& conf
   settings.add("tls.key_file", config.key_file, "its private key (PEM, without a passphrase)", "likewise");
   settings.add("tls.client_ca_file", config.client_ca_file,
                "the CAs that sign the certificates of clients (PEM); a client is User:SUBJECT", "needed for ssl");
+}
+
+void describe_limits(config::Settings& settings, Config& config) {
+  settings
+      .add("connections_max", config.connections_max,
+           "maximum number of client connections; at the limit, whoever has most loses one to a newcomer with fewer",
+           "64 KiB each at worst")
+      .range = {1, 100'000};
+  settings
+      .add("user_connections_max", config.user_connections_max,
+           "maximum number of connections of one user, or of one address without a login; 0: only connections_max",
+           "connections that nobody else needs do no harm")
+      .range = {0, 100'000};
+  settings
+      .add("group.groups_max", config.groups_max,
+           "maximum number of groups in each partition of __consumer_offsets; one client may create half of those "
+           "that others leave free",
+           "80,000 in all")
+      .range = {1, 1'000'000};
 }
 
 void describe_transactions(config::Settings& settings, Config& config) {
@@ -139,10 +159,7 @@ void describe(config::Settings& settings, Config& config) {
       .add("default_partitions", config.default_partitions,
            "partitions of a new topic, unless the request says how many", "as Kafka")
       .range = {1, 1000};
-  settings
-      .add("connections_max", config.connections_max, "maximum number of client connections; more are refused",
-           "64 KiB each at worst")
-      .range = {1, 100'000};
+  describe_limits(settings, config);
   settings
       .add("request_bytes_max", config.request_bytes_max,
            "maximum size of a request; a larger one closes its connection", "as Kafka")
@@ -205,6 +222,8 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   made.groups.session_timeout_min = config.session_timeout_min;
   made.groups.session_timeout_max = config.session_timeout_max;
   made.groups.offsets_retention = config.offsets_retention;
+  made.groups.groups_max = static_cast<std::size_t>(config.groups_max);
+  made.user_connections_max = static_cast<std::size_t>(config.user_connections_max);
   made.transactions = config.transactions;
   return made;
 }
@@ -213,6 +232,7 @@ io::TcpServerOptions server_options(const Config& config, const broker::Listener
   io::TcpServerOptions options;
   options.entrances = listeners.entrances();
   options.connections_max = connections;
+  options.connections_spare = 16;  // the shard must hear who comes before it can make room for an administrator
   options.frame_bytes_max = static_cast<std::size_t>(config.request_bytes_max.value());
   options.memory_bytes_max = static_cast<std::size_t>(config.memory_max.value());
   // A producer without linger sends a request per millisecond or more. It must not queue up while syncs are slow.
@@ -269,6 +289,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   if (peers) store.cluster_id = peers->cluster().id();
   store.free_bytes_min = reserve_bytes;
   broker::BrokerSettings settings = broker_settings(config, where, cluster);
+  settings.connections_max = descriptors.connections;
   if (peers) settings.controller.reachable = [&peers](NodeId id) { return peers->cluster().member(id).has_value(); };
   store.clock_jumps = settings.groups.clock_jumps = &clock.jumps();
   if (!cluster) settings.transactions.clock_jumps = &clock.jumps();

@@ -6,7 +6,7 @@ namespace edgelog::broker::access {
 
 namespace {
 
-constexpr std::uint8_t record_version = 1, credential_kind = 4, acl_kind = 5;
+constexpr std::uint8_t record_version = 1, credential_kind = 4, acl_kind = 5, quota_kind = 9;
 
 struct CredentialKey {
   static constexpr wire::Api api{0, "CredentialKey", 1, 1};
@@ -45,6 +45,32 @@ struct AclKey {
   }
 };
 
+struct QuotaKey {
+  static constexpr wire::Api api{0, "QuotaKey", 1, 1};
+  std::uint8_t version = record_version, kind = quota_kind;
+  QuotaEntity entity;
+  Traffic traffic{};
+  static void describe(auto& v, auto& m) {
+    v.field(m.version);
+    v.field(m.kind);
+    v.field(m.entity.user.kind);
+    v.field(m.entity.user.name);
+    v.field(m.entity.client.kind);
+    v.field(m.entity.client.name);
+    v.field(m.traffic);
+  }
+};
+
+struct QuotaValue {
+  static constexpr wire::Api api{0, "QuotaValue", 1, 1};
+  std::uint8_t version = record_version;
+  std::int64_t bytes_per_second = 0;
+  static void describe(auto& v, auto& m) {
+    v.field(m.version);
+    v.field(m.bytes_per_second);
+  }
+};
+
 template <class Message>
 Buffer encoded(const Message& message) {
   Buffer out;
@@ -76,9 +102,25 @@ std::optional<Record> decode_acl(Bytes key, std::optional<Bytes> value) {
   return AclRecord{from_wire(stored.binding), value.has_value()};
 }
 
+std::optional<Record> decode_quota(Bytes key, std::optional<Bytes> value) {
+  QuotaKey name;
+  if (!decoded(key, name) || name.traffic > Traffic::fetch ||
+      std::max(name.entity.user.kind, name.entity.client.kind) > QuotaName::Kind::named)
+    return std::nullopt;
+  if (!value) return QuotaRecord{name.entity, name.traffic, std::nullopt};
+  QuotaValue stored;
+  if (!decoded(*value, stored) || stored.bytes_per_second < 1) return std::nullopt;
+  return QuotaRecord{name.entity, name.traffic, stored.bytes_per_second};
+}
+
 }  // namespace
 
 EncodedRecord encode(const Record& record) {
+  if (const auto* const quota = std::get_if<QuotaRecord>(&record)) {
+    const auto& rate = quota->bytes_per_second;
+    return {encoded(QuotaKey{.entity = quota->entity, .traffic = quota->traffic}),
+            rate ? std::optional(encoded(QuotaValue{.bytes_per_second = *rate})) : std::nullopt};
+  }
   if (const auto* const rule = std::get_if<AclRecord>(&record)) {
     return {encoded(AclKey{.binding = to_wire(rule->acl)}),
             rule->exists ? std::optional(Buffer(1, std::byte{record_version})) : std::nullopt};
@@ -89,15 +131,21 @@ EncodedRecord encode(const Record& record) {
 }
 
 bool is_record(Bytes key) {
-  return key.size() >= 2 && (key[1] == std::byte{credential_kind} || key[1] == std::byte{acl_kind});
+  return key.size() >= 2 &&
+         (key[1] == std::byte{credential_kind} || key[1] == std::byte{acl_kind} || key[1] == std::byte{quota_kind});
 }
 
 std::optional<Record> decode(Bytes key, std::optional<Bytes> value) {
   if (!is_record(key)) return std::nullopt;
+  if (key[1] == std::byte{quota_kind}) return decode_quota(key, value);
   return key[1] == std::byte{acl_kind} ? decode_acl(key, value) : decode_credential(key, value);
 }
 
 std::string to_text(const Record& record) {
+  if (const auto* const quota = std::get_if<QuotaRecord>(&record)) {
+    const std::string which = fmt::format("the {} of {}", key_of(quota->traffic), to_text(quota->entity));
+    return quota->bytes_per_second ? fmt::format("sets {} to {}", which, *quota->bytes_per_second) : "removes " + which;
+  }
   if (const auto* const rule = std::get_if<AclRecord>(&record))
     return fmt::format("{} ACL: {}", rule->exists ? "adds" : "removes", to_text(rule->acl));
   const auto& [user, scram, verifier] = std::get<CredentialRecord>(record);

@@ -1,10 +1,11 @@
 #pragma once
-// Users and ACLs as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4 and 5.
+// Users, ACLs and quotas as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4, 5 and 9.
 #include <optional>
 #include <string>
 #include <variant>
 
 #include "cloud-broker/access/acl.h"
+#include "cloud-broker/access/quotas.h"
 #include "common/sasl/scram.h"
 
 namespace edgelog::broker::access {
@@ -22,7 +23,7 @@ struct AclRecord {
   bool operator==(const AclRecord&) const = default;
 };
 
-using Record = std::variant<CredentialRecord, AclRecord>;
+using Record = std::variant<CredentialRecord, AclRecord, QuotaRecord>;
 
 struct EncodedRecord {
   Buffer key;

@@ -152,6 +152,7 @@ Decision<wire::AlterUserScramCredentialsResponse> Rights::decide(const wire::Alt
 }
 
 void Rights::apply(const Record& record) {
+  if (const auto* const quota = std::get_if<QuotaRecord>(&record)) return quotas_.apply(*quota);
   if (const auto* const rule = std::get_if<AclRecord>(&record))
     return rule->exists ? acls_.add(rule->acl) : acls_.remove(rule->acl);
   const auto& [user, scram, verifier] = std::get<CredentialRecord>(record);

@@ -1,6 +1,6 @@
 #pragma once
-// The users and ACLs of a cluster, and the decisions that change them. A decision gives records and an answer and
-// changes nothing; apply() does, once a record is committed. Shard thread only.
+// The users, ACLs and quotas of a cluster, and the decisions that change them. A decision gives records and an answer
+// and changes nothing; apply() does, once a record is committed. Shard thread only.
 #include <map>
 #include <string>
 #include <vector>
@@ -42,12 +42,14 @@ class Rights {
   void apply(const Record& record);
 
   const Acls& acls() const { return acls_; }
+  const Quotas& quotas() const { return quotas_; }
   const std::map<std::string, Credentials>& users() const { return users_; }
   const sasl::Verifier* find(const std::string& user, sasl::Scram scram) const;
 
  private:
   Limits limits_;
   Acls acls_;
+  Quotas quotas_;
   std::map<std::string, Credentials> users_;
 };
 

@@ -9,7 +9,6 @@ namespace {
 void list_connections(MetricList& list, const io::TcpServerMetrics& m) {
   list.add("edgelog_broker_connections", "open connections", m.connections);
   list.add("edgelog_broker_connections_accepted_total", "connections accepted", m.accepted);
-  list.add("edgelog_broker_connections_refused_total", "connections closed at once: too many", m.refused);
   list.add("edgelog_broker_connections_timed_out_total", "connections closed after a timeout", m.timed_out);
   list.add("edgelog_broker_connections_shed_total", "connections closed to free memory", m.shed);
   list.add("edgelog_broker_connections_turned_away_total",
@@ -45,6 +44,24 @@ void list_requests(MetricList& list, const BrokerMetrics& m) {
   list.add("edgelog_broker_group_members", "members of consumer groups", m.members);
   list.add("edgelog_broker_group_steps_total", "steps of group coordinators", m.group_steps);
   list.add("edgelog_broker_offset_commits_total", "offsets committed by groups", m.offset_commits);
+}
+
+void list_limits(MetricList& list, const BrokerMetrics& m, const io::TcpServerMetrics& tcp) {
+  const auto refused = [&] {
+    return static_cast<double>(tcp.refused.value() + m.connections_limited.value() +
+                               m.user_connections_limited.value());
+  };
+  list.add(
+      {"edgelog_broker_connections_refused_total", "connections closed because there are too many", {}, true, refused});
+  const std::string throttled = "edgelog_broker_throttled_total",
+                    waits = "responses that made a client wait for its quota";
+  list.add(throttled, waits, m.throttled_produces, {{"api", "Produce"}});
+  list.add(throttled, waits, m.throttled_fetches, {{"api", "Fetch"}});
+  const std::string limited = "edgelog_broker_limited_total",
+                    help = "connections and new groups that a limit cost clients";
+  list.add(limited, help, m.connections_limited, {{"limit", "connections_max"}});
+  list.add(limited, help, m.user_connections_limited, {{"limit", "user_connections_max"}});
+  list.add(limited, help, m.groups_limited, {{"limit", "group.groups_max"}});
 }
 
 void list_transactions(MetricList& list, const BrokerMetrics& m) {
@@ -96,6 +113,7 @@ void list_store(MetricList& list, const StoreMetrics& m) {
 void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
   list_connections(list, node.connections());
   list_requests(list, node.shard().metrics());
+  list_limits(list, node.shard().metrics(), node.connections());
   list_transactions(list, node.shard().metrics());
   list_store(list, node.shard().store().metrics());
   const std::string times = "edgelog_broker_request_seconds";
@@ -107,6 +125,7 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 
 void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
+  readiness.note("limits", shard.limit_notes());
   readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns. Add space, shorten a "
                                                   "retention with `edgelog topic set`, or delete a topic."
                                                 : "");

@@ -37,6 +37,10 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
                           Replication* cluster) {
   ShardPorts ports{disk, clients_, [this] { turn_soon(); }, std::move(fatal), cluster};
   ports.offload = std::bind_front(&ShardLoop::offload, this);
+  ports.pause = [this](ConnectionId connection, bool paused) {
+    server_.pause(connection, paused);
+    turn_soon();  // which sets the alarm for the end of the pause
+  };
   StoreConfig config = store;
   config.birth = [directory = settings.data_directory] { return birth_of(directory); };
   auto started = Shard::start(std::move(ports), std::move(settings), config, routes, seed, now());

@@ -10,7 +10,15 @@ namespace edgelog::broker {
 
 namespace {
 
-enum class Kind : std::uint8_t { topic = 1, producer_ids = 2, feature = 3, credential = 4, acl = 5, broker = 6 };
+enum class Kind : std::uint8_t {
+  topic = 1,
+  producer_ids = 2,
+  feature = 3,
+  credential = 4,
+  acl = 5,
+  broker = 6,
+  quota = 9
+};
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
 constexpr std::uint8_t assigned_version = 3;    // and got them later
@@ -154,8 +162,8 @@ EncodedMetadata encode(const MetadataRecord& record) {
 }
 
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
-  if (key.size() >= 2 && (static_cast<Kind>(key[1]) == Kind::credential || static_cast<Kind>(key[1]) == Kind::acl))
-    return AccessRecord{};
+  const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
+  if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};
   KeyMessage parsed;
   if (!parse(key, parsed)) return std::nullopt;
   switch (parsed.kind) {

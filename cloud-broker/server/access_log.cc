@@ -8,11 +8,14 @@ namespace edgelog::broker {
 
 using wire::ErrorCode;
 
+Status AccessLog::enable_quotas(WallMillis wall) { return gate_.enable(wire::quotas_feature, wall); }
+
 void AccessLog::write(const Context& context, const std::vector<access::Record>& records,
                       std::function<void(ErrorCode)> done) {
   if (records.empty()) return done(ErrorCode::none);
   Partition& metadata = world_.metadata.partition();
-  if (!enabled() || world_.cluster.leading(metadata.id()) != Leading::yes) return done(ErrorCode::not_controller);
+  const bool allowed = enabled() || std::holds_alternative<access::QuotaRecord>(records.front());
+  if (!allowed || world_.cluster.leading(metadata.id()) != Leading::yes) return done(ErrorCode::not_controller);
   std::vector<LogRecord> batch;
   for (const access::Record& record : records) {
     access::EncodedRecord encoded = access::encode(record);
@@ -33,12 +36,14 @@ void AccessLog::write(const Context& context, const std::vector<access::Record>&
 void AccessLog::advance() {
   Partition& metadata = world_.metadata.partition();
   if (applied_ >= metadata.committed() || failure_) return;
-  bool users = false, acls = false;
+  bool users = false, acls = false, quotas = false;
   const auto take = [&](const ReplayedRecord& stored) -> Status {
     if (!access::is_record(stored.key)) return Ok{};
     const auto record = access::decode(stored.key, stored.value);
-    if (!record) return Error{Code::unsupported, "cluster metadata: a user or ACL of an unknown version"};
-    (std::holds_alternative<access::AclRecord>(*record) ? acls : users) = true;
+    if (!record) return Error{Code::unsupported, "cluster metadata: a user, ACL or quota of an unknown version"};
+    users = users || std::holds_alternative<access::CredentialRecord>(*record);
+    acls = acls || std::holds_alternative<access::AclRecord>(*record);
+    quotas = quotas || std::holds_alternative<access::QuotaRecord>(*record);
     rights_.apply(*record);
     return Ok{};
   };
@@ -53,6 +58,7 @@ void AccessLog::advance() {
   }
   if (users) events_.users_changed();
   if (acls) events_.acls_changed();
+  if (quotas) events_.quotas_changed();
 }
 
 bool AccessLog::enabled() const { return world_.controller.features().contains(wire::security_feature); }

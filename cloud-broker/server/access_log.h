@@ -1,6 +1,6 @@
 #pragma once
-// The driver of cloud-broker/access: applies the users and ACLs that are committed in `__cluster_metadata`, appends
-// changes on the controller, and decides when this broker may serve its `listeners`. Shard thread only.
+// The driver of cloud-broker/access: applies the users, ACLs and quotas that are committed in `__cluster_metadata`,
+// appends changes on the controller, and decides when this broker may serve its `listeners`. Shard thread only.
 #include <functional>
 #include <optional>
 #include <string>
@@ -14,7 +14,7 @@ namespace edgelog::broker {
 class AccessLog {
  public:
   struct Events {
-    std::function<void()> users_changed, acls_changed;
+    std::function<void()> users_changed, acls_changed, quotas_changed;
   };
   // `cluster` is null on a single broker.
   AccessLog(World& world, InternalLog& log, const Replication* cluster, Events events)
@@ -22,6 +22,8 @@ class AccessLog {
 
   const access::Rights& rights() const { return rights_; }
   std::size_t uncommitted() const { return uncommitted_; }
+  // On the controller, before it writes a quota. The error is for operators.
+  Status enable_quotas(WallMillis wall);
   // On the controller. `done` is called once the records are committed and applied, or may never be.
   void write(const Context& context, const std::vector<access::Record>& records,
              std::function<void(wire::ErrorCode)> done);

@@ -131,9 +131,9 @@ void Logins::conclude(const Context& context, const Credential& credential,
                       ? fmt::format("wrong password for user {}", user)
                       : fmt::format("there is no user {} with a {} password", user, name_of(credential.scram)));
   }
-  succeeded_(context.connection, credential);
   answer(context, *last_message);
-  attempts_.erase(context.connection);
+  const auto attempt = attempts_.extract(context.connection);  // `credential` may lie in it
+  succeeded_(context.connection, credential);                  // a limit may close the connection
 }
 
 void Logins::answer(const Context& context, std::string_view message) {

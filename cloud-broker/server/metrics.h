@@ -13,6 +13,8 @@ struct BrokerMetrics {
   Counter malformed, unsupported;
   Counter produced_batches, produced_records, produced_bytes, produce_errors, fetched_bytes, fetch_errors;
   Counter logins, failed_logins, denials;
+  Counter throttled_produces, throttled_fetches;
+  Counter connections_limited, user_connections_limited, groups_limited;
   Counter group_steps, offset_commits;
   Gauge topics, groups, members, parked_fetches, waiting_produces;
   Counter transactions_committed, transactions_aborted, transactions_timed_out;

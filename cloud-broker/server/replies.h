@@ -1,5 +1,5 @@
 #pragma once
-// Sends responses: header, body, throttle time. What a handler answers goes through here, once per request.
+// Sends responses: header and body. What a handler answers goes through here, once per request.
 #include <utility>
 #include <vector>
 
@@ -17,7 +17,6 @@ class Replies {
   template <class Response>
   void send(const Context& to, Response& response) {
     amend(to, response);
-    if constexpr (requires { response.throttle_time_ms; }) response.throttle_time_ms = throttle(to);
     Buffer out = header(to);
     wire::encode(response, to.version, out);
     Reply reply;
@@ -28,7 +27,6 @@ class Replies {
   template <class Response>
   void send(const Context& to, Response& response, std::vector<Buffer> owners) {
     amend(to, response);
-    response.throttle_time_ms = throttle(to);
     Buffer out = header(to);
     std::vector<wire::Splice> splices;
     wire::encode_spliced(response, to.version, out, splices);
@@ -54,8 +52,6 @@ class Replies {
     ASSERT(Response::api.key == to.api->key);
     (*to.amendment)(&response);
   }
-  // KIP-219: no quotas yet, so nobody is throttled.
-  static wire::Millis throttle(const Context&) { return wire::Millis{0}; }
   static Buffer header(const Context& to);
 
   Clients& clients_;

@@ -4,6 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "cloud-broker/server/client_limits.h"
+#include "common/wire/header.h"
+
 namespace edgelog::broker {
 
 Sessions::Sessions(World& world, Clients& clients, Offload offload)
@@ -17,17 +20,24 @@ Sessions::Sessions(World& world, Clients& clients, Offload offload)
 void Sessions::opened(ConnectionId connection, const std::string& peer_host, const std::string& listener) {
   if (listener.empty()) {
     sessions_[connection] = {std::make_shared<Caller>(Caller::unchecked("/" + peer_host))};
-    return;
+  } else {
+    const auto& all = world_.settings.listeners;
+    const auto settings =
+        std::ranges::find_if(all, [&](const auto& each) { return each.address.listener == listener; });
+    ASSERT(settings != all.end());
+    sessions_[connection] = {std::make_shared<Caller>(Caller{"/" + peer_host, listener, {}, false}), &*settings};
   }
-  const auto& all = world_.settings.listeners;
-  const auto settings = std::ranges::find_if(all, [&](const auto& each) { return each.address.listener == listener; });
-  ASSERT(settings != all.end());
-  sessions_[connection] = {std::make_shared<Caller>(Caller{"/" + peer_host, listener, {}, false}), &*settings};
+  // The others are strangers to the TCP server, which closes them unless seat() admits them soon.
+  const Session& session = sessions_.at(connection);
+  const bool logs_in = session.listener != nullptr && session.listener->sasl;
+  if (!logs_in && sessions_.size() <= world_.settings.connections_max)
+    world_.limits->seat_silent(connection, *session.caller);
 }
 
 void Sessions::closed(ConnectionId connection) {
   sessions_.erase(connection);
   logins_.closed(connection);
+  world_.limits->closed(connection);
 }
 
 std::shared_ptr<const Caller> Sessions::caller(ConnectionId connection) const {
@@ -36,6 +46,17 @@ std::shared_ptr<const Caller> Sessions::caller(ConnectionId connection) const {
 }
 
 std::shared_ptr<const Caller> Sessions::admit(At at, ConnectionId connection, Ticket ticket, MutableBytes frame) {
+  now_ = at.now;
+  if (const auto found = sessions_.find(connection); found != sessions_.end()) {
+    if (found->second.seated) return found->second.caller;
+    if (found->second.listener == nullptr) {
+      Bytes rest = frame;
+      wire::RequestHeader header;
+      static_cast<void>(wire::take_request_header(rest, header));  // the shard refuses a bad one
+      seat(connection, header.client_id.value_or(""));
+      return sessions_.contains(connection) ? caller(connection) : nullptr;
+    }
+  }
   std::shared_ptr<const Caller> known = caller(connection);
   if (known && !known->principal.empty()) return known;
   if (!known || !world_.access->open()) {
@@ -62,7 +83,15 @@ void Sessions::identify(ConnectionId connection, const std::string& user, bool s
   std::shared_ptr<const Caller>& caller = sessions_.at(connection).caller;
   caller = std::make_shared<Caller>(Caller{caller->host, caller->listener, "User:" + user, superuser});
   world_.audit.logged_in(*caller);
-  clients_.admit(connection);
+  seat(connection, {});
+}
+
+void Sessions::seat(ConnectionId connection, std::string_view client_id) {
+  Session& session = sessions_.at(connection);
+  session.seated = true;
+  const auto closing = world_.limits->seat(now_, connection, *session.caller, client_id);
+  if (closing != connection) clients_.admit(connection);
+  if (closing) clients_.close(*closing);
 }
 
 void Sessions::close_outdated() {

@@ -32,12 +32,15 @@ class Sessions {
     std::shared_ptr<const Caller> caller;
     const ListenerSettings* listener = nullptr;
     std::optional<Credential> credential = {};
+    bool seated = false;  // ClientLimits knows whose it is
   };
   void identify(ConnectionId connection, const std::string& user, bool superuser);
+  void seat(ConnectionId connection, std::string_view client_id);
 
   World& world_;
   Clients& clients_;
   Logins logins_;
+  Instant now_{};  // of the latest request
   std::map<ConnectionId, Session> sessions_;
 };
 

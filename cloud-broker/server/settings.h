@@ -31,6 +31,8 @@ struct BrokerSettings {
   std::string superuser_password;       // empty: there is no user `admin`
   std::string data_directory = "data";  // as clients are told
   bool auto_create_topics = true;
+  std::size_t connections_max = 4000;
+  std::size_t user_connections_max = 0;        // of one user, or of one address without a login; 0: no limit of its own
   std::int32_t fetch_bytes_max = 57'671'680;   // of one Fetch response: Kafka's fetch.max.bytes on the broker
   std::int32_t produce_waiting_max = 100'000;  // unanswered Produce requests of all clients
   std::int32_t fetch_waiting_max = 100'000;    // parked Fetch requests

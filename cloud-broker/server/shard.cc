@@ -5,10 +5,12 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/new_leaders.h"
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/sessions.h"
 #include "cloud-broker/server/stable_offset_watch.h"
+#include "cloud-broker/server/throttles.h"
 #include "cloud-broker/server/transaction_service.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -80,7 +82,10 @@ struct Shard::State {
     world.emplace(World{settings, routes, *store, controller, *metadata, *groups, waits, produces, fetches, replies,
                         metrics, scratch, compressor, view(), forwarding, elections, deletions, audit});
     stable_offsets.emplace(*world);
-    const AccessLog::Events changes{[this] { sessions->close_outdated(); }, [this] { fetches.answer_all(); }};  // A7
+    const AccessLog::Events changes{[this] { sessions->close_outdated(); }, [this] { fetches.answer_all(); },  // A7
+                                    [this] { throttles.quotas_changed(); }};
+    world->throttles = &throttles;
+    world->limits = &limits.emplace(*world);
     world->access = &access.emplace(*world, log, ports.cluster, changes);
     world->removals = &removals.emplace(*world, ports.cluster);
     sessions.emplace(*world, ports.clients, ports.offload);
@@ -137,6 +142,7 @@ struct Shard::State {
   At at{};  // of the present call
   BrokerMetrics metrics;
   Audit audit{metrics};
+  Throttles throttles{at, metrics, ports.pause};
   CommitWaits waits;
   Controller controller;
   NewLeaders new_leaders{ports.clients, controller, ports.cluster};
@@ -156,6 +162,7 @@ struct Shard::State {
   std::optional<World> world;
   std::optional<AccessLog> access;
   std::optional<Removals> removals;
+  std::optional<ClientLimits> limits;
   std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
   std::optional<StableOffsetWatch> stable_offsets;
@@ -409,6 +416,8 @@ void Shard::wake(At at) {
   state.produces.tick(at.now, state.ports.cluster != nullptr && state.ports.cluster->alone());
   state.fetches.tick(at.now);
   state.sessions->tick(at.now);
+  state.throttles.tick();
+  state.limits->tick(at.now);
   state.ports.turn_soon();
 }
 
@@ -417,8 +426,8 @@ Instant Shard::deadline() const {
   return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
                    state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
                    state.deletions.deadline(), state.transactions->deadline(), state.stable_offsets->deadline(),
-                   state.sessions->deadline(), state.new_leaders.deadline(),
-                   state.held.empty() ? never : state.held_until});
+                   state.sessions->deadline(), state.new_leaders.deadline(), state.throttles.deadline(),
+                   state.limits->deadline(), state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port, const std::string& listener) {
@@ -449,6 +458,8 @@ std::vector<std::string> Shard::notes() const {
   if (const std::string& obstacle = state_->transactions->obstacle(); !obstacle.empty()) all.push_back(obstacle);
   return all;
 }
+
+std::vector<std::string> Shard::limit_notes() const { return state_->limits->notes(); }
 
 std::string Shard::listener_obstacle() const { return state_->access->open() ? "" : state_->access->obstacle(); }
 

@@ -22,6 +22,8 @@ struct ShardPorts {
   Replication* cluster = nullptr;           // none: this broker is alone
   // Runs `work` on another thread, then `done` on this one; false: too much is waiting. None: work is done here.
   std::function<bool(std::function<void()> work, std::function<void()> done)> offload = {};
+  // Stops or resumes the reading of a connection; it serves no request before it returns. None: all are always read.
+  std::function<void(ConnectionId, bool paused)> pause = {};
 };
 
 class Shard {
@@ -55,6 +57,8 @@ class Shard {
 
   // What operators should know although clients are served.
   std::vector<std::string> notes() const;
+  // The limits that have refused clients lately.
+  std::vector<std::string> limit_notes() const;
   // Not empty: why the connections of `listeners` are closed for now.
   std::string listener_obstacle() const;
   Store& store();

@@ -19,7 +19,9 @@
 namespace edgelog::broker {
 
 class AccessLog;
+class ClientLimits;
 class Removals;
+class Throttles;
 class TransactionService;
 struct World;
 
@@ -53,6 +55,8 @@ struct World {
   TransactionService* transactions = nullptr;
   AccessLog* access = nullptr;
   Removals* removals = nullptr;
+  ClientLimits* limits = nullptr;
+  Throttles* throttles = nullptr;
 
   // Whether the cluster has this partition, on any broker.
   bool exists(const std::string& topic, PartitionIndex index) const {

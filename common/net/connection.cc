@@ -49,7 +49,7 @@ std::size_t Connection::frame_bytes_max() const {
 }
 
 bool Connection::may_take() const {
-  if (closing_ || (stranger() && !slots_.empty())) return false;
+  if (closing_ || paused_ || (stranger() && !slots_.empty())) return false;
   const auto& limits = host_.options();
   return !host_.stopping() && slots_.size() < limits.in_flight_max && in_flight_bytes_ < limits.in_flight_bytes_max &&
          unsent_ + unreleased_ < limits.unsent_bytes_max;
@@ -198,6 +198,11 @@ void Connection::resume() {
   wait_to_read();
 }
 
+void Connection::set_paused(bool paused) {
+  paused_ = paused;
+  moved_at_ = frame_since_ = host_.now();  // the pause is not the client's slowness
+}
+
 void Connection::respond(Ticket request, std::optional<Reply> reply) {
   if (!open()) return;
   ASSERT(request.value() >= first_ticket_ && request.value() - first_ticket_ < slots_.size());
@@ -298,7 +303,7 @@ std::optional<Instant> Connection::burden_since() const {
 }
 
 bool Connection::dawdles(Instant now) const {
-  if (!open() || reserved_ == 0) return false;
+  if (!open() || paused_ || reserved_ == 0) return false;
   const auto& limits = host_.options();
   const Duration took = now - frame_since_;
   const auto due = static_cast<std::int64_t>(limits.frame_bytes_per_second_min) * to_millis(took) / 1000;
@@ -306,7 +311,7 @@ bool Connection::dawdles(Instant now) const {
 }
 
 void Connection::check_idle(Instant now) {
-  if (!open()) return;
+  if (!open() || (paused_ && unsent_ == 0)) return;
   const auto& limits = host_.options();
   const bool mid_frame = !pending_.empty() && !wants_memory_ && slots_.empty();
   const bool mid_reply = unsent_ > 0;

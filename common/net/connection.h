@@ -58,7 +58,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void admit();
   void respond(Ticket request, std::optional<Reply> reply);  // no reply: the slot is simply passed over
   void flush();
-  void resume();  // memory was given back, or a limit is no longer reached
+  void resume();                 // memory was given back, or a limit is no longer reached
+  void set_paused(bool paused);  // while it is, no request is taken; call resume() afterwards
   void close();
   void close_when_answered();
   void turn_away(const std::string& why);
@@ -107,6 +108,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t out_sent_ = 0;                 // of out_.front()
   std::size_t unsent_ = 0, unreleased_ = 0;  // bytes in out_; bytes of replies that wait for their turn
   bool reading_ = false, writing_ = false, serving_ = false, wants_memory_ = false, closing_ = false;
+  bool paused_ = false;
   Instant moved_at_, frame_since_, owes_since_;
 };
 

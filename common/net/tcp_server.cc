@@ -185,12 +185,14 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
 
   void take(std::unique_ptr<Stream> stream, const Origin& origin) {
     metrics_.accepted.add();
-    const Admission admission = options_.entrances[origin.entrance].admission;
-    const bool full = connections.size() >= options_.connections_max;
+    const bool spare = options_.connections_spare > 0 && connections.size() >= options_.connections_max;
+    const Admission admission = spare ? Admission::by_service : options_.entrances[origin.entrance].admission;
+    const std::size_t places = options_.connections_max + options_.connections_spare;
+    const bool full = connections.size() >= places;
     if (full || admission != Admission::at_once)
       if (const auto id = strangers.to_evict(origin.hosts.peer, full))
         find(*id)->turn_away("too many connections wait to log in");
-    if (connections.size() >= options_.connections_max) {
+    if (connections.size() >= places) {
       metrics_.refused.add();
       if (now() >= tell_refused_at) {
         tell_refused_at = now() + refusals_interval;
@@ -291,6 +293,13 @@ bool TcpServer::quiet() const {
 
 void TcpServer::close_all() {
   for (const auto& connection : state_->all()) connection->close();
+}
+
+void TcpServer::pause(ConnectionId connection, bool paused) {
+  const auto found = state_->find(connection);
+  if (!found) return;
+  found->set_paused(paused);
+  if (!paused) state_->flush_soon(connection);  // which resumes it
 }
 
 void TcpServer::respond(ConnectionId connection, Ticket request, Reply reply) {

@@ -34,7 +34,9 @@ struct Entrance {
 struct TcpServerOptions {
   std::vector<Entrance> entrances{Entrance{}};  // they share all limits
   StrangerLimits strangers;
-  std::size_t connections_max = 4000;       // more are closed at once
+  std::size_t connections_max = 4000;  // more are closed at once, but for the spare ones
+  // So many more may come in as strangers, at any entrance. The service admits or closes them.
+  std::size_t connections_spare = 0;
   std::size_t frame_bytes_max = 100 << 20;  // Kafka's socket.request.max.bytes
   // Half-received frames and unsent replies, all connections. At it, large frames wait for room; a quarter
   // above it, who has held memory for longest is closed.
@@ -69,6 +71,8 @@ class TcpServer final : public Clients {
   // True when no connection owes a reply or has one unsent.
   bool quiet() const;
   void close_all();
+  // Takes no request of a paused connection. One that is resumed is served in a later turn.
+  void pause(ConnectionId connection, bool paused);
 
   void respond(ConnectionId connection, Ticket request, Reply reply) override;
   void no_response(ConnectionId connection, Ticket request) override;

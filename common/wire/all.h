@@ -3,6 +3,7 @@
 // header they need.
 #include "common/wire/add_offsets_to_txn.h"
 #include "common/wire/add_partitions_to_txn.h"
+#include "common/wire/alter_client_quotas.h"
 #include "common/wire/alter_configs.h"
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/alter_user_scram_credentials.h"
@@ -91,6 +92,7 @@ void for_each_api(Visit&& visit) {
   visit.template operator()<TxnOffsetCommitRequest, TxnOffsetCommitResponse>();
   visit.template operator()<DescribeAclsRequest, DescribeAclsResponse>();
   visit.template operator()<DescribeClientQuotasRequest, DescribeClientQuotasResponse>();
+  visit.template operator()<AlterClientQuotasRequest, AlterClientQuotasResponse>();
   visit.template operator()<DescribeQuorumRequest, DescribeQuorumResponse>();
   visit.template operator()<DescribeProducersRequest, DescribeProducersResponse>();
   visit.template operator()<DescribeTransactionsRequest, DescribeTransactionsResponse>();

@@ -49,6 +49,7 @@ constexpr std::array table{
     txn_offset_commit_api,
     describe_acls_api,
     describe_client_quotas_api,
+    alter_client_quotas_api,
     describe_quorum_api,
     describe_producers_api,
     describe_transactions_api,

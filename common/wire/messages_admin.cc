@@ -1,4 +1,5 @@
 // Where the codecs of these messages are compiled, once.
+#include "common/wire/alter_client_quotas.h"
 #include "common/wire/alter_configs.h"
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/create_partitions.h"
@@ -85,6 +86,10 @@ template bool decode(Bytes, Version, DescribeClientQuotasRequest&);
 template void encode(const DescribeClientQuotasRequest&, Version, Buffer&);
 template bool decode(Bytes, Version, DescribeClientQuotasResponse&);
 template void encode(const DescribeClientQuotasResponse&, Version, Buffer&);
+template bool decode(Bytes, Version, AlterClientQuotasRequest&);
+template void encode(const AlterClientQuotasRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, AlterClientQuotasResponse&);
+template void encode(const AlterClientQuotasResponse&, Version, Buffer&);
 
 template bool decode(Bytes, Version, DescribeQuorumRequest&);
 template void encode(const DescribeQuorumRequest&, Version, Buffer&);

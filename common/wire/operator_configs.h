@@ -12,6 +12,7 @@ inline constexpr std::string_view disk_seconds_state =
 inline constexpr std::string_view overdue_state =
     "edgelog.state.overdue";  // TOPIC:OFFSETS, in partitions that it leads
 inline constexpr std::string_view brokers_state = "edgelog.state.brokers";  // NODE:member, NODE:leaving or NODE:removed
+inline constexpr std::string_view limits_state = "edgelog.state.limits";    // a sentence on each that refuses clients
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";

@@ -70,7 +70,7 @@ class Plausible {
   void fill(T& f, bool null) {
     if constexpr (std::is_same_v<T, bool>) {
       f = input_.byte() % 2 == 1;
-    } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>) {
       f = static_cast<T>(number(sizeof f));
     } else if constexpr (wire::detail::is_strong<T>) {
       f = T{static_cast<typename T::rep>(number(sizeof f))};

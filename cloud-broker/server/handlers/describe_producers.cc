@@ -1,5 +1,5 @@
 // DescribeProducers (61), version 0. Only transactional producers have a timestamp. Agents' ids are left out: a fleet
-// leaves millions of them, and they have no transactions.
+// leaves millions of them, and they have no transactions. As in Kafka, a follower answers for its own replica.
 // Refuses per partition: 29, 3, 6, 56, and 42 once the response is full.
 #include "common/wire/describe_producers.h"
 
@@ -42,7 +42,9 @@ void handle_describe_producers(World& world, const Context& context, const wire:
       if (partition != nullptr && !seen.insert(partition).second) continue;
       DescribedProducers& out = response.topics.back().partitions.emplace_back();
       out.partition_index = index;
-      out.error_code = check_served(world, topic.name, index);
+      out.error_code = partition == nullptr          ? absent(world, topic.name, index)
+                       : partition->damage().empty() ? ErrorCode::none
+                                                     : ErrorCode::kafka_storage_error;
       if (listed > response_partitions_max) out.error_code = ErrorCode::invalid_request;
       if (out.error_code == ErrorCode::none && partition != nullptr) list_producers(partition->producers(), out);
       listed += out.active_producers.size();

@@ -3,6 +3,7 @@
 // data is committed or the time is over. Whole batches, in the order of the request (clients rotate it, so
 // that no partition starves); the first partition that has data gives one whole batch whatever its size.
 // Only gateways get agents' fences as they are stored (hidden_fences.h).
+// A client that is over its quota gets no topics, and the time to wait; others at most a second of their rate.
 // Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged);
 // a diverging epoch is reported as such (KIP-595). 6 for a replica. Whole request: 70 for a session epoch
 // above 0.
@@ -12,6 +13,7 @@
 
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/hidden_fences.h"
+#include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/shared.h"
 
 namespace edgelog::broker {
@@ -124,6 +126,8 @@ Gathered gather(World& world, const Context& context, const Request& request) {
   const std::size_t room = std::max(world.replies.room() / 2, room_min);
   gathered.left = std::min({static_cast<std::size_t>(std::max(0, request.max_bytes)),
                             static_cast<std::size_t>(world.settings.fetch_bytes_max), room});
+  if (const auto account = account_of(world, context, access::Traffic::fetch))
+    gathered.left = std::min(gathered.left, static_cast<std::size_t>(account->quota.bytes_per_second));
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
   gathered.buffers.resize(count);
@@ -142,6 +146,8 @@ Gathered gather(World& world, const Context& context, const Request& request) {
 
 void send(World& world, const Context& context, Gathered gathered) {
   world.metrics.fetched_bytes.add(gathered.bytes);
+  if (const auto account = account_of(world, context, access::Traffic::fetch))
+    gathered.response.throttle_time_ms = world.throttles->charge(*account, context.connection, gathered.bytes);
   world.replies.send(context, gathered.response, std::move(gathered.buffers));
 }
 
@@ -217,6 +223,8 @@ void handle_fetch(World& world, const Context& context, const wire::FetchRequest
     response.error_code = ErrorCode::fetch_session_id_not_found;
     return world.replies.send(context, response);
   }
+  const auto account = account_of(world, context, access::Traffic::fetch);
+  if (account && world.throttles->debt(*account) > Duration{0}) return send(world, context, {});
   if (answer_after_loading(world, context, request)) return;
   Gathered gathered = gather(world, context, request);
   const bool enough = gathered.bytes >= static_cast<std::size_t>(std::max(0, request.min_bytes));

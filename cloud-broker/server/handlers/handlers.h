@@ -41,6 +41,7 @@ struct WriteTxnMarkersRequest;
 struct TxnOffsetCommitRequest;
 struct DescribeAclsRequest;
 struct DescribeClientQuotasRequest;
+struct AlterClientQuotasRequest;
 struct DescribeQuorumRequest;
 struct DescribeProducersRequest;
 struct DescribeTransactionsRequest;
@@ -95,6 +96,7 @@ void handle_end_txn(World& world, const Context& context, const wire::EndTxnRequ
 void handle_write_txn_markers(World& world, const Context& context, const wire::WriteTxnMarkersRequest& request);
 void handle_txn_offset_commit(World& world, const Context& context, const wire::TxnOffsetCommitRequest& request);
 void handle_describe_acls(World& world, const Context& context, const wire::DescribeAclsRequest& request);
+void handle_alter_client_quotas(World& world, const Context& context, const wire::AlterClientQuotasRequest& request);
 void handle_describe_client_quotas(World& world, const Context& context,
                                    const wire::DescribeClientQuotasRequest& request);
 void handle_describe_quorum(World& world, const Context& context, const wire::DescribeQuorumRequest& request);

@@ -4,6 +4,7 @@
 // Refuses: 30, 24, 26, 25, 23, 81, 82, 15 (no coordinator now).
 #include "common/wire/join_group.h"
 
+#include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/group_shared.h"
 #include "cloud-broker/server/handlers/handlers.h"
 
@@ -59,7 +60,8 @@ void handle_join_group(World& world, const Context& context, const wire::JoinGro
   if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) return refuse(error);
   world.groups.when_ready(context.at, [&](bool ready) {
     if (!ready) return refuse(ErrorCode::coordinator_not_available);
-    if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none) return refuse(error);
+    if (const ErrorCode error = world.limits->refuse_group(context, request.group_id); error != ErrorCode::none)
+      return refuse(error);
     world.groups.join(
         context.at, to_core(context, request),
         [&world, kept = without_frame(context)](const group::JoinResponse& joined) { answer(world, kept, joined); });

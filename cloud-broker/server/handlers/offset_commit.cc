@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/group_shared.h"
 #include "cloud-broker/server/handlers/handlers.h"
 
@@ -84,7 +85,8 @@ void handle_offset_commit(World& world, const Context& context, const wire::Offs
   if (error == ErrorCode::invalid_group_id && request.generation_id < 0) error = ErrorCode::none;
   if (error != ErrorCode::none) return refuse_all(world, context, sorted.response, error);
   world.groups.when_ready(context.at, [&](bool ready) {
-    const ErrorCode refusal = ready ? world.groups.refusal(request.group_id) : ErrorCode::coordinator_not_available;
+    const ErrorCode refusal =
+        ready ? world.limits->refuse_group(context, request.group_id) : ErrorCode::coordinator_not_available;
     if (refusal != ErrorCode::none) return refuse_all(world, context, sorted.response, refusal);
     const auto held = std::make_shared<Sorted>(std::move(sorted));
     world.groups.write<Errors>(

@@ -2,10 +2,13 @@
 // Refuses an action: 31, 40 (unknown name, bad value), 44 (unsafe, with the reason), 56.
 #include "cloud-broker/server/handlers/operator_configs.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "cloud-broker/server/removals.h"
@@ -84,6 +87,7 @@ void perform_action(World& world, const Context& context, const wire::Incrementa
 std::optional<std::string> operator_state(World& world, std::string_view name, WallMillis wall) {
   if (name == wire::overdue_state) return overdue_text(world, wall);
   if (name == wire::brokers_state) return memberships_text(world);
+  if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name != wire::disk_seconds_state) return std::nullopt;
   const auto left = world.store.time_until_full(wall);
   return std::to_string(left ? to_millis(*left) / 1000 : -1);

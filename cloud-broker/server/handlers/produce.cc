@@ -5,7 +5,8 @@
 // Refuses per partition, in this order: 29 not authorized, 3 unknown, 6 led by another broker, 87 no batch or more than
 // one, 21 acks, 17 internal topic, 19; its transaction: 53, 47, 48, 49; the batch itself: 87, 2, 10, 76, 32; then the
 // log: 45, 47, 18, 56. All that exist: 21 for acks other than -1, 0, 1. After timeout_ms, but not before wait_min: 7,
-// and the batch may be committed later.
+// and the batch may be committed later. A client over its quota is served, and told how long to wait. Only one that
+// owes more than the longest pause gets 7 instead, since it could escape its quota by connecting again.
 #include "common/wire/produce.h"
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/lz4_frame.h"
+#include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/recompress.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "cloud-broker/server/transaction_service.h"
@@ -242,7 +244,12 @@ void handle_produce(World& world, const Context& context, const wire::ProduceReq
   wire::ProduceResponse response;
   std::vector<Produces::Await> awaited;
   bool failed = false;
-  const bool overloaded = world.produces.waiting() >= static_cast<std::size_t>(world.settings.produce_waiting_max);
+  bool overloaded = world.produces.waiting() >= static_cast<std::size_t>(world.settings.produce_waiting_max);
+  if (const auto account = account_of(world, context, access::Traffic::produce)) {
+    overloaded = overloaded || (request.acks != 0 && world.throttles->debt(*account) > Throttles::pause_max);
+    response.throttle_time_ms =
+        world.throttles->charge(*account, context.connection, overloaded ? 0 : context.frame.size());
+  }
   for (const auto& topic : request.topics) {
     auto& topic_out = response.topics.emplace_back();
     topic_out.name = topic.name;

@@ -51,6 +51,7 @@ bool admit(Guard& guard, wire::DescribeClusterRequest& request);
 bool admit(Guard& guard, wire::DescribeLogDirsRequest& request);
 bool admit(Guard& guard, wire::DescribeQuorumRequest& request);
 bool admit(Guard& guard, wire::DescribeClientQuotasRequest& request);
+bool admit(Guard& guard, wire::AlterClientQuotasRequest& request);
 bool admit(Guard& guard, wire::ElectLeadersRequest& request);
 bool admit(Guard& guard, wire::AlterPartitionReassignmentsRequest& request);
 bool admit(Guard& guard, wire::ListPartitionReassignmentsRequest& request);

@@ -2,6 +2,7 @@
 #include "cloud-broker/server/handlers/access_shared.h"
 #include "cloud-broker/server/handlers/rules.h"
 #include "cloud-broker/server/handlers/rules_shared.h"
+#include "common/wire/alter_client_quotas.h"
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/describe_acls.h"
 #include "common/wire/describe_client_quotas.h"
@@ -49,6 +50,14 @@ bool admit(Guard& guard, wire::DescribeQuorumRequest&) {
 
 bool admit(Guard& guard, wire::DescribeClientQuotasRequest&) {
   return admit_on_cluster<wire::DescribeClientQuotasResponse>(guard, Operation::describe_configs);
+}
+
+bool admit(Guard& guard, wire::AlterClientQuotasRequest& request) {
+  if (guard.demands(Operation::alter_configs, Resource::cluster)) return true;
+  wire::AlterClientQuotasResponse response;
+  for (const auto& entry : request.entries)
+    response.entries.push_back({ErrorCode::cluster_authorization_failed, denial_text(Resource::cluster), entry.entity});
+  return guard.refuse(std::move(response));
 }
 
 bool admit(Guard& guard, wire::ElectLeadersRequest& request) {

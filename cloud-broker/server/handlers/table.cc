@@ -73,6 +73,7 @@ constexpr std::array table{
     route<wire::TxnOffsetCommitRequest, handle_txn_offset_commit>(),
     route<wire::DescribeAclsRequest, handle_describe_acls>(),
     route<wire::DescribeClientQuotasRequest, handle_describe_client_quotas>(),
+    route<wire::AlterClientQuotasRequest, handle_alter_client_quotas>(),
     route<wire::DescribeQuorumRequest, handle_describe_quorum>(),
     route<wire::DescribeProducersRequest, handle_describe_producers>(),
     route<wire::DescribeTransactionsRequest, handle_describe_transactions>(),

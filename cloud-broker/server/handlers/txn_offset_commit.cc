@@ -3,6 +3,7 @@
 // Refuses all: 53, 30, 14, 15, 16, 47, 48, 49, 22, 25, 82, 28; per partition: 29, 3, 12.
 #include "common/wire/txn_offset_commit.h"
 
+#include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/transaction_shared.h"
 
@@ -39,7 +40,8 @@ group::CommitRequest transactional_commit(const World& world, const Context& con
 // Nothing: the request is held for verification.
 std::optional<ErrorCode> admit_transactional_commit(World& world, const Context& context,
                                                     const wire::TxnOffsetCommitRequest& request) {
-  if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none) return error;
+  if (const ErrorCode error = world.limits->refuse_group(context, request.group_id); error != ErrorCode::none)
+    return error;
   const TransactionVerifier::Write write{world.groups.partition_of(request.group_id),
                                          {request.producer_id, request.producer_epoch}};
   const auto verdicts = world.transactions->verifier().verify(context, request.transactional_id, {write});

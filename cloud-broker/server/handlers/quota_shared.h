@@ -1,0 +1,40 @@
+#pragma once
+// What the handlers of quotas, and those that are held to them, have in common.
+#include <optional>
+#include <string_view>
+
+#include "cloud-broker/server/access_log.h"
+#include "cloud-broker/server/handlers/hidden_fences.h"
+#include "cloud-broker/server/throttles.h"
+#include "common/uplink/names.h"
+#include "common/wire/alter_client_quotas.h"
+
+namespace edgelog::broker {
+
+// A gateway carries all sites and limits each of them itself, so a default quota does not apply to it.
+inline bool is_gateway(const World& world, const Context& context) {
+  const Caller& caller = *context.caller;
+  return sees_fences(context.client_id) &&
+         (caller.superuser ||
+          world.access->rights().acls().allows({caller.principal, caller.address()}, access::Operation::write,
+                                               access::Resource::topic, uplink::fleet_topic));
+}
+
+// Nothing if no quota applies to the request.
+inline std::optional<Throttles::Account> account_of(const World& world, const Context& context,
+                                                    access::Traffic traffic) {
+  const access::Quotas& quotas = world.access->rights().quotas();
+  if (quotas.all().empty()) return std::nullopt;
+  const std::string_view principal = context.caller->principal;
+  auto quota =
+      quotas.find(traffic, principal.substr(principal.find(':') + 1), context.client_id, is_gateway(world, context));
+  if (!quota) return std::nullopt;
+  return Throttles::Account{traffic, std::move(*quota)};
+}
+
+// The part of `entity` that has this type in the protocol; null for a type that has no quotas here.
+auto* part_of_type(auto& entity, std::string_view type) {
+  return type == wire::quota_user_type ? &entity.user : type == wire::quota_client_type ? &entity.client : nullptr;
+}
+
+}  // namespace edgelog::broker
