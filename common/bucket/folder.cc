@@ -100,7 +100,7 @@ Answer<Descriptor> lock_file(const std::string& path, const Limits& limits, stru
     struct stat named{};
     if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
       if (errno != EWOULDBLOCK) return file_failure("lock", path);
-      ::usleep(2000);
+      ::usleep(2000);  // allow: sleep, because flock has no timeout
     } else if (::fstat(file.get(), &locked) == 0 && ::stat(path.c_str(), &named) == 0 &&
                named.st_ino == locked.st_ino) {
       return file;

@@ -201,6 +201,7 @@ TEST_F(DISABLED_Store, LeavesAStoreThatHangs) {
   EXPECT_EQ(bucket->put("a", "1", {}, {seconds(1)}).error().kind, Kind::unknown_outcome);
   std::atomic<bool> stop{false};
   const std::jthread stopper([&] {
+    // allow: sleep, because the call must end whenever the flag is set
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
     stop = true;
   });
