@@ -2,7 +2,7 @@
 """Plays random MQTT sessions twice: directly against a Mosquitto with an access list, and through the agent's proxy.
 
 Clients must get the same answers and deliveries, and the log must hold exactly the events that a subscriber received.
-The differences that docs/inputs.md lists are left out. An event with QoS 0 may be delivered with QoS 1, so also to a
+The differences that edge-agent/adapters/inputs/README.md lists are left out. An event with QoS 0 may be delivered with QoS 1, so also to a
 resumed session. A client of MQTT 3 uses one QoS for all its subscriptions. A client with a will on an event topic does not
 replace its own live connection, for which versions of Mosquitto have different rules.
 """

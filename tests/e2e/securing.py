@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An open cluster of the released version is secured by the steps of docs/security.md, one broker at a time, while a site's
+"""An open cluster of the released version is secured by the steps of docs/upgrade.md, one broker at a time, while a site's
 agent and librdkafka's producer write. Then its certificate is replaced without a restart. Every event must be there once.
 
   tests/e2e/securing.py --bin build/release/bin               builds the release once, into build/released
