@@ -108,7 +108,8 @@ Listener::Events Cluster::listener_events() {
       [this](NodeId from, const LagRequest& request) { state_->health.reported(ports_.timer.now(), from, request); },
       [this](ConnectionId connection) { state_->followers.closed(connection); },
       [this](NodeId from, const ReachRequest& request) { return reach(from, request.broker); },
-      [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); }};
+      [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); },
+      [this](const TierRequest& request) { state_->events.uploaded(request.partition, request.next); }};
 }
 
 Replicas::Events Cluster::replica_events() {
@@ -419,6 +420,15 @@ void Cluster::send(NodeId to, const TransactionMail& mail) {
   if (!state_->peers.heard(to)) return;
   state_->peers.at(to).control->call<TransactionsRequest, TransactionsResponse>(
       {mail}, ports_.timer.now() + forward_timeout, [](const TransactionsResponse*) {});
+}
+
+void Cluster::report_upload(const PartitionId& partition, const Tier& next) {
+  const NodeId controller = leader(state_->metadata_id).node;
+  if (controller == self_.node) return state_->events.uploaded(partition, next);
+  if (!state_->peers.heard(controller)) return;
+  state_->peers.at(controller)
+      .control->call<TierRequest, TierResponse>({partition, next}, ports_.timer.now() + forward_timeout,
+                                                [](const TierResponse*) {});
 }
 
 void Cluster::leave(std::function<void()> done) {

@@ -41,6 +41,7 @@ class Cluster final : public Replication, public Service {
   void end_of_turn() override;
   void forward(const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
+  void report_upload(const PartitionId& partition, const Tier& next) override;
   void set_removed(const std::set<NodeId>& removed) override;
   bool disk_full(NodeId node) const override;
   bool supports(NodeId peer, std::string_view feature) const override;

@@ -39,7 +39,7 @@ bool contradicts(const Replica& replica, NodeId leader, const ReplicateResponse:
   if (answer.epoch != core.epoch() || core.leader() != leader) return false;
   if (replica.truncating() || !partition.damage().empty()) return false;
   if (answer.verdict == Verdict::diverges) {
-    const bool lacks_markers = core.observes() && answer.position.end < partition.log_start();  // K18
+    const bool lacks_markers = core.observes() && answer.position.end < partition.local_start();  // K18
     return !lacks_markers && cuts_committed(partition, answer.position);
   }
   if (core.observes() || answer.position != position_of(partition)) return false;

@@ -218,15 +218,15 @@ bool Fetcher::apply(NodeId leader, Source& source, const Item& item) {
     case Verdict::too_old:
       if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
       if (item.position != position_of(*replica->partition)) return later(retry_pause);  // it has begun again since
-      return begin_again(item.partition, item.log_start) ? false : later(retry_pause);
+      return begin_again(item.partition, item.log_start, item.history_start) ? false : later(retry_pause);
   }
   if (replica->truncating()) return later(retry_pause);
   // An answer from before the last election: the new leader is asked anyway.
   if (item.epoch != replica->core.epoch() || replica->core.leader() != leader) return false;
   if (item.verdict == Verdict::diverges) {
     // A crash left a new copy with only some of its first markers (K18). The leader names the next beginning.
-    if (replica->core.observes() && item.position.end < replica->partition->log_start())
-      return begin_again(item.partition, Offset{0}) ? false : later(retry_pause);
+    if (replica->core.observes() && item.position.end < replica->partition->local_start())
+      return begin_again(item.partition, Offset{0}, Offset{0}) ? false : later(retry_pause);
     cut(item.partition, *replica, item.position);
     return false;
   }
@@ -262,7 +262,7 @@ bool Fetcher::append(Replica& replica, const Item& item) {
 Duration Fetcher::pause() const { return store_.full() ? full_pause : retry_pause; }
 
 // Drops a log that is damaged, or that ends before the leader's begins. False: not yet.
-bool Fetcher::begin_again(const PartitionId& id, Offset base) {
+bool Fetcher::begin_again(const PartitionId& id, Offset base, Offset log_start) {
   Replica& replica = *replicas_.find(id);
   Partition& partition = *replica.partition;
   if (replica.truncating()) return false;
@@ -273,12 +273,12 @@ bool Fetcher::begin_again(const PartitionId& id, Offset base) {
     if (!partition.damage().empty() && replica.core.log() != no_log)
       return false;  // it observes from the end of this turn
     if (!replica.core.rebuilds())
-      LOG(warning, "{}: this replica ends at {}, and the leader has deleted all before {}: continuing there",
+      LOG(warning, "{}: this replica ends at {}, and the leader keeps nothing before {} on its disk: continuing there",
           disklog::partition_path(id), partition.end().value(), base.value());
     replicas_.skip(replica);
   }
   replica.begin_truncation();
-  store_.restart(id, base, cut_done(id));
+  store_.restart(id, base, cut_done(id), log_start);
   return true;
 }
 

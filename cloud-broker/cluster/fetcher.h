@@ -63,7 +63,7 @@ class Fetcher {
   bool append(Replica& replica, const Item& item);
   Duration pause() const;  // before what the disk refused is tried again
   void cut(const PartitionId& id, Replica& replica, const raft::Position& to);
-  bool begin_again(const PartitionId& id, Offset base);
+  bool begin_again(const PartitionId& id, Offset base, Offset log_start);
   std::function<void()> cut_done(const PartitionId& id);
 
   Store& store_;

@@ -261,7 +261,7 @@ bool Followers::describe(const PartitionId& id, Follower& follower, const Portio
   } else if (is_too_old(partition, follower.position, follower.fresh) ||
              (follower.fresh && lacks_tombstones(*replica, follower.peer, follower.position))) {
     out.verdict = Verdict::too_old;
-    out.log_start = partition.copy_start();
+    out.history_start = std::exchange(out.log_start, partition.copy_start());  // T4
   } else if (const auto cut = diverging(follower.position, known_position(partition, follower.position.epoch))) {
     out.verdict = Verdict::diverges;
     out.position = *cut;

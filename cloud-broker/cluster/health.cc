@@ -1,7 +1,6 @@
 #include "cloud-broker/cluster/health.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "cloud-broker/partition/partition_log.h"
 
@@ -15,17 +14,8 @@ constexpr Duration leaderless_max = seconds(3);
 constexpr Duration report_lifetime = seconds(2);
 constexpr std::size_t items_max = 100'000;
 
-// An estimate that reads nothing: the records of a segment count as equally large.
 std::int64_t bytes_after(Partition& partition, Offset from) {
-  std::uint64_t sum = 0;
-  from = std::max(from, partition.log_start());
-  for (const Segment& segment : partition.log().segments() | std::views::reverse) {
-    const auto& info = segment.info;
-    if (info.end <= from) break;
-    const auto records = static_cast<std::uint64_t>(info.end - info.base);
-    sum += from <= info.base ? info.size : info.size * static_cast<std::uint64_t>(info.end - from) / records;
-  }
-  return static_cast<std::int64_t>(sum);
+  return static_cast<std::int64_t>(partition.log().bytes_from(from));
 }
 
 // Of a leader: the acknowledgements of a majority count. They do not while its followers observe.

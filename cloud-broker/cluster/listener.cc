@@ -10,7 +10,7 @@ namespace edgelog::broker::cluster {
 
 namespace {
 constexpr std::array apis{&hello_api,     &prove_api, &ping_api,  &votes_api,        &replicate_api, &forward_api,
-                          &producers_api, &lag_api,   &about_api, &transactions_api, &reach_api};
+                          &producers_api, &lag_api,   &about_api, &transactions_api, &reach_api,     &tier_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
 
 PingResponse ping_response(const Self& self) {
@@ -159,6 +159,11 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
       return take<TransactionsRequest>(asked, body, [&](const TransactionsRequest& request) {
         answer(asked, TransactionsResponse{});
         events_.transactions(asked.peer, request.mail);
+      });
+    case tier_api.key:
+      return take<TierRequest>(asked, body, [&](const TierRequest& request) {
+        answer(asked, TierResponse{});
+        events_.tier(request);
       });
     default: return refuse(asked, "unknown request");
   }

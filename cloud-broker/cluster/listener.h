@@ -35,6 +35,7 @@ class Listener final : public Service {
     std::function<void(ConnectionId)> closed;
     std::function<ReachResponse(NodeId, const ReachRequest&)> reach;
     std::function<void(NodeId, const TransactionMail&)> transactions = {};
+    std::function<void(const TierRequest&)> tier = {};
   };
   // All outlive it.
   Listener(const Self& self, Clients& clients, const Timer& timer, Events events);

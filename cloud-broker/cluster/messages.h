@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/log/manifest.h"
 #include "cloud-broker/server/caller.h"
 #include "cloud-broker/server/transaction_mail.h"
@@ -19,13 +20,14 @@ inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .
 inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 2};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
 // Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
-inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 5};
+inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 6};
 inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 1};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};
 inline constexpr wire::Api lag_api{.key = 1007, .name = "Lag", .first = 0, .last = 0};
 inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .last = 1};
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
 inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 1};
+inline constexpr wire::Api tier_api{.key = 1011, .name = "Tier", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -199,6 +201,9 @@ struct ReplicateResponse {
     std::vector<disklog::ProducerHorizon> horizons;
     std::int64_t append_ms = 0;  // when the leader took the batches, or later
     Bytes batches;
+    // Of too_old, where `log_start` is where the copy begins: the true log start, if the bucket holds what lies
+    // between.
+    Offset history_start{INT64_MAX};
     static void describe(auto& v, auto& m) {
       v.field(m.partition);
       v.field(m.verdict);
@@ -212,6 +217,7 @@ struct ReplicateResponse {
       v.field(m.horizons);
       v.field(m.append_ms);
       v.field(m.batches);
+      v.field(m.history_start, wire::since(6));
     }
   };
   std::vector<Item> items;
@@ -350,6 +356,23 @@ struct TransactionsRequest {
 
 struct TransactionsResponse {
   static constexpr const wire::Api& api = transactions_api;
+  static void describe(auto&, auto&) {}
+};
+
+// To the controller: the sender has uploaded a manifest, and asks to commit it. It learns the outcome from the
+// metadata.
+struct TierRequest {
+  static constexpr const wire::Api& api = tier_api;
+  PartitionId partition;
+  Tier next;
+  static void describe(auto& v, auto& m) {
+    v.field(m.partition);
+    v.field(m.next);
+  }
+};
+
+struct TierResponse {
+  static constexpr const wire::Api& api = tier_api;
   static void describe(auto&, auto&) {}
 };
 

@@ -78,6 +78,8 @@ MetadataDecision Controller::create(const NewTopic& wanted, const Uuid& fresh) c
                   "Topic '" + wanted.name + "' collides with existing topic: " + other->second);
   }
   if (const auto why = refuse_config(wanted.config)) return refuse(ErrorCode::invalid_config, *why);
+  if (const auto why = refuse_tiering({}, wanted.config, {settings_.has_bucket}))
+    return refuse(ErrorCode::invalid_config, *why);
   const std::int32_t partitions = wanted.partitions == -1 ? settings_.default_partitions : wanted.partitions;
   const std::size_t brokers = std::max<std::size_t>(1, staying().size());
   if (wanted.replication_factor != -1 &&
@@ -227,8 +229,15 @@ MetadataDecision Controller::add_partitions(const std::string& name, std::int32_
   return {ErrorCode::none, {}, TopicRecord{name, std::move(next)}};
 }
 
+bool Controller::has_history(const Topic& topic) const {
+  const auto first = tiers_.lower_bound({topic.id, PartitionIndex{0}});
+  return first != tiers_.end() && first->first.first == topic.id && !first->second.whole;
+}
+
 MetadataDecision Controller::with_config(const Topic& topic, TopicConfig config) const {
   if (const auto why = refuse_config(config)) return refuse(ErrorCode::invalid_config, *why);
+  if (const auto why = refuse_tiering(topic.config, config, {settings_.has_bucket, has_history(topic)}))
+    return refuse(ErrorCode::invalid_config, *why);
   TopicRecord::Value next = topic;
   next.config = std::move(config);
   return {ErrorCode::none, {}, TopicRecord{topic.name, std::move(next)}};
@@ -302,6 +311,7 @@ MetadataRecord Controller::claim_producer_ids() const {
 
 void Controller::replay(const MetadataRecord& record) {
   if (std::holds_alternative<AccessRecord>(record)) return;
+  if (const auto* tier = std::get_if<TierRecord>(&record)) return apply(tiers_, *tier);
   if (const auto* feature = std::get_if<FeatureRecord>(&record)) return void(features_.insert(feature->name));
   if (const auto* broker = std::get_if<BrokerRecord>(&record)) {
     departures_[broker->node] = broker->membership;

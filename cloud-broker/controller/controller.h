@@ -36,6 +36,7 @@ struct ControllerSettings {
   std::vector<NodeId> nodes = {};              // of the cluster; empty: this broker is alone
   std::function<bool(NodeId)> reachable = {};  // new partitions avoid the others; none: all are
   std::function<bool(NodeId)> joined = {};     // it votes in the metadata; likewise
+  bool has_bucket = false;                     // this broker, for tiered topics
 };
 
 inline constexpr std::size_t cluster_brokers_min = 3;
@@ -103,6 +104,7 @@ class Controller {
   bool is_internal(const std::string& topic) const;
   const std::set<std::string, std::less<>>& features() const { return features_; }
   const std::map<std::string, Topic>& topics() const { return topics_; }
+  const Tiers& tiers() const { return tiers_; }
   const ControllerSettings& settings() const { return settings_; }
   Membership membership(NodeId node) const;
   // Of ControllerSettings::nodes, those that were not removed, and those that are not leaving either.
@@ -115,11 +117,13 @@ class Controller {
   std::vector<NodeId> candidates(std::size_t copies) const;
   std::vector<NodeId> brokers_up_to(Membership last) const;
   MetadataDecision refuse_alteration(const std::string& topic) const;
+  bool has_history(const Topic& topic) const;  // in the bucket
   MetadataDecision with_config(const Topic& topic, TopicConfig config) const;
 
   ControllerSettings settings_;
   std::map<std::string, Topic> topics_;
   std::map<Uuid, std::string> names_;
+  Tiers tiers_;
   std::set<std::string, std::less<>> features_;
   std::map<std::string, std::string> collisions_;  // what a topic's name may not collide with, to the name
   std::map<NodeId, Membership> departures_;        // all but members

@@ -17,6 +17,7 @@ enum class Kind : std::uint8_t {
   credential = 4,
   acl = 5,
   broker = 6,
+  tier = 7,
   quota = 9
 };
 constexpr std::uint8_t format_version = 1;
@@ -100,6 +101,31 @@ struct BrokerMessage {
   }
 };
 
+struct TierKeyMessage {
+  static constexpr wire::Api api{0, "MetadataTierKey", 1, 1};
+  std::uint8_t version = format_version;
+  Kind kind = Kind::tier;
+  TierKey partition = {};
+  template <class V>
+  static void describe(V& v, auto& m) {
+    v.field(m.version);
+    v.field(m.kind);
+    v.field(m.partition.first);
+    v.field(m.partition.second);
+  }
+};
+
+struct TierMessage {
+  static constexpr wire::Api api{0, "MetadataTier", 1, 1};
+  std::uint8_t version = format_version;
+  Tier tier = {};
+  template <class V>
+  static void describe(V& v, auto& m) {
+    v.field(m.version);
+    v.field(m.tier);
+  }
+};
+
 template <class M>
 Buffer bytes_of(const M& message) {
   Buffer out;
@@ -134,9 +160,20 @@ std::optional<MetadataRecord> decode_topic(std::string name, std::optional<Bytes
   return record;
 }
 
+std::optional<MetadataRecord> decode_tier(Bytes key, std::optional<Bytes> value) {
+  TierKeyMessage parsed;
+  TierMessage message;
+  if (!parse(key, parsed) || (value && !parse(*value, message))) return std::nullopt;
+  return TierRecord{parsed.partition, value ? std::optional(std::move(message.tier)) : std::nullopt};
+}
+
 }  // namespace
 
 EncodedMetadata encode(const MetadataRecord& record) {
+  if (const auto* tier = std::get_if<TierRecord>(&record)) {
+    return {bytes_of(TierKeyMessage{.partition = tier->partition}),
+            tier->value ? std::optional(bytes_of(TierMessage{.tier = *tier->value})) : std::nullopt};
+  }
   if (const auto* topic = std::get_if<TopicRecord>(&record)) {
     EncodedMetadata out{bytes_of(KeyMessage{format_version, Kind::topic, topic->name}), std::nullopt};
     if (!topic->value) return out;
@@ -164,6 +201,7 @@ EncodedMetadata encode(const MetadataRecord& record) {
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
   const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
   if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};
+  if (kind == Kind::tier) return decode_tier(key, value);
   KeyMessage parsed;
   if (!parse(key, parsed)) return std::nullopt;
   switch (parsed.kind) {

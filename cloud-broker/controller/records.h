@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/controller/topic_config.h"
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
@@ -72,7 +73,8 @@ struct AccessRecord {
   bool operator==(const AccessRecord&) const = default;
 };
 
-using MetadataRecord = std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord, BrokerRecord>;
+using MetadataRecord =
+    std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord, BrokerRecord, TierRecord>;
 
 struct EncodedMetadata {
   Buffer key;

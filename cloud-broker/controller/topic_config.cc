@@ -174,6 +174,10 @@ std::int64_t config_number(const TopicConfig& config, std::string_view name) {
   return *parsed;
 }
 
+bool config_flag(const TopicConfig& config, std::string_view name) {
+  return text::lower_case(trimmed(config_text(config, name))) == "true";
+}
+
 std::int32_t config_percent(const TopicConfig& config, std::string_view name) {
   const auto parsed = thousandths(config_text(config, name));
   ASSERT(parsed.has_value());

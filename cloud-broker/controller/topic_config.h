@@ -1,7 +1,7 @@
 #pragma once
 // Topic configuration by Kafka's names: what may be set, the defaults (Kafka 4.x), what a value must look
 // like. A topic keeps only what was set. Names that Kafka knows
-// and that change nothing here (flush.messages, remote.*, ...) are taken and given back, since tools set them.
+// and that change nothing here (flush.messages, preallocate, ...) are taken and given back, since tools set them.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -35,6 +35,7 @@ std::optional<std::string> refuse_config(const TopicConfig& config);
 // What is set, or the default. Numbers and ratios of values that passed refuse_config().
 std::string_view config_text(const TopicConfig& config, std::string_view name);
 std::int64_t config_number(const TopicConfig& config, std::string_view name);
+bool config_flag(const TopicConfig& config, std::string_view name);
 std::int32_t config_percent(const TopicConfig& config, std::string_view name);  // of a ratio
 bool config_holds(const TopicConfig& config, std::string_view name, std::string_view item);
 

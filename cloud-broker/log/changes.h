@@ -109,7 +109,8 @@ struct Restarted {
   static constexpr MetaKind kind = MetaKind::restarted;
   Offset base;
   std::uint32_t version = 0;
-  static void fields(auto& c, auto&& f) { f(c.base), f(c.version); }
+  std::int64_t tiered = 0;  // so many offsets before `base` are not deleted, but only in the bucket
+  static void fields(auto& c, auto&& f) { f(c.base), f(c.version), f(c.tiered); }
 };
 
 // Offsets may jump in this segment: it is a copy of a compacted log. Format 2.

@@ -15,7 +15,15 @@
 
 namespace edgelog::broker::disklog {
 
-enum class SealedKind : std::uint8_t { manifest = 'M', checkpoint = 'C', producers = 'P', index = 'I' };
+enum class SealedKind : std::uint8_t {
+  manifest = 'M',
+  checkpoint = 'C',
+  producers = 'P',
+  index = 'I',
+  tier_manifest = 'T',  // these lie in the bucket
+  tier_footer = 'F',
+  tier_backup = 'B',
+};
 // The format of what is written; lower ones are read too.
 constexpr std::uint8_t sealed_format(SealedKind kind) {
   if (kind == SealedKind::checkpoint) return 3;

@@ -25,6 +25,7 @@ Offset Partition::kept_from() const { return log_->kept_from(); }
 Offset Partition::copy_start() { return log_->copy_start(); }
 Offset Partition::flushed_start() const { return log_->flushed_start(); }
 Offset Partition::log_start() const { return log_->log_start(); }
+Offset Partition::local_start() const { return log_->local_start(); }
 Offset Partition::end() const { return log_->end(); }
 Offset Partition::written() const { return log_->written(); }
 Offset Partition::flushed() const { return log_->flushed(); }

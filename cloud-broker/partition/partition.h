@@ -89,10 +89,14 @@ class Partition {
   bool load(Offset from, std::size_t bytes, const std::function<void()>& done);
   // Whole batches from the one that holds `from`, all below `limit` (usually committed()), at most `bytes_max`,
   // but at least one if `at_least_one`. from > end() or < log_start(): error 1; limit <= from <= end(): empty.
+  // Between log_start() and local_start(): error 56.
   // Every batch's CRC is checked; what does not match damages the partition and is not served.
   ReadResult read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit);
 
   Offset log_start() const;
+  // Where this replica's records begin. From log_start() up to there they are only in the bucket, and read() and the
+  // searches by time know nothing of them.
+  Offset local_start() const;
   Offset flushed_start() const;  // log start as it is on this node's disk
   Offset end() const;
   Offset written() const;
@@ -141,7 +145,7 @@ class Partition {
   void add_marker(const disklog::EpochStart& marker);
   std::span<const disklog::EpochStart> epochs() const;
   // What is below log start stays until its segment goes. A follower that is behind reads it from kept_from() on; a new
-  // copy begins at the batch that holds log start.
+  // copy begins at the batch that holds local start.
   ReadResult read_kept(Offset from, std::size_t bytes_max, Offset limit);
   Offset kept_from() const;
   Offset copy_start();

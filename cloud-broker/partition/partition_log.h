@@ -84,6 +84,9 @@ class PartitionLog {
   bool removed() const { return removed_; }
   bool touched() const { return touched_; }
   Offset log_start() const { return log_start_; }
+  Offset local_start() const {
+    return segments_.empty() ? log_start_ : std::max(log_start_, segments_.front().info.base);
+  }
   Offset flushed_start() const { return std::min(flushed_start_, log_start_); }
   Offset end() const { return end_; }
   Offset written() const { return pending_.empty() ? end_ : pending_.front().base; }
@@ -142,7 +145,7 @@ class PartitionLog {
   void await_truncation(bool waits) { truncation_waits_ = waits; }
 
   // A new beginning (restart.cc), in the same two steps.
-  Result<disklog::Restarted> plan_restart(Offset base);
+  Result<disklog::Restarted> plan_restart(Offset base, Offset log_start);
   Status restart(const disklog::Restarted& change);
 
   // ---- Checkpoints (checkpoint.cc).
@@ -189,6 +192,15 @@ class PartitionLog {
   // From a later place, the copy becomes a segment of its own.
   std::optional<disklog::SegmentIndex::Place> shedding_due();
   Status roll(std::int64_t append_ms, Purpose purpose = Purpose::data);
+
+  // ---- Local retention (local_retention.cc). The tier's driver calls the first two about once a second.
+  // Below the result, this replica would rather not keep records. `crowded`: the disk is nearly full.
+  Offset unwanted_end(WallMillis wall, bool crowded) const;
+  // T1: the records below `offset` are in the bucket and are not wanted here, so their segments go.
+  void release_below(Offset offset);
+  Offset released() const { return released_; }
+  std::int64_t age_ms(std::int64_t stamp_ms, WallMillis wall) const { return context_.age_ms(stamp_ms, wall); }
+  std::uint64_t bytes_from(Offset offset) const;  // an estimate that reads nothing
 
  private:
   friend class PartitionRecovery;
@@ -250,7 +262,7 @@ class PartitionLog {
   Offset expired_end(WallMillis wall, const ClockJumps* jumps);
   Offset surplus_end();
   bool compaction_overdue(const disklog::SegmentInfo& segment, WallMillis wall) const;
-  void trim();  // lets go of segments below log start
+  void trim();  // lets go of segments below log start, and of those that were released
   Offset expiry_horizon(Duration memory, WallMillis wall) const;
   void forget_producers(ProducerKind kind, Offset before);
   void apply_horizons(Offset before);  // those at `before` or earlier that were not applied yet
@@ -335,6 +347,7 @@ class PartitionLog {
   Pass pass_;
   Offset shed_through_;             // log start when the oldest segment was last rewritten
   std::uint64_t split_change_ = 0;  // number of the change that last split the oldest segment
+  Offset released_;                 // release_below(); not stored, since the tier tells again after a start
 
   std::vector<PendingChunk> pending_;
   RecentBatches recent_;

@@ -60,7 +60,7 @@ std::vector<AbortedRange> PartitionLog::aborted(Offset from, Offset to) {
 // S9. Done before each use, since an older snapshot brings ranges back. A snapshot that lacks a range counts only once
 // a manifest names it, and that manifest has these two offsets.
 void PartitionLog::forget_aborted() {
-  producers_.transactions().forget_aborted(std::max(log_start_, compacted_through_));
+  producers_.transactions().forget_aborted(std::max(local_start(), compacted_through_));
 }
 
 // A follower may get the first transactional batch before the metadata that enables the feature.

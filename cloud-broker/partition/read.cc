@@ -173,6 +173,7 @@ Result<std::optional<Buffer>> PartitionLog::cut(const Spot& spot, std::size_t by
 
 ReadResult PartitionLog::read(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {
   if (why_damaged_.empty() && from < log_start_) return {.error = offset_out_of_range};
+  if (from < local_start()) return {.error = storage_error};  // out of range would reset a consumer
   consumed_ = true;
   return read_kept(from, bytes_max, at_least_one, limit);
 }
@@ -180,14 +181,15 @@ ReadResult PartitionLog::read(Offset from, std::size_t bytes_max, bool at_least_
 // A batch is checked against its epoch, so it takes both.
 Offset PartitionLog::kept_from() const {
   const Offset base = segments_.front().info.base;
-  return std::min(log_start_, epochs_.empty() ? base : std::max(base, epochs_.front().start));
+  return std::min(local_start(), epochs_.empty() ? base : std::max(base, epochs_.front().start));
 }
 
 Offset PartitionLog::copy_start() {
-  if (log_start_ == end_ || !why_damaged_.empty()) return log_start_;
-  const auto first = find_batch(log_start_);
+  const Offset start = local_start();
+  if (start == end_ || !why_damaged_.empty()) return start;
+  const auto first = find_batch(start);
   if (!first) failed(first.error());
-  return first && *first ? std::min((*first)->offset, log_start_) : log_start_;
+  return first && *first ? std::min((*first)->offset, start) : start;
 }
 
 ReadResult PartitionLog::read_kept(Offset from, std::size_t bytes_max, bool at_least_one, Offset limit) {

@@ -33,7 +33,7 @@ Status PartitionRecovery::settle_damaged() {
   log_.restore(before_);
   log_.manifest_dirty_ = why != damage_told_;  // the checkpoint that follows forgets the evidence
   log_.why_damaged_ = std::move(why);
-  log_.end_ = log_.flushed_ = log_.committed_ = std::max(log_.log_start_, durable_);
+  log_.end_ = log_.flushed_ = log_.committed_ = std::max(log_.local_start(), durable_);
   log_.segments_dirty_ = false;
   return Ok{};
 }

@@ -181,7 +181,8 @@ void PartitionRecovery::apply(const disklog::MetaEntry& change) {
     case MetaKind::trimmed:
       while (log_.segments_.size() > 1 && log_.segments_[1].info.base <= unpack<disklog::Trimmed>(change).through)
         log_.segments_.erase(log_.segments_.begin());
-      while (log_.epochs_.size() > 1 && log_.epochs_[1].start < log_.segments_.front().info.base)
+      while (log_.epochs_.size() > 1 &&
+             log_.epochs_[1].start < std::min(log_.segments_.front().info.base, log_.log_start_))
         log_.epochs_.erase(log_.epochs_.begin());
       break;
     case MetaKind::replaced: apply_replaced(unpack<disklog::Replaced>(change)); break;
@@ -624,7 +625,7 @@ Status PartitionRecovery::settle() {
   log_.flushed_epoch_ = log_.last_epoch();
   // What a majority has is known up to here only, until a leader tells more.
   if (const auto& from = evidence_.checkpoint; context_.config.replicated)
-    log_.committed_ = std::clamp(from ? from->committed : Offset{0}, log_.log_start_, log_.end_);
+    log_.committed_ = std::clamp(from ? from->committed : Offset{0}, log_.local_start(), log_.end_);
   log_.bytes_since_snapshot_ = 0;
   log_.segments_dirty_ = log_.touched_ = false;
   for (auto& segment : log_.segments_) {

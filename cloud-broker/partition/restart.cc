@@ -8,7 +8,7 @@
 
 namespace edgelog::broker {
 
-Result<disklog::Restarted> PartitionLog::plan_restart(Offset base) {
+Result<disklog::Restarted> PartitionLog::plan_restart(Offset base, Offset log_start) {
   ASSERT(quiet() && !truncating());
   TRY(context_.disk.make_directory(path()));
   // Of what is damaged beyond its manifest not even the versions are known.
@@ -22,7 +22,7 @@ Result<disklog::Restarted> PartitionLog::plan_restart(Offset base) {
   if (!fresh) return std::move(fresh).error();
   context_.disk.close(*fresh);
   note_vote(term_, observer, vote_floor_);
-  const disklog::Restarted out{base, made.version};
+  const disklog::Restarted out{base, made.version, base - std::min(base, log_start)};
   change(out);
   truncation_ = context_.last_change;
   return out;
@@ -41,7 +41,8 @@ void PartitionLog::forget_all(const disklog::Restarted& change) {
   horizons_applied_ = 0;
   snapshots_.clear();
   durable_snapshot_ = confirmed_snapshot_ = Offset{-1};
-  log_start_ = flushed_start_ = compacted_through_ = sealed_compacted_ = durable_compacted_ = change.base;
+  log_start_ = flushed_start_ = change.base + -change.tiered;  // T4
+  released_ = compacted_through_ = sealed_compacted_ = durable_compacted_ = change.base;
 }
 
 Status PartitionLog::restart(const disklog::Restarted& change) {

@@ -71,8 +71,9 @@ bool PartitionLog::closes_active(WallMillis wall) const {
     return true;
   const bool expired =
       settings_.retention_ms >= 0 && context_.age_ms(info.last_append_ms, wall) > settings_.retention_ms;
-  return settings_.cleanup_delete && (expired || settings_.retention_bytes == 0 || info.end <= log_start_ ||
-                                      spans_periods(info) || exceeds_bytes(info));
+  return settings_.cleanup_delete &&
+         (expired || settings_.retention_bytes == 0 || info.end <= std::max(log_start_, released_) ||
+          spans_periods(info) || exceeds_bytes(info));
 }
 
 void PartitionLog::correct_stamps(WallMillis wall) {
@@ -128,7 +129,8 @@ Offset PartitionLog::expired_end(WallMillis wall, const ClockJumps* jumps) {
   const Offset decided = std::min(settled(), last_stable());  // S8
   for (const Segment& segment : segments_) {
     const disklog::SegmentInfo& info = segment.info;
-    const bool never_written = info.size == 0 && info.last_append_ms < 0;
+    // T4: a new copy of a tiered partition may begin with an empty segment, which tells nothing of what lies before it.
+    const bool never_written = info.size == 0 && info.last_append_ms < 0 && info.base <= end;
     if ((never_written || expired(info.last_append_ms)) && info.end <= decided) {
       end = std::max(end, info.end);
       continue;
@@ -201,7 +203,7 @@ void PartitionLog::trim() {
     if (snapshot <= std::min(confirmed_snapshot_, settled())) remembered = snapshot;
   std::size_t count = 0;
   bool waits = false;
-  while (count + 1 < segments_.size() && segments_[count].info.end <= log_start_) {
+  while (count + 1 < segments_.size() && segments_[count].info.end <= std::max(log_start_, released_)) {
     if (segments_[count].info.end > remembered) {
       waits = true;
       break;
@@ -224,7 +226,9 @@ void PartitionLog::trim() {
   segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
   // Epochs go with their data, and when the next one has committed something: before that, replicas with all data may
   // lack the next marker, and a leader must know where theirs ended (K17 in cluster/README.md).
-  while (epochs_.size() > 1 && epochs_[1].start < segments_.front().info.base) epochs_.erase(epochs_.begin());
+  // Those of records in the bucket stay as well.
+  while (epochs_.size() > 1 && epochs_[1].start < std::min(segments_.front().info.base, log_start_))
+    epochs_.erase(epochs_.begin());
   save_manifest();
   change(disklog::Trimmed{through});
 }

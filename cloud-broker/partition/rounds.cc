@@ -261,17 +261,17 @@ void StoreState::truncate(const PartitionId& id, LogPosition to, std::function<v
   });
 }
 
-void StoreState::restart(const PartitionId& id, Offset base, std::function<void()> done) {
+void StoreState::restart(const PartitionId& id, Offset base, Offset log_start, std::function<void()> done) {
   Partition* const partition = find(id);
   if (partition == nullptr || failed_) return done();
   PartitionLog& log = partition->log();
   log.await_truncation(false);
   if (!log.quiet() || log.truncating()) {
     log.await_truncation(true);
-    when_durable([this, id, base, done = std::move(done)] { restart(id, base, done); });
+    when_durable([this, id, base, log_start, done = std::move(done)] { restart(id, base, log_start, done); });
     return;
   }
-  auto planned = log.plan_restart(base);
+  auto planned = log.plan_restart(base, log_start);
   if (!planned) {
     log.failed(planned.error());
     return done();

@@ -20,11 +20,17 @@ std::int64_t period_shift_ms(const PartitionId& partition, std::int64_t period_m
   return (period_ms >> 10) * static_cast<std::int64_t>(fraction >> 22);
 }
 
+// The retention that deletes segments from this disk; negative: none.
+std::int64_t shorter_retention(std::int64_t whole, std::int64_t local) {
+  return whole < 0 || local < 0 ? std::max(whole, local) : std::min(whole, local);
+}
+
 }  // namespace
 
 std::optional<std::int64_t> segment_period_ms(const TopicSettings& settings) {
-  if (!settings.derives_segment_ms || !settings.cleanup_delete || settings.retention_ms < 0) return std::nullopt;
-  return std::min(std::max(settings.retention_ms / 10, slack_ms_min) - deletion_ms_max, settings.segment_ms);
+  const std::int64_t retention_ms = shorter_retention(settings.retention_ms, settings.local_retention_ms);
+  if (!settings.derives_segment_ms || !settings.cleanup_delete || retention_ms < 0) return std::nullopt;
+  return std::min(std::max(retention_ms / 10, slack_ms_min) - deletion_ms_max, settings.segment_ms);
 }
 
 bool same_period(const TopicSettings& settings, const PartitionId& partition, std::int64_t one_ms,
@@ -38,8 +44,9 @@ bool same_period(const TopicSettings& settings, const PartitionId& partition, st
 // A partition exceeds retention.bytes by less than two segments: the oldest, which it still needs, and the newest.
 std::uint64_t segment_bytes_limit(const TopicSettings& settings) {
   std::int64_t limit = settings.segment_bytes;
-  if (settings.derives_segment_bytes && settings.cleanup_delete && settings.retention_bytes >= 0)
-    limit = std::min(limit, std::max(settings.retention_bytes / 20, derived_bytes_min));
+  const std::int64_t retention_bytes = shorter_retention(settings.retention_bytes, settings.local_retention_bytes);
+  if (settings.derives_segment_bytes && settings.cleanup_delete && retention_bytes >= 0)
+    limit = std::min(limit, std::max(retention_bytes / 20, derived_bytes_min));
   return static_cast<std::uint64_t>(limit);
 }
 

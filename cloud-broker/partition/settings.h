@@ -33,6 +33,11 @@ struct TopicSettings {
   // The topic sets no segment.ms, or no segment.bytes, so its retention decides that limit (segment_limits.h).
   bool derives_segment_ms = false, derives_segment_bytes = false;
   bool uses_reserve = false;  // the log records deletions, so it takes appends on a full disk
+  // remote.storage.enable, unless the topic is compacted. Then local retention limits what stays on this disk as well.
+  bool tiered = false;
+  bool uploads_paused = false;  // remote.log.copy.disable
+  bool drops_history = false;   // tiering was turned off, with remote.log.delete.on.disable
+  std::int64_t local_retention_ms = -1, local_retention_bytes = -1;  // -1: as long as the disk has room
   bool operator==(const TopicSettings&) const = default;
 };
 

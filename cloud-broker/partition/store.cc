@@ -119,8 +119,8 @@ void Store::when_durable(std::function<void()> done) { state_->when_durable(std:
 void Store::truncate(const PartitionId& id, LogPosition to, std::function<void()> done) {
   state_->truncate(id, to, std::move(done));
 }
-void Store::restart(const PartitionId& id, Offset base, std::function<void()> done) {
-  state_->restart(id, base, std::move(done));
+void Store::restart(const PartitionId& id, Offset base, std::function<void()> done, Offset log_start) {
+  state_->restart(id, base, log_start, std::move(done));
 }
 void Store::save() { state_->save(); }
 void Store::pause_compaction(Instant until) { state_->compaction_paused_until = until; }
@@ -131,7 +131,8 @@ std::optional<Duration> Store::time_until_full(WallMillis wall) {
   const auto reserve = static_cast<std::int64_t>(state_->context.config.free_bytes_min);
   std::vector<Growth> growths;
   for (auto& [id, partition] : state_->partitions)
-    growths.push_back(growth_of(partition->log().segments(), partition->settings(), wall));
+    if (partition->local_start() == partition->log_start())  // or the bucket takes what the disk has no room for
+      growths.push_back(growth_of(partition->log().segments(), partition->settings(), wall));
   return time_to_fill(growths, full() ? 0 : metrics().free_bytes.value() - reserve);
 }
 

@@ -137,8 +137,8 @@ class Store {
   void truncate(const PartitionId& id, LogPosition to, std::function<void()> done);
 
   // Lets go of all that the partition holds, damaged or not, and begins its log again at `base`, as an observer's. Like
-  // truncate() otherwise.
-  void restart(const PartitionId& id, Offset base, std::function<void()> done);
+  // truncate() otherwise. `log_start`: where records before `base` begin that are in the bucket.
+  void restart(const PartitionId& id, Offset base, std::function<void()> done, Offset log_start = Offset{INT64_MAX});
   // Begins a checkpoint: Partition::remembers().
   void save();
   // No pass of compaction begins before that time. A backup needs the records below its cut.

@@ -32,7 +32,7 @@ class StoreState {
   void start_round();
   void when_durable(std::function<void()> done);
   void truncate(const PartitionId& id, LogPosition to, std::function<void()> done);
-  void restart(const PartitionId& id, Offset base, std::function<void()> done);
+  void restart(const PartitionId& id, Offset base, Offset log_start, std::function<void()> done);
   void save() {
     if (!checkpoint_ && !closing_) begin_checkpoint();
   }

@@ -13,7 +13,7 @@ namespace edgelog::broker {
 Result<disklog::Truncated> PartitionLog::plan_truncation(LogPosition to) {
   ASSERT(quiet() && !truncating());
   const Error refused{Code::invalid, "refusing to truncate committed records"};  // S7
-  if (to.end < committed_ || to.end < log_start_) return refused;
+  if (to.end < committed_ || to.end < local_start()) return refused;
   TRY(make_files());
   disklog::Truncated out;
   out.epoch = to.epoch;

@@ -28,7 +28,8 @@ class Replication : public ClusterView {
     // This broker's copy is of no use: others have compacted what it missed. It is to be deleted and made again.
     std::function<void(const PartitionId&)> old_copy;
     std::function<void(NodeId from, const TransactionMail&)> transactions;
-    std::function<std::string(const PartitionId&)> name;  // for operators, such as doors-3
+    std::function<void(const PartitionId&, const Tier& next)> uploaded;  // on the controller: report_upload()
+    std::function<std::string(const PartitionId&)> name;                 // for operators, such as doors-3
     std::function<void()> turn_soon;
   };
 
@@ -55,6 +56,8 @@ class Replication : public ClusterView {
   virtual void forward(const Caller& caller, Bytes frame, Answer answer) = 0;
   // Lost if that broker is unreachable.
   virtual void send(NodeId to, const TransactionMail& mail) = 0;
+  // Asks the controller to commit a manifest. Lost if there is none, or it is unreachable.
+  virtual void report_upload(const PartitionId& partition, const Tier& next) = 0;
   // These are no members any more, although the settings name them. They cease to vote in the metadata.
   virtual void set_removed(const std::set<NodeId>& removed) = 0;
   virtual bool disk_full(NodeId node) const = 0;  // or it hangs; of another broker, when it last answered

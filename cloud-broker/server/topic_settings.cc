@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "cloud-broker/controller/tiers.h"
+
 namespace edgelog::broker {
 
 TopicSettings settings_of(const TopicConfig& config) {
@@ -14,6 +16,12 @@ TopicSettings settings_of(const TopicConfig& config) {
   made.cleanup_compact = config_holds(config, "cleanup.policy", "compact");
   made.retention_ms = int64("retention.ms");
   made.retention_bytes = int64("retention.bytes");
+  made.tiered = wants_tiering(config);
+  made.uploads_paused = config_flag(config, "remote.log.copy.disable");
+  made.drops_history = !made.tiered && config_flag(config, "remote.log.delete.on.disable");
+  // -2 means the same as the whole retention, which deletes from the disk anyway.
+  if (made.tiered) made.local_retention_ms = std::max<std::int64_t>(-1, int64("local.retention.ms"));
+  if (made.tiered) made.local_retention_bytes = std::max<std::int64_t>(-1, int64("local.retention.bytes"));
   made.segment_bytes = int32("segment.bytes");
   made.segment_ms = int64("segment.ms");
   made.derives_segment_ms = !config.contains("segment.ms");

@@ -13,6 +13,10 @@ inline constexpr std::string_view overdue_state =
     "edgelog.state.overdue";  // TOPIC:OFFSETS, in partitions that it leads
 inline constexpr std::string_view brokers_state = "edgelog.state.brokers";  // NODE:member, NODE:leaving or NODE:removed
 inline constexpr std::string_view limits_state = "edgelog.state.limits";    // a sentence on each that refuses clients
+// TOPIC:TIERED_BYTES:STORED_BYTES:PENDING_BYTES:PENDING_SECONDS, of the tiered partitions that it leads: their batches
+// in the bucket, what those take there, what is not uploaded yet, and the age of the oldest such record.
+inline constexpr std::string_view tier_state = "edgelog.state.tier";
+inline constexpr std::string_view tier_trouble_state = "edgelog.state.tier.trouble";  // sentences, one to a line
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";
