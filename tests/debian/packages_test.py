@@ -180,7 +180,7 @@ def quick_start(base, packages):
         events.send(site)
         events.check(server)
 
-        (_, back_up), (_, restore) = blocks('operations.md', 'Backup')
+        (_, back_up), (_, restore) = blocks('backup.md', 'With tar')
         server.type('\n'.join([*back_up, WIPE, INSTALL_SERVER]))
         events.send(site)
         server.type('\n'.join(restore))
