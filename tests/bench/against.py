@@ -17,8 +17,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[1:1] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]  # after this folder: both have a run.py
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
+sys.path.append(str(ROOT / 'tests' / 'compat'))  # after this folder: both have a run.py
 from against_agent import agent_round  # noqa: E402
 from broker import Broker  # noqa: E402
 from clusters import KafkaCluster, Load, Ours, cpu_seconds  # noqa: E402
@@ -114,10 +117,8 @@ def compare_agents(args: argparse.Namespace) -> dict[str, float | list[float]]:
 
 
 def main(words: list[str]) -> int:
-    parser = argparse.ArgumentParser(prog='./run bench against', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = harness.parser(__doc__, prog='./run bench against', builds=True)
     parser.add_argument('other', type=Path, help='directory of the other build\'s programs')
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--only', choices=('brokers', 'agent'))
     parser.add_argument('--rounds', type=int, default=15)

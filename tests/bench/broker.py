@@ -17,7 +17,6 @@ producer    1 KiB records with acks=all into one partition; the broker syncs bef
 
 Nothing here asserts: it prints figures.
 """
-import argparse
 import json
 import os
 import shutil
@@ -31,7 +30,10 @@ from collections import deque
 from contextlib import contextmanager
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
 from batches import batch  # noqa: E402
@@ -311,9 +313,7 @@ class Bench:
 
 
 def main(words):
-    parser = argparse.ArgumentParser(prog='./run bench broker', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, prog='./run bench broker', builds=True)
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true', help='shorter, each once')
     parser.add_argument('--only', choices=PARTS, action='append')

@@ -2,13 +2,16 @@
 """The console in front of a large fleet: the time of each list and the peak of its memory.
 
 The broker and its topics are real. The fleet's records are generated, and keep arriving as one gateway writes them."""
-import argparse
 import itertools
 import re
 import sys
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from confluent_kafka.admin import AdminClient, NewTopic
 from rounds import Figure
 
@@ -48,8 +51,7 @@ def milliseconds(path):
 
 def main():
     from procs import programs
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--agents', type=int, default=10_000)
     parser.add_argument('--topics', type=int, default=1000, help='of 3 partitions; every twentieth has a group')
     parser.add_argument('--rounds', type=int, default=45, help='each takes a second and asks for every list')

@@ -5,7 +5,6 @@
 """
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import sys
@@ -14,7 +13,10 @@ import time
 from pathlib import Path
 from statistics import median
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from brokers import Brokers
 from procs import metrics, programs, wait_until
 
@@ -47,8 +49,7 @@ def measure(bin_dir: Path, partitions: int = 9_000, seconds: float = 30) -> dict
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--partitions', type=int, default=9_000)
     parser.add_argument('--seconds', type=float, default=30, help='of a round')
     args = parser.parse_args()

@@ -7,7 +7,6 @@
 All cases run side by side, each site in a network namespace of its own. Link figures are IP bytes in both directions on
 a veth without loss or delay. Months are projections to 30 days; the output says how each was made.
 """
-import argparse
 import ctypes
 import datetime
 import itertools
@@ -21,6 +20,9 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('../deploy', 'compat', 'e2e', 'connect'))
 import house
@@ -215,9 +217,7 @@ def report(found, events_a_day, seconds):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog='./run bench link', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='the folder of the programs; without it they are built')
+    parser = harness.parser(__doc__, prog='./run bench link', builds=True)
     parser.add_argument('--seconds', type=int, default=480, help='how long each case runs (default: 480)')
     parser.add_argument('--dir', default='/var/tmp', help='where to work; its disk is the one that is measured')
     args = parser.parse_args()

@@ -6,14 +6,16 @@ It takes about 16 minutes on two cores; leave the machine idle meanwhile.
 Each part prints its figures as it does alone. Needs a JRE, and Maven once.
 Exit code 1 if a part failed; the others still run.
 """
-import argparse
 import os
 import signal
 import subprocess
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path.insert(0, str(ROOT / 'deploy'))
 from procs import dies_with, programs, say  # noqa: E402
 
@@ -35,9 +37,7 @@ def succeeds(part: str, bin_dir: Path) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog='./run bench peers', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, prog='./run bench peers', builds=True)
     bin_dir = programs(parser.parse_args().bin, 'benchmarks')
     failed = [part for part in PARTS if not succeeds(part, bin_dir)]
     for part in failed:

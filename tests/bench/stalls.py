@@ -23,7 +23,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 from batches import batch  # noqa: E402
 from clusters import NODES, Load, Ours  # noqa: E402
@@ -124,8 +127,7 @@ def measure(log: Ours, args: argparse.Namespace) -> dict[str, list[dict[str, flo
 
 
 def main(words: list[str]) -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--only', choices=('delete', 'cold', 'large'), action='append', help='may be repeated')
     for flag, default, what in (('rounds', 3, 'of each kind'), ('seconds', 5, 'of a window'),
                                 ('partitions', 3000, 'that are deleted'), ('megabytes', 1000, 'that are read cold'),

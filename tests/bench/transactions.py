@@ -8,14 +8,16 @@ Each producer is a process with librdkafka that commits one transaction after th
 backoff is 1 ms, since Kafka asks it to retry while the previous transaction's markers are written. Ours syncs on a majority
 before every answer; `kafka` does not sync. The last line is JSON.
 """
-import argparse
 import multiprocessing
 import sys
 import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 from clusters import NODES, Apache, ApacheSynced, Ours  # noqa: E402
 from confluent_kafka import Producer  # noqa: E402
@@ -71,9 +73,7 @@ def measure_log(name, args):
 
 
 def main(words):
-    parser = argparse.ArgumentParser(prog='./run bench transactions', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, prog='./run bench transactions', builds=True)
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--only', choices=LOGS, action='append', help='this log; may be repeated (default: ours and kafka)')
     parser.add_argument('--producers', type=int, default=4)

@@ -6,7 +6,12 @@ import os
 import shutil
 import sys
 import unittest
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from world import BASE, kafka, main, now_ms, report, until, world, write_text
 
 MARKUP = '<img src=x onerror=alert(1)>'
@@ -138,6 +143,5 @@ if __name__ == '__main__':
         from browser import Browser, Keys, axe_source
         axe_source()
     except kafka.Unavailable as why:
-        print(f'SKIPPED: {why}')
-        sys.exit(77)
+        harness.skip(str(why))
     main(__doc__)

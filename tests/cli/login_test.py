@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """The command reaches Apache Kafka with TLS and SCRAM, and names a wrong password."""
-import argparse
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from world import SECONDS, kafka, write_text
 
 
@@ -33,11 +36,9 @@ def check(programs, folder):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     try:
         with tempfile.TemporaryDirectory(prefix='edgelog-cli.') as work:
             check(parser.parse_args().bin, Path(work))
     except kafka.Unavailable as why:
-        print(f'SKIPPED: {why}')
-        sys.exit(77)
+        harness.skip(str(why))

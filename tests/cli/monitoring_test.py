@@ -7,7 +7,12 @@ import subprocess
 import sys
 import unittest
 import urllib.parse
+from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import yaml
 from world import BASE, ROOT, SECONDS, get, main, now_ms, report, until, world, write_text
 
@@ -70,6 +75,5 @@ class Monitoring(unittest.TestCase):
 
 if __name__ == '__main__':
     if not shutil.which('prometheus') or not shutil.which('promtool'):
-        print('SKIPPED: install prometheus')
-        sys.exit(77)
+        harness.skip('install prometheus')
     main(__doc__)

@@ -1,5 +1,4 @@
 """What the tests of the command and the console share: a log, the programs, and librdkafka as the independent client."""
-import argparse
 import contextlib
 import json
 import os
@@ -11,9 +10,13 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = harness.ROOT
 sys.path += [str(ROOT / 'deploy'), str(ROOT / 'tests/e2e'), str(ROOT / 'tests/compat')]
 import kafka  # noqa: E402
 from console import Console  # noqa: E402
@@ -30,12 +33,7 @@ def now_ms():
 
 
 def until(probe, what, seconds=SECONDS):
-    """Returns the first true result."""
-    deadline = time.monotonic() + seconds
-    while not (result := probe()):
-        assert time.monotonic() < deadline, f'not within {seconds} s: {what}'
-        time.sleep(0.25)
-    return result
+    return harness.until(probe, what, seconds)
 
 
 def report(agent, *, seen, online=True, received=0, sent=0, state='flowing', topics=('doors',)):
@@ -150,13 +148,11 @@ world = World()
 
 
 def main(description):
-    parser = argparse.ArgumentParser(description=description)
-    parser.add_argument('--bin', required=True)
+    parser = harness.parser(description)
     parser.add_argument('--log', choices=LOGS, default='cloud-broker')
     args, rest = parser.parse_known_args()
     try:
         with world.opened(args.bin, args.log):
             unittest.main(argv=[sys.argv[0], *rest], warnings='ignore')
     except kafka.Unavailable as why:
-        print(f'SKIPPED: {why}')
-        sys.exit(77)
+        harness.skip(str(why))

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """Logins and certificates that have gone wrong in other brokers, on cloud-broker. SCRAM is computed here, from RFC 5802."""
-import argparse
 import base64
 import hashlib
 import hmac
@@ -11,6 +10,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from raw import Closed, Connection
 from secured import OFFSETS, SecuredBroker, password_of, wait_until
 
@@ -119,8 +122,7 @@ class Cases(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     args, rest = parser.parse_known_args()
     Cases.programs = args.bin.absolute()
     unittest.main(argv=[sys.argv[0], *rest])

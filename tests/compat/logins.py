@@ -2,7 +2,6 @@
 """Clients that we did not write log in at three brokers with each mechanism, write, and read in a group.
 
 kcat; with --full also kafkajs, franz-go, Java's client, kafka-acls and kafka-configs."""
-import argparse
 import json
 import os
 import subprocess
@@ -10,6 +9,10 @@ import sys
 import tempfile
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import kafka
 import packages
 from secured import LOGS, MECHANISMS, password_of, wait_until, write_text
@@ -109,8 +112,7 @@ def kafkas_tools_manage_users(log):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--full', action='store_true')
     args = parser.parse_args()
     with (tempfile.TemporaryDirectory(prefix='edgelog-logins-') as folder,
@@ -130,5 +132,4 @@ if __name__ == '__main__':
     try:
         main()
     except kafka.Unavailable as why:
-        print(f'SKIPPED: {why}')
-        sys.exit(77)
+        harness.skip(str(why))

@@ -2,12 +2,15 @@
 """Four brokers and topics with 1, 2 and 3 replicas, so that every broker lacks some partitions.
 
     placement.py --bin build/dev/bin [-k NAME]"""
-import argparse
 import sys
 import tempfile
 from pathlib import Path
 from types import SimpleNamespace
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import run
 import suite_librdkafka
 import targets
@@ -86,8 +89,7 @@ class Placement(suite_librdkafka.Base):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', default='build/dev/bin')
+    parser = harness.parser(__doc__)
     parser.add_argument('-k', action='append', help='only tests with this in their name')
     args, totals = parser.parse_args(), {'passed': 0, 'failed': 0, 'skipped': 0}
     port = targets.free_ports(NODES)

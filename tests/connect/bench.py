@@ -15,7 +15,10 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'bench'))
 from procs import Process, Trouble, has_librdkafka, json_line, programs, raise_when_stopped, say
 
@@ -108,9 +111,7 @@ def compare(world: World, postgres: Postgres, peer: KafkaConnect, topic: str, ar
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog='./run bench connect', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, prog='./run bench connect', builds=True)
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--records', type=int, default=300_000)
     parser.add_argument('--only', choices=['appended', 'latest'], help='one kind of table')

@@ -11,7 +11,6 @@
 4. In the end the topic and the second table equal the table.
 
 The seed decides schemas, statements and kills, but not the timing of the processes."""
-import argparse
 import importlib.util
 import json
 import multiprocessing
@@ -26,7 +25,10 @@ from collections import Counter
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from procs import has_librdkafka, raise_when_stopped, say
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
@@ -213,8 +215,7 @@ def keep_files_in_memory() -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', default='build/quick/bin', help='where edgelog-connect and edgelog-broker are')
+    parser = harness.parser(__doc__)
     parser.add_argument('--postgres', help='directory with initdb and postgres; default: the installed one')
     parser.add_argument('--seed', type=int, default=0, help='of the first schema')
     parser.add_argument('--schemas', type=int, default=2 * ROUND)

@@ -5,7 +5,6 @@
   tests/connect/run.py --bin build/quick/bin --full house           the recorded house, 380,768 events
   tests/connect/run.py --bin build/quick/bin two_workers_share_the_partitions
 """
-import argparse
 import importlib.util
 import multiprocessing
 import os
@@ -15,7 +14,10 @@ import traceback
 from functools import partial
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from procs import has_librdkafka, raise_when_stopped, say
 
 if not has_librdkafka() or not importlib.util.find_spec('psycopg2'):
@@ -57,8 +59,7 @@ def run(bin_dir: str, name: str) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', default='build/quick/bin', help='where edgelog-connect and edgelog-broker are')
+    parser = harness.parser(__doc__)
     parser.add_argument('--full', action='store_true', help='the recorded house, more kills, the Java worker')
     parser.add_argument('--recordings', default=str(house.RECORDINGS), help='where the recorded house is')
     parser.add_argument('--jobs', type=int, default=6, help='scenarios at a time; they mostly wait (default: 6)')

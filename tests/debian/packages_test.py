@@ -18,6 +18,10 @@ import sys
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import systems
 from systems import ROOT, booted, machines, until
 
@@ -381,8 +385,7 @@ def main():
     parser.add_argument('--dir', type=Path, default=ROOT / 'build/debians', help='keeps the bare systems')
     args = parser.parse_args()
     if not systems.possible() or (args.scenario == 'arm64' and platform.machine() != 'x86_64'):
-        print('SKIPPED: needs root, cgroup2, debootstrap and systemd-nspawn')
-        return 77
+        harness.skip('needs root, cgroup2, debootstrap and systemd-nspawn')
     packages = sorted((args.packages or packaged('--preset', 'release')).absolute().glob('*.deb'))
     release = re.search(r'\+deb(\d+)_', packages[0].name)[1]
     base = args.dir.absolute() / f'debian{release}'

@@ -3,7 +3,6 @@
 
   tests/e2e/access_changes.py --bin DIR [CLASS[.TEST]...]
 """
-import argparse
 import os
 import re
 import shutil
@@ -14,6 +13,10 @@ import sys
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import enrolment
 from enrolment import BASE, PATIENCE, Case, Session
 
@@ -212,8 +215,7 @@ class Script(Case):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     args, rest = parser.parse_known_args()
     enrolment.BIN = args.bin.absolute()
     unittest.main(argv=[sys.argv[0], *rest])

@@ -24,7 +24,10 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path.insert(0, str(ROOT / 'deploy'))
 from procs import Stack, Trouble, find_mosquitto, has_librdkafka, metrics, say, wait_until  # noqa: E402
 from sites import Site  # noqa: E402
@@ -262,8 +265,7 @@ SCENARIOS: dict[str, Callable[[argparse.Namespace], dict[str, object]]] = {
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', type=Path, required=True, help='folder of the programs')
+    parser = harness.parser(__doc__)
     parser.add_argument('--long', action='store_true')
     parser.add_argument('--seed', type=int, default=1, help='of the times between kills and cuts')
     parser.add_argument('--base-port', type=int, default=9092)
@@ -274,11 +276,9 @@ def main() -> int:
     try:
         find_mosquitto()
     except Trouble as trouble:
-        print(f'SKIPPED: {trouble}')
-        return 77
+        harness.skip(str(trouble))
     if not has_librdkafka():
-        print('SKIPPED: python3-confluent-kafka is not installed')
-        return 77
+        harness.skip('python3-confluent-kafka is not installed')
     good = True
     for name in args.scenarios or SCENARIOS:
         begin = time.monotonic()

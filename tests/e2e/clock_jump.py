@@ -3,11 +3,15 @@
 
   tests/e2e/clock_jump.py --bin build/quick/bin
 """
-import argparse
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from logs import CloudBroker
 from procs import get, metrics, wait_until
 
@@ -68,8 +72,7 @@ def check(broker: CloudBroker, jumped: Path) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', default='build/quick/bin', help='where edgelog-broker is')
+    parser = harness.parser(__doc__)
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix='edgelog-clock-') as directory:
         library, jumped = Path(directory) / 'jumping.so', Path(directory) / 'jumped'

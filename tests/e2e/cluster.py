@@ -33,6 +33,9 @@ from itertools import pairwise
 from pathlib import Path
 from statistics import median
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY), str(DIRECTORY.parent / 'compat')]
 import machines  # noqa: E402
@@ -52,10 +55,8 @@ SKIPPED = 77
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog='./run e2e cluster', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = harness.parser(__doc__, prog='./run e2e cluster', builds=True)
     parser.add_argument('faults', nargs='*', metavar='FAULT', help=f'of {", ".join(FAULTS)}; all, unless named')
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--seconds', type=float, default=60, help='how long there are faults; each kind comes at least once')
     parser.add_argument('--rate', type=int, default=500, help='records a second')
     parser.add_argument('--seed', type=int, default=1)

@@ -3,7 +3,6 @@
 
   tests/e2e/enrolment.py --bin DIR [CLASS[.TEST]...]
 """
-import argparse
 import concurrent.futures
 import contextlib
 import json
@@ -27,6 +26,10 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from enrolled_server import NOBODY, EnrolledServer  # also puts deploy/ on the path
 
 import mosquitto  # isort: skip
@@ -601,8 +604,7 @@ class Import(Case):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     args, rest = parser.parse_known_args()
     BIN = args.bin.absolute()
     unittest.main(argv=[sys.argv[0], *rest])

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """A cluster of the released version gets transactions only when its last broker is upgraded. Until they are used, a broker
 can be rolled back; afterwards the released version neither opens the data nor joins with an empty directory."""
-import argparse
 import shutil
 import sys
 import tempfile
@@ -9,7 +8,10 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/compat')]
 from brokers import Brokers  # noqa: E402
 from procs import raise_when_stopped, ready, wait_until  # noqa: E402
@@ -76,8 +78,7 @@ def run(brokers, old, new):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     parser.add_argument('--old', type=Path, help='directory of the released programs; without it they are built')
     args = parser.parse_args()
     raise_when_stopped()

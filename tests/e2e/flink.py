@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """examples/flink averages the events of two agents on three brokers. Flink is killed inside a transaction and restored
 from its checkpoint while a broker is down. Each window must be written once, with the right average."""
-import argparse
 import json
 import socket
 import subprocess
@@ -12,7 +11,10 @@ from contextlib import ExitStack, closing
 from datetime import UTC, datetime
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path.insert(0, str(ROOT / 'deploy'))
 from brokers import Brokers  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition  # noqa: E402
@@ -105,8 +107,7 @@ def run(programs, work, cleanup):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     arguments = parser.parse_args()
     raise_when_stopped()
     if subprocess.call([sys.executable, EXAMPLE, '--fetch']):

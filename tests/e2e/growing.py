@@ -7,11 +7,13 @@ was; 1: not; 77: this Python has no librdkafka.
 """
 from __future__ import annotations
 
-import argparse
 import json
 import sys
 import tempfile
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY)]
@@ -84,8 +86,7 @@ def run(bin_dir: Path, data: Path, base_port: int) -> dict[str, object]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--base-port', type=int, default=21_300)
     args = parser.parse_args()
     raise_when_stopped()

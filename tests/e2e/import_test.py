@@ -3,7 +3,6 @@
 Mosquitto or confluent_kafka is missing."""
 from __future__ import annotations
 
-import argparse
 import json
 import os
 import shutil
@@ -14,7 +13,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
 from procs import Stack, Trouble, find_mosquitto, has_librdkafka, port_is_free, wait_until  # noqa: E402
 
@@ -236,18 +238,15 @@ class Import(unittest.TestCase):
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     args, rest = parser.parse_known_args()
     Import.bin = args.bin.absolute()
     try:
         find_mosquitto()
     except Trouble as error:
-        print(f'SKIPPED: {error}')
-        return 77
+        harness.skip(str(error))
     if not has_librdkafka():
-        print('SKIPPED: confluent_kafka is missing')
-        return 77
+        harness.skip('confluent_kafka is missing')
     return 0 if unittest.main(argv=[sys.argv[0], *rest], exit=False).result.wasSuccessful() else 1
 
 

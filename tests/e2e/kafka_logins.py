@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """The gateway reaches Apache Kafka with TLS, client certificates, SCRAM and PLAIN, and says why when it cannot."""
-import argparse
 import json
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ('deploy', 'tests/compat')]
 import certificates  # noqa: E402
@@ -107,8 +109,7 @@ class Trials:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     args = parser.parse_args()
     raise_when_stopped()
     with tempfile.TemporaryDirectory(prefix='edgelog-logins-') as folder:

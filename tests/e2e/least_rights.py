@@ -5,7 +5,6 @@
   pipeline   every event once, through gateway, sink, source, streams and console
   mistakes   each program names cause and remedy of each mistake; the events wait, and none is dropped
   move       a running fleet moves here from another log, by the steps of docs/moving-to-kafka.md"""
-import argparse
 import json
 import os
 import shutil
@@ -19,6 +18,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from unittest import mock
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from fleet import ROLES, SECONDS, Fleet, events, records
 
 # isort: split
@@ -256,9 +259,8 @@ def move(log, folder):
 
 def main():
     scenarios = {each.__name__: each for each in (users, pipeline, mistakes, move)}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = harness.parser(__doc__)
     parser.add_argument('scenarios', nargs='+', choices=scenarios)
-    parser.add_argument('--bin', type=Path, required=True)
     parser.add_argument('--log', choices=LOGS, default='cloud-broker')
     parser.add_argument('--nodes', type=int, default=3)
     args = parser.parse_args()
@@ -275,5 +277,4 @@ if __name__ == '__main__':
     try:
         main()
     except kafka.Unavailable as why:
-        print(f'SKIPPED: {why}')
-        sys.exit(77)
+        harness.skip(str(why))

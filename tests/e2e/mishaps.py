@@ -7,7 +7,6 @@ reads. Exit code 0: all held; 1: not; 77: no kcat.
 """
 from __future__ import annotations
 
-import argparse
 import contextlib
 import json
 import os
@@ -20,7 +19,10 @@ import threading
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from brokers import Brokers
 from procs import Process, Trouble, get, metrics, programs, raise_when_stopped, say, wait_until
 
@@ -217,9 +219,8 @@ MISHAPS = {each.__name__: each for each in (wrong_settings, unmounted_disks, col
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('names', nargs='*', metavar='MISHAP', help=f'of {", ".join(MISHAPS)}; all, unless named')
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
     args = parser.parse_args()
     raise_when_stopped()
     if not shutil.which('kcat'):

@@ -3,7 +3,6 @@
 
   tests/e2e/missing_topics.py --bin build/quick/bin
 """
-import argparse
 import json
 import shutil
 import sys
@@ -11,7 +10,10 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from procs import Process, Stack, get, port_answers, ready, say, wait_until
 from verify import read_topic
@@ -71,8 +73,7 @@ def check(stack: Stack, agent: Process, data: Path) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', type=Path, default='build/quick/bin', help='where the programs are')
+    parser = harness.parser(__doc__)
     programs = parser.parse_args().bin.absolute()
     with tempfile.TemporaryDirectory(prefix='edgelog-missing-topics-') as directory:
         folder = Path(directory)

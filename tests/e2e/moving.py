@@ -10,13 +10,15 @@ librdkafka, or there is no Java for --java.
 """
 from __future__ import annotations
 
-import argparse
 import json
 import shutil
 import sys
 import tempfile
 import time
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY), str(DIRECTORY.parent / 'compat')]
@@ -161,8 +163,7 @@ def run(bin_dir: Path, data: Path, base_port: int, java: bool) -> dict[str, obje
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--base-port', type=int, default=21_600)
     parser.add_argument('--data', help='directory that is kept; without it, a temporary one')
     parser.add_argument('--java', action='store_true', help="use Kafka's own tool")

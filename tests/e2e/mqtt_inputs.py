@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """What devices see of the agent's two MQTT inputs, and what reaches the log, with a real Mosquitto."""
-import argparse
 import json
 import signal
 import ssl
@@ -8,6 +7,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from guarded_site import GuardedSite, Server, cloud, connect
 from mqtt_wire import CONNACK, DISCONNECT, PUBACK, PUBREC, Client, Message, short
 from procs import Stack, metrics, ready, wait_until
@@ -239,8 +242,7 @@ SCENARIOS = [a_lamp_cannot_write_a_doors_events, a_device_that_sleeps_at_once_is
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--base-port', type=int, default=21092)
     parser.add_argument('only', nargs='*', default=[''], help='parts of the names of scenarios')
     args = parser.parse_args()

@@ -9,7 +9,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'deploy'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from procs import Process, find_mosquitto, port_answers, wait_until
 
 ELSEWHERE, WARNING = '192.0.2.1', 'without a user name'
@@ -34,8 +37,7 @@ def check(programs: Path, folder: Path) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--inside', action='store_true', help=argparse.SUPPRESS)
     args = parser.parse_args()
     if not args.inside:

@@ -20,7 +20,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
 from mosquitto import set_packet_size  # noqa: E402
 from procs import (  # noqa: E402
@@ -270,19 +273,16 @@ class Posting(unittest.TestCase):
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--posts', type=int, default=2_000)
     parser.add_argument('--kills', type=int, default=3)
     Posting.args, rest = parser.parse_known_args()
     try:
         find_mosquitto()
     except Trouble as error:
-        print(f'SKIPPED: {error}')
-        return 77
+        harness.skip(str(error))
     if not has_librdkafka():
-        print('SKIPPED: confluent_kafka is missing')
-        return 77
+        harness.skip('confluent_kafka is missing')
     return 0 if unittest.main(argv=[sys.argv[0], *rest], exit=False).result.wasSuccessful() else 1
 
 

@@ -2,11 +2,10 @@
 """Plays random MQTT sessions twice: directly against a Mosquitto with an access list, and through the agent's proxy.
 
 Clients must get the same answers and deliveries, and the log must hold exactly the events that a subscriber received.
-The differences that edge-agent/adapters/inputs/README.md lists are left out. An event with QoS 0 may be delivered with QoS 1, so also to a
+The differences in the README of the inputs are left out. An event with QoS 0 may be delivered with QoS 1, so also to a
 resumed session. A client of MQTT 3 uses one QoS for all its subscriptions. A client with a will on an event topic does not
 replace its own live connection, for which versions of Mosquitto have different rules.
 """
-import argparse
 import itertools
 import json
 import random
@@ -15,6 +14,10 @@ import sys
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from guarded_site import USERS, GuardedSite, Server, cloud, connect
 from mqtt_wire import DISCONNECT, Client, Message, text
 
@@ -141,8 +144,7 @@ def compare(site: GuardedSite, reference: Server, seeds: range, steps: int) -> N
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--base-port', type=int, default=21092)
     parser.add_argument('--first-seed', type=int, default=1)
     parser.add_argument('--seeds', type=int, default=8)

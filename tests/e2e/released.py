@@ -20,6 +20,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
 DIRECTORY = Path(__file__).resolve().parent
 ROOT = DIRECTORY.parents[1]
 sys.path[:0] = [str(ROOT / 'deploy'), str(DIRECTORY)]
@@ -164,8 +167,7 @@ def make(bin_dir: Path, archive: Path, base_port: int, work: Path) -> None:
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     parser.add_argument('--make', type=Path, metavar='FILE')
     parser.add_argument('archives', type=Path, nargs='*', metavar='FILE',
                         default=sorted((ROOT / 'tests' / 'released').glob('*.tar.zst')))

@@ -4,7 +4,6 @@
 tests/released/cluster/096dc84.tar.zst has three brokers that were killed with -9. They hold 3,000 events in `doors`, all
 read by `old-group`, and 100 keys in the compacted topic `rooms`. Agent a1 has 2,000 more events to send, and a sink
 has written the first 3,000 to sink.db."""
-import argparse
 import json
 import sqlite3
 import subprocess
@@ -13,7 +12,10 @@ import tempfile
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path.insert(0, str(ROOT / 'deploy'))
 from brokers import Brokers  # noqa: E402
 from confluent_kafka import Consumer, TopicPartition  # noqa: E402
@@ -72,8 +74,7 @@ def run(programs, work, cleanup):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     raise_when_stopped()
     with tempfile.TemporaryDirectory(prefix='edgelog-released-', dir='/var/tmp') as folder, ExitStack() as at_exit:
         run(parser.parse_args().bin.absolute(), Path(folder), at_exit)

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Three brokers with `listeners`: kcat logs in in every way, rights hold on brokers that forward, strangers cannot fill
 the cluster port, and a certificate is replaced without a restart."""
-import argparse
 import signal
 import socket
 import ssl
@@ -9,6 +8,9 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[2] / folder) for folder in ('deploy', 'tests/compat')]
 from procs import get, raise_when_stopped, wait_until  # noqa: E402
@@ -97,8 +99,7 @@ def the_certificate_is_replaced(log):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', required=True, type=Path)
+    parser = harness.parser(__doc__)
     args = parser.parse_args()
     raise_when_stopped()
     with (tempfile.TemporaryDirectory(prefix='edgelog-secured-') as folder,

@@ -4,13 +4,16 @@ agent and librdkafka's producer write. Then its certificate is replaced without 
 
   tests/e2e/securing.py --bin build/release/bin               builds the release once, into build/released
   tests/e2e/securing.py --bin build/release/bin --old DIR     takes its programs from DIR"""
-import argparse
 import shutil
 import ssl
 import sys
 import tempfile
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from fleet import SECONDS, Fleet, events, records
 
 # isort: split
@@ -91,8 +94,7 @@ def secure(log, fleet):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--old', type=Path, help=f'directory of the programs of {RELEASE}')
     args = parser.parse_args()
     raise_when_stopped()

@@ -25,6 +25,9 @@ from collections import defaultdict
 from itertools import pairwise
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
 DIRECTORY = Path(__file__).resolve().parent
 sys.path[:0] = [str(DIRECTORY.parent.parent / 'deploy'), str(DIRECTORY)]
 import foreground  # noqa: E402
@@ -152,10 +155,8 @@ def disturb(args: argparse.Namespace, servers: list[Server], sites: list[Site], 
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog='./run e2e servers', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = harness.parser(__doc__, prog='./run e2e servers', builds=True)
     parser.add_argument('faults', nargs='*', metavar='FAULT', help=f'of {", ".join([*FAULTS, NO_MAJORITY])}; all, unless named')
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
     parser.add_argument('--once', action='store_true', help='each fault only on the server with the most sites')
     parser.add_argument('--ipv6', action='store_true', help='the names of the servers have only IPv6 addresses')
     parser.add_argument('--sites', type=int, default=10)

@@ -22,6 +22,9 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
 DIRECTORY = Path(__file__).resolve().parent
 ROOT = DIRECTORY.parents[1]
 sys.path[:0] = [str(ROOT / 'deploy'), str(DIRECTORY)]
@@ -129,8 +132,7 @@ def scene(args: argparse.Namespace, work: Path) -> str:
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', required=True, type=lambda text: Path(text).absolute())
+    parser = harness.parser(__doc__)
     parser.add_argument('--kills', type=int, default=3, help='of the agent, with -9')
     parser.add_argument('--away', type=float, default=2, help='seconds until it starts again, at most')
     parser.add_argument('--restarts', type=int, default=1, help="of the site's Mosquitto")

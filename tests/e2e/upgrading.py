@@ -8,7 +8,6 @@ record must be read once and in order. Exit code 0: all held; 1: not; 77: no lib
 """
 from __future__ import annotations
 
-import argparse
 import json
 import shutil
 import subprocess
@@ -16,7 +15,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'e2e')]
 from brokers import Brokers  # noqa: E402
 from cluster import SKIPPED, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, make_topic  # noqa: E402
@@ -75,8 +77,7 @@ def upgrade(brokers: Brokers, new: Path) -> dict[str, object]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--old', type=Path, help=f'directory of the programs of {RELEASE}')
     args = parser.parse_args()
     raise_when_stopped()

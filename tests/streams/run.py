@@ -6,7 +6,6 @@ tests/streams/run.py --bin DIR --log cluster examples_survive_kills   instances 
 tests/streams/run.py --bin DIR --log apache-kafka --all
 """
 
-import argparse
 import itertools
 import sys
 import tempfile
@@ -15,6 +14,10 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import mishaps
 import operation
 import promises
@@ -93,8 +96,7 @@ def play(scenario, args, directory, log):
 
 def main():
     kinds = {**logs.LOGS, 'cluster': Cluster}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', type=lambda text: Path(text).absolute(), required=True)
+    parser = harness.parser(__doc__)
     parser.add_argument('--log', choices=kinds, default='cloud-broker')
     parser.add_argument('--base-port', type=int, default=27092)
     parser.add_argument('--all', action='store_true')

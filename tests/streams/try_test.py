@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """try_test.py --bin DIR [TEST...]: `edgelog-streams try` with good and bad queries, records and tables."""
 
-import argparse
 import json
 import re
 import shutil
@@ -12,9 +11,13 @@ import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import buildings
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = harness.ROOT
 WINDOW = 'window = "1s"\n'
 ENDLESS = 'WITH RECURSIVE c(i) AS (SELECT n FROM t UNION ALL SELECT i + 1 FROM c) '
 
@@ -311,8 +314,7 @@ class Try(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, required=True)
+    parser = harness.parser(__doc__)
     args, rest = parser.parse_known_args()
     PROGRAM = args.bin / 'edgelog-streams'
     unittest.main(argv=[sys.argv[0], *rest])

@@ -16,27 +16,38 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from collections.abc import Callable
 from pathlib import Path
-from typing import NoReturn
+from typing import NoReturn, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / 'deploy'))
 from procs import Process, wait_until  # noqa: E402
 
-__all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'skip', 'wait_until']
+__all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'skip', 'until', 'wait_until']
 
+Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
 SHARED_DATA = ROOT.parent / 'shared' / 'data'  # recorded buildings; a test that needs them skips if they are absent
 
 
-def parser(description: str | None = None) -> argparse.ArgumentParser:
-    """Returns a parser that already has --bin."""
-    made = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    made.add_argument('--bin', type=lambda text: Path(text).absolute(), default=ROOT / 'build/release/bin',
-                      help='the folder of the programs (default: build/release/bin)')
+def parser(description: str | None = None, prog: str | None = None, builds: bool = False) -> argparse.ArgumentParser:
+    """Returns a parser that already has --bin. With `builds` it has no default, and procs.programs() builds them."""
+    made = argparse.ArgumentParser(prog, description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    made.add_argument('--bin', type=lambda text: Path(text).absolute(), default=None if builds else ROOT / 'build/release/bin',
+                      help='the folder of the programs; without it they are ' + ('built' if builds else 'in build/release/bin'))
     return made
+
+
+def until(probe: Callable[[], Found], what: object, seconds: float = 120, pause: float = 0.25) -> Found:
+    """Returns the first true result of `probe`. If there is none in time, the failure names `what`, or what that returns."""
+    deadline = time.monotonic() + seconds
+    while not (result := probe()):
+        assert time.monotonic() < deadline, f'not within {seconds} s: {what() if callable(what) else what}'
+        time.sleep(pause)
+    return result
 
 
 def skip(reason: str) -> NoReturn:
