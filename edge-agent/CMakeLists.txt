@@ -27,5 +27,6 @@ edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-age
 edgelog_library(edge-agent/adapters/enrolment DEPENDS edge-agent_agent common_enrol common_mqtt_io)
 edgelog_library(edge-agent/adapters DEPENDS edge-agent_adapters_log edge-agent_adapters_inputs edge-agent_mappings edge-agent_adapters_enrolment
   simdjson::simdjson)
-edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_adapters)
+edgelog_library(edge-agent/manage DEPENDS edge-agent_adapters common_fleet)
+edgelog_program(edgelog-agent edge-agent/main.cc DEPENDS edge-agent_manage)
 target_compile_definitions(edgelog-agent PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")

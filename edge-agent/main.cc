@@ -27,6 +27,7 @@
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
 #include "edge-agent/adapters/try_command.h"
+#include "edge-agent/manage/reporter.h"
 
 namespace edgelog::agent {
 namespace {
@@ -44,6 +45,14 @@ void keep_memory_small() {
   mallopt(M_ARENA_MAX, 2);
   mallopt(M_MMAP_THRESHOLD, 128 << 10);
   mallopt(M_TRIM_THRESHOLD, 128 << 10);
+}
+
+Remarks remarks_of(const http::Readiness& readiness) {
+  Remarks all;
+  for (auto& [subject, text] : readiness.reasons()) all.problems.push_back({std::move(subject), std::move(text)});
+  for (const auto& [subject, texts] : readiness.notes())
+    for (const std::string& text : texts) all.notes.push_back({subject, text});
+  return all;
 }
 
 class AgentProcess {
@@ -123,6 +132,10 @@ class AgentProcess {
         std::make_unique<Driver>(config_.core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
+    reporter_ = std::make_unique<Reporter>(*driver_, version, config_.site, io::random_seed());
+    driver_->on_document([this](uplink::Carried document) {
+      if (document.kind == uplink::Document::report_request) reporter_->send();
+    });
     for (InputConfig& input : config_.inputs) open_input(input);
     for (Intake& intake : intakes_) intake.restore(births);
     const config::Endpoint& admin = config_.admin_endpoint;
@@ -188,6 +201,7 @@ class AgentProcess {
     for (auto& probe : topic_probes_) probe->tend(io::boottime_now());
     if (renewal_) tend_renewal();
     board_->refresh();
+    if (!stopping_) reporter_->observe(remarks_of(board_->readiness()), uplink_->connected());
     const Instant now = io::boottime_now();
     if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
@@ -231,6 +245,7 @@ class AgentProcess {
   std::unique_ptr<Renewal> renewal_;
   std::unique_ptr<io::Alarm> wake_;
   std::unique_ptr<Driver> driver_;
+  std::unique_ptr<Reporter> reporter_;
   std::deque<Intake> intakes_;
   SessionNotes session_notes_{config_.data + "/mqtt-sessions.json"};
   std::vector<std::unique_ptr<MqttInput>> mqtt_inputs_;

@@ -287,7 +287,7 @@ Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes paylo
                                            const uplink::Properties& properties, bool retain) {
   auto ticket = publish_confirmed(topic, payload, properties, retain, "");
   if (ticket && topic == uplink::state_topic(agent_)) state_ticket_ = *ticket;
-  if (ticket && topic == uplink::heartbeat_topic(agent_)) watch_.asked(*ticket);
+  if (ticket && uplink::question_in(properties)) watch_.asked(*ticket);
   return ticket;
 }
 

@@ -25,6 +25,7 @@ class StatusBoard {
   Status start(const std::string& host, std::uint16_t port);
   std::uint16_t port() const { return http_->port(); }
   void refresh();
+  const http::Readiness& readiness() const { return ready_; }
   // Why the certificate is not renewed. That makes the agent unready only while it has no uplink.
   void show_renewal(const std::string& trouble);
 

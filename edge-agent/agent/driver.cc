@@ -331,6 +331,7 @@ void Driver::connected() {
   uncounted_.clear();
   refused_publishes_ = 0;
   pulse_.connected();
+  repeat_stamp();
   publish_heartbeat();  // first, so that the gateway need not call for one
   say_online();
   core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
@@ -372,7 +373,12 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
     if (question_answered(own)) listed(uplink::as_topic_list(own));
   } else if (uplink::is_call(payload)) {
     pulse_.called();
+    stamp_heard_ = false;
+    stamped_question_ = -1;  // the pulse decides when a call is answered
     publish_due_heartbeat();
+  } else if (const auto document = uplink::document_in(payload); document && document_handler_) {
+    report_requested_ = report_requested_ || document->kind == uplink::Document::report_request;
+    document_handler_(*document);
   } else {
     return false;
   }
@@ -382,6 +388,7 @@ bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retain
 bool Driver::question_answered(const uplink::SiteList& list) {
   const bool listened = pulse_.listens();
   if (!pulse_.answered(list)) return false;
+  stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
   if (listened) ports_.uplink.listen_to_broadcast(false);
   return true;
 }
@@ -391,6 +398,31 @@ void Driver::listed(const uplink::TopicList& list) {
   settle();
 }
 
+void Driver::repeat_stamp() {
+  stamp_heard_ = false;
+  stamped_question_ = 0;
+}
+
+void Driver::set_stamp(uplink::Stamp stamp) {
+  if (stamp == stamp_) return;
+  stamp_ = std::move(stamp);
+  repeat_stamp();
+  publish_heartbeat();
+}
+
+void Driver::publish_document(uplink::Carried document) {
+  const Buffer payload = uplink::encode(document);
+  if (std::cmp_greater(payload.size(), ports_.uplink.payload_bytes_max())) return;
+  uplink::Properties properties;
+  if (stamp_ && document.kind == uplink::Document::report) uplink::add_stamp(properties, *stamp_);
+  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
+  const auto ticket = ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
+  if (!ticket) return;
+  bytes_published_ += payload.size();
+  uncounted_.insert(*ticket);
+  pulse_.published(*ticket, payload.size());
+}
+
 void Driver::publish_heartbeat() {
   if (ports_.uplink.connected()) publish_heartbeat(draft_heartbeat(core_, config_, now()));
 }
@@ -398,7 +430,8 @@ void Driver::publish_heartbeat() {
 void Driver::publish_due_heartbeat() {
   if (!ports_.uplink.connected()) return;
   HeartbeatDraft draft = draft_heartbeat(core_, config_, now());
-  if (pulse_.due(now().now, draft.vitals)) publish_heartbeat(std::move(draft));
+  const bool stamp_untold = stamp_ && !stamp_heard_ && stamped_question_ == 0;
+  if (stamp_untold || pulse_.due(now().now, draft.vitals)) publish_heartbeat(std::move(draft));
 }
 
 void Driver::publish_heartbeat(HeartbeatDraft draft) {
@@ -408,9 +441,12 @@ void Driver::publish_heartbeat(HeartbeatDraft draft) {
   uplink::Question question = pulse_.question(at);
   question.partitions = std::move(draft.partitions);
   const Buffer payload = uplink::encode(draft.message);
-  const auto ticket =
-      ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, uplink::properties_of(question), false);
+  uplink::Properties properties = uplink::properties_of(question);
+  const bool stamped = stamp_ && !(stamp_heard_ && report_requested_);
+  if (stamped) uplink::add_stamp(properties, *stamp_);
+  const auto ticket = ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
   if (!ticket) return;  // it stays due
+  if (stamped) stamped_question_ = question.number;
   bytes_published_ += payload.size();
   uncounted_.insert(*ticket);
   pulse_.asked(at, *ticket, draft.vitals);

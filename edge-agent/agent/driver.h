@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/uplink/documents.h"
 #include "edge-agent/agent/heartbeat.h"
 #include "edge-agent/agent/run.h"
 #include "edge-agent/core/agent.h"
@@ -76,6 +77,12 @@ class Driver {
   void listed(const uplink::TopicList& list);
   // Sends one now, whether or not it is due.
   void publish_heartbeat();
+  // Heartbeats carry the stamp until a gateway has heard it. The periodic ones of an idle site go without.
+  void set_stamp(uplink::Stamp stamp);
+  // `handler` gets what the gateway sends of common/uplink/documents.h.
+  void on_document(std::function<void(uplink::Carried)> handler) { document_handler_ = std::move(handler); }
+  // Tries once: the other side asks again.
+  void publish_document(uplink::Carried document);
   // About once a second: sends a heartbeat if one is due, and asks the log whether it has space (again).
   void tend();
 
@@ -116,6 +123,7 @@ class Driver {
   void publish_heartbeat(HeartbeatDraft draft);
   void publish_due_heartbeat();
   void say_online();
+  void repeat_stamp();
   void keep(BatchBytes batch);
   void forget(const Transaction& transaction);
   void tell_usage();
@@ -128,6 +136,10 @@ class Driver {
   DriverPorts ports_;
   Agent core_;
   Pulse pulse_{config_.pulse};
+  std::optional<uplink::Stamp> stamp_;
+  std::int32_t stamped_question_ = 0;  // the last heartbeat that carried the present stamp; 0: one is due
+  bool stamp_heard_ = false, report_requested_ = false;
+  std::function<void(uplink::Carried)> document_handler_;
   bool new_stream_ = false;  // it has had its first event since the last settle()
   Effects effects_, performing_;
   bool settling_ = false;

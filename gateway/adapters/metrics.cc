@@ -61,6 +61,14 @@ void list_metrics(const Bridge& bridge, const client::Client& client, MetricList
            fleet.failures);
   list.add("edgelog_gateway_agents", "Agents that this gateway knows.", fleet.agents);
   list.add("edgelog_gateway_agents_online", "Agents that are online.", fleet.online);
+  const CourierMetrics& courier = bridge.courier().metrics();
+  list.add("edgelog_gateway_report_requests_total", "Requests to sites for their reports.", courier.report_requests);
+  list.add("edgelog_gateway_reports_total", "Reports written to edgelog.sites.",
+           bridge.courier().sites_topic().written());
+  list.add("edgelog_gateway_reports_dropped_total", "Reports that did not reach the log; they are asked for again.",
+           bridge.courier().sites_topic().dropped());
+  list.add("edgelog_gateway_orders_total", "Orders sent to sites, including repeats.", courier.orders);
+  list.add("edgelog_gateway_questions_total", "Questions sent to sites.", courier.questions);
   const OutboxMetrics& outbox = bridge.outbox_metrics();
   list.add("edgelog_gateway_answer_messages_total", "MQTT messages with answers.", outbox.messages);
   list.add("edgelog_gateway_answers_dropped_total", "Answers dropped because too many waited.", outbox.dropped);

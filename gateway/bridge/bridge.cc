@@ -52,6 +52,7 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       outbox_(ports_.uplink),
       reader_(generation_, ports_.client, {.plain_bytes_max = plain_bytes_max(config.core.batch_bytes_max)}),
       fleet_(config.fleet, config.name, ports_.client, ports_.timer),
+      courier_({ports_.client, ports_.uplink, ports_.timer, ports_.wall}, courier_events()),
       read_check_(config.name),
       membership_(
           config.group, ports_.client, ports_.timer, [this](const Shards& shards) { own(shards); },
@@ -70,6 +71,14 @@ Topics::Events Bridge::topic_events() {
           [this](const std::string& topic) { return former_ ? former_->partitions(topic) : 0; },
           [this] { sites_.poll_began(ports_.timer.now()); },
           [this](const std::string& topic) { return sites_.is_named(topic); }};
+}
+
+Courier::Events Bridge::courier_events() {
+  return {[this](std::string_view topic) { topics_.needs_own(topic); },
+          [this](const std::string& agent, const Courier::Named& named) {
+            fleet_.named(agent, {named.site, named.twin}, named.at_start);
+          },
+          [this] { schedule(); }};
 }
 
 void Bridge::follow_former_log(const BridgeConfig& config) {
@@ -109,6 +118,7 @@ void Bridge::stop(std::function<void()> done) {
 void Bridge::own(const Shards& shards) {
   metrics_.shards.set(static_cast<std::int64_t>(shards.count()));
   fleet_.own(shards);
+  courier_.own(shards);
   sites_.own(ports_.timer.now(), shards);
   ShardsAssigned assigned;
   for (std::uint32_t shard = 0; shard < uplink::shard_count; ++shard)
@@ -131,6 +141,7 @@ void Bridge::on_alarm() {
   outbox_.flush(ports_.timer.now(), ports_.wall());
   publish_list();
   tell_sites();
+  courier_.tick();
   schedule();
 }
 
@@ -167,6 +178,10 @@ void Bridge::judge_delivery() {
     obstacles_.met("fleet", denial_text("write", uplink::fleet_topic), ports_.timer.now());
   else
     obstacles_.passed("fleet");
+  if (std::string denial = courier_.trouble(); !denial.empty())
+    obstacles_.met("sites", std::move(denial), ports_.timer.now());
+  else
+    obstacles_.passed("sites");
   if (std::string now = obstacles_.trouble(ports_.timer.now()); now != obstacle_trouble_) {
     events_.state("agents", now);
     obstacle_trouble_ = std::move(now);
@@ -212,8 +227,8 @@ void Bridge::attend() { membership_.attend(attendance_.wanted(ports_.timer.now()
 void Bridge::schedule() {
   topics_.poll_by(sites_.poll_due());
   if (due_) return;
-  Instant at = std::min(
-      {core_.deadline(), topics_.deadline(), membership_.deadline(), fleet_.deadline(), attendance_.deadline()});
+  Instant at = std::min({core_.deadline(), topics_.deadline(), membership_.deadline(), fleet_.deadline(),
+                         attendance_.deadline(), courier_.deadline()});
   if (former_) at = std::min(at, former_->deadline());
   // A turn later, so that what is answered together is told together.
   if (ports_.uplink.connected())
@@ -321,11 +336,16 @@ void Bridge::state_came(const std::string& agent, const UplinkMessage& message) 
   if (state != "online" && state != "offline") return metrics_.bad_messages.add();
   const auto pulse = uplink::pulse_in(message.properties);
   fleet_.state(agent, state == "online", ports_.wall(), pulse.value_or(Duration{0}));
-  if (state == "offline") return sites_.offline(agent);
-  sites_.online(ports_.timer.now(), agent, pulse.has_value());
+  if (state == "online") return sites_.online(ports_.timer.now(), agent, pulse.has_value());
+  sites_.offline(agent);
+  courier_.offline(agent);
 }
 
 void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& message) {
+  if (const auto document = uplink::document_in(message.payload)) {
+    if (!courier_.document(agent, *document, message.properties)) metrics_.bad_messages.add();
+    return;
+  }
   uplink::Heartbeat heartbeat;
   if (!uplink::decode(message.payload, heartbeat)) return metrics_.bad_messages.add();
   for (const uplink::StreamState& stream : heartbeat.streams)
@@ -334,6 +354,7 @@ void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& messa
       topics_.needed(stream.topic);
   const auto question = uplink::question_in(message.properties);
   sites_.heartbeat(agent, heartbeat, question);
+  if (question) courier_.heartbeat(agent, message.properties);
   fleet_.heartbeat(agent, std::move(heartbeat), ports_.wall(), question ? question->pulse : Duration{0});
 }
 

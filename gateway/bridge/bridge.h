@@ -10,6 +10,7 @@
 
 #include "common/client/client.h"
 #include "common/record/batch.h"
+#include "gateway/bridge/courier.h"
 #include "gateway/bridge/fleet.h"
 #include "gateway/bridge/joined_log.h"
 #include "gateway/bridge/membership.h"
@@ -74,6 +75,7 @@ class Bridge final : public UplinkEvents {
   const OutboxMetrics& outbox_metrics() const { return outbox_.metrics(); }
   const SitesMetrics& sites_metrics() const { return sites_.metrics(); }
   const FleetMetrics& fleet_metrics() const { return fleet_.metrics(); }
+  const Courier& courier() const { return courier_; }
 
  private:
   struct Payload {
@@ -105,6 +107,7 @@ class Bridge final : public UplinkEvents {
   void tell_sites();
   Duration spread() const;
   Topics::Events topic_events();
+  Courier::Events courier_events();
   void follow_former_log(const BridgeConfig& config);
   void topics_known(TopicsKnown known);
   void judge_look(const std::string& topic, std::int16_t error);
@@ -127,6 +130,7 @@ class Bridge final : public UplinkEvents {
   std::optional<FormerLog> former_;
   JoinedLog reader_;
   Fleet fleet_;
+  Courier courier_;
   ReadCheck read_check_;
   Attendance attendance_;
   Membership membership_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <utility>
 
 #include "common/json/writer.h"
 #include "common/uplink/names.h"
@@ -44,10 +45,13 @@ void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max) {
   if (heartbeat.software_version.size() > version_max) heartbeat.software_version.resize(version_max);
 }
 
-std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway) {
+std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway,
+                       const SiteName& name) {
   std::string out =
       fmt::format(R"({{"v":1,"agent":{},"online":{},"since_ms":{},"seen_ms":{},"gateway":{})", json::quoted(agent),
                   state.online, state.since.value(), state.seen.value(), json::quoted(gateway));
+  if (!name.site.empty()) out += fmt::format(R"(,"site":{})", json::quoted(name.site));
+  if (name.twin) out += R"(,"twin":true)";
   if (state.pulse > Duration{0}) out += fmt::format(R"(,"pulse_ms":{})", to_millis(state.pulse));
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
@@ -107,6 +111,14 @@ void Fleet::state(const std::string& agent, bool online, WallMillis wall, Durati
   const bool turns = entry->state.online != online || entry->state.since.value() == 0;
   if (turns) set_online(*entry, online, wall);
   mark(agent, *entry, turns);
+}
+
+void Fleet::named(const std::string& agent, SiteName name, bool at_start) {
+  constexpr std::size_t site_bytes_max = 64;
+  if (name.site.size() > site_bytes_max || (names_.size() >= config_.agents_max && !names_.contains(agent))) return;
+  if (std::exchange(names_[agent], name) == name) return;
+  const auto found = agents_.find(agent);
+  if (found != agents_.end() && (found->second.state.online || at_start)) mark(agent, found->second, true);
 }
 
 void Fleet::set_online(Entry& entry, bool online, WallMillis wall) {
@@ -175,7 +187,10 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
     if (i == agents.size()) break;
     const std::string& agent = agents[i];
     Entry& entry = agents_.at(agent);
-    builder_.append(wall.value(), as_bytes(agent), as_bytes(fleet_json(agent, entry.state, gateway_)));
+    const auto name = names_.find(agent);
+    const std::string value =
+        fleet_json(agent, entry.state, gateway_, name == names_.end() ? SiteName{} : name->second);
+    builder_.append(wall.value(), as_bytes(agent), as_bytes(value));
     unmark(agent, entry);
     entry.urgent = false;
     entry.written = timer_.now();

@@ -39,6 +39,13 @@ struct FleetMetrics {
   Gauge agents, online;
 };
 
+// From the site's report.
+struct SiteName {
+  std::string site;  // empty: not known
+  bool twin = false;
+  bool operator==(const SiteName&) const = default;
+};
+
 struct AgentState {
   bool online = false;
   WallMillis since{};  // when `online` became what it is, by the gateway's clock
@@ -49,7 +56,8 @@ struct AgentState {
 // What of a heartbeat is told: streams of a topic's name, and so many.
 void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max);
 // The record's value.
-std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway);
+std::string fleet_json(const std::string& agent, const AgentState& state, const std::string& gateway,
+                       const SiteName& name = {});
 
 class Fleet {
  public:
@@ -57,6 +65,8 @@ class Fleet {
       : config_(config), gateway_(std::move(gateway)), client_(client), timer_(timer) {}
   void heartbeat(const std::string& agent, uplink::Heartbeat heartbeat, WallMillis wall, Duration pulse = {});
   void state(const std::string& agent, bool online, WallMillis wall, Duration pulse = {});
+  // `at_start`: the record of an offline site is written again too. Later on, that site may be at another server.
+  void named(const std::string& agent, SiteName name, bool at_start);
   void own(const Shards& shards);
   void tick(WallMillis wall);
   Instant deadline() const;
@@ -95,6 +105,7 @@ class Fleet {
   FleetMetrics metrics_;
   Shards owned_;
   std::map<std::string, Entry> agents_;
+  std::map<std::string, SiteName> names_;                // also of the sites of other servers
   std::set<Place> changed_;                              // in the order in which they are written
   std::deque<std::pair<Instant, std::string>> written_;  // records of quiet sites, oldest first
   Instant next_flush_{};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/fleet/records.h"
 #include "common/uplink/names.h"
 #include "common/wire/describe_configs.h"
 #include "gateway/bridge/obstacles.h"
@@ -22,6 +23,7 @@ constexpr std::int32_t message_bytes_default = 1'048'588;  // Kafka's
 constexpr Duration failure_pause = seconds(1);
 constexpr Duration step_timeout = seconds(15);
 constexpr Duration missing_kept = seconds(60);
+constexpr Duration questions_retention = seconds(86'400);
 
 }  // namespace
 
@@ -67,6 +69,12 @@ void Topics::metadata_changed() {
 
 void Topics::needed(const std::string& topic) {
   if (!demand_.note(topic, timer_.now()) || client_.metadata().topics().contains(topic)) return;
+  next_ = timer_.now();
+  again_ = step_ != Step::resting;
+}
+
+void Topics::needs_own(std::string_view topic) {
+  if (!own_needed_.emplace(topic).second) return;
   next_ = timer_.now();
   again_ = step_ != Step::resting;
 }
@@ -159,6 +167,13 @@ void Topics::create_missing() {
   for (const auto& [name, partitions] : missing_topics())
     if (const auto former = events_.former_partitions(name)) add(name, std::max(partitions, *former), false);
   if (!there.contains(uplink::fleet_topic)) add(std::string(uplink::fleet_topic), 1, true);
+  wanted.retention = questions_retention;
+  for (const std::string& name : own_needed_) {
+    if (there.contains(name)) continue;
+    add(name, 1, name == fleet::sites_topic);
+    // Answers may hold what devices sent, and only closed segments are deleted.
+    if (name == fleet::questions_topic) request.topics.back().configs.push_back({"segment.ms", "3600000"});
+  }
   if (!enough_brokers(missing)) return describe();
   if (chosen_here && !broker_asked_) return ask_for_broker_settings();
   const NodeId controller = client_.metadata().controller();
@@ -198,6 +213,8 @@ void Topics::created(const wire::CreateTopicsResponse& response) {
     else if (exists)  // Metadata lags behind, or hides it from this user.
       create_errors_[topic.name] = fmt::format("topic {}: exists, but the log does not show it: if that lasts, {}",
                                                topic.name, denial_text("describe", topic.name));
+    else if (topic.error_code == ErrorCode::topic_authorization_failed && own_needed_.contains(topic.name))
+      create_errors_[topic.name] = "sites cannot report or be managed: " + denial_text("see or create", topic.name);
     else if (topic.error_code == ErrorCode::topic_authorization_failed)
       denied_.insert(topic.name);
     else

@@ -56,6 +56,8 @@ class Topics {
   void metadata_changed();
   // An agent has events for this topic.
   void needed(const std::string& topic);
+  // A site needs edgelog.sites or edgelog.questions. Events flow without them, so a refusal is only a finding.
+  void needs_own(std::string_view topic);
   // The next cycle begins by then, unless the last one has failed. The latest call counts.
   void poll_by(Instant at) { wanted_ = at; }
   // Whether a rule names the topic, rather than allowing any.
@@ -104,6 +106,7 @@ class Topics {
   bool started_ = false;
   bool again_ = false;  // an agent needs a topic that the running cycle did not know of
   TopicDemand demand_;
+  std::set<std::string, std::less<>> own_needed_;
   std::map<std::string, Settings> topic_settings_;
   Settings broker_settings_;
   std::map<std::string, std::string> create_errors_;

@@ -1,0 +1,53 @@
+#include "edge-agent/manage/reporter.h"
+
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <array>
+#include <utility>
+
+namespace edgelog::agent {
+namespace {
+
+std::string host_name() {
+  std::array<char, 256> name{};
+  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+}  // namespace
+
+Reporter::Reporter(Driver& driver, std::string version, std::string site, std::uint64_t seed) : driver_(driver) {
+  report_.version = std::move(version);
+  report_.site = std::move(site);
+  report_.host = host_name();
+  report_.run = fleet::short_hash(fmt::format("{}", seed));
+  update();
+}
+
+void Reporter::observe(const Remarks& seen, bool connected) {
+  health_.observe(driver_.now().now, seen, connected);
+  const Remarks& told = health_.told();
+  if (!text_.empty() && told.problems == report_.problems && told.notes == report_.notes) return;
+  report_.problems = told.problems;
+  report_.notes = told.notes;
+  update();
+}
+
+void Reporter::show(const OrdersShown& orders) {
+  report_.managed = true;
+  report_.running = orders.running;
+  report_.last = orders.last;
+  order_ = orders.received;
+  update();
+}
+
+void Reporter::update() {
+  if (health_.known()) text_ = fleet::encode(report_);
+  driver_.set_stamp({report_.run, text_.empty() ? "" : fleet::short_hash(text_), order_});
+}
+
+void Reporter::send() {
+  if (!text_.empty()) driver_.publish_document({uplink::Document::report, text_});
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,179 @@
+#include "gateway/bridge/courier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/fleet/records.h"
+#include "common/uplink/names.h"
+#include "gateway/bridge/obstacles.h"
+
+namespace edgelog::gateway {
+namespace {
+
+// A thousand documents a second leave the MQTT server's one thread to the events.
+constexpr std::size_t documents_at_once = 50, document_bytes_at_once = 512 << 10;
+constexpr Duration documents_pause = milliseconds(50), failed_fetch_pause = seconds(1);
+constexpr std::size_t outgoing_bytes_max = 4 << 20;
+constexpr int unanswered_max = 8;
+
+}  // namespace
+
+Courier::Courier(Ports ports, Events events)
+    : ports_(std::move(ports)),
+      events_(std::move(events)),
+      sites_(fleet::sites_topic, OwnTopic::Start::beginning, ports_.client, ports_.timer, site_events()),
+      questions_(fleet::questions_topic, OwnTopic::Start::end, ports_.client, ports_.timer,
+                 {[this](const OwnTopic::Record& record) { question_record(record); }, [] {}, [] {}, events_.changed}) {
+}
+
+OwnTopic::Events Courier::site_events() {
+  return {[this](const OwnTopic::Record& record) { site_record(record); },
+          [this] {
+            caught_up_ = true;
+            stamps_.caught_up(ports_.timer.now());
+          },
+          [this] {
+            caught_up_ = false;
+            stamps_.forget_log(ports_.timer.now());
+          },
+          events_.changed};
+}
+
+void Courier::site_record(const OwnTopic::Record& record) {
+  const auto key = fleet::parse_key(record.key);
+  if (!key) return;
+  const Instant now = ports_.timer.now();
+  if (key->kind == fleet::Kind::order) {
+    std::optional<LoggedOrder> order;
+    if (record.value && record.value->size() <= uplink::signed_bytes_max)
+      order = LoggedOrder{fleet::short_hash(*record.value), record.offset};
+    stamps_.logged(now, key->agent, std::move(order));
+  } else if (key->kind == fleet::Kind::report) {
+    std::optional<LoggedReport> report;
+    if (const auto read = record.value ? fleet::decode_report_record(*record.value) : std::nullopt) {
+      report = LoggedReport{read->report.run, read->hash, read->twin};
+      events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
+    }
+    stamps_.logged(now, key->agent, std::move(report));
+  }
+}
+
+// Whoever asks repeats a question that gets lost.
+void Courier::question_record(const OwnTopic::Record& record) {
+  const auto key = fleet::parse_key(record.key);
+  if (!key || key->kind != fleet::Kind::question || !record.value || !stamps_.serves(key->agent)) return;
+  if (record.value->size() > uplink::signed_bytes_max || outgoing_bytes_ >= 2 * outgoing_bytes_max) return;
+  queue(key->agent, {uplink::Document::question, *record.value});
+  int& unanswered = unanswered_[key->agent];
+  unanswered = std::min(unanswered + 1, unanswered_max);
+  metrics_.questions.add();
+}
+
+void Courier::heartbeat(const std::string& agent, const UserProperties& properties) {
+  const auto stamp = uplink::stamp_in(properties);
+  stamps_.heard(ports_.timer.now(), agent, stamp);
+  if (stamp && !sites_.exists()) events_.needs(fleet::sites_topic);
+  if (stamp && stamp->order && !questions_.exists()) events_.needs(fleet::questions_topic);
+}
+
+bool Courier::document(const std::string& agent, uplink::Carried document, const UserProperties& properties) {
+  if (document.kind == uplink::Document::report) return report_came(agent, document.text, properties);
+  return document.kind == uplink::Document::answer && answer_came(agent, document.text);
+}
+
+bool Courier::report_came(const std::string& agent, std::string_view report, const UserProperties& properties) {
+  const Instant now = ports_.timer.now();
+  heartbeat(agent, properties);
+  if (!stamps_.takes_report(now, agent)) return true;
+  if (!fleet::decode_report(report)) return false;
+  sites_.write(fleet::key_of(fleet::Kind::report, agent),
+               fleet::encode_report_record(report, ports_.wall().value(), stamps_.is_twin(now, agent)));
+  return true;
+}
+
+bool Courier::answer_came(const std::string& agent, std::string_view answer) {
+  if (answer.size() > uplink::answer_bytes_max) return false;
+  const auto asked = unanswered_.find(agent);
+  if (asked == unanswered_.end()) return true;  // another gateway has asked
+  if (--asked->second == 0) unanswered_.erase(asked);
+  questions_.write(fleet::key_of(fleet::Kind::answer, agent), std::string(answer));
+  return true;
+}
+
+bool Courier::can_fetch_orders() const { return !stamps_.to_send().empty() && outgoing_.empty(); }
+
+// One fetch brings the orders of a whole wave, since they were written together.
+void Courier::fetch_orders() {
+  fetch_at_ = never;
+  const Offset from = stamps_.to_send().begin()->first;
+  sites_.read(
+      from, [this](const OwnTopic::Record& record) { return take_order(record); },
+      [this, from](Offset next) {
+        const Instant now = ports_.timer.now();
+        // If it is still due, compaction has removed it, and a later record will say so.
+        if (const auto gone = stamps_.to_send().find(from); next > from && gone != stamps_.to_send().end())
+          stamps_.sent(now, gone->second);
+        fetch_at_ = next > from ? now : now + failed_fetch_pause;
+        events_.changed();
+      });
+}
+
+bool Courier::take_order(const OwnTopic::Record& record) {
+  if (outgoing_bytes_ >= outgoing_bytes_max) return false;
+  const auto due = stamps_.to_send().find(record.offset);
+  if (due == stamps_.to_send().end() || !record.value) return true;
+  const std::string agent = due->second;
+  if (record.key != fleet::key_of(fleet::Kind::order, agent)) return true;  // the topic has been replaced
+  queue(agent, {uplink::Document::order, *record.value});
+  stamps_.sent(ports_.timer.now(), agent);
+  metrics_.orders.add();
+  return true;
+}
+
+void Courier::queue(const std::string& agent, uplink::Carried document) {
+  outgoing_bytes_ += outgoing_.emplace_back(agent, uplink::encode(document)).second.size();
+}
+
+void Courier::publish() {
+  const Instant now = ports_.timer.now();
+  publish_at_ = now + documents_pause;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < documents_at_once && bytes < document_bytes_at_once && !outgoing_.empty(); ++i) {
+    const auto& [agent, payload] = outgoing_.front();
+    if (!ports_.uplink.answer(uplink::ack_topic(agent), payload)) return;
+    bytes += payload.size();
+    outgoing_bytes_ -= payload.size();
+    outgoing_.pop_front();
+  }
+  const Buffer request = uplink::encode(uplink::Carried{uplink::Document::report_request, ""});
+  for (std::size_t i = 0; i < documents_at_once && !stamps_.to_ask().empty(); ++i) {
+    const std::string agent = *stamps_.to_ask().begin();
+    if (!ports_.uplink.answer(uplink::ack_topic(agent), request)) return;
+    stamps_.asked(now, agent);
+    metrics_.report_requests.add();
+  }
+}
+
+void Courier::tick() {
+  const Instant now = ports_.timer.now();
+  sites_.tick(ports_.wall());
+  questions_.tick(ports_.wall());
+  stamps_.tick(now);
+  if (!ports_.uplink.connected()) return;
+  if (now >= publish_at_ && (!outgoing_.empty() || !stamps_.to_ask().empty())) publish();
+  if (now >= fetch_at_ && can_fetch_orders()) fetch_orders();
+}
+
+Instant Courier::deadline() const {
+  Instant at = std::min({sites_.deadline(), questions_.deadline(), stamps_.deadline()});
+  if (!ports_.uplink.connected()) return at;
+  if (!outgoing_.empty() || !stamps_.to_ask().empty()) at = std::min(at, publish_at_);
+  return can_fetch_orders() ? std::min(at, fetch_at_) : at;
+}
+
+std::string Courier::trouble() const {
+  if (sites_.denied()) return denial_text("read and write", fleet::sites_topic);
+  return questions_.denied() ? denial_text("read and write", fleet::questions_topic) : "";
+}
+
+}  // namespace edgelog::gateway

@@ -1,0 +1,78 @@
+#pragma once
+// Carries reports and answers from the sites to the log, and orders and questions from the log to the sites. It reads
+// none of them but the reports, and can neither sign nor change an order. gateway/core/stamps.h decides what is due.
+// Owner's thread only.
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "gateway/bridge/own_topic.h"
+#include "gateway/bridge/uplink.h"
+#include "gateway/core/stamps.h"
+
+namespace edgelog::gateway {
+
+struct CourierMetrics {
+  Counter report_requests, orders, questions;
+};
+
+class Courier {
+ public:
+  struct Ports {
+    client::Client& client;
+    Uplink& uplink;
+    Timer& timer;
+    std::function<WallMillis()> wall;
+  };
+  struct Named {
+    std::string site;
+    bool twin = false;
+    bool at_start = false;  // the record was in the log when this gateway started
+  };
+  struct Events {
+    std::function<void(std::string_view topic)> needs;  // a topic that does not exist yet
+    std::function<void(const std::string& agent, const Named&)> named;
+    std::function<void()> changed;  // the deadline may be another
+  };
+  Courier(Ports ports, Events events);
+
+  void own(const Shards& shards) { stamps_.own(ports_.timer.now(), shards); }
+  // Of an agent of 0.4 or later.
+  void heartbeat(const std::string& agent, const UserProperties& properties);
+  void offline(const std::string& agent) { stamps_.offline(ports_.timer.now(), agent); }
+  // False: it is malformed, or of a kind that sites do not send.
+  bool document(const std::string& agent, uplink::Carried document, const UserProperties& properties);
+
+  void tick();
+  Instant deadline() const;
+  // What the log's rights keep it from doing; empty: nothing.
+  std::string trouble() const;
+  const CourierMetrics& metrics() const { return metrics_; }
+  const OwnTopic& sites_topic() const { return sites_; }
+
+ private:
+  OwnTopic::Events site_events();
+  void site_record(const OwnTopic::Record& record);
+  void question_record(const OwnTopic::Record& record);
+  bool report_came(const std::string& agent, std::string_view report, const UserProperties& properties);
+  bool answer_came(const std::string& agent, std::string_view answer);
+  bool can_fetch_orders() const;
+  void fetch_orders();
+  bool take_order(const OwnTopic::Record& record);
+  void queue(const std::string& agent, uplink::Carried document);
+  void publish();
+
+  const Ports ports_;
+  const Events events_;
+  Stamps stamps_;
+  OwnTopic sites_, questions_;
+  bool caught_up_ = false;
+  std::deque<std::pair<std::string, Buffer>> outgoing_;  // with the agent
+  std::size_t outgoing_bytes_ = 0;
+  std::map<std::string, int> unanswered_;  // how many questions each site was sent and has not answered
+  Instant publish_at_{}, fetch_at_{};      // the second is `never` during a fetch
+  CourierMetrics metrics_;
+};
+
+}  // namespace edgelog::gateway
