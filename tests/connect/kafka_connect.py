@@ -60,7 +60,7 @@ def jars() -> str:
 class KafkaConnect:
     """One worker whose sinks come and go, tuned: 5,000 records a poll instead of 500, and rewritten batches."""
 
-    def __init__(self, data: Path, brokers: str) -> None:
+    def __init__(self, data: Path, brokers: str, class_path: str = '') -> None:
         data.mkdir(parents=True)
         self.admin = f'http://127.0.0.1:{free_port()}'
         worker = {'bootstrap.servers': brokers, 'listeners': self.admin, 'offset.storage.file.filename': data / 'offsets',
@@ -70,11 +70,12 @@ class KafkaConnect:
                   'plugin.discovery': 'only_scan'}
         (data / 'worker.properties').write_text(''.join(f'{key}={value}\n' for key, value in worker.items()))
         self.process = Process('kafka-connect', [
-            'java', '-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', jars(),
+            'java', '-Xmx1g', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-cp', class_path or jars(),
             'org.apache.kafka.connect.cli.ConnectStandalone', data / 'worker.properties'], data / 'log')
 
     def start(self) -> None:
-        self.process.start()
+        if not self.process.running():
+            self.process.start()
         wait_until(lambda: get(f'{self.admin}/connectors')[0] == 200, 'Kafka Connect runs', 300, [self.process])
 
     def add(self, name: str, topic: str, url: str, latest: bool) -> None:

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """The programs with which analysts read the lake: PyIceberg, DuckDB and Spark. They are kept in .cache.
 
-    lake_readers.py [--spark]      fetches them, so that the tests can run where there is no network
+    lake_readers.py [--spark] [COMMAND...]   fetches them if it can, then runs the command
+
+A test in a network namespace cannot download, so it is registered with `THROUGH ${PYTHON3} tests/support/lake_readers.py`.
 
 A table is named by its place, and each reader takes each kind of place:
 
@@ -126,6 +128,20 @@ def pyiceberg_table(place: Place) -> Any:
     return RestCatalog('lake', uri=place.uri, token=place.token, **trust).load_table(place.table)
 
 
+def pyiceberg_rows(place: Place) -> list[Row]:
+    """Arrow's S3 client learns of a private authority only from the environment, and only once in a process."""
+    if not isinstance(place, Catalog) or not place.ca_file:
+        return list(pyiceberg_table(place).scan().to_arrow().to_pylist())
+    import pyarrow.feather
+    script = ('import sys, pyarrow.feather; from pyiceberg.catalog import load_catalog; _, uri, token, name, out = sys.argv; '
+              "pyarrow.feather.write_feather(load_catalog('lake', uri=uri, token=token).load_table(name).scan().to_arrow(), out)")
+    trust = dict.fromkeys(('SSL_CERT_FILE', 'REQUESTS_CA_BUNDLE'), str(place.ca_file))
+    with tempfile.NamedTemporaryFile() as out:
+        subprocess.run([sys.executable, '-c', script, place.uri, place.token, place.table, out.name], check=True, timeout=600,
+                       env=os.environ | trust | {'PYTHONPATH': str(python_packages())})
+        return list(pyarrow.feather.read_table(out.name).to_pylist())
+
+
 def sql_text(text: object) -> str:
     return "'" + str(text).replace("'", "''") + "'"
 
@@ -134,6 +150,19 @@ def duckdb_preamble() -> str:
     """Returns the statements that load the extensions from .cache and keep DuckDB from downloading any."""
     files = [next((python_packages() / 'extensions').rglob(f'{name}.duckdb_extension')) for name in EXTENSIONS]
     return 'SET autoinstall_known_extensions = false; ' + ''.join(f'LOAD {sql_text(file)}; ' for file in files)
+
+
+def shell_with_duckdb(command: str, home: Path, typed: str = '') -> str:
+    """Runs a command as an analyst who has DuckDB, and its extensions in `home`, so that INSTALL downloads nothing."""
+    import duckdb
+    home.mkdir(exist_ok=True)
+    with duckdb.connect(config={'extension_directory': str(home / '.duckdb/extensions')}) as session:
+        session.execute(duckdb_preamble().replace('LOAD ', 'INSTALL '))
+    folder = python_packages()
+    environment = {'HOME': str(home), 'PATH': f'{folder}/duckdb_cli:/usr/bin:/bin', 'AWS_EC2_METADATA_DISABLED': 'true'}
+    done = subprocess.run(['sh', '-c', command], input=typed, cwd=home, env=environment, capture_output=True, text=True, timeout=300,
+                          check=False)
+    return done.stdout + done.stderr
 
 
 def duckdb_rows(place: Place, query: str) -> list[Row]:
@@ -210,7 +239,10 @@ def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
 if __name__ == '__main__':
     try:
         print(python_packages())
-        if '--spark' in sys.argv[1:]:
+        if '--spark' in sys.argv[1:2]:
             print(spark_jars())
     except kafka.Unavailable as why:
-        sys.exit(str(why))
+        print(why, file=sys.stderr)
+    if rest := sys.argv[2:] if '--spark' in sys.argv[1:2] else sys.argv[1:]:
+        sys.stdout.flush()
+        os.execvp(rest[0], rest)
