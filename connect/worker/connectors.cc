@@ -15,6 +15,7 @@
 #include "connect/adapters/sqlite_cache.h"
 #include "connect/adapters/sqlite_store.h"
 #include "connect/adapters/sqlite_table.h"
+#include "connect/lake/writer/lake.h"
 #include "connect/sink/influx_sink.h"
 #include "connect/sink/sink.h"
 #include "connect/sink/webhook_sink.h"
@@ -118,6 +119,14 @@ Status run_source(const KafkaSettings& kafka, const SourceConfig& config, Report
       fmt::format("may not join the group connect-{}.source: give this user the right Read on it", config.name)};
 }
 
+Status run_lake(const KafkaSettings& kafka, const lake::Settings& settings, Report& report,
+                const std::atomic<bool>& stop) {
+  KafkaSettings grouped = kafka;
+  grouped.properties.emplace_back("partition.assignment.strategy", "range");  // One worker gets every partition 0.
+  return as_member(grouped, "lake", settings.name, lake::group_of(settings), settings.topics,
+                   [&](LogReader& member) { return lake::run_lake(settings, kafka, member, report, stop); });
+}
+
 StoreSettings store_settings(const SinkConfig& config) {
   TableRules rules;
   rules.key = config.key_column;
@@ -189,6 +198,11 @@ Connectors make_connectors(const ConnectConfig& config, http::Readiness& readine
         [kafka, source](Report& report, const std::atomic<bool>& stop) {
           return run_source(kafka, source, report, stop);
         },
+        readiness));
+  for (const lake::Settings& lake : config.lakes)
+    connectors.push_back(std::make_unique<Connector>(
+        "lake", lake.name, fmt::format("{}", fmt::join(lake.topics, ", ")), lake.store.url,
+        [kafka, lake](Report& report, const std::atomic<bool>& stop) { return run_lake(kafka, lake, report, stop); },
         readiness));
   return connectors;
 }

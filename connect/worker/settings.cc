@@ -49,6 +49,19 @@ constexpr const char* sample = R"TOML(
 # url = "http://db:8086/write?db=building"         # or "http://db:8086/api/v2/write?org=acme&bucket=building"
 # format = "influxdb"                      # "victoriametrics": the same without text; "json": a webhook
 
+# [lake.buildings]                         # topics -> Iceberg tables of Parquet files, exactly once
+# topics = ["climate", "doors"]
+# url = "/var/lib/edgelog-connect/lake"    # or "s3://acme/lake", with the next four
+# endpoint = "https://s3.example.org"      # default: Amazon's
+# region = "us-east-1"
+# credentials_file = "/run/secrets/lake"
+# ca_file = "/etc/edgelog/s3-ca.pem"       # default: the system's authorities
+# columns = { badge = "long" }             # or "double", "string", "boolean"; default: by the first value
+# commit_every = "60s"                     # how soon new rows are visible
+# history = "30m"                          # how long replaced files stay for queries that are running
+# retention = "730d"                       # counts from when the lake stored a row; default: unlimited
+# start_over = []                          # for a recreated topic, the word that the status names
+
 # [source.rooms]                           # table -> topic, kept up to date
 # database = "postgresql://edgelog@db/building"
 # password_file = "/run/secrets/building"
@@ -167,6 +180,15 @@ Status read_connectors(const config::Table& root, ConnectConfig& config) {
                                "and _: it names a replication slot",
                                slot_name_max));
   }
+  std::set<std::pair<std::string, std::string>> tables;
+  for (const auto& [name, table] : root.named_tables("lake")) {
+    named(name, table);
+    const lake::Settings& lake = config.lakes.emplace_back(lake::read_settings(name, table));
+    const std::string place = lake.store.endpoint + lake.store.url.substr(0, lake.store.url.find_last_not_of('/') + 1);
+    for (const std::string& topic : std::set(lake.topics.begin(), lake.topics.end()))
+      if (!tables.emplace(place, topic).second)
+        table.refuse("url", fmt::format("a place of its own: another lake keeps the topic {} there", topic));
+  }
   TRY(config::read_kafka(root.table("kafka"), config.kafka));
   return rdkafka::check_properties(config.kafka);
 }
@@ -191,7 +213,7 @@ std::vector<const char*> without_removal(int argc, const char* const* argv, Conn
 std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig& config) {
   config::Settings settings(
       {"edgelog-connect",
-       "Copies topics to databases and webhooks, and tables to topics.",
+       "Copies topics to databases, webhooks and Iceberg tables, and tables to topics.",
        {"edgelog-connect --config connect.toml",
         "edgelog-connect --config connect.toml --check-config   tries log and databases, and "
         "changes neither",
@@ -204,8 +226,10 @@ std::optional<int> read_config(int argc, const char* const* argv, ConnectConfig&
                "programs can share one; its properties replace those of the own [kafka] table");
   settings.nested(sample, [&](const config::Table& root) { return read_connectors(root, config); });
   settings.check([&]() -> Status {
-    if (config.sinks.empty() && config.sources.empty())
-      return Error{Code::invalid, "expected at least one [sink.NAME] or [source.NAME]: --print-config shows examples"};
+    if (config.sinks.empty() && config.sources.empty() && config.lakes.empty())
+      return Error{
+          Code::invalid,
+          "expected at least one [sink.NAME] or [source.NAME], or a [lake.NAME]: --print-config shows examples"};
     const auto admin = config::parse_endpoint(config.admin);
     if (!admin) return Error{Code::invalid, fmt::format("admin: {}", admin.error().what)};
     config.admin_endpoint = *admin;

@@ -8,6 +8,7 @@
 #include "common/rdkafka/writer.h"
 #include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
+#include "connect/lake/writer/lake.h"
 #include "connect/sink/sink.h"
 #include "connect/worker/connectors.h"
 #include "connect/worker/trial_sink.h"
@@ -114,6 +115,14 @@ int try_source(const SourceConfig& config) {
   return 0;
 }
 
+int try_lake(rdkafka::KafkaReader& log, const lake::Settings& settings, const std::vector<SourceConfig>& sources) {
+  if (const auto places = places_of(log, settings.topics, sources); !places) return say(settings.name, places.error());
+  const auto found = lake::try_lake(settings);
+  if (!found) return say(settings.name, found.error());
+  std::printf("%s: %s\n", settings.name.c_str(), found->c_str());
+  return 0;
+}
+
 }  // namespace
 
 int try_config(const ConnectConfig& config) {
@@ -125,6 +134,7 @@ int try_config(const ConnectConfig& config) {
   for (const SinkConfig& sink : config.sinks) worst = std::max(worst, try_sink(**log, sink, config.sources));
   for (const SourceConfig& source : config.sources)
     worst = std::max({worst, try_topic(**log, kafka, source), try_source(source)});
+  for (const lake::Settings& lake : config.lakes) worst = std::max(worst, try_lake(**log, lake, config.sources));
   return worst;
 }
 

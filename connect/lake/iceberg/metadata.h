@@ -82,6 +82,9 @@ std::string_view partition_fields_json(bool by_month);
 inline std::string topic_prefix(std::string_view topic) { return "topics/" + std::string(topic); }
 // The table's absolute address: "s3://acme/lake/topics/climate" or "file:///srv/lake/topics/climate".
 std::string location_of(const bucket::Bucket& bucket, const std::string& prefix);
+// The part of a file's absolute address that is below its table.
+std::string relative_name(std::string_view address);
+inline constexpr std::int64_t versions_kept = 10;
 std::string version_key(const std::string& prefix, std::int64_t version);
 // In rising order.
 Result<std::vector<std::int64_t>> list_versions(bucket::Bucket& bucket, const std::string& prefix,

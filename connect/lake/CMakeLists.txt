@@ -1,0 +1,6 @@
+edgelog_library(connect/lake/requests HOT DEPENDS common_json common_sasl)
+edgelog_library(connect/lake/rows HOT DEPENDS connect_lake_requests PkgConfig::UTF8PROC)
+edgelog_library(connect/lake/parquet HOT DEPENDS connect_lake_rows PkgConfig::ZSTD)
+edgelog_library(connect/lake/iceberg DEPENDS connect_lake_parquet common_bucket)
+edgelog_library(connect/lake/tables DEPENDS connect_lake_iceberg)
+edgelog_library(connect/lake/writer DEPENDS connect_lake_tables connect_sink common_io common_rdkafka common_worker)

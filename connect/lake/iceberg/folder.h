@@ -1,0 +1,36 @@
+#pragma once
+// The objects of one table in its bucket, by names that are relative to the table.
+#include <map>
+#include <string>
+
+#include "common/bucket/bucket.h"
+#include "connect/lake/iceberg/manifest.h"
+
+namespace edgelog::lake {
+
+// The files that a version's snapshots need.
+struct Contents {
+  Manifests manifests;                          // Of the current snapshot.
+  std::map<std::string, std::int64_t> retired;  // What only earlier snapshots need, and the last of those.
+};
+
+struct Folder {
+  bucket::Bucket* bucket;
+  std::string prefix;
+  bucket::Limits limits = {};
+
+  std::string key(std::string_view name) const { return prefix + "/" + std::string(name); }
+  std::string url(std::string_view name) const { return bucket->url() + "/" + key(name); }
+  Result<std::string> get(std::string_view name, std::optional<bucket::Range> range = {}) const;
+  Status put(std::string_view name, std::string_view bytes) const;
+  Status remove(std::string_view name) const;
+
+  Result<Contents> read_contents(const Metadata& metadata) const;
+  // Deletes what the version does not need, of the files that writers up to `writer_max` made for this table.
+  Status sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max) const;
+};
+
+// Each file's own name begins so. Files of another table in the same place, or of other programs, are never deleted.
+std::string file_stem(const Metadata& metadata, std::int64_t count);
+
+}  // namespace edgelog::lake

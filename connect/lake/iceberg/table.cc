@@ -1,0 +1,238 @@
+#include "connect/lake/iceberg/table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/sasl/scram.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+
+namespace edgelog::lake {
+namespace {
+
+constexpr std::string_view hint_name = "metadata/version-hint.text";
+// A manifest with so many files stays as it is. Each commit joins the smaller ones with its new files.
+constexpr std::size_t manifest_files_full = 100;
+constexpr std::int64_t age_step_max_ms = 2 * 86'400'000;
+
+Error overtaken(const Folder& folder) { return {Code::exists, folder.url("") + " has another writer"}; }
+
+std::string month_folder(std::optional<std::int32_t> month) {
+  if (!month) return "undated";
+  const std::int32_t since_year_0 = *month + 1970 * 12;
+  return fmt::format("{:04}-{:02}", since_year_0 / 12, since_year_0 % 12 + 1);
+}
+
+std::string_view operation_of(const Change& change) {
+  if (change.same_rows) return "replace";
+  if (change.removed.empty()) return "append";
+  return change.added.empty() ? "delete" : "overwrite";
+}
+
+}  // namespace
+
+std::string fresh_uuid() {
+  const std::string digits = text::hex(sasl::random_bytes(16));
+  return fmt::format("{}-{}-4{}-8{}-{}", digits.substr(0, 8), digits.substr(8, 4), digits.substr(13, 3),
+                     digits.substr(17, 3), digits.substr(20));
+}
+
+std::int64_t stored_ms_of(const DataFile& file) {
+  return 1000 * text::number_in<std::int64_t>(std::string_view(file.name).substr(file.name.rfind('-') + 1));
+}
+
+Result<Table> Table::claim(Folder folder, const Options& options, WallMillis now) {
+  auto newest = load_newest(*folder.bucket, folder.prefix, folder.limits);
+  if (!newest) return newest.error();
+  Table table(std::move(folder), options.history);
+  std::optional<Version>& version = *newest;
+  if (version) table.metadata_ = std::move(version->metadata);
+  TRY(version ? table.take_over(now) : table.create(options, now));
+  return table;
+}
+
+Status Table::create(const Options& options, WallMillis now) {
+  const auto data = folder_.bucket->list(folder_.key("data/"), {}, folder_.limits);
+  if (!data) return data.error();
+  if (!data->objects.empty())
+    return Error{Code::corrupt, folder_.url("") +
+                                    " has data files but no metadata; put its folder metadata back, or "
+                                    "move the table away to rebuild it from the log"};
+  metadata_.uuid = options.uuid;
+  metadata_.location = location_of(*folder_.bucket, folder_.prefix);
+  metadata_.writer = 1;
+  metadata_.clock = now;
+  metadata_.by_month = options.by_month;
+  metadata_.columns = options.columns;
+  return commit({}, now);
+}
+
+Status Table::take_over(WallMillis now) {
+  Metadata next = successor(now);
+  next.writer = next.version;
+  TRY(publish(std::move(next)));
+  auto contents = folder_.read_contents(metadata_);
+  if (!contents) return contents.error();
+  contents_ = std::move(*contents);
+  // Iceberg's addresses are absolute, so a table that was moved or copied needs new manifests.
+  if (metadata_.location != location_of(*folder_.bucket, folder_.prefix))
+    TRY(commit({.same_rows = true, .ends_history = true}, now));
+  return sweep();
+}
+
+std::vector<const DataFile*> Table::files() const {
+  std::vector<const DataFile*> files;
+  for (const auto& manifest : contents_.manifests)
+    for (const DataFile& file : manifest->files) files.push_back(&file);
+  return files;
+}
+
+std::int64_t Table::age_ms(WallMillis now) const {
+  return metadata_.age_ms + std::clamp<std::int64_t>(now.value() - metadata_.clock.value(), 0, age_step_max_ms);
+}
+
+bool Table::has_only_expired_history(WallMillis now) const {
+  return metadata_.snapshots.size() > 1 && metadata_.snapshots.back().age_ms + to_millis(history_) <= age_ms(now);
+}
+
+Metadata Table::successor(WallMillis now) const {
+  Metadata next = metadata_;
+  ++next.version;
+  next.updated = std::max(now, metadata_.updated + milliseconds(1));
+  next.clock = now;
+  next.age_ms = age_ms(now);
+  return next;
+}
+
+Result<DataFile> Table::upload(std::string_view parquet, DataFile file, std::int64_t stored_ms) {
+  file.name = fmt::format("data/{}{}-{}.parquet", metadata_.by_month ? month_folder(file.month) + "/" : "",
+                          file_stem(metadata_, ++uploads_), (stored_ms + 999) / 1000);
+  file.bytes = std::ssize(parquet);
+  TRY(folder_.put(file.name, parquet));
+  return file;
+}
+
+Status Table::commit(Change change, WallMillis now) {
+  Metadata next = successor(now);
+  next.location = location_of(*folder_.bucket, folder_.prefix);
+  if (change.columns) next.columns = std::move(*change.columns);
+  if (change.progress) next.progress = std::move(*change.progress);
+  if (!change.added.empty() || !change.removed.empty() || next.snapshots.empty() || next.location != metadata_.location)
+    TRY(add_snapshot(next, change));
+  auto oldest = next.snapshots.begin();
+  while (oldest + 1 != next.snapshots.end() &&
+         (change.ends_history || oldest[1].age_ms + to_millis(history_) <= next.age_ms))
+    ++oldest;
+  next.snapshots.erase(next.snapshots.begin(), oldest);
+  TRY(publish(std::move(next)));
+  return delete_expired();
+}
+
+Status Table::add_snapshot(Metadata& next, Change& change) {
+  const std::string operation(operation_of(change));
+  const auto retire = [&](const std::string& name) { contents_.retired[name] = metadata_.snapshots.back().sequence; };
+  const auto is_removed = [&](const DataFile& file) { return change.removed.contains(file.name); };
+  if (!metadata_.snapshots.empty()) retire(metadata_.snapshots.back().list);
+  std::vector<DataFile> files;
+  std::erase_if(contents_.manifests, [&](const auto& manifest) {
+    if (manifest->files.size() >= manifest_files_full && next.location == metadata_.location &&
+        std::ranges::none_of(manifest->files, is_removed))
+      return false;
+    retire(manifest->name);
+    for (const DataFile& file : manifest->files) is_removed(file) ? retire(file.name) : files.push_back(file);
+    return true;
+  });
+  for (DataFile& file : change.added) files.emplace_back(std::move(file)).sequence = next.version;
+  TRY(add_manifests(next, std::move(files)));
+
+  Totals totals;
+  for (const DataFile* file : this->files())
+    totals = {totals.files + 1, totals.rows + file->rows, totals.bytes + file->bytes};
+  const std::string list = fmt::format("metadata/{}-list.avro", file_stem(next, ++uploads_));
+  next.snapshots.push_back({next.version, next.updated, next.age_ms, operation, list, totals});
+  return folder_.put(list, encode_manifest_list(next, contents_.manifests));
+}
+
+// Large files go first, so the full manifests get the files that no merge is going to remove.
+Status Table::add_manifests(const Metadata& next, std::vector<DataFile> files) {
+  std::ranges::sort(files, [](const DataFile& a, const DataFile& b) {
+    return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
+  });
+  for (std::size_t from = 0; from < files.size(); from += manifest_files_full) {
+    const auto part = std::span(files).subspan(from, std::min(manifest_files_full, files.size() - from));
+    Manifest manifest{fmt::format("metadata/{}-manifest.avro", file_stem(next, ++uploads_)), 0, next.version};
+    manifest.files.assign(part.begin(), part.end());
+    const std::string bytes = encode_manifest(next, manifest);
+    manifest.bytes = std::ssize(bytes);
+    TRY(folder_.put(manifest.name, bytes));
+    contents_.manifests.push_back(std::make_shared<const Manifest>(std::move(manifest)));
+  }
+  return Ok{};
+}
+
+Status Table::publish(Metadata next) {
+  const auto put = folder_.bucket->put(version_key(folder_.prefix, next.version), encode_metadata(next),
+                                       bucket::Condition::if_absent(), folder_.limits);
+  if (put.failed_with(bucket::Kind::condition_failed)) {
+    if (next.version == 1) TRY(folder_.remove(next.snapshots.back().list));  // The winner's table has another uuid.
+    return overtaken(folder_);
+  }
+  if (!put) return put.error();
+  metadata_ = std::move(next);
+  return announce();
+}
+
+// Makes sure that the version just written counts (L2), points the hint at it, and deletes old versions.
+Status Table::announce() {
+  for (int tries = 0; tries < 3; ++tries) {
+    if (!hint_) {
+      const auto hint = folder_.bucket->head(folder_.key(hint_name), folder_.limits);
+      if (!hint && !hint.failed_with(bucket::Kind::missing)) return hint.error();
+      hint_ = hint ? bucket::Condition::if_match(hint->etag) : bucket::Condition::if_absent();
+    }
+    const auto versions = list_versions(*folder_.bucket, folder_.prefix, folder_.limits);
+    if (!versions) return versions.error();
+    if (versions->empty() || versions->back() != metadata_.version) return overtaken(folder_);
+    if (metadata_.version > 1 && !std::ranges::binary_search(*versions, metadata_.version - 1)) {
+      TRY(folder_.bucket->remove(version_key(folder_.prefix, metadata_.version), folder_.limits));
+      // Only what this version added can be left. It would keep the next table from being created.
+      for (const DataFile* file : files())
+        if (file->sequence == metadata_.version) TRY(folder_.remove(file->name));
+      return Error{Code::exists, folder_.url("") + " was deleted, and begins again"};
+    }
+    const auto tag =
+        folder_.bucket->put(folder_.key(hint_name), std::to_string(metadata_.version), *hint_, folder_.limits);
+    hint_.reset();
+    if (tag.failed_with(bucket::Kind::condition_failed) || tag.failed_with(bucket::Kind::missing)) continue;
+    if (!tag) return tag.error();
+    hint_ = bucket::Condition::if_match(*tag);
+    for (const std::int64_t version : *versions)
+      if (version + versions_kept <= metadata_.version)
+        TRY(folder_.bucket->remove(version_key(folder_.prefix, version), folder_.limits));
+    return Ok{};
+  }
+  return overtaken(folder_);
+}
+
+Status Table::delete_expired() {
+  for (auto entry = contents_.retired.begin(); entry != contents_.retired.end();) {
+    const bool expired = entry->second < metadata_.snapshots.front().sequence;
+    if (expired) TRY(folder_.remove(entry->first));
+    entry = expired ? contents_.retired.erase(entry) : std::next(entry);
+  }
+  return Ok{};
+}
+
+Status Table::withdraw() const {
+  const auto newest = load_newest(*folder_.bucket, folder_.prefix, folder_.limits);
+  if (!newest) return newest.error();
+  const std::optional<Version>& version = *newest;
+  // While no later writer has come, a commit of ours may still be on its way.
+  if (!version || version->metadata.uuid != metadata_.uuid || version->metadata.writer <= metadata_.writer) return Ok{};
+  const auto contents = folder_.read_contents(version->metadata);
+  if (!contents) return contents.error();
+  return folder_.sweep(version->metadata, *contents, metadata_.writer);
+}
+
+}  // namespace edgelog::lake

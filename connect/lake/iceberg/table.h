@@ -1,0 +1,76 @@
+#pragma once
+// An Iceberg table in the hands of its one writer. connect/lake/README.md has the rules that keep it whole when two
+// believe that they are. After any error, only withdraw() may be called; claim the table again. One thread.
+#include <set>
+#include <string>
+#include <vector>
+
+#include "connect/lake/iceberg/folder.h"
+
+namespace edgelog::lake {
+
+struct Change {
+  std::optional<Columns> columns = {};  // They begin with those that the table has.
+  std::optional<Progress> progress = {};
+  std::vector<DataFile> added = {};
+  std::set<std::string> removed = {};
+  bool same_rows = false;     // The added files have just the rows of the removed ones.
+  bool ends_history = false;  // All earlier snapshots expire at once.
+};
+
+class Table {
+ public:
+  struct Options {
+    Columns columns;  // This and the next two are for a table that has to be created.
+    bool by_month = false;
+    std::string uuid;
+    Duration history{};  // How long a snapshot stays after it was replaced.
+  };
+
+  // Commits a version that shuts out every earlier writer, and deletes what those left behind. Here and in commit(),
+  // Code::exists means that another writer came between.
+  static Result<Table> claim(Folder folder, const Options& options, WallMillis now);
+
+  const Folder& folder() const { return folder_; }
+  const Metadata& metadata() const { return metadata_; }
+  // They are valid until the next commit.
+  std::vector<const DataFile*> files() const;
+  // The time that the table has counted. Between two commits it counts at most two days.
+  std::int64_t age_ms(WallMillis now) const;
+  bool has_only_expired_history(WallMillis now) const;
+
+  // Gives `file` its name and size. `stored_ms` is the table's age when it got the newest of these rows.
+  Result<DataFile> upload(std::string_view parquet, DataFile file, std::int64_t stored_ms);
+  // Also expires snapshots, and deletes the files that only those needed.
+  Status commit(Change change, WallMillis now);
+  // Deletes files that no snapshot needs. Call it only while no upload waits for its commit.
+  Status sweep() const { return folder_.sweep(metadata_, contents_, metadata_.writer); }
+  // Deletes the uploads of a writer that another has replaced, unless they were committed.
+  Status withdraw() const;
+
+ private:
+  Table(Folder folder, Duration history) : folder_(std::move(folder)), history_(history) {}
+  Status create(const Options& options, WallMillis now);
+  Status take_over(WallMillis now);
+  Metadata successor(WallMillis now) const;
+  Status add_snapshot(Metadata& next, Change& change);
+  Status add_manifests(const Metadata& next, std::vector<DataFile> files);
+  Status publish(Metadata next);
+  Status announce();
+  Status delete_expired();
+
+  Folder folder_;
+  Duration history_;
+  Metadata metadata_;
+  Contents contents_;
+  std::int64_t uploads_ = 0;
+  std::optional<bucket::Condition> hint_;  // What version-hint.text was, before this writer was last seen to be ahead.
+};
+
+// The `stored_ms` of upload(), rounded up to the second.
+std::int64_t stored_ms_of(const DataFile& file);
+
+// A random one, for Table::Options.
+std::string fresh_uuid();
+
+}  // namespace edgelog::lake

@@ -1,0 +1,75 @@
+#include "connect/lake/requests/request.h"
+
+#include "common/sasl/scram.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "connect/lake/requests/exact_numbers.h"
+#include "connect/lake/requests/json_tree.h"
+
+namespace edgelog::lake {
+
+std::string salted_hash(std::string_view salt, std::string_view value) {
+  return text::hex(sasl::hmac(sasl::Scram::sha256, salt, value));
+}
+
+std::vector<Digest> digests_of(std::string_view salt, std::string_view value) {
+  std::vector<Digest> digests{{value.size(), salted_hash(salt, value)}};
+  if (!text::is_json_number(value)) return digests;
+  if (const std::string plain = plain_number(value); plain != value)
+    digests.push_back({plain.size(), salted_hash(salt, plain)});
+  return digests;
+}
+
+std::string encode(const Request& request) {
+  std::vector<std::string> digests, ends;
+  for (const auto& [length, hash] : request.digests)
+    digests.push_back(JsonObject().integer("length", static_cast<std::int64_t>(length)).text("hash", hash).json());
+  for (const std::int64_t end : request.ends) ends.push_back(std::to_string(end));
+  return JsonObject()
+      .integer("version", 1)
+      .text("topic", request.topic)
+      .text("field", request.field)
+      .text("salt", request.salt)
+      .array("digests", digests)
+      .boolean("anywhere", request.anywhere)
+      .array("ends", ends)
+      .json();
+}
+
+std::optional<Request> decode_request(std::string_view key, std::string_view value) {
+  JsonTree tree;
+  const auto root = tree.object(value);
+  Request request;
+  request.id = key;
+  request.topic = tree.text(root, "topic");
+  request.field = tree.text(root, "field");
+  request.salt = tree.text(root, "salt");
+  request.anywhere = tree.text(root, "anywhere") == "true";
+  for (const json::Value& item : tree.array(tree.text(root, "digests"))) {
+    const auto digest = tree.object(item.raw);
+    const std::int64_t length = tree.integer(digest, "length");
+    if (length < 1) return std::nullopt;
+    request.digests.push_back({static_cast<std::size_t>(length), std::string(tree.text(digest, "hash"))});
+  }
+  for (const json::Value& end : tree.array(tree.text(root, "ends"))) request.ends.push_back(tree.integer(end.text));
+  const bool named = !key.empty() && key.size() <= 64 && text::from_hex(key);
+  if (tree.integer(root, "version") != 1 || !tree.sound() || !named) return std::nullopt;
+  return request;
+}
+
+std::string encode(const Reply& reply) {
+  JsonObject elsewhere;
+  for (const auto& [column, rows] : reply.elsewhere) elsewhere.integer(column, rows);
+  return JsonObject().integer("rows", reply.rows).raw("elsewhere", elsewhere.json()).json();
+}
+
+std::optional<Reply> decode_reply(std::string_view value) {
+  JsonTree tree;
+  const auto root = tree.object(value);
+  Reply reply{tree.integer(root, "rows")};
+  for (const auto& [column, rows] : tree.object(tree.text(root, "elsewhere")))
+    reply.elsewhere[std::string(column)] = tree.integer(rows.text);
+  return tree.sound() ? std::optional(reply) : std::nullopt;
+}
+
+}  // namespace edgelog::lake

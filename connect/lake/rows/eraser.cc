@@ -1,0 +1,172 @@
+#include "connect/lake/rows/eraser.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "connect/lake/requests/exact_numbers.h"
+#include "connect/lake/rows/fixed_columns.h"
+
+namespace edgelog::lake {
+namespace {
+
+constexpr std::size_t hashed_max = 100'000;
+
+bool is_word_byte(char c) { return text::is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c & 0x80) != 0; }
+
+bool is_word_edge(std::string_view text, std::size_t at) {
+  return at == 0 || at == text.size() || !is_word_byte(text[at - 1]) || !is_word_byte(text[at]);
+}
+
+// The string, number or literal at the start of valid JSON, or one character of its punctuation.
+std::string_view first_token(std::string_view json) {
+  if (json[0] != '"') return json.substr(0, std::max<std::size_t>(1, json.find_first_of(" \t\r\n,:[]{}\"")));
+  std::size_t end = 1;
+  while (end < json.size() && json[end] != '"') end += json[end] == '\\' ? 2 : 1;
+  return json.substr(0, end + 1);
+}
+
+std::optional<std::int64_t> cell_at(const Rows& rows, std::size_t column, std::size_t row) {
+  const Cells& cells = rows.columns[column];
+  const std::size_t at = cells.first_from(row);
+  return at < cells.rows.size() && cells.rows[at] == row ? std::optional(cells.values[at]) : std::nullopt;
+}
+
+// Only its key and its bytes can tell whom such a record is about.
+bool lacks_fields(const Rows& rows, std::size_t row) {
+  return cell_at(rows, fixed::raw, row) || cell_at(rows, fixed::tombstone, row) == 1;
+}
+
+bool holds_users_data(std::size_t column) {
+  return column == fixed::site || column == fixed::device || column >= fixed::misfits;
+}
+
+}  // namespace
+
+Eraser::Eraser(std::vector<Request> requests, Reach reach) : requests_(std::move(requests)), reach_(reach) {
+  for (std::size_t i = 0; i < requests_.size(); ++i) {
+    paths_.push_back("." + text::lower_case(requests_[i].field) + ".");
+    for (const auto& [length, hash] : requests_[i].digests) {
+      lengths_.insert(length);
+      by_salt_[requests_[i].salt][hash].push_back(i);
+    }
+  }
+}
+
+const Eraser::Holders& Eraser::requests_for(std::string_view value) {
+  if (hashed_.size() >= hashed_max) hashed_.clear();
+  const auto [entry, added] = hashed_.try_emplace(std::string(value));
+  if (!added) return entry->second;
+  for (const auto& [salt, by_hash] : by_salt_)
+    if (const auto found = by_hash.find(salted_hash(salt, value)); found != by_hash.end())
+      entry->second.insert(entry->second.end(), found->second.begin(), found->second.end());
+  return entry->second;
+}
+
+void Eraser::match_whole(std::string_view value, const std::string& path, Hits& hits) {
+  if (!lengths_.contains(value.size())) return;
+  for (const std::size_t request : requests_for(value))
+    hits.insert({request, path.find(paths_[request]) != std::string::npos});
+}
+
+void Eraser::match_text(std::string_view text, const std::string& path, Hits& hits) {
+  match_whole(text, path, hits);
+  for (const std::size_t length : lengths_)
+    for (std::size_t at = 0; length < text.size() && at + length <= text.size(); ++at)
+      if (is_word_edge(text, at) && is_word_edge(text, at + length)) match_whole(text.substr(at, length), {}, hits);
+}
+
+std::string Eraser::unquoted(std::string_view token) {
+  if (token.find('\\') == std::string_view::npos) return std::string(token.substr(1, token.size() - 2));
+  std::vector<json::Value> values;
+  json_.clear(token.size() + 2, 1);
+  return std::string(json_.read_array("[" + std::string(token) + "]", values) ? values[0].text : token);
+}
+
+// It does not recurse, and reads each byte once however deep the JSON is.
+void Eraser::match_json(std::string_view json, std::string path, Hits& hits) {
+  std::vector<std::size_t> outer_paths;  // Their lengths, for each open object.
+  while (!json.empty()) {
+    const std::string_view token = first_token(json);
+    json.remove_prefix(token.size());
+    if (token[0] == '{') outer_paths.push_back(path.size());
+    if (token[0] == '}' && !outer_paths.empty()) {
+      path.resize(outer_paths.back());
+      outer_paths.pop_back();
+    }
+    if (text::is_json_number(token)) match_whole(plain_number(token), path, hits);
+    if (token == "true" || token == "false") match_whole(token, path, hits);
+    if (token[0] != '"') continue;
+    const std::size_t next = json.find_first_not_of(" \t\r\n");
+    const bool is_name = next != std::string_view::npos && json[next] == ':' && !outer_paths.empty();
+    const std::string word = unquoted(token);
+    match_text(word, is_name ? std::string() : path, hits);
+    if (is_name) path.replace(outer_paths.back(), std::string::npos, text::lower_case(word) + ".");
+  }
+}
+
+Eraser::Hits Eraser::match_cell(const Column& column, const Cells& cells, std::int64_t value) {
+  // A request may give the column's name or the field's; the latter is last, since nested names follow it.
+  std::string path = "." + text::lower_case(column.name) + ".";
+  if (!column.field.empty() && column.field != column.name) path += "\n." + text::lower_case(column.field) + ".";
+  Hits hits;
+  switch (column.type) {
+    case Type::boolean: match_whole(value != 0 ? "true" : "false", path, hits); break;
+    case Type::number: match_whole(plain_number(std::bit_cast<double>(value)), path, hits); break;
+    case Type::json: match_json(cells.text(value), path, hits); break;
+    case Type::text: match_text(cells.text(value), path, hits); break;
+    case Type::binary:
+      match_text(cells.text(value), path, hits);
+      match_json(cells.text(value), path, hits);  // It may be a JSON array, or a string with escapes.
+      break;
+    default: match_whole(std::to_string(value), path, hits);
+  }
+  return hits;
+}
+
+bool Eraser::reaches(const Request& request, const Rows& rows, std::size_t row) const {
+  if (reach_ == Reach::all_rows) return true;
+  const auto partition = static_cast<std::size_t>(cell_at(rows, fixed::partition, row).value_or(-1));
+  return partition < request.ends.size() && cell_at(rows, fixed::offset, row) < request.ends[partition];
+}
+
+std::size_t Eraser::erase(const Columns& columns, Rows& rows) {
+  rows.columns.resize(columns.size());
+  std::vector<std::pair<std::uint32_t, std::size_t>> named;               // A row and a request.
+  std::vector<std::tuple<std::uint32_t, std::size_t, std::size_t>> seen;  // The same, and a column.
+  for (std::size_t column = 0; column < columns.size(); ++column) {
+    if (!holds_users_data(column)) continue;
+    const Cells& cells = rows.columns[column];
+    std::unordered_map<std::int64_t, Hits> known;
+    for (std::size_t i = 0; i < cells.rows.size(); ++i) {
+      const auto [entry, added] = known.try_emplace(cells.values[i]);
+      if (added) entry->second = match_cell(columns[column], cells, cells.values[i]);
+      const std::uint32_t row = cells.rows[i];
+      for (const auto& [request, in_field] : entry->second) {
+        if (!reaches(requests_[request], rows, row)) continue;
+        if (in_field || requests_[request].anywhere || lacks_fields(rows, row))
+          named.emplace_back(row, request);
+        else
+          seen.emplace_back(row, request, column);
+      }
+    }
+  }
+  std::ranges::sort(named);
+  named.erase(std::unique(named.begin(), named.end()), named.end());
+  std::vector<bool> goes(rows.count);
+  for (const auto& [row, request] : named) {
+    goes[row] = true;
+    ++found_[requests_[request].id].rows;
+  }
+  for (const auto& [row, request, column] : seen)
+    if (!goes[row]) ++found_[requests_[request].id].elsewhere[columns[column].name];
+  std::vector<std::uint32_t> kept;
+  for (std::uint32_t row = 0; row < rows.count; ++row)
+    if (!goes[row]) kept.push_back(row);
+  const std::size_t removed = rows.count - kept.size();
+  if (removed > 0) rows.rearrange(kept);
+  return removed;
+}
+
+}  // namespace edgelog::lake

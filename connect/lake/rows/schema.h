@@ -1,0 +1,52 @@
+#pragma once
+// Decides which column takes a value of a JSON field. Columns are added and never retyped, so a field's second type
+// gets a sibling, such as temperature_c_text. One thread.
+#include <array>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "connect/lake/rows/rows.h"
+
+namespace edgelog::lake {
+
+inline constexpr std::size_t field_columns_max = 500;
+
+class Schema {
+ public:
+  // The columns of one field, by their type. 0 stands for none, since the first column is a fixed one.
+  struct Field {
+    std::array<std::uint32_t, 7> columns{};
+    std::optional<Type> declared;
+    std::uint32_t column(Type type) const { return columns[static_cast<std::size_t>(type)]; }
+  };
+
+  // `columns` begin with the fixed ones. `declared` applies to fields that have no column of another type yet.
+  Schema(const Columns& columns, const std::map<std::string, Type>& declared);
+
+  const Columns& columns() const { return columns_; }
+  // The fields whose declared type came too late.
+  const std::vector<std::string>& undeclared() const { return undeclared_; }
+
+  // Only fields that have a column, or are declared, have an index.
+  std::optional<std::uint32_t> index_of(std::string_view name) const { return names_.find(name); }
+  const Field& field(std::uint32_t index) const { return fields_[index]; }
+  std::size_t field_count() const { return fields_.size(); }
+
+  // Adds a column if it has to. Returns 0 if the table is full, or readers could not use the name.
+  std::uint32_t column_for(std::string_view name, Type type);
+
+ private:
+  Field& entry(std::string_view name);
+  void append(const Column& column);
+  std::optional<std::string> free_name(std::string_view field, Type type) const;
+
+  Columns columns_;
+  Dictionary names_;
+  std::vector<Field> fields_;                     // By the index in names_.
+  std::map<std::string, std::size_t> by_folded_;  // Readers compare names without regard to case.
+  std::vector<std::string> undeclared_;
+};
+
+}  // namespace edgelog::lake

@@ -1,0 +1,68 @@
+#pragma once
+// The table of one topic: the rows that wait for their commit, and all of its upkeep. It knows nothing of Kafka, and
+// gets the time as an argument. After an error, call withdraw() and open the table again. One thread.
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "connect/lake/iceberg/table.h"
+#include "connect/lake/requests/request.h"
+#include "connect/lake/rows/row_maker.h"
+#include "connect/lake/tables/data_files.h"
+
+namespace edgelog::lake {
+
+struct TableRules {
+  std::map<std::string, Type> declared = {};
+  Duration history{}, retention{};
+};
+
+class TopicTable {
+ public:
+  static Result<std::unique_ptr<TopicTable>> open(Folder folder, const TableRules& rules, const std::string& uuid,
+                                                  WallMillis now, GoingOn going_on);
+
+  const Table& table() const { return table_; }
+  const Schema& schema() const { return schema_; }
+  const Progress& committed() const { return table_.metadata().progress; }
+
+  // The caller moves the positions past the events that it adds.
+  void add(const Event& event) { misfits_ += maker_.add(event, schema_, rows_); }
+  Progress& pending() { return pending_; }
+  const Rows& waiting_rows() const { return rows_; }
+  std::size_t waiting_misfits() const { return misfits_; }
+  bool has_pending() const { return rows_.count > 0 || pending_ != committed(); }
+  void discard_pending();
+  Status commit(WallMillis now);
+
+  // Takes all requests for this topic that are not complete, before any commit of a record that is younger than one of
+  // them. When it returns, no file has a row that they name; commit() leaves such rows out.
+  Status obey(std::vector<Request> requests, WallMillis now);
+
+  // One step of retention, merging, expiry or sweeping. False if there was nothing to do.
+  Result<bool> tidy(WallMillis now);
+  // Why a merge failed on a damaged file. New rows are still committed.
+  const std::string& damage() const { return damage_; }
+
+ private:
+  TopicTable(Table table, const TableRules& rules, GoingOn going_on);
+  Status erase_from_files(const std::vector<Request>& requests, WallMillis now);
+  Status merge(const FileList& files, WallMillis now);
+
+  Table table_;
+  Duration retention_;
+  GoingOn going_on_;
+  Schema schema_;
+  RowMaker maker_;
+  Rows rows_;
+  std::size_t misfits_ = 0;
+  Progress pending_;
+  std::vector<Request> requests_;
+  std::int64_t swept_ms_ = 0;  // The table's age at that time.
+  std::string damage_;
+  std::int64_t damage_ms_ = 0;
+};
+
+}  // namespace edgelog::lake

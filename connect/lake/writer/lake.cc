@@ -1,0 +1,268 @@
+#include "connect/lake/writer/lake.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/log.h"
+#include "common/bucket/probe.h"
+#include "common/io/loop.h"
+#include "connect/lake/writer/topic_copy.h"
+#include "connect/sink/health.h"
+
+namespace edgelog::lake {
+namespace {
+
+constexpr Duration lake_turn = milliseconds(200), chores_every = seconds(1);
+constexpr std::size_t poll_records = 4096, poll_bytes = 4 << 20;
+constexpr std::size_t waiting_bytes_max = 24 << 20;  // Of all tables together.
+
+class Lake {
+ public:
+  Lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, bucket::Bucket& bucket,
+       rdkafka::LogReader& member, rdkafka::KafkaReader& reader, SideReader& log, connect::Report& report,
+       const std::atomic<bool>& stop)
+      : member_(member),
+        reader_(reader),
+        inbox_(settings.name, kafka, log),
+        around_{settings,
+                bucket,
+                {.stop = &stop},
+                log,
+                inbox_,
+                report,
+                [this] { return going_on(); },
+                [this] { return hear_requests(); }},
+        member_health_(member, report, io::boottime_now),
+        health_(reader, report, io::boottime_now) {
+    for (const std::string& topic : settings.topics) copies_.try_emplace(topic, topic, around_);
+  }
+
+  Status step();
+
+ private:
+  bool stopped() const { return *around_.limits.stop; }
+  void keep_membership(Duration wait);
+  bool going_on();
+  void stand_by();
+  void pause(const Error& error);
+  bool has_to_begin() const;
+  Status check_store();
+  Status begin();
+  Status hear_requests();
+  void read();
+  Status do_chores();
+  void show_state();
+
+  rdkafka::LogReader& member_;
+  rdkafka::KafkaReader& reader_;
+  Inbox inbox_;
+  Surroundings around_;
+  connect::Health member_health_, health_;
+  std::map<std::string, TopicCopy> copies_;
+
+  bool leads_ = false, begun_ = false, store_checked_ = false;
+  std::uint64_t member_generation_ = 0, generation_ = 0, outages_ = 0;  // As they were at begin().
+  Instant retry_{}, chores_at_{};
+  worker::Backoff backoff_;
+  std::string trouble_;  // Of the whole lake.
+  Offsets shown_;        // What the group has as its offsets.
+  std::vector<rdkafka::Record> records_;
+};
+
+// While the group is rebalancing, the writer of before goes on.
+void Lake::keep_membership(Duration wait) {
+  std::vector<rdkafka::Record> none;
+  member_.poll(1, 1, wait, none);
+  if (member_.joined())
+    leads_ = std::ranges::any_of(member_.assigned(), [](const rdkafka::Place& place) { return place.partition == 0; });
+}
+
+bool Lake::going_on() {
+  keep_membership({});
+  show_state();
+  return !stopped();
+}
+
+Status Lake::step() {
+  keep_membership(leads_ && begun_ ? Duration{} : lake_turn);
+  if (leads_ && has_to_begin()) {
+    // Without the group's word, claiming a table could shut out the worker that rightly writes it.
+    if (begun_) TRY(reader_.read_from({}));
+    begun_ = false;
+    if (!member_.joined()) leads_ = false;
+    if (leads_ && io::boottime_now() >= retry_)
+      if (const auto status = begin(); !status) pause(status.error());
+  }
+  if (!leads_) {
+    if (begun_) TRY(reader_.read_from({}));
+    stand_by();
+  }
+  if (!begun_) return Ok{};
+  read();
+  if (has_to_begin()) return Ok{};
+  const std::int64_t lag = reader_.lag();
+  for (auto& [topic, copy] : copies_) copy.work(lag);
+  if (const auto status = do_chores(); !status) pause(status.error());
+  return Ok{};
+}
+
+void Lake::stand_by() {
+  begun_ = store_checked_ = false;
+  for (auto& [topic, copy] : copies_) copy.close();
+  around_.report.lag.set(0);
+  if (member_.assigned().empty()) return member_health_.idle(around_.settings.topics.front());
+  around_.report.waiting.set(0);
+  around_.report.state("standby", "another worker writes this lake");
+}
+
+void Lake::pause(const Error& error) {
+  if (stopped()) return;
+  const Duration wait = backoff_.next();
+  retry_ = io::boottime_now() + wait;
+  generation_ = 0;
+  trouble_ = error.what;
+  LOG(warning, "{}: {}; the events wait in the log, retrying in {} s", around_.settings.name, trouble_,
+      to_millis(wait) / 1000);
+  around_.report.state("waiting", trouble_);
+}
+
+// After an outage the log may be a restored one. A rebalance follows each new topic and partition.
+bool Lake::has_to_begin() const {
+  const Instant now = io::boottime_now();
+  return !begun_ || generation_ != reader_.generation() || outages_ != reader_.outages() ||
+         (member_.joined() && member_generation_ != member_.generation()) ||
+         std::ranges::any_of(copies_, [&](const auto& copy) { return copy.second.wants_begin(now); });
+}
+
+// A folder is created only for a lake that has never written, so that a lost mount is not taken for an empty lake.
+Status Lake::check_store() {
+  const auto committed = member_.committed();
+  if (!committed) return committed.error();
+  if (committed->empty()) TRY(bucket::prepare(around_.settings.store));
+  TRY(bucket::require_conditional_writes(around_.bucket, around_.limits));
+  store_checked_ = true;
+  return Ok{};
+}
+
+Status Lake::begin() {
+  if (!store_checked_) TRY(check_store());
+  reader_.poll(poll_records, poll_bytes, {}, records_);  // This only hears of earlier outages.
+  records_.clear();
+  member_generation_ = member_.generation();
+  generation_ = reader_.generation();
+  outages_ = reader_.outages();
+  inbox_.forget();
+  TRY(hear_requests());
+  Offsets from;
+  for (auto& [topic, copy] : copies_) {
+    copy.begin();
+    std::ranges::copy(copy.offsets(), std::back_inserter(from));
+    if (stopped()) return stopping();
+  }
+  TRY(reader_.read_from(from));
+  begun_ = true;
+  trouble_.clear();
+  shown_.clear();
+  chores_at_ = {};
+  return Ok{};
+}
+
+Status Lake::hear_requests() {
+  const auto news = inbox_.catch_up();
+  if (!news) return news.error();
+  if (*news)
+    for (auto& [topic, copy] : copies_) copy.look_at_requests();
+  return Ok{};
+}
+
+void Lake::read() {
+  reader_.poll(poll_records, poll_bytes, lake_turn, records_);
+  const bool trusted = generation_ == reader_.generation() && outages_ == reader_.outages();
+  for (std::span<const rdkafka::Record> rest = records_; trusted && !rest.empty();) {
+    const auto other = std::ranges::find_if(rest, [&](const auto& record) { return record.place != rest[0].place; });
+    copies_.at(reader_.place(rest[0].place).topic).take(reader_, {rest.begin(), other});
+    rest = {other, rest.end()};
+  }
+  records_.clear();
+  if (!trusted) return;
+  std::size_t bytes = 0;
+  TopicCopy* largest = &copies_.begin()->second;
+  for (auto& [topic, copy] : copies_) {
+    copy.move_to(reader_.positions());
+    bytes += copy.waiting_bytes();
+    if (copy.waiting_bytes() > largest->waiting_bytes()) largest = &copy;
+  }
+  if (bytes >= waiting_bytes_max) largest->commit_early();
+}
+
+Status Lake::do_chores() {
+  Offsets offsets;
+  for (const auto& [topic, copy] : copies_) std::ranges::copy(copy.offsets(), std::back_inserter(offsets));
+  if (offsets != shown_ && member_.joined() && !offsets.empty()) member_.commit(shown_ = offsets);
+  if (io::boottime_now() < chores_at_) return Ok{};
+  chores_at_ = io::boottime_now() + chores_every;
+  TRY(hear_requests());
+  backoff_.succeeded();
+  health_.look_for(around_.settings.topics);
+  show_state();
+  return Ok{};
+}
+
+void Lake::show_state() {
+  std::string trouble = trouble_, needs_person;
+  std::int64_t waiting_rows = 0;
+  for (const auto& [topic, copy] : copies_) {
+    if (trouble.empty()) trouble = copy.trouble();
+    if (needs_person.empty()) needs_person = copy.needs_person();
+    waiting_rows += static_cast<std::int64_t>(copy.waiting_rows());
+  }
+  if (trouble.empty())
+    health_.running(needs_person);
+  else
+    around_.report.state("waiting", trouble);
+  around_.report.lag.set(reader_.lag() + waiting_rows);
+}
+
+}  // namespace
+
+Status run_lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, rdkafka::LogReader& member,
+                connect::Report& report, const std::atomic<bool>& stop) {
+  const auto bucket = bucket::open(settings.store);
+  if (!bucket) return bucket.error();
+  // A fetched record takes some 400 bytes however small it is, so the fetches are what bounds the memory.
+  rdkafka::KafkaSettings reading = kafka;
+  reading.properties.insert(reading.properties.begin(), {{"queued.max.messages.kbytes", "8192"},
+                                                         {"fetch.max.bytes", "1048576"},
+                                                         {"max.partition.fetch.bytes", "262144"}});
+  const auto reader = rdkafka::KafkaReader::open_alone(reading);
+  if (!reader) return reader.error();
+  auto log = SideReader::open(kafka, stop);
+  if (!log) return log.error();
+  Lake lake(settings, kafka, **bucket, member, **reader, *log, report, stop);
+  while (!stop) {
+    for (const Status& usable : {member.usable(), (*reader)->usable(), log->usable()}) TRY(usable);
+    TRY(lake.step());
+  }
+  return Ok{};
+}
+
+Result<std::string> try_lake(const Settings& settings) {
+  const auto bucket = bucket::open(settings.store);
+  if (!bucket) return bucket.error();
+  const auto tried = bucket::require_conditional_writes(**bucket);
+  if (tried.failed_with(bucket::Kind::missing_bucket) && !bucket::is_s3(settings.store))
+    return fmt::format("{} is no lake yet; the first start creates it", (*bucket)->url());
+  if (!tried) return tried.error();
+  std::int64_t tables = 0, rows = 0;
+  for (const std::string& topic : settings.topics) {
+    const auto newest = load_newest(**bucket, topic_prefix(topic));
+    if (!newest) return newest.error();
+    if (const std::optional<Version>& version = *newest)
+      std::tie(tables, rows) = std::pair(tables + 1, rows + version->metadata.totals().rows);
+  }
+  return fmt::format("{} takes conditional writes; {} of {} tables exist, with {} rows", (*bucket)->url(), tables,
+                     settings.topics.size(), rows);
+}
+
+}  // namespace edgelog::lake

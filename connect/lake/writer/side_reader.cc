@@ -1,0 +1,93 @@
+#include "connect/lake/writer/side_reader.h"
+
+#include <fmt/format.h>
+
+#include "common/base/hash.h"
+#include "common/io/loop.h"
+
+namespace edgelog::lake {
+namespace {
+
+constexpr Duration side_patience = seconds(30);
+
+}  // namespace
+
+std::uint64_t hash_of(const rdkafka::Record& record) {
+  return fnv1a(record.value.value_or(""), fnv1a(record.key.value_or(""), static_cast<std::uint64_t>(record.at_ms)));
+}
+
+Result<SideReader> SideReader::open(rdkafka::KafkaSettings kafka, const std::atomic<bool>& stop) {
+  // It never waits for new records, and its questions queue behind a fetch. It wants one batch of most partitions.
+  kafka.properties.emplace_back("fetch.wait.max.ms", "10");
+  kafka.properties.emplace_back("max.partition.fetch.bytes", "65536");
+  auto reader = rdkafka::KafkaReader::open_alone(kafka);
+  if (!reader) return reader.error();
+  return SideReader(std::move(*reader), stop);
+}
+
+Result<std::map<std::int32_t, rdkafka::Ends>> SideReader::ends(const std::string& topic) {
+  const auto places = reader_->partitions(topic);
+  if (!places) return places.error();
+  const auto firsts = reader_->offsets_at(*places, RD_KAFKA_OFFSET_BEGINNING);
+  if (!firsts) return firsts.error();
+  const auto lasts = reader_->offsets_at(*places, RD_KAFKA_OFFSET_END);
+  if (!lasts) return lasts.error();
+  std::map<std::int32_t, rdkafka::Ends> ends;
+  for (const rdkafka::Place& place : *places) ends[place.partition] = {firsts->at(place), lasts->at(place)};
+  return ends;
+}
+
+Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& topic, const TablePositions& positions) {
+  const auto all_ends = ends(topic);
+  if (!all_ends) return all_ends.error();
+  std::map<std::int32_t, LogFacts> facts;
+  Spans last_records;
+  for (const auto& [partition, range] : *all_ends) {
+    const Position stored = positions.contains(partition) ? positions.at(partition) : Position{};
+    const auto epoch = reader_->leader_epoch({topic, partition});
+    if (!epoch) return epoch.error();
+    const auto fork = stored.epoch < 0 || stored.epoch == *epoch
+                          ? Result<std::int64_t>(-1)
+                          : reader_->went_back_to({topic, partition}, stored.epoch);
+    if (!fork) return fork.error();
+    facts[partition] = {range.first, range.end, *epoch, *fork, std::nullopt};
+    if (stored.last >= range.first && stored.last < range.end) last_records[partition] = {stored.last, stored.last + 1};
+  }
+  TRY(read(topic, last_records, [&](std::int32_t partition, const rdkafka::Record& record) {
+    facts[partition].same_record = hash_of(record) == positions.at(partition).hash;
+  }));
+  return facts;
+}
+
+Status SideReader::read_on(const std::string& topic, const Spans& spans) {
+  std::vector<std::pair<rdkafka::Place, std::int64_t>> from;
+  for (const auto& [partition, span] : spans) from.push_back({{topic, partition}, span.first});
+  return reader_->read_from(from);
+}
+
+Status SideReader::read(const std::string& topic, Spans spans,
+                        const std::function<void(std::int32_t, const rdkafka::Record&)>& visit) {
+  if (spans.empty()) return Ok{};
+  TRY(read_on(topic, spans));
+  const std::uint64_t generation = reader_->generation();
+  for (Instant heard = io::boottime_now(); !spans.empty();) {
+    if (*stop_ || generation != reader_->generation() || io::boottime_now() - heard > side_patience) {
+      TRY(reader_->read_from({}));
+      return Error{Code::timeout,
+                   fmt::format("the records of topic {} cannot be fetched. {}", topic, reader_->trouble())};
+    }
+    std::vector<rdkafka::Record> records;
+    reader_->poll(1000, 1 << 20, milliseconds(100), records);
+    for (const rdkafka::Record& record : records) {
+      const auto span = spans.find(reader_->place(record.place).partition);
+      if (span == spans.end() || record.offset < span->second.first || record.offset >= span->second.second) continue;
+      visit(span->first, record);
+      heard = io::boottime_now();
+    }
+    std::erase_if(spans,
+                  [&](const auto& span) { return reader_->positions().at({topic, span.first}) >= span.second.second; });
+  }
+  return reader_->read_from({});
+}
+
+}  // namespace edgelog::lake

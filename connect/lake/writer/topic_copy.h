@@ -1,0 +1,85 @@
+#pragma once
+// Keeps one topic's table in step with the log: where it reads on, when it commits, and which requests it obeys. A
+// fault closes only this table, which is opened again after a pause. One thread.
+#include <memory>
+#include <string>
+
+#include "common/worker/backoff.h"
+#include "connect/lake/tables/topic_table.h"
+#include "connect/lake/writer/inbox.h"
+#include "connect/lake/writer/settings.h"
+#include "connect/port/report.h"
+
+namespace edgelog::lake {
+
+// What the tables of a lake share.
+struct Surroundings {
+  const Settings& settings;
+  bucket::Bucket& bucket;
+  bucket::Limits limits;
+  SideReader& log;
+  Inbox& inbox;
+  connect::Report& report;
+  GoingOn going_on;
+  std::function<Status()> hear_requests;  // Brings the inbox up to date, and tells all tables of its news.
+};
+
+using Offsets = std::vector<std::pair<rdkafka::Place, std::int64_t>>;
+
+class TopicCopy {
+ public:
+  TopicCopy(std::string topic, Surroundings& around) : topic_(std::move(topic)), around_(around) {}
+
+  // Forgets what is not committed, opens the table unless it is pausing, and compares its positions with the log.
+  void begin();
+  // Lets go of the table, for another worker.
+  void close();
+  // Whether begin() has to be called again, and the reader be given the new offsets().
+  bool wants_begin(Instant now) const { return now >= retry_; }
+  // The committed offsets of the partitions that are being copied.
+  Offsets offsets() const;
+
+  void take(const rdkafka::KafkaReader& reader, std::span<const rdkafka::Record> records);
+  // Call it after the records of a poll. It passes fences and transaction markers.
+  void move_to(const rdkafka::Positions& positions);
+
+  std::size_t waiting_rows() const { return table_ ? table_->waiting_rows().count : 0; }
+  std::size_t waiting_bytes() const { return table_ ? table_->waiting_rows().bytes() : 0; }
+  // For want of memory. The rest of the backlog is committed as soon as it is read.
+  void commit_early();
+  // Commits, erases and merges as far as that is due. `lag` counts the records that wait in the log.
+  void work(std::int64_t lag);
+  // The inbox has news.
+  void look_at_requests() { requests_unseen_ = true; }
+
+  const std::string& trouble() const { return trouble_; }  // Why nothing is copied.
+  std::string needs_person() const;                        // Why a part is not copied, or a file is of no use.
+
+ private:
+  Status open();
+  Status follow_log();
+  void note(std::int32_t partition, const Position& stored, const Resumption& next);
+  void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
+  Status obey_requests();
+  Status answer_requests();
+  bool has_read(const std::map<std::int32_t, std::int64_t>& ends) const;
+  Status check_log_is_same();
+  Status commit();
+  Status do_work(std::int64_t lag);
+  void settle(const Status& status);
+
+  std::string topic_;
+  Surroundings& around_;
+  std::unique_ptr<TopicTable> table_;
+  std::map<std::int32_t, std::int64_t> first_ends_;  // Of the partitions that are being copied, at begin().
+  std::map<std::string, std::map<std::int32_t, std::int64_t>> open_requests_;  // And the ends that each waits for.
+  bool requests_unseen_ = true;
+  bool hurried_ = false;  // It commits as soon as it has caught up.
+  int untidy_commits_ = 0;
+  Instant commit_at_{}, tidy_at_{};
+  Instant retry_ = never, paused_until_{};
+  worker::Backoff backoff_;
+  std::string trouble_, stopped_;
+};
+
+}  // namespace edgelog::lake
