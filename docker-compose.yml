@@ -114,17 +114,30 @@ services:
     depends_on: {broker: {condition: service_healthy}}
     volumes: ["secrets:/secrets"]
 
-  # Between agents and gateway.
+  # Between agents and gateway: Mosquitto, and the service at which agents enrol.
   mqtt:
     <<: *edgelog
     depends_on: *after-secrets
-    command: ["sh", "-c", "python3 /opt/edgelog/deploy/mosquitto.py cloud --dir /secrets --host 0.0.0.0 --port 1883 --agents house-1,house-2,house-3 && exec mosquitto -c /secrets/mosquitto.conf"]
+    command: ["bash", "/opt/edgelog/deploy/compose/mqtt.sh", "/secrets", "mqtt:8443", "mqtt:8883", "0.0.0.0:1883"]
     volumes: ["secrets-mqtt:/secrets"]
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "tcp://127.0.0.1:1883"]
       interval: 5s
       timeout: 5s
       retries: 5
+
+  # Gives each agent a code with which it enrols, and the gateway its password for Mosquitto.
+  invitations:
+    <<: *edgelog
+    restart: "no"
+    command: ["python3", "/opt/edgelog/deploy/compose/provision.py", "invitations", "/secrets", "/for"]
+    depends_on: {mqtt: {condition: service_healthy}}
+    volumes:
+      - secrets-mqtt:/secrets
+      - secrets-gateway:/for/gateway
+      - secrets-agent-1:/for/agent-1
+      - secrets-agent-2:/for/agent-2
+      - secrets-agent-3:/for/agent-3
 
   broker:
     <<: *broker
@@ -181,7 +194,7 @@ services:
     <<: *edgelog
     command: ["edgelog-gateway", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--mqtt", "mqtt:1883", "--user", "gateway", "--password-file", "/secrets/gateway.password", "--admin", "127.0.0.1:9392", "--topics", "doors:3,climate:3,*"]
     depends_on:
-      mqtt: {condition: service_healthy}
+      invitations: {condition: service_completed_successfully}
       users: {condition: service_completed_successfully}
     volumes: ["secrets-gateway:/secrets:ro"]
     healthcheck:
@@ -210,9 +223,9 @@ services:
     volumes: ["site-1:/site"]
   agent-1:
     <<: *edgelog
-    command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-1", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-1", "--uplink-password-file", "/secrets/house-1.password"]
+    command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-1", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-1: {aliases: [agent]}}
-    depends_on: {mqtt: {condition: service_healthy}, site-1: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-1: {condition: service_healthy}}
     volumes: ["agent-1:/data", "secrets-agent-1:/secrets:ro"]
     healthcheck: *agent-health
   devices-1:
@@ -229,9 +242,9 @@ services:
     volumes: ["site-2:/site"]
   agent-2:
     <<: *edgelog
-    command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-2", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-2", "--uplink-password-file", "/secrets/house-2.password"]
+    command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-2", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-2: {aliases: [agent]}}
-    depends_on: {mqtt: {condition: service_healthy}, site-2: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-2: {condition: service_healthy}}
     volumes: ["agent-2:/data", "secrets-agent-2:/secrets:ro"]
     healthcheck: *agent-health
   devices-2:
@@ -248,9 +261,9 @@ services:
     volumes: ["site-3:/site"]
   agent-3:
     <<: *edgelog
-    command: ["edgelog-agent", "--config", "/opt/edgelog/deploy/compose/agent.toml", "--id", "house-3", "--uplink-host", "mqtt", "--uplink-port", "1883", "--uplink-user", "house-3", "--uplink-password-file", "/secrets/house-3.password"]
+    command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-3", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-3: {aliases: [agent]}}
-    depends_on: {mqtt: {condition: service_healthy}, site-3: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-3: {condition: service_healthy}}
     volumes: ["agent-3:/data", "secrets-agent-3:/secrets:ro"]
     healthcheck: *agent-health
   devices-3:

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""The two services of docker-compose.yml that run once, at each start. Both keep what exists.
+"""The services of docker-compose.yml that run once, at each start. They keep what exists.
 
   provision.py secrets STORE OUT --log BROKERS --brokers BROKERS   makes all secrets in STORE, and copies to each
                                                                    service's volume under OUT those that it needs
   provision.py users STORE --log BROKERS --brokers BROKERS         creates the services' users in the brokers
+  provision.py invitations STORE OUT                               invites the sites; STORE is the volume of mqtt
 
 --brokers are ours; --log is what the services use. Where the two differ, the services get no login.
 """
@@ -64,16 +65,31 @@ def kafka_secrets(store: Path, out: Path, *, secured: bool) -> None:
 
 
 def mqtt_secrets(store: Path, out: Path) -> None:
-    shutil.copy(secret(store / 'gateway.password'), out / 'gateway')
     for k in SITES:
-        shutil.copy(secret(store / f'house-{k}.password'), out / f'agent-{k}')
         shutil.copy(secret(out / f'site-{k}/agent.password'), out / f'agent-{k}')
         shutil.copy(secret(out / f'site-{k}/devices.password'), out / f'devices-{k}')
+    if not (store / 'gateway.password').exists():
+        return
+    # These volumes are older than enrolment, so their agents keep their passwords.
+    shutil.copy(store / 'gateway.password', out / 'gateway')
+    for k in SITES:
+        shutil.copy(secret(store / f'house-{k}.password'), out / f'agent-{k}')
     for path in store.glob('*.password'):
         shutil.copy(path, out / 'mqtt')
     for name in ('acl', 'passwd'):  # Mosquitto of an earlier release had these in STORE
         if (store / name).exists() and not (out / 'mqtt' / name).exists():
             shutil.copy(store / name, out / 'mqtt')
+
+
+def invite_sites(store: Path, out: Path) -> None:
+    """Each start brings new codes, so that an agent whose volume was removed enrols again. The others use none."""
+    folder = store / 'enrol'
+    if not folder.exists():
+        return
+    shutil.copy(folder / 'gateway.password', out / 'gateway')
+    for k in SITES:
+        command = ['edgelog-enrol', 'invite', f'house-{k}', '--replace', '--code-only', '--dir', str(folder)]
+        (out / f'agent-{k}/code').write_text(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout)
 
 
 def add_users(store: Path, brokers: str) -> None:
@@ -99,17 +115,19 @@ def add_users(store: Path, brokers: str) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('step', choices=('secrets', 'users'))
+    parser.add_argument('step', choices=('secrets', 'users', 'invitations'))
     parser.add_argument('store', type=Path)
     parser.add_argument('out', type=Path, nargs='?', default=Path('/for'))
-    parser.add_argument('--log', required=True)
-    parser.add_argument('--brokers', required=True)
+    parser.add_argument('--log')
+    parser.add_argument('--brokers')
     args = parser.parse_args()
     os.umask(0o077)
     try:
         if args.step == 'secrets':
             kafka_secrets(args.store, args.out, secured=args.log == args.brokers)
             mqtt_secrets(args.store, args.out)
+        elif args.step == 'invitations':
+            invite_sites(args.store, args.out)
         elif args.log == args.brokers:
             add_users(args.store, args.brokers)
     except (OSError, subprocess.CalledProcessError) as error:

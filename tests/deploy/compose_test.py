@@ -19,12 +19,14 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / 'tests/compat'))
+sys.path += [str(ROOT / 'tests/compat'), str(ROOT / 'deploy')]
 import kafka  # noqa: E402
+import mosquitto  # noqa: E402
+from procs import wait_until  # noqa: E402
 SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
-ONCE = {'secrets', 'users'}  # they end when their work is done
+ONCE = {'secrets', 'users', 'invitations'}  # they end when their work is done
 SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'overheating', 'who-is-in',
             *(f'{what}-{k}' for what in ('site', 'agent', 'devices') for k in (1, 2, 3))}
 DURABLE = {'console': '/data', **{name: '/data' for name in BROKERS}, **{name: '/var/lib/kafka/data' for name in APACHE},
@@ -146,10 +148,6 @@ class Loopback:
                 out[i + 1] = '127.0.0.1'
             elif word == '--port':
                 out[i + 1] = str(self.port(name, words[i + 1]))
-            elif word == '--uplink-host':
-                out[i + 1] = '127.0.0.1'
-                out[words.index('--uplink-port') + 1] = str(
-                    self.port(words[i + 1], words[words.index('--uplink-port') + 1]))
             elif word == '--config':
                 path = self.folder / f'{name}.toml'
                 path.write_text(self.text(name, Path(out[i + 1]).read_text()))
@@ -329,10 +327,21 @@ def continue_alone(compose, bin_dir):
             running.start('broker')
             running.wait_healthy('broker')
             assert running.is_open(SECONDS)
+            running.start('agent-1')
+            running.wait_healthy('agent-1')
             assert Path(folder, 'volumes/secrets-gateway/gateway.password').read_text() == 'as before\n'
+            wait_until(lambda: re.search('uplink.*connected', running.log('agent-1').read_text()), 'the agent logs in', SECONDS)
         finally:
             bad = running.stop()
         return bad
+
+
+def different_rules(enrolment_acl):
+    """The rules that only one of enrolment and deploy/mosquitto.py gives to every site."""
+    ours, earlier = ({line for line in text.splitlines() if line.startswith('pattern ') and '%u' in line}
+                     for text in (enrolment_acl.read_text(), mosquitto.ACL))
+    assert ours
+    return [f'only one access list has "{rule}"' for rule in ours ^ earlier]
 
 
 def on_apache(bin_dir):
@@ -362,7 +371,7 @@ def main():
         subprocess.run(['docker', 'compose', 'config', '--quiet'], cwd=ROOT, check=True)
     if not args.bin:
         return 0
-    programs = {s['command'][0] for s in compose['services'].values() if 'command' in s} - {'sh', 'python3', 'mosquitto'}
+    programs = {s['command'][0] for s in compose['services'].values() if 'command' in s} - {'sh', 'bash', 'python3', 'mosquitto'}
     scripts = {word.replace('/opt/edgelog', str(ROOT)) for s in compose['services'].values() for word in s.get('command', [])
                if word.startswith('/opt/edgelog/examples')}
     if missing := sorted(p for p in programs | scripts if not (args.bin / p).exists()):
@@ -375,13 +384,17 @@ def main():
     # A sanitizer's own memory is several times that of the program.
     measured = b'__asan_init' not in (args.bin / 'edgelog-broker').read_bytes()
     with tempfile.TemporaryDirectory(prefix='edgelog-compose.') as folder:
-        bad, before = continue_alone(compose, args.bin.absolute()), {}
+        bad, before, ports = continue_alone(compose, args.bin.absolute()), {}, {}
         for turn in ('first', 'again'):
             running = Running(compose, folder, args.bin.absolute())
+            running.loopback.ports = ports  # as containers keep theirs
             try:
                 running.start_all()
                 now = running.wait_for_events({place: end for place, (_, end) in before.items()})
                 bad += running.over_their_limits() if measured else []
+                bad += [f'agent-{k} is not enrolled' for k in (1, 2, 3)
+                        if not Path(folder, f'volumes/agent-{k}/agent/enrolment/enrolled.toml').exists()]
+                bad += different_rules(Path(folder, 'volumes/secrets-mqtt/enrol/acl'))
                 bad += running.shared_secrets() + ['a client without a login is served'] * running.is_open(3)
                 if turn == 'again':
                     running.kill('broker')
