@@ -31,7 +31,8 @@ std::vector<Command> fleet_commands() {
     {"console", "", "Serve the web console and Prometheus metrics", misplaced_console, {}, {"--help"}},
     {"setup", "HOST", "Make this machine a secured server", nullptr,
      {{"names", "NAME,...", "more names for its certificates"}, {"add", "HOST", "prepare another server"},
-      {"join", "FILE", "join the servers that prepared this file"}},
+      {"join", "FILE", "join the servers that prepared this file"},
+      {"lake", "TOPIC,...", "keep these topics as tables for SQL"}},
      {"log.example.org"}, {"edgelog-setup"}},
     {"agent list", "", "List the sites with their backlog, problems first", agent_list,
      list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost"),
@@ -128,6 +129,21 @@ std::vector<Command> user_commands() {
   };
 }
 
+std::vector<Command> quota_commands() {
+  constexpr Flag user_flag{"user", "USER", "'*': each user without a quota of its own; ANONYMOUS: without a login"};
+  constexpr Flag client_flag{"client", "ID", "a Kafka client id; '*': each id without a quota of its own"};
+  return {
+    {"quota list", "", "List the byte rates that users and clients are held to", quota_list, {}, {""}},
+    {"quota set", "", "Hold a user or a client to a byte rate on each broker", quota_set,
+     {user_flag, client_flag, {"write", "RATE", "bytes a second that it may produce: 500KiB, 10MiB, unlimited"},
+      {"read", "RATE", "bytes a second that it may fetch"}},
+     {"--user billing --read 10MiB", "--user '*' --read 50MiB --write 5MiB", "--client backfill --write 1MiB"}},
+    {"quota remove", "", "Remove a quota", quota_remove,
+     {user_flag, client_flag, {"write-only", "", "keep the rate for reading"},
+      {"read-only", "", "keep the rate for writing"}}, {"--user billing"}},
+  };
+}
+
 std::vector<Command> backup_commands() {
   constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
   return {
@@ -158,7 +174,8 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), log_commands(), broker_commands(), user_commands(), backup_commands()})
+    for (const auto& family :
+         {fleet_commands(), log_commands(), broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     all.push_back({"completion",
                    "bash|zsh|fish",
