@@ -5,10 +5,13 @@
 #include <algorithm>
 
 #include "common/net/tls_context.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {
 namespace {
+
+constexpr std::int64_t site_rate_min = 1024;
 
 constexpr const char* kafka_sample = R"toml(# [kafka]                                  # how to reach the brokers
 # "security.protocol" = "sasl_ssl"         # or plaintext, ssl, sasl_plaintext
@@ -104,6 +107,41 @@ Status read_topics(GatewayConfig& config) {
   return Ok{};
 }
 
+void describe_site_rates(config::Settings& settings, GatewayConfig& config) {
+  settings
+      .add("site_rate", config.site_rate, "bytes of batches a second that one site may send once it has used its burst",
+           "about 100,000 events a second; a building sends a few")
+      .range = {site_rate_min, ByteRate::per_second_max};
+  settings
+      .add("site_burst", config.site_burst, "bytes that a site may save up and send at once",
+           "twice the backlog that an agent keeps by default, so no returning site waits")
+      .range = {0, std::int64_t{1} << 50};
+  settings.add("site_rates", config.site_rates,
+               "other rates for some sites, as AGENT=RATE or AGENT=RATE/BURST: \"ams-0042=10KiB\"",
+               "empty: all have site_rate; without BURST, a site may save up for a minute");
+}
+
+Status read_site_rates(GatewayConfig& config) {
+  constexpr std::int64_t burst_seconds = 60;
+  SiteRates& rates = config.bridge.core.site_rates;
+  rates = {{.per_second = config.site_rate.value(), .burst = config.site_burst.value()}};
+  for (const std::string& entry : config.site_rates) {
+    std::string_view rest = entry;
+    const std::string agent(text::take_until(rest, '='));
+    const auto rate = config::parse_bytes(text::take_until(rest, '/'));
+    const auto burst = config::parse_bytes(rest);
+    const bool has_burst = entry.find('/') != std::string::npos;
+    if (!uplink::valid_agent_id(agent) || !rate || rate->value() < site_rate_min ||
+        rate->value() > ByteRate::per_second_max || (has_burst && !burst) || rates.named.contains(agent))
+      return Error{Code::invalid, fmt::format("site_rates: expected each agent once, as in ams-0042=10KiB or "
+                                              "ams-0042=10KiB/1MiB, with a rate of 1KiB to 8GiB, got \"{}\"",
+                                              entry)};
+    rates.named[agent] = {.per_second = rate->value(),
+                          .burst = has_burst ? burst->value() : burst_seconds * rate->value()};
+  }
+  return Ok{};
+}
+
 // What each can be by itself, and together cannot work.
 Status judge_bounds(const GatewayConfig& config) {
   if (config.replication == 0)
@@ -118,6 +156,7 @@ Status judge_bounds(const GatewayConfig& config) {
 Status resolve(GatewayConfig& config) {
   TRY(read_brokers("brokers", config.brokers, config.bootstrap));
   TRY(resolve_move(config));
+  TRY(read_site_rates(config));
   const auto mqtt = config::parse_endpoint(config.mqtt);
   if (!mqtt) return bad("mqtt", mqtt.error());
   const auto admin = config::parse_endpoint(config.admin);
@@ -200,6 +239,7 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
       .add("in_hand_bytes_max", config.in_hand_bytes_max, "bytes of batches that wait for the log, of all agents",
            "beyond it batches are dropped, and the agents send them again")
       .range = {1 << 20, std::int64_t{16} << 30};
+  describe_site_rates(settings, config);
   describe_move(settings, config);
   describe_security(settings, config);
   settings.check([&config] { return resolve(config); });

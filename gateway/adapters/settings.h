@@ -26,6 +26,8 @@ struct GatewayConfig {
   std::int64_t replication = replication_of_cluster;
   config::ByteSize batch_bytes_max{768 * 1024};
   config::ByteSize in_hand_bytes_max{64 << 20};
+  config::ByteSize site_rate{SiteRates{}.usual.per_second}, site_burst{SiteRates{}.usual.burst};
+  std::vector<std::string> site_rates;
   std::string kafka_config;
   config::KafkaProperties kafka;
   std::int64_t log_generation = 0;

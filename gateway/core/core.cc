@@ -37,7 +37,7 @@ Duration backoff(Prng& prng, Duration least, Duration most, std::uint32_t failur
 }  // namespace
 
 Core::Core(const CoreConfig& config, std::uint64_t seed)
-    : config_(config), prng_(seed), looks_(config.look, prng_.next()) {
+    : config_(config), prng_(seed), looks_(config.look, prng_.next()), fair_shares_(config.site_rates) {
   ASSERT(config.stream_in_flight_max >= 1 && config.lanes >= 1 && config.agent_share >= 1);
 }
 
@@ -54,6 +54,7 @@ void Core::step(Instant now, const Input& input, Effects& effects) {
   std::visit([&](const auto& in) { on(now, in, effects); }, input);
   retry_streams(now, effects);
   looks_.tick(now, effects);
+  fair_shares_.tick(now);
   metrics_.in_hand.set(static_cast<std::int64_t>(in_hand_.size()));
   metrics_.in_hand_bytes.set(in_hand_bytes_);
 }
@@ -62,6 +63,7 @@ Instant Core::deadline() const {
   Instant at = std::min(last_step_ + config_.tick, looks_.deadline());
   if (!in_hand_.empty()) at = std::min(at, in_hand_.begin()->second.since + config_.hold_max);
   if (!retries_.empty()) at = std::min(at, retries_.begin()->first);
+  if (!turns_.empty()) at = std::min(at, turns_.begin()->first);
   return at;
 }
 
@@ -80,12 +82,15 @@ bool Core::turned_away(const BatchArrived& in, Effects& out) {
   if (stale_session_) return release(in.ticket, Release::stale, out), true;
   if (!topics_known_) return release(in.ticket, Release::not_ready, out), true;
   const std::int16_t error = refusal(in);
-  if (error == 0) return false;
+  if (error != 0) refuse(in, error, out);
+  return error != 0;
+}
+
+void Core::refuse(const BatchArrived& in, std::int16_t error, Effects& out) {
   const uplink::BatchAnswer said{name_of(in.topic, in.facts), in.partition.value_or(PartitionIndex{-1}), error};
   metrics_.answers.count(error);
   out.push_back(AnswerBatch{in.agent, said});
   release(in.ticket, Release::answered, out);
-  return true;
 }
 
 // Why the log is not even asked; none if it is.
@@ -123,6 +128,12 @@ bool Core::has_room(const std::string& agent, std::int64_t bytes) const {
              std::max(config_.batch_bytes_max, config_.in_hand_bytes_max / config_.agent_share);
 }
 
+// Recovery and the record of a loss never wait for a site's rate.
+std::optional<Instant> Core::turn_of(Instant now, const BatchArrived& in, bool alone) {
+  if (is_fence(in.facts) || in.topic == uplink::gaps_topic) return now;
+  return fair_shares_.admit(now, in.agent, {in.facts.bytes, alone, !half_taken(in.facts.bytes)});
+}
+
 void Core::take(Instant now, const BatchArrived& in, Effects& out) {
   const StreamKey key{in.agent, in.topic};
   Held held{in.ticket, name_of(in.topic, in.facts), *in.partition, in.facts.crc, in.facts.bytes, now};
@@ -134,6 +145,10 @@ void Core::take(Instant now, const BatchArrived& in, Effects& out) {
     if (found->second.held.size() >= config_.stream_in_hand_max) return release(in.ticket, Release::full, out);
   }
   if (!has_room(in.agent, held.bytes)) return release(in.ticket, Release::full, out);
+  const auto turn = turn_of(now, in, found == streams_.end());
+  if (!turn) return refuse(in, code(ErrorCode::throttling_quota_exceeded), out);
+  held.turn = *turn;
+  if (*turn > now) turns_.insert({*turn, key});
   const auto entry = found != streams_.end() ? found : streams_.emplace(key, Stream{}).first;
   // Not the bits that choose the shard: those are few at one gateway.
   entry->second.lane = (uplink::murmur2(in.agent) / uplink::shard_count) % config_.lanes;
@@ -155,7 +170,7 @@ void Core::pump(Instant now, StreamEntry entry, Effects& out) {
   const std::size_t places = stream.failures > 0 ? 1 : config_.stream_in_flight_max;
   for (Held& held : stream.held) {
     if (held.in_flight) continue;
-    if (stream.in_flight >= places) break;
+    if (stream.in_flight >= places || held.turn > now) break;
     held.in_flight = true;
     ++stream.in_flight;
     out.push_back(
@@ -270,6 +285,11 @@ void Core::expire(Instant now, Effects& out) {
 }
 
 void Core::retry_streams(Instant now, Effects& out) {
+  while (!turns_.empty() && turns_.begin()->first <= now) {
+    const auto entry = streams_.find(turns_.begin()->second);
+    turns_.erase(turns_.begin());
+    if (entry != streams_.end()) pump(now, entry, out);
+  }
   while (!retries_.empty() && retries_.begin()->first <= now) {
     const auto entry = streams_.find(retries_.begin()->second);
     ASSERT(entry != streams_.end());  // G4

@@ -21,6 +21,7 @@
 
 #include "common/base/metrics.h"
 #include "common/base/prng.h"
+#include "gateway/core/fair_shares.h"
 #include "gateway/core/looks.h"
 #include "gateway/core/messages.h"
 
@@ -40,11 +41,12 @@ struct CoreConfig {
   Duration pause_max = seconds(30);    // a step later than this after the last: the process slept
   std::uint32_t lanes = 2;             // streams are spread over so many ordered ways to each broker
   LookConfig look;
+  SiteRates site_rates;
 };
 
 // Answers by Kafka's code; codes that are rare share the last counter.
 struct AnswerCounters {
-  static constexpr std::array<std::int16_t, 17> codes{0, 2, 3, 5, 6, 7, 10, 13, 19, 20, 29, 31, 32, 42, 45, 47, 87};
+  static constexpr std::array<std::int16_t, 18> codes{0, 2, 3, 5, 6, 7, 10, 13, 19, 20, 29, 31, 32, 42, 45, 47, 87, 89};
   std::array<Counter, codes.size() + 1> counters;
   void count(std::int16_t code) {
     const auto at = std::find(codes.begin(), codes.end(), code);
@@ -68,6 +70,8 @@ class Core {
   Instant deadline() const;
   const CoreMetrics& metrics() const { return metrics_; }
   const LookMetrics& look_metrics() const { return looks_.metrics(); }
+  const FairShareMetrics& share_metrics() const { return fair_shares_.metrics(); }
+  std::vector<FairShares::Change> take_throttle_changes() { return fair_shares_.take_changes(); }
 
  private:
   using StreamKey = std::pair<std::string, std::string>;  // agent, topic
@@ -81,6 +85,7 @@ class Core {
     Instant first_failed = never;  // since when it has met retriable errors only
     std::int16_t last_error = 0;
     bool in_flight = false;
+    Instant turn{};  // by its site's rate; it is not sent before
   };
   struct Stream {
     std::deque<Held> held;  // in order of arrival; the order in which they are sent
@@ -116,6 +121,8 @@ class Core {
   bool half_taken(std::int64_t bytes) const;
   bool has_room(const std::string& agent, std::int64_t bytes) const;
   bool turned_away(const BatchArrived& in, Effects& out);
+  void refuse(const BatchArrived& in, std::int16_t error, Effects& out);
+  std::optional<Instant> turn_of(Instant now, const BatchArrived& in, bool alone);
   void take(Instant now, const BatchArrived& in, Effects& out);
   void pump(Instant now, StreamEntry entry, Effects& out);
   void failed(Instant now, StreamEntry entry, Held& held, std::int16_t error, Effects& out);
@@ -131,6 +138,7 @@ class Core {
   CoreConfig config_;
   Prng prng_;
   Looks looks_;
+  FairShares fair_shares_;
   CoreMetrics metrics_;
   Instant last_step_{};
   bool stepped_ = false;
@@ -142,6 +150,7 @@ class Core {
   std::map<StreamKey, Stream> streams_;              // only those with something in hand
   std::map<Ticket, InHand> in_hand_;                 // tickets ascend: the oldest is first
   std::set<std::pair<Instant, StreamKey>> retries_;  // streams whose retry_at is awaited
+  std::set<std::pair<Instant, StreamKey>> turns_;    // of batches that wait for their site's rate
   std::int64_t in_hand_bytes_ = 0;
   std::map<std::string, Share> shares_;  // by agent; only those with something in hand
 };

@@ -19,6 +19,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / 'e2e'))
 from enrolled_server import EnrolledServer
+from fairness import fair
 from far import FarLink
 from procs import Process, Trouble, ready, say, wait_until
 from real_agents import RealAgents
@@ -249,4 +250,4 @@ def far(bench):
                     link.close()
 
 
-PARTS = {'small': small, 'back': back, 'tls': tls, 'far': far}
+PARTS = {'small': small, 'back': back, 'tls': tls, 'far': far, 'fair': fair}

@@ -13,8 +13,10 @@
   ./run bench connect              edgelog-connect beside Kafka Connect: tests/connect/bench.py --help
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench lake                 the lake beside Kafka Connect with the sink of Iceberg
   ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
+  ./run bench gateway --only fair  a door's latency beside a reader and a site that are held to their quotas
   ./run bench gateway --only tls --sites 50000 --quiet     sites with one event a minute
 
 Nothing here asserts: it prints figures and the aims beside them. Bytes on the wire are counted as on a network of
@@ -287,7 +289,7 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 SCRIPTS = {'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
            'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
            'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py',
-           'link': 'bench/link.py'}
+           'link': 'bench/link.py', 'lake': 'bench/lake.py'}
 
 
 def main():

@@ -25,6 +25,12 @@ TEST(GatewaySettingsTest, TakesWhatWorks) {
   EXPECT_EQ(complaint({"--retention", "unlimited", "--former-brokers", "old:9092", "--log-generation", "1"}), "");
 }
 
+TEST(GatewaySettingsTest, ReadsTheRatesOfSites) {
+  EXPECT_EQ(complaint({"--site-rates", "a=10KiB,b=1MiB/0"}), "");
+  for (const char* bad : {"a", "a=0", "a=fast", "A B=1MiB", "a=1MiB/", "a=1MiB/s", "a=1MiB,a=2MiB"})
+    EXPECT_THAT(complaint({"--site-rates", bad}), HasSubstr("site_rates: expected")) << bad;
+}
+
 TEST(GatewaySettingsTest, NamesWhatCannotWork) {
   EXPECT_THAT(complaint({"--topics", "doors:3,doors:4"}), HasSubstr("topics: \"doors:4\": expected each name once"));
   EXPECT_THAT(complaint({"--topics", "edgelog.gaps:6"}), HasSubstr("topics: \"edgelog.gaps:6\": expected an event"));

@@ -71,6 +71,36 @@ class CoreTest : public ::testing::Test {
   std::map<Ticket, Release> released;
 };
 
+TEST_F(CoreTest, OverItsRateASitesBatchesWaitInOrderOrAreRefusedButAFenceGoes) {
+  config.site_rates.named[agent] = {.per_second = 5000, .burst = 0};
+  Core limited(config, 1);
+  const auto feed = [&](const Input& input) {
+    Effects effects;
+    limited.step(now, input, effects);
+    return effects;
+  };
+  const auto large = [&](std::int32_t first) {
+    BatchArrived made = batch(first);
+    made.facts.bytes = 10'000;
+    return made;
+  };
+  feed(known());
+  const auto first = all_of<Produce>(feed(large(0)));
+  ASSERT_EQ(first.size(), 1U);
+  EXPECT_TRUE(feed(large(1)).empty());
+  EXPECT_EQ(all_of<AnswerBatch>(feed(large(2))).at(0).answer.error, code(ErrorCode::throttling_quota_exceeded));
+  BatchArrived fence = batch(0, 1, 2);
+  fence.facts.producer_epoch = uplink::fence_epoch;
+  fence.facts.fence_record = true;
+  EXPECT_TRUE(feed(fence).empty());
+  EXPECT_TRUE(all_of<Produce>(feed(ok(first[0], 0))).empty());
+  EXPECT_EQ(limited.deadline(), now + seconds(2));
+  now = limited.deadline();
+  const auto sent = all_of<Produce>(feed(Tick{}));
+  ASSERT_EQ(sent.size(), 2U);
+  EXPECT_EQ(sent[1].ticket, fence.ticket);
+}
+
 TEST_F(CoreTest, AnIdOfTheFormerLogMayOnlyBeFenced) {
   BatchArrived events = batch(7), fence = batch(0);
   events.in_former_log = fence.in_former_log = true;
