@@ -40,14 +40,18 @@ class SiteCase(LinkCase):
 
 
 class Pages(SiteCase):
+    def frames(self):
+        """The frames of the WAL repeat the salt of its header."""
+        wal = (self.folder / 'a1/agent.db-wal').read_bytes()
+        return sum(wal[at + 8:at + 16] == wal[16:24] for at in range(32, len(wal), FRAME_BYTES))
+
     def test_a_lone_event_writes_two_pages_however_many_came_before(self):
         self.start_gateway()
         self.start_site()
         self.deliver(40)
-        wal = self.folder / 'a1/agent.db-wal'
-        before = wal.stat().st_size
+        before = self.frames()
         self.deliver(32)
-        self.assertIn((wal.stat().st_size - before) // FRAME_BYTES, range(2 * 32, 2 * 32 + 12))
+        self.assertIn(self.frames() - before, range(2 * 32, 2 * 32 + 12))
         self.agent.stop()
         spans = f'SELECT * FROM state WHERE kind IN ({STREAM}, {OLDER_SPANS})'
         rows = self.query(spans)

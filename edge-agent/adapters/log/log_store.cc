@@ -16,6 +16,7 @@
 #include "edge-agent/adapters/log/log_rows.h"
 #include "edge-agent/adapters/log/log_sql.h"
 #include "edge-agent/adapters/log/run_blob.h"
+#include "edge-agent/adapters/log/sector_vfs.h"
 #include "edge-agent/agent/run.h"
 
 namespace edgelog::agent {
@@ -82,7 +83,7 @@ EventIndex index_of_key(std::int64_t key) { return EventIndex{key & (index_limit
 Result<std::unique_ptr<LogStore>> LogStore::open(const LogOptions& options) {
   std::unique_ptr<LogStore> store(new LogStore(options));
   if (options.vfs.empty()) keep_private(options.path);
-  auto database = open_log_database(options.path, true, options.vfs);
+  auto database = open_log_database(options.path, true, options.writes_sectors ? sector_vfs() : options.vfs);
   if (!database) return std::move(database).error();
   store->database_ = std::move(*database);
   TRY(store->initialise());

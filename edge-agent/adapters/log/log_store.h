@@ -20,6 +20,7 @@ struct LogOptions {
   std::string path;                                    // of the database file
   std::string agent;                                   // id: part of gap records; another agent's log is refused
   std::string vfs;                                     // tests only: a registered SQLite VFS
+  bool writes_sectors = false;                         // instead of `vfs`: sector_vfs.h
   std::int64_t wal_bytes_max = std::int64_t{4} << 20;  // the WAL is checkpointed when it is larger
   std::int64_t set_aside_bytes_max = std::int64_t{16} << 20;
   std::int64_t reserve_bytes = 0;             // kept on the disk for when it is full: SQLite needs room to delete in
