@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 #include "common/base/log.h"
 #include "common/config/flags.h"
@@ -160,6 +161,23 @@ std::string with_prefix(std::string_view prefix, std::string_view lines) {
 // A required setting may not be empty; one with a default can still be left out.
 bool must_be_set(const Setting& row) { return row.required && (row.fallback == "\"\"" || row.fallback == "[]"); }
 
+// A URL such as that of a proxy has no file of its own for the password.
+void warn_of_readable_logins(const std::vector<Setting>& rows,
+                             const std::vector<std::pair<std::string, std::string>>& flags, const std::string& file) {
+  std::error_code error;
+  const auto mode = std::filesystem::status(file, error).permissions();
+  if (error || (mode & std::filesystem::perms::others_read) == std::filesystem::perms::none) return;
+  for (const Setting& row : rows) {
+    const auto* const value = std::get_if<std::string*>(&row.target);
+    if (value == nullptr || !row.key.ends_with("proxy") || (*value)->find('@') == std::string::npos) continue;
+    if (std::ranges::none_of(flags, [&](const auto& flag) { return flag.first == row.key; }))
+      LOG(warning,
+          "{0}: all users of this machine can read the password in {1}; give the file to this program's group, "
+          "and run `chmod 640 {0}`",
+          file, row.key);
+  }
+}
+
 }  // namespace
 
 std::string flag_of(std::string_view key) {
@@ -258,6 +276,7 @@ std::optional<int> Settings::start(int argc, const char* const* argv) {
   auto level = log::Level::info;
   log::parse_level(log_level_, level);
   log::start(program_.name, level);
+  if (!flags->config_file.empty()) warn_of_readable_logins(rows_, flags->values, flags->config_file);
   return std::nullopt;
 }
 

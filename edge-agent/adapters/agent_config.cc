@@ -313,11 +313,11 @@ void describe_uplink(config::Settings& settings, AgentConfig& config) {
   settings
       .add("uplink.keep_alive", config.uplink_keep_alive,
            "MQTT keep-alive; a batch must cross the link within this time",
-           "0s: 120s, or 230s on a metered link, or what message_bytes_max takes at 500 kbit/s if that is longer")
+           "0s: 150s, or 230s on a metered link, or what message_bytes_max takes at 500 kbit/s if that is longer")
       .range = {0, seconds(65'535).value()};
   settings.add("uplink.proxy", config.uplink_proxy,
                "HTTP proxy for enrolment, renewal and uplink, as http://[USER:PASSWORD@]HOST:PORT, or none",
-               "empty: $https_proxy, or else the proxy that `edgelog-agent enrol` used");
+               "empty: $https_proxy or $HTTPS_PROXY, or else the proxy that `edgelog-agent enrol` used");
   settings.add("uplink.user", config.uplink_user, "user name there",
                "empty: the agent's id, as the ACL patterns want it");
   settings.add("uplink.password", config.uplink_password, "password there", "empty: none");

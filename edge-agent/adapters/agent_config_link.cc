@@ -8,7 +8,7 @@ namespace {
 
 constexpr Duration metered_linger = seconds(300), metered_pulse = seconds(3600);
 // Many NATs forget an idle connection after four minutes.
-constexpr Duration normal_keep_alive = seconds(120), metered_keep_alive = seconds(230);
+constexpr Duration normal_keep_alive = seconds(150), metered_keep_alive = seconds(230);
 constexpr std::int64_t link_bytes_per_second = 62'500;
 // The shipped mappings put smoke, leaks and forced doors into the stream that is named after their system.
 constexpr std::array urgent_streams{"doors",   "locks",     "alarms",  "zigbee", "tasmota",   "shelly", "homeassistant",

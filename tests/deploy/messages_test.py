@@ -25,6 +25,9 @@ BIN = None
 SECONDS = 60
 
 
+CUT = 'each session ends at once, without a reason: either a firewall or proxy cuts the connection, or another client uses the id'
+
+
 class Program:
     """Runs until the test ends; its log lines are there to be waited for."""
 
@@ -135,7 +138,7 @@ class Messages(unittest.TestCase):
         first = self.agent(self.port, *password)
         first.says('uplink connected')
         self.agent(self.port, *password)
-        expected = f'mqtt://127.0.0.1:{self.port} ends each session at once: another client uses the id "a1"; give each its own'
+        expected = f'mqtt://127.0.0.1:{self.port}: {CUT} "a1"; the server\'s log tells which'
         self.assertIn(expected, first.says(expected))
 
     def site_input(self, port, password):
@@ -151,7 +154,7 @@ class Messages(unittest.TestCase):
                 (nobody, '', f'mqtt://127.0.0.1:{nobody}: connection refused: nothing listens there; check host and port'),
                 (self.tls_port, '', f'mqtt://127.0.0.1:{self.tls_port}: the server expects TLS on this port')):
             self.assertIn(f'input site: {text}', self.site_input(port, secret).says(f'input site: {text}'))
-        text = f'mqtt://127.0.0.1:{self.port} ends each session at once: another client uses the id "a1-site"; give each its own'
+        text = f'mqtt://127.0.0.1:{self.port}: {CUT} "a1-site"; the server\'s log tells which'
         self.site_input(self.port, password)
         self.assertIn(f'input site: {text}\n', self.site_input(self.port, password).says(text))
 

@@ -86,6 +86,22 @@ class HttpProxy(Enrolled):
         self.await_renewal(second, f'127.0.0.1:{BASE}', 0)
         self.assertEqual(len(first.asked), 2)
 
+    def test_the_variable_counts_in_capitals_too(self):
+        self.start_server('127.0.0.1')
+        proxy = Proxy(self, [BASE, BASE + 1])
+        self.assert_enrols(HTTPS_PROXY=f'http://127.0.0.1:{proxy.port}')
+        self.assertEqual(proxy.asked, [f'127.0.0.1:{BASE}', f'127.0.0.1:{BASE + 1}'])
+
+    def test_a_password_that_all_can_read_is_warned_of(self):
+        conf = self.folder / 'readable.toml'
+        conf.write_text(f'[uplink]\nproxy = "http://site:secret@127.0.0.1:{Proxy(self, []).port}"\n')
+        for mode, warns in ((0o644, True), (0o640, False)):
+            conf.chmod(mode)
+            said = self.call('edgelog-agent', '--config', conf, '--id', 'a1', '--data', self.folder / 'a1', '--stdin', 'json',
+                             '--admin', f'127.0.0.1:{harness.free_port()}', '--drain', '1s').stderr
+            self.assertEqual('can read the password in uplink.proxy' in said, warns, said)
+            self.assertNotIn('secret', said)
+
     def test_no_proxy_is_obeyed(self):
         self.start_server('127.0.0.1')
         self.assert_enrols(https_proxy=f'http://127.0.0.1:{Proxy(self, []).port}', no_proxy='example.com, 127.0.0.1')

@@ -84,7 +84,9 @@ std::string connect_refused(const MqttOptions& options, int code) {
 std::string session_ended(const MqttOptions& options, int reason) {
   constexpr int taken_over = 0x8E;
   const std::string address = address_of(options);
-  if (reason == taken_over) return same_id(options);
+  if (reason == taken_over)
+    return fmt::format("{} ended the session: another client uses the id \"{}\"; give each its own", address,
+                       options.client_id);
   return fmt::format("{} ended the session: {}", address, text_of(session_reasons, reason));
 }
 
@@ -96,9 +98,11 @@ std::string with_detail(std::string sentence, std::string_view detail) {
   return fmt::format("{} ({})", sentence, shown);
 }
 
-std::string same_id(const MqttOptions& options) {
-  return fmt::format("{} ends each session at once: another client uses the id \"{}\"; give each its own",
-                     address_of(options), options.client_id);
+std::string sessions_cut(const MqttOptions& options) {
+  return fmt::format(
+      "{}: each session ends at once, without a reason: either a firewall or proxy cuts the connection, or "
+      "another client uses the id \"{}\"; the server's log tells which",
+      address_of(options), options.client_id);
 }
 
 std::string clear_text_password(const MqttOptions& options) {

@@ -16,8 +16,8 @@ std::string connect_refused(const MqttOptions& options, int code);
 std::string session_ended(const MqttOptions& options, int reason);
 // `sentence` with what the server said in its own words, made safe for a log line.
 std::string with_detail(std::string sentence, std::string_view detail);
-// The server ends session after session.
-std::string same_id(const MqttOptions& options);
+// Session after session ends, and the server gives no reason.
+std::string sessions_cut(const MqttOptions& options);
 // A password goes to another machine without encryption: a warning; else nothing.
 std::string clear_text_password(const MqttOptions& options);
 // No connection came about; `why` is the system's reason or OpenSSL's.

@@ -28,7 +28,8 @@ Result<SiteProxy> proxy_at(const std::string& url, const std::string& source) {
 Result<SiteProxy> SiteProxy::choose(const std::string& setting, bool tls, const std::string& data) {
   if (setting == "none") return SiteProxy{};
   if (!setting.empty()) return proxy_at(setting, "uplink.proxy");
-  const char* const name = tls ? "https_proxy" : "http_proxy";
+  // Like curl, this ignores HTTP_PROXY, which a web server sets from a header of its client.
+  const char* const name = !tls ? "http_proxy" : variable("https_proxy").empty() ? "HTTPS_PROXY" : "https_proxy";
   if (const std::string url = variable(name); !url.empty()) {
     auto found = proxy_at(url, name);
     if (found) {

@@ -111,7 +111,8 @@ TEST_F(ReasonTest, AnotherClientOfTheSameId) {
   const testing::Mosquitto server;
   Loop loop;
   const std::string expected = fmt::format(
-      "mqtt://127.0.0.1:{} ends each session at once: another client uses the id \"site-1\"; give each its own",
+      "mqtt://127.0.0.1:{}: each session ends at once, without a reason: either a firewall or proxy cuts the "
+      "connection, or another client uses the id \"site-1\"; the server's log tells which",
       server.port());
   std::string why;
   std::unique_ptr<MqttClient> first, second;
