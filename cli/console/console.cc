@@ -3,6 +3,7 @@
 #include <malloc.h>
 
 #include "cli/console/api.h"
+#include "cli/console/lake.h"
 #include "cli/kafka/options.h"
 #include "cli/model/format.h"
 #include "common/base/log.h"
@@ -20,7 +21,7 @@ constexpr const char* content_policy =
 struct ConsoleConfig {
   ClusterSettings cluster{.timeout = seconds(5)};
   std::vector<std::string> brokers, workers;
-  std::string listen = "127.0.0.1:8090", name, token_file, events_token_file;
+  std::string listen = "127.0.0.1:8090", name, token_file, events_token_file, lake_token_file, lake_token;
   WatchOptions watch;
   http::ServerOptions server{.purpose = "console", .threads = 16};
   Address address;
@@ -44,6 +45,9 @@ void add_settings(config::Settings& s, ConsoleConfig& c) {
         "without tokens, local users see everything");
   s.add("events_token_file", c.events_token_file, "file with the token that may also read events",
         "events can identify people");
+  s.add("lake_token_file", c.lake_token_file,
+        "file with a token of the lake's catalog, shown to those who may read events",
+        "without it, the page has a placeholder");
   s.add("refresh", c.watch.refresh, "pause between two readings of the log", "agents report every 10 s").range = {
       milliseconds(100).value(), seconds(60).value()};
   s.add("timeout", c.cluster.timeout, "how long to wait for a broker",
@@ -70,6 +74,7 @@ Status resolve_access(ConsoleConfig& c) {
   c.address = {listen->host, listen->port};
   TRY(read_token(c.token_file, c.access.state_token));
   TRY(read_token(c.events_token_file, c.access.events_token));
+  TRY(read_token(c.lake_token_file, c.lake_token));
   const bool tokens = !c.token_file.empty() || !c.events_token_file.empty(), tls = !c.server.certificate_file.empty();
   if (tokens && c.access.state_token == c.access.events_token)
     return Error{Code::invalid,
@@ -101,12 +106,14 @@ int serve(ConsoleConfig& c) {
   for (const std::string& warning : c.watch.cluster.security.warnings) LOG(warning, "{}", warning);
   const Watcher watcher(c.watch);
   Api api(watcher, c.access, c.name);
+  const LakePage lake{watcher, c.access, c.name, c.lake_token};
   c.server.headers = {
       {"Content-Security-Policy", content_policy}, {"Cache-Control", "no-store"}, {"Referrer-Policy", "no-referrer"}};
   http::Server server(c.server);
   server.assets(web_assets());
   http::serve_health(server, watcher.readiness());
   server.get("/metrics", [&api](const http::Request& request) { return api.metrics(request); });
+  server.get("/api/v1/lake", [&lake](const http::Request& request) { return lake.answer(request); });
   server.get("/api/v1/*", [&api](const http::Request& request) { return api.answer(request); });
   if (const Status started = server.start(c.address.host, c.address.port); !started) {
     LOG(error, "{}", started.error().what);

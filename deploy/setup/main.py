@@ -7,6 +7,7 @@ set up by its address.
 
 examples:
   sudo edgelog setup log1.example.org
+  sudo edgelog setup log1.example.org --lake doors,climate
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
   sudo edgelog setup log2.example.org --join CODE
 """
@@ -18,6 +19,7 @@ from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 import certificates
+import lake
 import machine
 import server
 import texts
@@ -45,6 +47,8 @@ def arguments() -> argparse.Namespace:
                         help='the name or address by which sites, applications and other servers reach this one')
     parser.add_argument('--names', metavar='HOST,...', type=host_names, default=[],
                         help='more names of this server, for its certificates')
+    parser.add_argument('--lake', metavar='TOPIC,...', type=lake.topic_names, default=[],
+                        help=f'keep these topics as tables in {lake.FOLDER}, for SQL through port {lake.PORT}')
     growth = parser.add_mutually_exclusive_group()
     growth.add_argument('--add', metavar='HOST,...', type=host_names, default=[],
                         help='form a cluster with these servers, and print the command that joins each. It adds them '
@@ -130,6 +134,7 @@ def report(place: Place) -> None:
     print(f'  Sites         ports {events} and {enrolment}; add one: sudo edgelog agent invite NAME')
     if server.has_our_logins():
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
+    lake.report(place)
     if place.cluster:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
     if machine.read_toml(ETC / 'console.toml').get('events_token_file') == f'{ETC}/console/events.token':
@@ -154,6 +159,7 @@ def setup(args: argparse.Namespace) -> None:
         say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
     make_server(place, args.names)
+    lake.make_lake(place, args.lake)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')
         server.grow(place, wanted)

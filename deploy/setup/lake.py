@@ -1,0 +1,115 @@
+"""`edgelog setup --lake TOPIC,...`: a lake in a folder of this server, with its catalog."""
+import argparse
+import re
+import secrets
+from pathlib import Path
+
+import machine
+import server
+import texts
+import workers
+from logins import toml
+from machine import Service, Trouble, say
+from texts import ETC, Place
+
+PORT = 8181
+FOLDER = Path('/var/lib/edgelog-connect/lake')
+MARK = '  # `edgelog setup --lake` adds to this line'
+OWN_TOPICS = re.compile(rf'^topics = .*{re.escape(MARK)}$', re.M)
+
+
+def topic_names(text: str) -> list[str]:
+    names = list(dict.fromkeys(name.strip() for name in text.split(',') if name.strip()))
+    if not names or not all(re.fullmatch(r'[\w-][\w.-]{0,248}', name, re.A) for name in names):
+        raise argparse.ArgumentTypeError(f'"{text}": expected whole names of topics, such as doors,climate')
+    return names
+
+
+def name_of(place: Place) -> str:
+    """Workers with the same lake share its work, and servers do not share a folder. So each has a lake of its own."""
+    return f'server-{place.node}'
+
+
+def tables(place: Place, topics: list[str]) -> str:
+    return f"""
+[lake.{name_of(place)}]
+topics = {toml(topics)}{MARK}
+url = {toml(FOLDER)}
+
+[lake.{name_of(place)}.catalog]
+listen = "{texts.endpoint(server.every_address(), PORT)}"
+url = "https://{texts.endpoint(place.host, PORT)}"
+certificate_file = "{ETC}/connect/catalog.pem"
+key_file = "{ETC}/connect/catalog.key"
+ca_file = "{texts.KAFKA_CA}"
+tokens_file = "{ETC}/connect/catalog.tokens"
+"""
+
+
+def check(topics: list[str]) -> None:
+    if 'connect' not in workers.installed():
+        raise Trouble('--lake needs the package edgelog-connect: install it, and run this command again.')
+    if not server.has_our_logins():
+        raise Trouble(f"--lake needs the logins and certificates that setup makes for its own broker. With another log, add "
+                      f'[lake.NAME] to {ETC}/connect.toml; `edgelog-connect --print-config` shows how.')
+    existing = machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
+    if missing := [topic for topic in topics if topic not in existing]:
+        raise Trouble(f'--lake: there is no topic {missing[0]} yet. Check its spelling, or create it: '
+                      f'sudo edgelog topic create {missing[0]}')
+
+
+def copy_certificate() -> None:
+    """The catalog notices a renewed certificate by itself."""
+    for ending in ('key', 'pem'):
+        text, copy = (server.CA / f'server.{ending}').read_text(), ETC / f'connect/catalog.{ending}'
+        if not copy.exists() or copy.read_text() != text:
+            machine.replace(copy, text, copy.parent.stat().st_gid)
+
+
+def with_topics(place: Place, config: Path, topics: list[str]) -> str:
+    """Returns the text of connect.toml with these topics in the lake. Topics that it has already stay."""
+    text, own = config.read_text(), machine.read_toml(config).get('lake', {}).get(name_of(place))
+    if own is None:
+        return text + tables(place, topics)
+    if not (added := [topic for topic in topics if topic not in own.get('topics', [])]):
+        return text
+    if not OWN_TOPICS.search(text):
+        raise Trouble(f'You have changed `topics` of [lake.{name_of(place)}] in {config}, so add {", ".join(added)} there '
+                      'and restart edgelog-connect.')
+    return OWN_TOPICS.sub(lambda _: f'topics = {toml(own["topics"] + added)}{MARK}', text, count=1)
+
+
+def give_token_to_console() -> None:
+    config, token = ETC / 'console.toml', ETC / 'console/lake.token'
+    server.create_private(token, secrets.token_hex(24) + '\n')
+    server.create_private(ETC / 'connect/catalog.tokens',
+                          '# One token a line, optionally followed by its topics. A change takes effect within a second.\n'
+                          f'{token.read_text().strip()}  # the console shows this one\n')
+    if config.exists() and 'lake_token_file' not in machine.read_toml(config):
+        Service('console').stop()
+        machine.edit(config, f'lake_token_file = {toml(token)}\n' + config.read_text())
+    server.start_console()
+
+
+def make_lake(place: Place, topics: list[str]) -> None:
+    """Without topics it only renews the certificate of a lake that exists."""
+    if not topics:
+        if (ETC / 'connect/catalog.pem').exists() and (server.CA / 'server.pem').exists():
+            copy_certificate()
+        return
+    check(topics)
+    say('Starting the lake')
+    config = ETC / 'connect.toml'
+    wanted = with_topics(place, config, topics)
+    copy_certificate()
+    give_token_to_console()
+    if wanted != config.read_text():
+        Service('connect').stop()  # first, so that a worker that runs always has the file's settings
+        machine.edit(config, wanted)
+    Service('connect').start(workers.admin_address('connect'))
+
+
+def report(place: Place) -> None:
+    lake = machine.read_toml(ETC / 'connect.toml').get('lake', {}).get(name_of(place), {})
+    if url := lake.get('catalog', {}).get('url'):
+        print(f'  Analysts      {url}, for {", ".join(lake.get("topics", []))}; the console\'s page Lake has their two commands')
