@@ -41,6 +41,7 @@ struct Config {
   bool auto_create_topics = true;
   config::ByteSize request_bytes_max{100 << 20}, memory_max{256 << 20}, disk_reserve{32 << 20};
   Duration idle_max = seconds(600);
+  Duration session_timeout = seconds(45);
   Duration rebalance_delay = milliseconds(500), session_timeout_min = seconds(6), session_timeout_max = seconds(1800);
   Duration offsets_retention = seconds(7 * 86'400);
   broker::transaction::Settings transactions;
@@ -179,6 +180,10 @@ void describe(config::Settings& settings, Config& config) {
   settings.add("group.rebalance_delay", config.rebalance_delay,
                "time that a new group waits for more members before its first rebalance",
                "enough for members that start together; Kafka waits 3 s");
+  settings
+      .add("group.session_timeout", config.session_timeout,
+           "time after which a silent member with group.protocol=consumer loses its partitions", "as Kafka")
+      .range = {seconds(6).value(), seconds(1800).value()};
   settings.add("group.session_timeout_min", config.session_timeout_min,
                "shortest session timeout that a member may ask for", "as Kafka");
   settings.add("group.session_timeout_max", config.session_timeout_max,
@@ -219,6 +224,7 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   made.controller.partitions_max = static_cast<std::int32_t>(config.partitions_max);
   made.controller.offsets_partitions = static_cast<std::int32_t>(config.offsets_partitions);
   made.groups.initial_rebalance_delay = config.rebalance_delay;
+  made.groups.consumer_session_timeout = config.session_timeout;
   made.groups.session_timeout_min = config.session_timeout_min;
   made.groups.session_timeout_max = config.session_timeout_max;
   made.groups.offsets_retention = config.offsets_retention;

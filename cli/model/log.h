@@ -35,6 +35,7 @@ struct Node {
   std::int64_t log_bytes = unknown, disk_free_bytes = unknown;
   std::int64_t disk_full_in_ms = unknown;  // 0: it is full. Also unknown if that takes more than a year
   std::string membership = {};             // member or leaving; empty: the log does not tell
+  std::string limits = {};                 // those that have refused clients lately, in words
 };
 
 struct Partition {
@@ -95,6 +96,7 @@ struct Position {
   std::int64_t lag_ms = unknown;  // the age of the next unread event
   std::int64_t expired = 0;       // events that retention deleted before the group read them
   std::string member;
+  std::string next_member = {};  // to which the partition is moving; only the consumer protocol tells
 };
 
 struct Group {
@@ -105,6 +107,8 @@ struct Group {
   std::vector<std::string> topics;
   std::int64_t lag = unknown, lag_ms = unknown, expired = 0;
   std::string_view trend = "steady";  // or growing, shrinking; only the console watches long enough to tell
+  std::string type = "classic";       // the protocol of its members; or consumer (KIP-848), and on Apache Kafka others
+  std::string assignor = {};          // empty: unknown
 
   // Gateways and workers use groups without offsets, to share their work.
   bool internal() const {

@@ -28,9 +28,23 @@ Group* Coordinator::find_or_create(const std::string& id) {
   return &made;
 }
 
+// A group that the log does not have and that nobody entered is not kept.
+void Coordinator::forget_if_unused(const Group& group) {
+  if (!group.has_classic_members() && group.offsets.empty() && group.last_epoch() == 0)
+    groups_.erase(groups_.find(group.id));
+}
+
+void Coordinator::erase_group(const Group& group, Effects& effects) {
+  if (group.consumers.epoch > 0) {
+    effects.records.emplace_back(ConsumerRecord<TargetEpoch>{group.id, {}, std::nullopt});
+    effects.records.emplace_back(ConsumerRecord<GroupEpoch>{group.id, {}, std::nullopt});
+  }
+  effects.records.emplace_back(GroupRecord{group.id, std::nullopt});
+}
+
 std::size_t Coordinator::members() const {
   std::size_t sum = 0;
-  for (const auto& [id, group] : groups_) sum += group.members.size();
+  for (const auto& [id, group] : groups_) sum += group.members.size() + group.consumers.members.size();
   return sum;
 }
 
@@ -72,6 +86,8 @@ void Coordinator::fire(At at, const Timers::About& about, Effects& effects) {
     try_complete_join(at, group, effects);
   } else if (const auto* phase = std::get_if<Timers::Phase>(&about)) {
     phase_expired(at, *phase->group, effects);
+  } else if (const auto* consumers = std::get_if<Timers::Consumers>(&about)) {
+    expire_consumers(at, *consumers->group, effects);
   } else {
     expire_offsets(at, effects);
   }
@@ -109,7 +125,14 @@ void Coordinator::phase_expired(At at, Group& group, Effects& effects) {
 void Coordinator::replay(const Record& record, ProducerId producer) {
   tombstones_ += std::visit([](const auto& each) { return each.value ? 0U : 1U; }, record);
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) return replay_offset(*offset, producer);
-  replay_group(std::get<GroupRecord>(record));
+  if (const auto* group = std::get_if<GroupRecord>(&record)) return replay_group(*group);
+  std::visit(
+      [this](const auto& each) {
+        if constexpr (requires { each.member; }) {
+          if (each.value || knows(each.group)) replayed_group(each.group).consumers.replay(each);
+        }
+      },
+      record);
 }
 
 void Coordinator::replay_offset(const OffsetRecord& record, ProducerId producer) {
@@ -182,6 +205,7 @@ void Coordinator::loaded(At at) {
   for (auto& [id, group] : groups_) {
     group.taken_over = true;
     for (auto& [member_id, member] : group.members) touch(at, group, member);
+    resume_consumers(at, group);
     held_bytes_ += group.held_bytes();
   }
   timers_.set(offsets_timer_, at.now + settings_.expiry_check_period, Timers::Offsets{});
@@ -189,13 +213,14 @@ void Coordinator::loaded(At at) {
 
 std::vector<Listed> Coordinator::list() const {
   std::vector<Listed> all;
-  for (const auto& [id, group] : groups_) all.push_back({id, group.protocol_type, group.state_name()});
+  for (const auto& [id, group] : groups_)
+    all.push_back({id, group.protocol_type, group.state_name(), group.is_consumer_group() ? "consumer" : "classic"});
   return all;
 }
 
 Described Coordinator::describe(const std::string& id) const {
   const Group* group = find(id);
-  if (group == nullptr) return {id, "Dead", {}, {}, {}};
+  if (group == nullptr || group->is_consumer_group()) return {id, "Dead", {}, {}, {}};
   Described made{id, group->state_name(), group->protocol_type, {}, {}};
   const bool stable = group->is<Stable>();
   if (stable) made.protocol = group->protocol.value_or("");
@@ -211,7 +236,7 @@ Described Coordinator::describe(const std::string& id) const {
 ErrorCode Coordinator::remove(At, const std::string& id, Effects& effects) {
   const Group* group = find(id);
   if (group == nullptr) return ErrorCode::group_id_not_found;
-  if (!group->members.empty() || !group->is<Empty>()) return ErrorCode::non_empty_group;
+  if (!group->members.empty() || !group->is_empty()) return ErrorCode::non_empty_group;
   std::vector<OffsetKey> keys = pending_.keys_of(id);
   std::size_t bytes = 0;
   for (OffsetKey& key : keys) {
@@ -224,7 +249,7 @@ ErrorCode Coordinator::remove(At, const std::string& id, Effects& effects) {
     if (bytes > settings_.step_bytes_max) return ErrorCode::coordinator_not_available;
     effects.records.push_back(OffsetRecord{{id, key.first, key.second}, std::nullopt});
   }
-  effects.records.push_back(GroupRecord{id, std::nullopt});
+  erase_group(*group, effects);
   return ErrorCode::none;
 }
 

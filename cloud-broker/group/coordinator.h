@@ -1,6 +1,7 @@
 #pragma once
-// The classic group coordinator (KIP-62, 345, 394, 814) of one partition of `__consumer_offsets`: a pure
-// core. A step decides; what must survive it emits as records, which the caller appends and hands to
+// The group coordinator of one partition of `__consumer_offsets`, for the classic protocol (KIP-62, 345, 394, 814)
+// and the consumer protocol (KIP-848): a pure core.
+// A step decides; what must survive it emits as records, which the caller appends and hands to
 // replay() before the next step (Effects in types.h). After a restart the same records are replayed, then
 // loaded() starts every member's session anew, so that members keep their ids and generation. Rules and
 // their numbers: README.md. Shard thread only; requests come checked for an empty group id.
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cloud-broker/group/consumer_targets.h"
 #include "cloud-broker/group/group.h"
 #include "cloud-broker/group/pending_offsets.h"
 #include "cloud-broker/group/timers.h"
@@ -30,6 +32,15 @@ class Coordinator {
   // One error per member, in order.
   std::vector<ErrorCode> leave(At at, const std::string& group, const std::vector<LeaveMember>& members,
                                Effects& effects);
+
+  // The request has passed refuse_malformed(), and its pattern is valid. In this and in join(),
+  // COORDINATOR_LOAD_IN_PROGRESS means that members of the other protocol are still in the group (G13).
+  ConsumerResponse consumer_heartbeat(At at, ConsumerRequest request, TopicDirectory& directory, Effects& effects);
+  // Null unless the group is of the consumer protocol. Valid until the next step.
+  const ConsumerGroup* consumer_group(const std::string& id) const;
+  // Of an OffsetFetch, which may name a member of the consumer protocol.
+  ErrorCode check_fetch(const std::string& id, const std::optional<std::string>& member_id, std::int32_t epoch) const;
+  bool knows(const std::string& group) const { return groups_.contains(group); }
 
   // One error per partition, in order. That a partition exists is the caller's check. Of a partition that is named
   // several times the last counts, as in Kafka. More than step_bytes_max: 28, and nothing is committed.
@@ -71,6 +82,7 @@ class Coordinator {
   Group* find(const std::string& id);
   const Group* find(const std::string& id) const;
   Group* find_or_create(const std::string& id);  // nothing where there are too many
+  void forget_if_unused(const Group& group);     // after a refused join
   std::string fresh_member_id(const std::string& prefix);
 
   // join.cc
@@ -103,6 +115,32 @@ class Coordinator {
   bool room_for_shares(const Group& group, const SyncRequest& request);
   ErrorCode leave_one(Group& group, const LeaveMember& leaving, Effects& effects, At at);
 
+  // consumer_heartbeat.cc
+  struct Course {  // of one member
+    const Ownership& from;
+    const Partitions& to;
+    std::int32_t epoch;
+    Duration rebalance_timeout;
+  };
+  static std::optional<Targets> retarget(Group& group, const Applicant& applicant, TopicDirectory& directory);
+  bool room_for(const Group& group, const Applicant& applicant, std::size_t partitions);
+  static void record_member(const Group& group, const Applicant& applicant, Effects& effects);
+  static std::int32_t record_targets(const Group& group, const Applicant& applicant, const Targets& targets,
+                                     Effects& effects);
+  ConsumerResponse advance_consumer(At at, Group& group, const ConsumerRequest& request, const Course& course,
+                                    Effects& effects);
+
+  // consumer_departures.cc
+  static GroupRecord without_members(At at, const Group& group, std::int32_t epoch);
+  static void erase_consumer(const Group& group, const std::string& id, Effects& effects);
+  static void evict_consumers(At at, const Group& group, const std::set<std::string>& ids, Effects& effects);
+  static std::vector<ErrorCode> remove_consumers(At at, const Group& group, const std::vector<LeaveMember>& members,
+                                                 Effects& effects);
+  ConsumerResponse consumer_leaves(At at, Group& group, const ConsumerRequest& request, Effects& effects) const;
+  void watch_consumers(Group& group, Instant when);
+  void expire_consumers(At at, Group& group, Effects& effects);
+  void resume_consumers(At at, Group& group);
+
   // offsets.cc
   ErrorCode check_commit(At at, Group* group, const CommitRequest& request);
   ErrorCode check_transactional_commit(const Group* group, const Who& who) const;
@@ -118,6 +156,7 @@ class Coordinator {
   void replay_offset(const OffsetRecord& record, ProducerId producer);
   Group& replayed_group(const std::string& id);
   void replay_group(const GroupRecord& record);
+  static void erase_group(const Group& group, Effects& effects);
 
   Settings settings_;
   Prng prng_;

@@ -15,6 +15,7 @@ const Buffer* Member::metadata_for(const std::string& protocol) const {
 }
 
 const char* Group::state_name() const {
+  if (is_consumer_group()) return consumers.state_name();
   constexpr const char* names[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"};
   return names[state.index()];
 }
@@ -76,7 +77,7 @@ Duration Group::rebalance_timeout() const {
 }
 
 std::size_t Group::held_bytes() const {
-  std::size_t sum = assigned_bytes();
+  std::size_t sum = assigned_bytes() + consumers.held_bytes();
   for (const auto& [key, member] : members) sum += member.metadata_bytes();
   return sum;
 }
@@ -88,7 +89,8 @@ std::size_t Group::assigned_bytes() const {
 }
 
 std::optional<std::set<std::string>> Group::subscribed_topics() const {
-  if (protocol_type != "consumer" || !protocol) return std::nullopt;
+  if (!consumers.members.empty()) return consumers.subscribed;
+  if (protocol_type != consumer_protocol_type || !protocol) return std::nullopt;
   std::set<std::string> topics;
   for (const auto& [key, member] : members) {
     const Buffer* metadata = member.metadata_for(*protocol);

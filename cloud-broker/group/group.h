@@ -1,6 +1,7 @@
 #pragma once
 // One group: who is in it, and which of Kafka's states it is in (README.md has the diagram). Plain state
 // with the rules that need no timer; the Coordinator moves it. Shard thread only.
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -8,10 +9,13 @@
 #include <variant>
 #include <vector>
 
+#include "cloud-broker/group/consumer_group.h"
 #include "cloud-broker/group/timers.h"
 #include "cloud-broker/group/types.h"
 
 namespace edgelog::broker::group {
+
+inline constexpr const char* consumer_protocol_type = "consumer";
 
 // What a client sends of itself at its join.
 std::size_t metadata_bytes(const std::string& client_id, const std::string& client_host,
@@ -64,6 +68,15 @@ struct Group {
   Offsets offsets;
   std::uint64_t next_order = 0;
   Timers::Handle phase_timer;  // ends the wait for joins or for syncs; another state sets another or none
+  ConsumerGroup consumers;     // G13: while it has members, the classic state above is Empty
+
+  bool has_classic_members() const { return size() > 0 || !is<Empty>(); }
+  bool is_empty() const { return is<Empty>() && consumers.members.empty(); }
+  // Epochs and generations count on from each other, so an empty group has the type of its last members.
+  std::int32_t last_epoch() const { return std::max(generation, consumers.epoch); }
+  bool is_consumer_group() const {
+    return !consumers.members.empty() || (consumers.epoch >= std::max(generation, 1) && !has_classic_members());
+  }
 
   template <class S>
   bool is() const {

@@ -38,7 +38,11 @@ void Coordinator::join(At at, Token token, const JoinRequest& request, Effects& 
     group = find_or_create(request.group);
     if (group == nullptr) return refuse(effects, token, id, ErrorCode::coordinator_not_available);
   }
-  // A group whose log does not yet carry it and which nobody entered is not kept for a refused join.
+  if (!group->consumers.members.empty()) {  // G13
+    const bool consumer = request.protocol_type == consumer_protocol_type;
+    return refuse(effects, token, id,
+                  consumer ? ErrorCode::coordinator_load_in_progress : ErrorCode::inconsistent_group_protocol);
+  }
   const bool refused = !group->supports(request.protocol_type, request.protocols);
   if (refused) {
     refuse(effects, token, id, ErrorCode::inconsistent_group_protocol);
@@ -47,9 +51,7 @@ void Coordinator::join(At at, Token token, const JoinRequest& request, Effects& 
   } else {
     join_known(at, *group, token, request, effects);
   }
-  if (group->size() == 0 && group->offsets.empty() && group->generation == 0 && group->is<Empty>()) {
-    groups_.erase(request.group);
-  }
+  forget_if_unused(*group);
 }
 
 // The count of all groups' bytes only grows; when it is beyond the bound it is taken anew. What does not grow is never

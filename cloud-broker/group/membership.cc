@@ -83,6 +83,7 @@ std::vector<ErrorCode> Coordinator::leave(At at, const std::string& id, const st
                                           Effects& effects) {
   Group* group = find(id);
   if (group == nullptr) return std::vector<ErrorCode>(members.size(), ErrorCode::unknown_member_id);
+  if (!group->consumers.members.empty()) return remove_consumers(at, *group, members, effects);
   std::vector<ErrorCode> errors;
   errors.reserve(members.size());
   const std::size_t before = group->members.size();

@@ -18,7 +18,6 @@ void refuse_too_large(std::vector<ErrorCode>& errors) {
 
 // KIP-447. Producers need not name a member, and cannot handle REBALANCE_IN_PROGRESS.
 ErrorCode Coordinator::check_transactional_commit(const Group* group, const Who& who) const {
-  if (pending_.size() >= settings_.offsets_max) return ErrorCode::coordinator_not_available;
   if (group == nullptr) return who.generation < 0 ? ErrorCode::none : ErrorCode::illegal_generation;
   const bool anonymous = who.member_id.empty() && !who.instance_id;
   if (who.generation < 0 && (anonymous || group->is<Empty>())) return ErrorCode::none;
@@ -28,6 +27,9 @@ ErrorCode Coordinator::check_transactional_commit(const Group* group, const Who&
 
 ErrorCode Coordinator::check_commit(At at, Group* group, const CommitRequest& request) {
   const Who& who = request.who;
+  if (request.producer != no_producer && pending_.size() >= settings_.offsets_max)
+    return ErrorCode::coordinator_not_available;
+  if (group != nullptr && group->is_consumer_group()) return group->consumers.check_commit(request);
   if (request.producer != no_producer) return check_transactional_commit(group, who);
   if (group == nullptr) return who.generation < 0 ? ErrorCode::none : ErrorCode::group_id_not_found;
   // A consumer that assigns its own partitions, or an administrator: only where no member could be overruled.
@@ -98,7 +100,8 @@ std::vector<ErrorCode> Coordinator::remove_offsets(
   std::set<std::pair<std::string_view, PartitionIndex>> removed;
   std::size_t bytes = 0;
   for (const auto& [topic, partition] : partitions) {
-    const bool in_use = !group->members.empty() && (!subscribed || subscribed->contains(topic));
+    const bool in_use =
+        (!group->members.empty() || !group->consumers.members.empty()) && (!subscribed || subscribed->contains(topic));
     errors.push_back(in_use ? ErrorCode::group_subscribed_to_topic : ErrorCode::none);
     if (in_use || !(group->offsets.contains({topic, partition}) || pending({id, topic, partition}))) continue;
     if (removed.emplace(topic, partition).second) bytes += offset_record_bytes(id, topic);
@@ -135,9 +138,10 @@ void Coordinator::topic_removed(const std::string& topic, const Uuid& topic_id, 
 
 bool Coordinator::offset_expired(const Group& group, const std::string& topic, const CommittedOffset& offset,
                                  WallMillis wall, const std::optional<std::set<std::string>>& subscribed) const {
-  if (!group.is<Empty>() && !(group.is<Stable>() && subscribed && !subscribed->contains(topic))) return false;
+  const bool settled = group.is<Stable>() || !group.consumers.members.empty();
+  if (!group.is_empty() && !(settled && subscribed && !subscribed->contains(topic))) return false;
   if (offset.expires_at) return *offset.expires_at <= without_jumps(settings_.clock_jumps, offset.committed_at, wall);
-  const bool by_state = group.is<Empty>() && !group.protocol_type.empty() && group.state_since.value() >= 0;
+  const bool by_state = group.is_empty() && !group.protocol_type.empty() && group.state_since.value() >= 0;
   const WallMillis since = by_state ? std::max(group.state_since, offset.committed_at) : offset.committed_at;
   // OffsetCommit v1 lets a client say when it committed, up to the end of time: nothing is added to that.
   return since.value() <=
@@ -162,22 +166,23 @@ void Coordinator::expire_offsets(At at, Effects& effects) {
 bool Coordinator::expire_offsets_of(At at, const Group& group, std::size_t& bytes, Effects& effects) const {
   const auto subscribed = group.subscribed_topics();
   std::size_t left = group.offsets.size() + pending_.keys_of(group.id).size();
-  const auto forget = [&](Record record, std::size_t size) {
+  const auto fits = [&](std::size_t size) {
     if (bytes > 0 && bytes + size > settings_.expiry_bytes_max) return false;
     bytes += size;
-    effects.records.push_back(std::move(record));
     return true;
   };
   for (const auto& [key, offset] : group.offsets) {
     if (!offset_expired(group, key.first, offset, at.wall, subscribed)) continue;
     if (pending({group.id, key.first, key.second})) continue;
-    const std::size_t size = offset_record_bytes(group.id, key.first);
-    if (!forget(OffsetRecord{{group.id, key.first, key.second}, std::nullopt}, size)) return false;
+    if (!fits(offset_record_bytes(group.id, key.first))) return false;
+    effects.records.emplace_back(OffsetRecord{{group.id, key.first, key.second}, std::nullopt});
     --left;
   }
   // A group without members and offsets is forgotten too (Dead).
-  if (left > 0 || !group.is<Empty>() || !group.pending.empty()) return true;
-  return forget(GroupRecord{group.id, std::nullopt}, offset_record_bytes(group.id, {}));
+  if (left > 0 || !group.is_empty() || !group.pending.empty()) return true;
+  if (!fits(offset_record_bytes(group.id, {}))) return false;
+  erase_group(group, effects);
+  return true;
 }
 
 }  // namespace edgelog::broker::group

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "cloud-broker/group/consumer_codec.h"
 #include "common/wire/codec.h"
 
 namespace edgelog::broker::group {
@@ -151,7 +152,8 @@ std::optional<Record> decode_group(Bytes key, std::optional<Bytes> value, const 
 
 EncodedRecord encode(const Record& record) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) return encode_offset(*offset);
-  return encode_group(std::get<GroupRecord>(record));
+  if (const auto* group = std::get_if<GroupRecord>(&record)) return encode_group(*group);
+  return encode_consumer_record(record);
 }
 
 std::optional<Record> decode(Bytes key, std::optional<Bytes> value, const char*& why) {
@@ -160,7 +162,7 @@ std::optional<Record> decode(Bytes key, std::optional<Bytes> value, const char*&
     case 0:
     case 1: return decode_offset(key, value, why);
     case 2: return decode_group(key, value, why);
-    default: return why = "key of an unknown kind", std::nullopt;
+    default: return decode_consumer_record(key, value, why);
   }
 }
 

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "cloud-broker/group/consumer_records.h"
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
 #include "common/base/time.h"
@@ -69,7 +70,8 @@ constexpr std::size_t offset_record_bytes(std::string_view group, std::string_vi
   return fixed + group.size() + topic.size() + metadata.size();
 }
 
-using Record = std::variant<OffsetRecord, GroupRecord>;
+using Record = std::variant<OffsetRecord, GroupRecord, ConsumerRecord<GroupEpoch>, ConsumerRecord<TargetEpoch>,
+                            ConsumerRecord<Subscription>, ConsumerRecord<Target>, ConsumerRecord<Ownership>>;
 
 struct EncodedRecord {
   Buffer key;
@@ -77,8 +79,7 @@ struct EncodedRecord {
 };
 
 EncodedRecord encode(const Record& record);
-// Nothing for a key or value of a kind or version that we do not know (Kafka 4.x writes others here, for
-// groups of the new protocol), or that is malformed: `why` then says which.
+// Nothing for a key or value that is malformed, or of an unknown kind or version: `why` then says which.
 std::optional<Record> decode(Bytes key, std::optional<Bytes> value, const char*& why);
 
 }  // namespace edgelog::broker::group

@@ -31,8 +31,11 @@ class Timers {
   struct Phase {
     Group* group;
   };
+  struct Consumers {  // the sessions of a group of the consumer protocol
+    Group* group;
+  };
   struct Offsets {};
-  using About = std::variant<Session, Pending, Phase, Offsets>;
+  using About = std::variant<Session, Pending, Phase, Consumers, Offsets>;
 
   class Handle {
    public:

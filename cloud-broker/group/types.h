@@ -22,6 +22,10 @@ struct Settings {
   Duration initial_rebalance_delay = seconds(3);  // Kafka's group.initial.rebalance.delay.ms
   Duration session_timeout_min = seconds(6), session_timeout_max = seconds(1800);
   Duration new_member_join_timeout = seconds(300);  // Kafka's constant: a join nobody waits for any more
+  // In the consumer protocol the broker sets these. Decision 0086 says why the intervals are shorter than Kafka's 5 s.
+  Duration consumer_session_timeout = seconds(45);
+  Duration consumer_heartbeat_interval = seconds(2);
+  Duration awaiting_heartbeat_interval = milliseconds(200);  // of a member whose partitions others still have
   Duration offsets_retention = seconds(7 * 24 * 3600);
   Duration expiry_check_period = seconds(600);
   std::size_t groups_max = 10'000;          // per coordinator
@@ -115,6 +119,7 @@ struct CommitRequest {
   std::vector<CommitPartition> partitions;
   ProducerId producer{no_producer};  // set inside a transaction
   ProducerEpoch producer_epoch{-1};
+  bool knows_member_epoch = true;  // false for OffsetCommit before version 9
 };
 
 struct DescribedMember {
@@ -131,6 +136,7 @@ struct Described {
 
 struct Listed {
   std::string group, protocol_type, state;
+  std::string type;  // "classic" or "consumer"
 };
 
 struct Answer {

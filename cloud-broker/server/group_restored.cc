@@ -17,7 +17,11 @@ void GroupService::note_restored(Shard& shard, group::Record& record) const {
   }
   // Members that kept running have positions in the log that was lost. Without their membership they join again and
   // fetch the offsets.
-  auto& snapshot = std::get<group::GroupRecord>(record).value;
+  if (auto* const consumer = std::get_if<group::ConsumerRecord<group::Ownership>>(&record); consumer && consumer->value)
+    consumer->value = group::Ownership{};
+  auto* const classic = std::get_if<group::GroupRecord>(&record);
+  if (classic == nullptr) return;
+  auto& snapshot = classic->value;
   if (!snapshot || snapshot->members.empty()) return;
   *snapshot = {snapshot->protocol_type, snapshot->generation + 1, std::nullopt, std::nullopt, at_.wall, {}};
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cloud-broker/server/client_limits.h"
+#include "cloud-broker/server/consumer_service.h"
 #include "cloud-broker/server/new_leaders.h"
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/sessions.h"
@@ -87,6 +88,7 @@ struct Shard::State {
     world->throttles = &throttles;
     world->limits = &limits.emplace(*world);
     world->access = &access.emplace(*world, log, ports.cluster, changes);
+    world->consumers = &consumers.emplace(*world, ports.cluster);
     world->removals = &removals.emplace(*world, ports.cluster);
     sessions.emplace(*world, ports.clients, ports.offload);
   }
@@ -162,6 +164,7 @@ struct Shard::State {
   std::optional<World> world;
   std::optional<AccessLog> access;
   std::optional<Removals> removals;
+  std::optional<ConsumerService> consumers;
   std::optional<ClientLimits> limits;
   std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
@@ -415,6 +418,7 @@ void Shard::wake(At at) {
   if (state.groups->deadline() <= at.now) state.groups->tick(at);
   state.produces.tick(at.now, state.ports.cluster != nullptr && state.ports.cluster->alone());
   state.fetches.tick(at.now);
+  state.consumers->tick(at.now);
   state.sessions->tick(at.now);
   state.throttles.tick();
   state.limits->tick(at.now);
@@ -423,11 +427,12 @@ void Shard::wake(At at) {
 
 Instant Shard::deadline() const {
   const State& state = *state_;
-  return std::min({state.store->deadline(), state.groups->deadline(), state.produces.deadline(),
-                   state.fetches.deadline(), state.forwarding.deadline(), state.elections.deadline(),
-                   state.deletions.deadline(), state.transactions->deadline(), state.stable_offsets->deadline(),
-                   state.sessions->deadline(), state.new_leaders.deadline(), state.throttles.deadline(),
-                   state.limits->deadline(), state.held.empty() ? never : state.held_until});
+  return std::min({state.store->deadline(), state.groups->deadline(), state.consumers->deadline(),
+                   state.produces.deadline(), state.fetches.deadline(), state.forwarding.deadline(),
+                   state.elections.deadline(), state.deletions.deadline(), state.transactions->deadline(),
+                   state.stable_offsets->deadline(), state.sessions->deadline(), state.new_leaders.deadline(),
+                   state.throttles.deadline(), state.limits->deadline(),
+                   state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port, const std::string& listener) {
@@ -456,6 +461,7 @@ void Shard::close(std::function<void(Status)> done) {
 std::vector<std::string> Shard::notes() const {
   std::vector<std::string> all = state_->stable_offsets->hanging();
   if (const std::string& obstacle = state_->transactions->obstacle(); !obstacle.empty()) all.push_back(obstacle);
+  if (const std::string& obstacle = state_->consumers->obstacle(); !obstacle.empty()) all.push_back(obstacle);
   return all;
 }
 

@@ -20,6 +20,7 @@ namespace edgelog::broker {
 
 class AccessLog;
 class ClientLimits;
+class ConsumerService;
 class Removals;
 class Throttles;
 class TransactionService;
@@ -55,6 +56,7 @@ struct World {
   TransactionService* transactions = nullptr;
   AccessLog* access = nullptr;
   Removals* removals = nullptr;
+  ConsumerService* consumers = nullptr;
   ClientLimits* limits = nullptr;
   Throttles* throttles = nullptr;
 

@@ -8,6 +8,8 @@
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/alter_user_scram_credentials.h"
 #include "common/wire/api_versions.h"
+#include "common/wire/consumer_group_describe.h"
+#include "common/wire/consumer_group_heartbeat.h"
 #include "common/wire/create_acls.h"
 #include "common/wire/create_partitions.h"
 #include "common/wire/create_topics.h"
@@ -73,6 +75,8 @@ void for_each_api(Visit&& visit) {
   visit.template operator()<DescribeGroupsRequest, DescribeGroupsResponse>();
   visit.template operator()<DeleteGroupsRequest, DeleteGroupsResponse>();
   visit.template operator()<OffsetDeleteRequest, OffsetDeleteResponse>();
+  visit.template operator()<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>();
+  visit.template operator()<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>();
   visit.template operator()<CreateTopicsRequest, CreateTopicsResponse>();
   visit.template operator()<DeleteTopicsRequest, DeleteTopicsResponse>();
   visit.template operator()<CreatePartitionsRequest, CreatePartitionsResponse>();

@@ -54,6 +54,8 @@ constexpr std::array table{
     describe_producers_api,
     describe_transactions_api,
     list_transactions_api,
+    consumer_group_heartbeat_api,
+    consumer_group_describe_api,
     describe_user_scram_credentials_api,
     delete_acls_api,
     create_acls_api,

@@ -1,4 +1,6 @@
 // Where the codecs of these messages are compiled, once.
+#include "common/wire/consumer_group_describe.h"
+#include "common/wire/consumer_group_heartbeat.h"
 #include "common/wire/delete_groups.h"
 #include "common/wire/describe_groups.h"
 #include "common/wire/find_coordinator.h"
@@ -57,5 +59,13 @@ template bool decode(Bytes, Version, OffsetDeleteRequest&);
 template void encode(const OffsetDeleteRequest&, Version, Buffer&);
 template bool decode(Bytes, Version, OffsetDeleteResponse&);
 template void encode(const OffsetDeleteResponse&, Version, Buffer&);
+template bool decode(Bytes, Version, ConsumerGroupHeartbeatRequest&);
+template void encode(const ConsumerGroupHeartbeatRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, ConsumerGroupHeartbeatResponse&);
+template void encode(const ConsumerGroupHeartbeatResponse&, Version, Buffer&);
+template bool decode(Bytes, Version, ConsumerGroupDescribeRequest&);
+template void encode(const ConsumerGroupDescribeRequest&, Version, Buffer&);
+template bool decode(Bytes, Version, ConsumerGroupDescribeResponse&);
+template void encode(const ConsumerGroupDescribeResponse&, Version, Buffer&);
 
 }  // namespace edgelog::wire

@@ -3,6 +3,7 @@ the answers are compared as dictionaries. A message is one line of a small langu
 
     name:type@FIRST[-LAST]?NULL     exists in versions FIRST to LAST, may be null since version NULL
     name:[fields] or name:[type]    an array of structs or of values
+    name:one[fields]                a struct, and with `maybe` one that may be null; only in answers
 """
 import re, socket, struct
 from batches import parse
@@ -150,6 +151,12 @@ DescribeTransactions 65 0
 ListTransactions 66 0
   states:[str] producers:[i64] duration:i64@1
   throttle:i32 error:i16 unknown_states:[str] transactions:[id:str producer_id:i64 state:str]
+ConsumerGroupHeartbeat 68 0
+  group:str member:str epoch:i32 instance:str?0 rack:str?0 rebalance_ms:i32 topics:[str]?0 pattern:str@1?1 assignor:str?0 owned:[id:uuid partitions:[i32]]?0
+  throttle:i32 error:i16 message:str?0 member:str?0 epoch:i32 interval:i32 assignment:maybe[topics:[id:uuid partitions:[i32]]]
+ConsumerGroupDescribe 69 0
+  groups:[str] operations:bool
+  throttle:i32 groups:[error:i16 message:str?0 group:str state:str epoch:i32 target_epoch:i32 assignor:str members:[member:str instance:str?0 rack:str?0 epoch:i32 client:str host:str topics:[str] pattern:str?0 assignment:one[topics:[id:uuid name:str partitions:[i32]]] target:one[topics:[id:uuid name:str partitions:[i32]]] kind:i8@1] operations:i32]
 '''
 DEFAULTS = {'replica_id': -1, 'acks': -1, 'epoch': -1, 'current': -1, 'last_epoch': -1, 'log_start': -1, 'max_bytes': 1 << 20,
             'session_epoch': -1, 'timeout_ms': 5000, 'retention': -1, 'producer_id': -1, 'partitions': -1, 'replication': -1,
@@ -167,9 +174,9 @@ def fields_of(text):
         while at < len(tokens) and tokens[at] != ']':
             name, _, kind = tokens[at].partition(':')
             at += 1
-            if kind == '':
-                kind, at = struct_or_value(at + 1)
-                kind = ('array', kind)
+            if kind in ('', 'one', 'maybe'):
+                inner, at = struct_or_value(at + 1)
+                kind = (kind or 'array', inner)
                 flags = ''
                 if at < len(tokens) and tokens[at][0] in '@?': flags, at = tokens[at], at + 1
             else:
@@ -246,6 +253,8 @@ class Reader:
     def value(self, kind, null):
         if isinstance(kind, str) and kind in INTS: return struct.unpack(INTS[kind][0], self.take(INTS[kind][1]))[0]
         if kind == 'uuid': return self.take(16).hex()
+        if kind[0] == 'maybe' and self.take(1) == b'\xff': return None
+        if kind[0] in ('one', 'maybe'): return self.struct(kind[1])
         n = self.length(2 if kind == 'str' else 4)
         assert n >= 0 or self.version >= null, f'null where version {self.version} has none'
         if n < 0: return None

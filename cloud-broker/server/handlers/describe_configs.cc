@@ -95,9 +95,12 @@ std::vector<BrokerEntry> broker_entries(const World& world) {
       {"default.replication.factor", "1", ConfigType::int32},
       {"delete.topic.enable", "true", ConfigType::boolean},
       {"fetch.max.bytes", std::to_string(settings.fetch_bytes_max), ConfigType::int32},
+      {"group.consumer.heartbeat.interval.ms", millis(settings.groups.consumer_heartbeat_interval), ConfigType::int32},
+      {"group.consumer.session.timeout.ms", millis(settings.groups.consumer_session_timeout), ConfigType::int32},
       {"group.initial.rebalance.delay.ms", millis(settings.groups.initial_rebalance_delay), ConfigType::int32},
       {"group.max.session.timeout.ms", millis(settings.groups.session_timeout_max), ConfigType::int32},
       {"group.min.session.timeout.ms", millis(settings.groups.session_timeout_min), ConfigType::int32},
+      {"inter.broker.protocol.version", "3.9", ConfigType::string},  // consoles choose their features by it
       {"node.id", node, ConfigType::int32},
       {"transaction.max.timeout.ms", millis(settings.transactions.timeout_max), ConfigType::int32},
       {"transaction.state.log.num.partitions", std::to_string(transaction_partitions), ConfigType::int32},

@@ -1,6 +1,6 @@
 // DescribeGroups (15), versions 0-5. Members carry the chosen protocol's metadata and their assignment while
-// the group is Stable. An unknown group is "Dead" without an error. Refuses per group: 30, and 15 for
-// what would make the answer too large.
+// the group is Stable. A group that is unknown or of the consumer protocol is "Dead" without an error.
+// Refuses per group: 30, and 15 for what would make the answer too large.
 #include "common/wire/describe_groups.h"
 
 #include <deque>

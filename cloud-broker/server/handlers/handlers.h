@@ -34,6 +34,8 @@ struct ListPartitionReassignmentsRequest;
 struct ListGroupsRequest;
 struct DescribeGroupsRequest;
 struct DeleteGroupsRequest;
+struct ConsumerGroupHeartbeatRequest;
+struct ConsumerGroupDescribeRequest;
 struct AddPartitionsToTxnRequest;
 struct AddOffsetsToTxnRequest;
 struct EndTxnRequest;
@@ -90,6 +92,10 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
 void handle_list_groups(World& world, const Context& context, const wire::ListGroupsRequest& request);
 void handle_describe_groups(World& world, const Context& context, const wire::DescribeGroupsRequest& request);
 void handle_delete_groups(World& world, const Context& context, const wire::DeleteGroupsRequest& request);
+void handle_consumer_group_heartbeat(World& world, const Context& context,
+                                     const wire::ConsumerGroupHeartbeatRequest& request);
+void handle_consumer_group_describe(World& world, const Context& context,
+                                    const wire::ConsumerGroupDescribeRequest& request);
 void handle_add_partitions_to_txn(World& world, const Context& context, const wire::AddPartitionsToTxnRequest& request);
 void handle_add_offsets_to_txn(World& world, const Context& context, const wire::AddOffsetsToTxnRequest& request);
 void handle_end_txn(World& world, const Context& context, const wire::EndTxnRequest& request);

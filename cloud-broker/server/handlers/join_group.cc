@@ -1,10 +1,12 @@
 // JoinGroup (11), versions 0-9: answered when the rebalance is complete. cloud-broker/group has the rules.
 // Version 0 has no rebalance time-out: the session's counts. Below 4 a new member gets its id at once, from 4
 // on with MEMBER_ID_REQUIRED(79) first.
-// Refuses: 30, 24, 26, 25, 23, 81, 82, 15 (no coordinator now).
+// Refuses: 30, 24, 26, 25, 23, 81, 82, 15 (no coordinator now), 14 (also while members of the consumer protocol are in
+// the group).
 #include "common/wire/join_group.h"
 
 #include "cloud-broker/server/client_limits.h"
+#include "cloud-broker/server/consumer_service.h"
 #include "cloud-broker/server/handlers/group_shared.h"
 #include "cloud-broker/server/handlers/handlers.h"
 
@@ -64,7 +66,11 @@ void handle_join_group(World& world, const Context& context, const wire::JoinGro
       return refuse(error);
     world.groups.join(
         context.at, to_core(context, request),
-        [&world, kept = without_frame(context)](const group::JoinResponse& joined) { answer(world, kept, joined); });
+        [&world, kept = without_frame(context), group = request.group_id](const group::JoinResponse& joined) {
+          if (joined.error != ErrorCode::coordinator_load_in_progress) return answer(world, kept, joined);
+          world.consumers->keep_waiting(kept.at.now, {group, kept.client_id + kept.caller->host, "classic"},
+                                        [&world, kept, joined] { answer(world, kept, joined); });
+        });
   });
 }
 

@@ -1,6 +1,5 @@
-// ListGroups (16), versions 0-5: every group, or those in the given states (v4) of the given types (v5); all
-// groups here are "classic". A state that is not known filters everything away, as in Kafka. Held until all that it
-// shows is durable.
+// ListGroups (16), versions 0-5: every group, or those in the given states (v4) of the given types (v5).
+// A state that is not known filters everything away, as in Kafka. Held until all that it shows is durable.
 #include "common/wire/list_groups.h"
 
 #include <algorithm>
@@ -29,11 +28,10 @@ bool passes(const std::vector<std::string>& filter, const std::string& value) {
 
 void handle_list_groups(World& world, const Context& context, const wire::ListGroupsRequest& request) {
   const auto collected = collect<wire::ListGroupsResponse>(world, context);
-  const std::string type = "classic";
   for (const group::Coordinator* coordinator : world.groups.coordinators()) {
     for (const group::Listed& each : coordinator->list()) {
-      if (!passes(request.states_filter, each.state) || !passes(request.types_filter, type)) continue;
-      collected->response.groups.push_back({each.group, each.protocol_type, each.state, type});
+      if (!passes(request.states_filter, each.state) || !passes(request.types_filter, each.type)) continue;
+      collected->response.groups.push_back({each.group, each.protocol_type, each.state, each.type});
     }
   }
   for (const Partition* partition : world.groups.partitions()) {

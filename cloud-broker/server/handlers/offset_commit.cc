@@ -1,6 +1,6 @@
 // OffsetCommit (8), versions 1-9, answered once the offsets are durable.
-// Refuses all: 30, 24 (only where a member commits), 22, 25, 27, 82, 15, 28 (too much at once); per partition: 29, 3
-// (no such partition), 12 (metadata too long).
+// Refuses all: 30, 24 (only where a member commits), 22, 25, 27, 82, 15, 28 (too much at once), and in the consumer
+// protocol 113 and 35 (before version 9); per partition: 29, 3 (no such partition), 12 (metadata too long).
 #include "common/wire/offset_commit.h"
 
 #include <algorithm>
@@ -50,6 +50,7 @@ Sorted sort(const World& world, const Context& context, const Request& request) 
   Sorted sorted;
   sorted.commit.group = request.group_id;
   sorted.commit.who = who(request.member_id, request.group_instance_id, request.generation_id);
+  sorted.commit.knows_member_epoch = context.version >= 9;
   for (const auto& topic : request.topics) {
     auto& out = sorted.response.topics.emplace_back();
     out.name = topic.name;
@@ -59,6 +60,7 @@ Sorted sort(const World& world, const Context& context, const Request& request) 
       if (error != ErrorCode::none) continue;
       sorted.places.push_back({sorted.response.topics.size() - 1, out.partitions.size() - 1});
       sorted.commit.partitions.push_back({topic.name, each.partition_index, to_core(request, each, context)});
+      sorted.commit.partitions.back().offset.topic_id = world.controller.find(topic.name)->id;
     }
   }
   return sorted;

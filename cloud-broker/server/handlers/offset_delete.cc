@@ -47,7 +47,7 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
   world.groups.write<Errors>(
       context.at, request.group_id,
       [&](group::Coordinator& coordinator, group::Effects& effects) {
-        *unknown = coordinator.describe(request.group_id).state == "Dead";
+        *unknown = !coordinator.knows(request.group_id);
         return coordinator.remove_offsets(context.at, request.group_id, wanted, effects);
       },
       [&world, kept = without_frame(context), response, places, unknown](ErrorCode error, const Errors& errors) {

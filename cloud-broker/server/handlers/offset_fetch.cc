@@ -2,7 +2,8 @@
 // never committed is offset -1 without an error, for unknown groups and partitions too. An answer waits until
 // what it shows is durable. With require_stable, an offset that an open transaction may change gets 88.
 // Refuses: 30, 16 (no coordinator here: "no offset" would make the consumer start over), 15 for what would make the
-// answer too large, 14 while an offset may be that of a deleted topic of the same name; per partition 29.
+// answer too large, 14 while an offset may be that of a deleted topic of the same name, 25 and 113 for a member
+// of the consumer protocol that is unknown or names another epoch; per partition 29.
 #include "common/wire/offset_fetch.h"
 
 #include "cloud-broker/server/handlers/collect.h"
@@ -160,6 +161,8 @@ void handle_offset_fetch(World& world, const Context& context, const wire::Offse
     const auto look = [&](const group::Coordinator* coordinator) {
       out = answer_group(collected->context(), wanted[i], coordinator, room);
       if (coordinator == nullptr) return;
+      const ErrorCode stranger = coordinator->check_fetch(out.group_id, wanted[i].member_id, wanted[i].member_epoch);
+      if (stranger != ErrorCode::none) refuse(out, stranger, context.version);
       if (shows_offset_in_doubt(world.groups, *coordinator, out))
         refuse(out, ErrorCode::coordinator_load_in_progress, context.version);
       if (request.require_stable) hide_unstable(*coordinator, out);

@@ -35,6 +35,8 @@ bool admit(Guard& guard, wire::OffsetDeleteRequest& request);
 bool admit(Guard& guard, wire::ListGroupsRequest& request);
 bool admit(Guard& guard, wire::DescribeGroupsRequest& request);
 bool admit(Guard& guard, wire::DeleteGroupsRequest& request);
+bool admit(Guard& guard, wire::ConsumerGroupHeartbeatRequest& request);
+bool admit(Guard& guard, wire::ConsumerGroupDescribeRequest& request);
 
 // rules_transactions.cc
 bool admit(Guard& guard, wire::InitProducerIdRequest& request);

@@ -1,6 +1,8 @@
 // The rules of the APIs of consumer groups.
 #include "cloud-broker/server/handlers/rules.h"
 #include "cloud-broker/server/handlers/rules_shared.h"
+#include "common/wire/consumer_group_describe.h"
+#include "common/wire/consumer_group_heartbeat.h"
 #include "common/wire/delete_groups.h"
 #include "common/wire/describe_groups.h"
 #include "common/wire/find_coordinator.h"
@@ -48,6 +50,15 @@ bool admit_offsets_of_one_group(Guard& guard, wire::OffsetFetchRequest& request)
                                has_error = guard.version() >= 2](FetchedOffsets& response) {
     amend_offsets(permit, has_error ? response.error_code : ErrorCode::none, denied, response.topics);
   });
+  return true;
+}
+
+// As in Kafka, a group is shown whole or not at all.
+bool may_describe_topics(const Permit& permit, const wire::ConsumerGroupDescribeResponse::Group& group) {
+  for (const auto& member : group.members)
+    for (const auto* const assignment : {&member.assignment, &member.target_assignment})
+      for (const auto& topic : assignment->topic_partitions)
+        if (!permit.allows(Operation::describe, Resource::topic, topic.topic_name)) return false;
   return true;
 }
 
@@ -152,6 +163,34 @@ bool admit(Guard& guard, wire::DeleteGroupsRequest& request) {
                       [&](const std::string& group) -> std::optional<Out> {
                         if (guard.demands(Operation::remove, Resource::group, group)) return std::nullopt;
                         return Out{group, ErrorCode::group_authorization_failed};
+                      });
+}
+
+// A pattern needs no right: it matches only what the member may describe.
+bool admit(Guard& guard, wire::ConsumerGroupHeartbeatRequest& request) {
+  using Response = wire::ConsumerGroupHeartbeatResponse;
+  if (!admit_member<Response>(guard, request.group_id)) return false;
+  if (!request.subscribed_topic_names) return true;
+  for (const std::string& topic : *request.subscribed_topic_names)
+    if (!guard.demands(Operation::describe, Resource::topic, topic))
+      return refuse_request<Response>(guard, Resource::topic);
+  return true;
+}
+
+bool admit(Guard& guard, wire::ConsumerGroupDescribeRequest& request) {
+  using Response = wire::ConsumerGroupDescribeResponse;
+  guard.amend<Response>([permit = guard.permit()](Response& response) {
+    for (Response::Group& group : response.groups) {
+      if (!may_describe_topics(permit, group))
+        group = {ErrorCode::topic_authorization_failed, "The group reads a topic that this client may not describe.",
+                 group.group_id};
+      group.authorized_operations = permit.narrow(group.authorized_operations, Resource::group, group.group_id);
+    }
+  });
+  return guard.filter(request.group_ids, &Response::groups,
+                      [&](const std::string& group) -> std::optional<Response::Group> {
+                        if (guard.demands(Operation::describe, Resource::group, group)) return std::nullopt;
+                        return Response::Group{.error_code = ErrorCode::group_authorization_failed, .group_id = group};
                       });
 }
 

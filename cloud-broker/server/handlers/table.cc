@@ -78,6 +78,8 @@ constexpr std::array table{
     route<wire::DescribeProducersRequest, handle_describe_producers>(),
     route<wire::DescribeTransactionsRequest, handle_describe_transactions>(),
     route<wire::ListTransactionsRequest, handle_list_transactions>(),
+    route<wire::ConsumerGroupHeartbeatRequest, handle_consumer_group_heartbeat>(),
+    route<wire::ConsumerGroupDescribeRequest, handle_consumer_group_describe>(),
     route<wire::CreateAclsRequest, handle_create_acls>(),
     route<wire::DeleteAclsRequest, handle_delete_acls>(),
     route<wire::DescribeUserScramCredentialsRequest, handle_describe_user_scram_credentials>(),

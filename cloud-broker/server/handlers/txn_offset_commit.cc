@@ -29,8 +29,12 @@ group::CommitRequest transactional_commit(const World& world, const Context& con
       const ErrorCode error = check_exists(world, topic.name, each.partition_index);
       out.partitions.push_back({each.partition_index, error});
       if (error != ErrorCode::none) continue;
-      const group::CommittedOffset offset{each.committed_offset, each.committed_leader_epoch,
-                                          each.committed_metadata.value_or(""), context.at.wall, std::nullopt};
+      const group::CommittedOffset offset{each.committed_offset,
+                                          each.committed_leader_epoch,
+                                          each.committed_metadata.value_or(""),
+                                          context.at.wall,
+                                          std::nullopt,
+                                          world.controller.find(topic.name)->id};
       commit.partitions.push_back({topic.name, each.partition_index, offset});
     }
   }

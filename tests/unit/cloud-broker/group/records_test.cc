@@ -41,6 +41,26 @@ TEST(GroupRecords, AGroupIsWrittenAsKafkaWritesIt) {
                      "0002 6d31 0001 69 0001 63 0002 2f68 0000ea60 00002710 00000001 aa 00000002 bbcc"));
 }
 
+// ConsumerGroupMetadata, ConsumerGroupMemberMetadata, ConsumerGroupTargetAssignmentMetadata,
+// ConsumerGroupTargetAssignmentMember and ConsumerGroupCurrentMemberAssignment.
+TEST(GroupRecords, AConsumerGroupIsWrittenAsKafkaWritesIt) {
+  const auto expect = [](const Record& record, const std::string& key, const std::string& value) {
+    EXPECT_EQ(encode(record).key, from_hex(key));
+    EXPECT_EQ(encode(record).value, from_hex(value));
+    const char* why = "";
+    EXPECT_EQ(decode(from_hex(key), from_hex(value), why), record) << why;
+  };
+  const TopicPartition partition{Uuid{std::byte{9}}, PartitionIndex{2}};
+  const std::string topic = "02 09000000000000000000000000000000 02 00000002";
+  expect(ConsumerRecord<GroupEpoch>{"g", "", {{5}}}, "0003 0001 67", "0000 00000005 00");
+  expect(ConsumerRecord<Subscription>{"g", "m", {{"i", std::nullopt, "c", "/h", {"t"}, "", 60'000, "range"}}},
+         "0005 0001 67 0001 6d", "0000 0269 00 0263 032f68 02 0274 01 0000ea60 0672616e6765 00");
+  expect(ConsumerRecord<TargetEpoch>{"g", "", {{5}}}, "0006 0001 67", "0000 00000005 00");
+  expect(ConsumerRecord<Target>{"g", "m", {{{partition}}}}, "0007 0001 67 0001 6d", "0000" + topic + "00 00");
+  expect(ConsumerRecord<Ownership>{"g", "m", {{5, 4, {}, {{partition, 3}}}}}, "0008 0001 67 0001 6d",
+         "0000 00000005 00000004 01 01" + topic + "01 00 05 02 00000003 00");
+}
+
 TEST(GroupRecords, TombstonesHaveNoValue) {
   const char* why = "";
   const EncodedRecord offset = encode(OffsetRecord{{"g", "t", PartitionIndex{0}}, std::nullopt});
@@ -67,7 +87,7 @@ TEST(GroupRecords, OlderVersionsAreRead) {
 
 TEST(GroupRecords, WhatIsUnknownOrCutShortIsSaidSo) {
   const char* why = "";
-  EXPECT_FALSE(decode(from_hex("0003 0001 67"), from_hex("00"), why));
+  EXPECT_FALSE(decode(from_hex("000a 0001 67"), from_hex("00"), why));
   EXPECT_STREQ(why, "key of an unknown kind");
   EXPECT_FALSE(decode(from_hex(""), std::nullopt, why));
   EXPECT_FALSE(decode(from_hex("0001 0001 67 0001 74 000000"), std::nullopt, why));

@@ -1,0 +1,244 @@
+// Groups of the consumer protocol. tests/compat compares the everyday answers with Apache Kafka's; this has what needs
+// time, a restart or a log that refuses.
+#include "tests/unit/cloud-broker/group/harness.h"
+
+namespace edgelog::broker::group {
+namespace {
+
+// A pattern is a prefix here.
+class FakeTopics final : public TopicDirectory {
+ public:
+  void add(const std::string& name, std::int32_t partitions) {
+    all_[name] = {Uuid{static_cast<std::byte>(++version_)}, partitions};
+  }
+  std::uint64_t version() const override { return version_; }
+  std::optional<Entry> find(const std::string& name) const override {
+    return all_.contains(name) ? std::optional(all_.at(name)) : std::nullopt;
+  }
+  std::optional<Entry> find(const Uuid& id) const override {
+    for (const auto& [name, entry] : all_)
+      if (entry.id == id) return entry;
+    return std::nullopt;
+  }
+  Names match(const std::string& pattern, const Reader&) override {
+    auto names = std::make_shared<std::vector<std::string>>();
+    for (const auto& [name, entry] : all_)
+      if (name.starts_with(pattern)) names->push_back(name);
+    return names;
+  }
+
+ private:
+  std::map<std::string, Entry> all_;
+  std::uint64_t version_ = 0;
+};
+
+class Consumers : public Harness {
+ protected:
+  void SetUp() override {
+    Harness::SetUp();
+    topics.add("t", 4);
+  }
+  // A client, as its next request.
+  static ConsumerRequest consumer(const std::string& id) {
+    return {.group = group, .member_id = id, .rebalance_timeout_ms = 20'000, .topics = {{"t"}}, .owned = Partitions{}};
+  }
+  ConsumerResponse send(const ConsumerRequest& request, bool log_takes_it = true) {
+    Effects effects;
+    ConsumerResponse response = coordinator->consumer_heartbeat(at, request, topics, effects);
+    if (log_takes_it) take(effects);
+    return response;
+  }
+  // Does as it is told, and returns how many partitions it then has.
+  std::size_t follow(ConsumerRequest& client) {
+    const ConsumerResponse response = send(client);
+    EXPECT_EQ(response.error, ErrorCode::none) << response.message;
+    client.epoch = response.epoch;
+    if (response.assignment) client.owned = response.assignment;
+    return client.owned->size();
+  }
+  void settle_both() {
+    for (int round = 0; round < 3; ++round) {
+      follow(one);
+      follow(two);
+    }
+  }
+  void leave_group(ConsumerRequest client) {
+    client.epoch = leaving_epoch;
+    EXPECT_EQ(send(client).error, ErrorCode::none);
+  }
+  const ConsumerGroup& consumers() const { return *coordinator->consumer_group(group); }
+  // Keeps the last record of each key, and no tombstone.
+  void compact() {
+    std::set<Buffer> seen;
+    std::vector<Record> kept;
+    for (auto each = log.rbegin(); each != log.rend(); ++each)
+      if (const EncodedRecord stored = encode(*each); seen.insert(stored.key).second && stored.value)
+        kept.insert(kept.begin(), *each);
+    log = std::move(kept);
+  }
+
+  FakeTopics topics;
+  ConsumerRequest one = consumer("one"), two = consumer("two");
+};
+
+TEST_F(Consumers, APartitionMovesOnlyAfterItsOwnerReportsItGoneAndTheNextOwnerAsksOften) {
+  EXPECT_EQ(follow(one), 4U);
+  EXPECT_EQ(follow(two), 0U);
+  EXPECT_EQ(send(two).heartbeat_interval, settings.awaiting_heartbeat_interval);
+  EXPECT_EQ(send(one).assignment->size(), 2U);
+  send(one);  // it still reports all four
+  send({.group = group, .member_id = "one", .epoch = one.epoch});
+  EXPECT_EQ(follow(two), 0U);
+  follow(one);
+  follow(one);
+  EXPECT_EQ(follow(two), 2U);
+  EXPECT_EQ(send(two).heartbeat_interval, settings.consumer_heartbeat_interval);
+  EXPECT_STREQ(consumers().state_name(), "Stable");
+}
+
+TEST_F(Consumers, ASettledGroupWritesNothingAlsoAfterARestartOnACompactedLog) {
+  settle_both();
+  compact();
+  const std::size_t written = log.size();
+  restart();
+  const Partitions before = *one.owned;
+  settle_both();
+  EXPECT_EQ(*one.owned, before);
+  EXPECT_EQ(log.size(), written);
+}
+
+TEST_F(Consumers, ARestartDuringARevocationDoesNotFreeThePartitions) {
+  follow(one);
+  follow(two);
+  send(one);
+  compact();
+  restart();
+  EXPECT_EQ(follow(two), 0U);
+  settle_both();
+  EXPECT_EQ(two.owned->size(), 2U);
+}
+
+TEST_F(Consumers, AMemberThatDoesNotRevokeInTimeIsRemovedAlthoughItSendsHeartbeats) {
+  follow(one);
+  follow(two);
+  for (int second = 0; second < 20; ++second) {
+    EXPECT_EQ(send(one).error, ErrorCode::none);
+    later(seconds(1));
+  }
+  EXPECT_EQ(send(one).error, ErrorCode::unknown_member_id);
+  EXPECT_EQ(follow(two), 4U);
+}
+
+TEST_F(Consumers, ASilentOrPausedMemberLosesItsPartitionsWhenItsSessionEnds) {
+  two.instance_id = "host";
+  settle_both();
+  two.epoch = pausing_epoch;
+  send(two);
+  later(seconds(44));
+  EXPECT_EQ(follow(one), 2U);
+  later(seconds(1));
+  EXPECT_EQ(follow(one), 4U);
+  later(seconds(46));
+  EXPECT_STREQ(consumers().state_name(), "Empty");
+  EXPECT_EQ(coordinator->timers(), 1U);  // that of the offsets
+}
+
+TEST_F(Consumers, AMemberSurvivesSeveralLostResponses) {
+  settle_both();
+  for (const char* const name : {"x", "y", "z"}) {
+    ConsumerRequest passer = consumer(name);
+    passer.topics = {{"absent"}};
+    follow(passer);
+    EXPECT_GT(send(one).epoch, one.epoch);
+  }
+  EXPECT_EQ(follow(one), 2U);
+}
+
+TEST_F(Consumers, AStaticMemberMayRepeatItsJoin) {
+  one.instance_id = "host";
+  send(one);
+  EXPECT_EQ(follow(one), 4U);
+}
+
+TEST_F(Consumers, AStepThatTheLogRefusedIsDecidedAgain) {
+  send(one, false);
+  EXPECT_EQ(follow(one), 4U);
+  one.topics->push_back("later");
+  follow(one);
+  follow(one);
+  topics.add("later", 2);
+  EXPECT_EQ(send(one, false).assignment->size(), 6U);
+  EXPECT_EQ(follow(one), 6U);
+}
+
+TEST_F(Consumers, AfterARestartAPatternKeepsItsPartitionsUntilItsMemberIsHeardAgain) {
+  two.topics.reset();
+  two.pattern = "t";
+  settle_both();
+  restart();
+  EXPECT_EQ(follow(one), 2U);
+  topics.add("t2", 2);
+  settle_both();
+  EXPECT_EQ(one.owned->size(), 3U);
+  EXPECT_EQ(two.owned->size(), 3U);
+}
+
+TEST_F(Consumers, OffsetsStayWhileTheirTopicIsReadAndExpireAWeekAfterTheLastMemberLeft) {
+  settings.consumer_session_timeout = seconds(100 * 24 * 3600);
+  start();
+  follow(one);
+  follow(one);
+  commit({"one", {}, one.epoch}, 5);
+  commit({"one", {}, one.epoch}, 6, "dropped");
+  later(seconds(8 * 24 * 3600));
+  EXPECT_EQ(committed("dropped"), -1);
+  leave_group(one);
+  later(seconds(6 * 24 * 3600));
+  EXPECT_EQ(committed(), 5);
+  later(seconds(2 * 24 * 3600));
+  compact();
+  EXPECT_TRUE(log.empty());
+  EXPECT_EQ(coordinator->groups(), 0U);
+}
+
+TEST_F(Consumers, EachProtocolWaitsForTheOtherAndTheOffsetsSurviveBothChanges) {
+  const std::string old = settle_one();
+  commit({old, {}, 1}, 5);
+  EXPECT_EQ(send(one).error, ErrorCode::coordinator_load_in_progress);
+  leave({{old, {}}});
+  EXPECT_EQ(follow(one), 4U);
+  EXPECT_EQ(joined(join(request(""))).error, ErrorCode::coordinator_load_in_progress);
+  compact();
+  restart();
+  EXPECT_EQ(coordinator->list().at(0).type, "consumer");
+  leave_group(one);
+  std::string id;
+  const std::int32_t generation = joined(enter(id)).generation;
+  EXPECT_GT(generation, one.epoch);
+  sync(id, generation);
+  compact();
+  restart();
+  EXPECT_EQ(coordinator->list().at(0).type, "classic");
+  EXPECT_EQ(committed(), 5);
+  EXPECT_EQ(send(one).error, ErrorCode::unknown_member_id);
+}
+
+TEST_F(Consumers, MembersPatternsAndPartitionsAreLimited) {
+  settings.members_max = 101;
+  settings.member_bytes_max = 1 << 20;
+  start();
+  topics.add("huge", 10'000);
+  two.topics = {{"huge"}};
+  EXPECT_EQ(send(two).error, ErrorCode::group_max_size_reached);
+  EXPECT_EQ(coordinator->groups(), 0U);
+  for (int number = 0; number <= 100; ++number) {
+    ConsumerRequest matcher = consumer(std::to_string(number));
+    matcher.pattern = matcher.member_id;
+    EXPECT_EQ(send(matcher).error, number < 100 ? ErrorCode::none : ErrorCode::group_max_size_reached);
+  }
+  follow(one);
+  EXPECT_EQ(send(consumer("too many")).error, ErrorCode::group_max_size_reached);
+}
+
+}  // namespace
+}  // namespace edgelog::broker::group
