@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every link of the manual leads somewhere, and the commands of the first hour work as they stand on the page."""
+"""Every link of the manual leads somewhere, and the commands of the README and of the first hour work as they stand."""
 import functools
 import os
 import re
@@ -53,15 +53,34 @@ class Links(harness.TestCase):
             self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
 
 
-class FirstHour(harness.TestCase):
+class Checkout(harness.TestCase):
+    """The test's folder stands for a checkout whose programs are built."""
+
+    def setUp(self):
+        super().setUp()
+        (self.folder / 'build/release').mkdir(parents=True)
+        (self.folder / 'build/release/bin').symlink_to(self.bin)
+        (self.folder / 'run').write_text(f'#!/bin/sh\nscript={harness.ROOT}/deploy/$1.py\nshift\n'
+                                         f'exec {sys.executable} "$script" --bin {self.bin} "$@"\n')
+        (self.folder / 'run').chmod(0o755)
+
+
+class Readme(Checkout):
+    def test_the_demo_ends_as_promised_and_ci_runs_the_other_command(self):
+        lines = re.findall(r'^(\./run \w+) +# (.*)$', (harness.ROOT / 'README.md').read_text(), re.M)
+        (demo, promise), (test, _) = lines
+        self.assertIn(f'  {test} ', (harness.ROOT / '.ci/run').read_text())
+        done = subprocess.run([*demo.split(), '--seconds', '8'], cwd=self.folder, capture_output=True, text=True,
+                              timeout=SECONDS, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        last_line = promise.partition('ends with: ')[2].replace('N', r'([1-9]\d*)', 1).replace('N', r'\1')
+        self.assertRegex(done.stdout.splitlines()[-1], f'^{last_line}$')
+
+
+class FirstHour(Checkout):
     def test_the_commands_print_what_the_page_says(self):
         if not all(port_is_free(9092 + offset) for offset in range(0, 900, 100)):
             self.skipTest('SKIPPED: the ports of the page are in use')
-        (self.folder / 'build/release').mkdir(parents=True)
-        (self.folder / 'build/release/bin').symlink_to(self.bin)
-        up_script = harness.ROOT / 'deploy/up.py'
-        (self.folder / 'run').write_text(f'#!/bin/sh\nshift\nexec {sys.executable} {up_script} --bin {self.bin} "$@"\n')
-        (self.folder / 'run').chmod(0o755)
         (_, first_terminal), *blocks = BLOCK.findall((harness.ROOT / 'docs/start.md').read_text())
         up = self.start('up', 'env', '-C', self.folder, 'bash', '-c', f'exec {first_terminal}')
         wait_until(lambda: '"console": "http://127.0.0.1:9892' in up.log.read_text(), 'the server is up', SECONDS, [up])
