@@ -9,6 +9,7 @@
 #include "common/worker/pause.h"
 #include "common/worker/wait.h"
 #include "connect/worker/connectors.h"
+#include "connect/worker/lake_services.h"
 #include "connect/worker/removal.h"
 #include "connect/worker/settings.h"
 #include "connect/worker/status_page.h"
@@ -25,7 +26,9 @@ int main(int argc, char** argv) {
 
   worker::watch_for_pause(argc, argv);
   http::Readiness readiness;
-  const connect::Connectors connectors = connect::make_connectors(config, readiness);
+  connect::LakeServices lakes;
+  connect::Connectors connectors = connect::make_connectors(config, readiness);
+  lakes.add_connectors(config, readiness, connectors);
   MetricList metrics;
   std::set<std::string> names;
   for (const auto& connector : connectors) connector->list_metrics(metrics, !names.insert(connector->name()).second);
@@ -36,6 +39,7 @@ int main(int argc, char** argv) {
   admin.get("/status", [&](const http::Request&) {
     return http::Answer{200, "application/json", connect::status_json(connectors)};
   });
+  admin.get("/lakes", [&](const http::Request&) { return http::Answer{.body = lakes.json()}; });
   if (const auto status = admin.start(config.admin_endpoint.host, config.admin_endpoint.port); !status) {
     LOG(error, "{}", status.error().what);
     return EXIT_FAILURE;

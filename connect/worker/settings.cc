@@ -62,6 +62,15 @@ constexpr const char* sample = R"TOML(
 # retention = "730d"                       # counts from when the lake stored a row; default: unlimited
 # start_over = []                          # for a recreated topic, the word that the status names
 
+# [lake.buildings.catalog]                 # a read-only Iceberg REST catalog, for analysts on other machines
+# listen = "0.0.0.0:8181"                  # default: loopback, which needs no certificate
+# url = "https://log.example.org:8181"     # how analysts reach it
+# certificate_file = "/etc/edgelog/connect/catalog.pem"
+# key_file = "/etc/edgelog/connect/catalog.key"
+# ca_file = "/etc/edgelog/kafka-ca.pem"    # a private authority, which the console hands to analysts
+# tokens_file = "/etc/edgelog/connect/catalog.tokens"    # one token a line, optionally followed by its topics
+# serve_files = true                       # false: readers go to the bucket, with keys of their own
+
 # [source.rooms]                           # table -> topic, kept up to date
 # database = "postgresql://edgelog@db/building"
 # password_file = "/run/secrets/building"
@@ -180,14 +189,13 @@ Status read_connectors(const config::Table& root, ConnectConfig& config) {
                                "and _: it names a replication slot",
                                slot_name_max));
   }
-  std::set<std::pair<std::string, std::string>> tables;
+  std::set<std::string> places;
   for (const auto& [name, table] : root.named_tables("lake")) {
     named(name, table);
     const lake::Settings& lake = config.lakes.emplace_back(lake::read_settings(name, table));
     const std::string place = lake.store.endpoint + lake.store.url.substr(0, lake.store.url.find_last_not_of('/') + 1);
-    for (const std::string& topic : std::set(lake.topics.begin(), lake.topics.end()))
-      if (!tables.emplace(place, topic).second)
-        table.refuse("url", fmt::format("a place of its own: another lake keeps the topic {} there", topic));
+    if (!places.insert(place).second) table.refuse("url", "a place of its own: another lake is kept there");
+    if (auto served = catalog::read_settings(table.table("catalog"))) config.catalogs[name] = std::move(*served);
   }
   TRY(config::read_kafka(root.table("kafka"), config.kafka));
   return rdkafka::check_properties(config.kafka);

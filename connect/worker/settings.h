@@ -1,5 +1,6 @@
 #pragma once
 // What the file says: the log, and every connector.
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "common/base/time.h"
 #include "common/config/quantity.h"
+#include "connect/catalog/settings.h"
 #include "connect/lake/writer/settings.h"
 
 namespace edgelog::connect {
@@ -49,8 +51,9 @@ struct ConnectConfig {
   std::vector<SinkConfig> sinks;
   std::vector<SourceConfig> sources;
   std::vector<lake::Settings> lakes;
-  std::optional<std::string> removes;  // --remove-source
-  bool checks = false;                 // --check-config: try everything, change nothing
+  std::map<std::string, catalog::Settings> catalogs;  // by the name of their lake
+  std::optional<std::string> removes;                 // --remove-source
+  bool checks = false;                                // --check-config: try everything, change nothing
 };
 
 // The code to exit with, if the program shall not run.

@@ -8,6 +8,7 @@
 #include "common/rdkafka/writer.h"
 #include "connect/adapters/http_webhook.h"
 #include "connect/adapters/postgres_changes.h"
+#include "connect/catalog/service.h"
 #include "connect/lake/writer/lake.h"
 #include "connect/sink/sink.h"
 #include "connect/worker/connectors.h"
@@ -135,6 +136,8 @@ int try_config(const ConnectConfig& config) {
   for (const SourceConfig& source : config.sources)
     worst = std::max({worst, try_topic(**log, kafka, source), try_source(source)});
   for (const lake::Settings& lake : config.lakes) worst = std::max(worst, try_lake(**log, lake, config.sources));
+  for (const auto& [name, served] : config.catalogs)
+    if (const Status checked = catalog::check(served); !checked) worst = std::max(worst, say(name, checked.error()));
   return worst;
 }
 

@@ -1,0 +1,30 @@
+#pragma once
+// Reads a compacted topic of one partition from its start, and on each further call what was added. One thread.
+#include <atomic>
+#include <functional>
+
+#include "common/rdkafka/reader.h"
+
+namespace edgelog::catalog {
+
+class Follower {
+ public:
+  using Take = std::function<void(std::string_view key, std::optional<std::string_view> value)>;
+
+  static Result<Follower> open(const rdkafka::KafkaSettings& kafka, std::string topic);
+
+  // Ok once it has reached the end that the topic had at the call. A topic that does not exist counts as empty. After
+  // an error, the next call continues.
+  Status catch_up(const std::atomic<bool>& stop, const Take& take);
+  rdkafka::KafkaReader& log() { return *log_; }
+
+ private:
+  Follower(std::unique_ptr<rdkafka::KafkaReader> log, std::string topic)
+      : log_(std::move(log)), place_{std::move(topic), 0} {}
+
+  std::unique_ptr<rdkafka::KafkaReader> log_;
+  rdkafka::Place place_;
+  std::uint64_t generation_ = 0;
+};
+
+}  // namespace edgelog::catalog

@@ -1,0 +1,75 @@
+#include "connect/catalog/sites_table.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "connect/catalog/tokens.h"
+#include "connect/lake/iceberg/small_table.h"
+
+namespace edgelog::catalog {
+namespace {
+
+constexpr const char* agent_claims_key = "edgelog/agents.txt";
+
+const lake::Columns site_columns{{"site", lake::Type::text},           {"complete_until", lake::Type::time},
+                                 {"complete_since", lake::Type::time}, {"agents", lake::Type::integer},
+                                 {"slowest_agent", lake::Type::text},  {"waits_for", lake::Type::text},
+                                 {"topics", lake::Type::text}};
+
+lake::Rows rows_of_sites(const std::vector<SiteRow>& sites, WallMillis since, std::string_view topics) {
+  lake::Rows rows;
+  for (const SiteRow& site : sites) {
+    rows.set_text(0, site.site);
+    if (site.until.value() > 0) rows.set_integer(1, site.until.value() * 1000);
+    if (since.value() > 0) rows.set_integer(2, since.value() * 1000);
+    rows.set_integer(3, site.agents);
+    rows.set_text(4, site.slowest_agent);
+    rows.set_text(5, site.waits_for);
+    rows.set_text(6, topics);
+    rows.end_row();
+  }
+  return rows;
+}
+
+}  // namespace
+
+SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits)
+    : store_(store), limits_(limits) {
+  std::ranges::sort(topics);
+  topics_ = fmt::format("{}", fmt::join(topics, ","));
+  first_line_ = "edgelog-agents 1 " + topics_;
+}
+
+Result<Claims> SitesTable::load(WallMillis now) {
+  Claims claims;
+  const auto object = store_.get(agent_claims_key, {}, limits_);
+  if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();
+  std::string_view text = object ? std::string_view(object->bytes) : "";
+  if (text::take_until(text, '\n') != first_line_) {
+    TRY(store({}, {}, now));
+    return claims;
+  }
+  while (!text.empty()) {
+    std::string_view line = text::take_until(text, '\n');
+    const auto until = text::to_number<std::int64_t>(text::take_until(line, ' '));
+    if (until) claims[std::string(line)].until = WallMillis{*until};
+  }
+  return claims;
+}
+
+Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now) {
+  std::pair wanted{site_rows(claims), since};
+  if (stored_ == wanted) return Ok{};
+  TRY(lake::replace_rows(store_, sites_table.prefix(), site_columns, rows_of_sites(wanted.first, since, topics_), now,
+                         limits_));
+  std::string text = first_line_ + '\n';
+  for (const auto& [agent, claim] : claims) text += fmt::format("{} {}\n", claim.until.value(), agent);
+  TRY(store_.put(agent_claims_key, text, {}, limits_));
+  stored_ = std::move(wanted);
+  return Ok{};
+}
+
+}  // namespace edgelog::catalog

@@ -1,0 +1,29 @@
+#pragma once
+// Stores the table edgelog.sites, and beside it the claim of each agent, which a restarted worker takes over.
+// docs/formats.md has both.
+#include <string>
+#include <vector>
+
+#include "common/bucket/bucket.h"
+#include "connect/catalog/completeness.h"
+
+namespace edgelog::catalog {
+
+class SitesTable {
+ public:
+  SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits);
+
+  // Claims that were made for other topics are void; then it empties the table.
+  Result<Claims> load(WallMillis now);
+  // `since`: events from before it may be missing, because retention took them before the lake did. 0: none are.
+  // Nothing is written if nothing has changed.
+  Status store(const Claims& claims, WallMillis since, WallMillis now);
+
+ private:
+  bucket::Bucket& store_;
+  std::string topics_, first_line_;
+  bucket::Limits limits_;
+  std::optional<std::pair<std::vector<SiteRow>, WallMillis>> stored_;
+};
+
+}  // namespace edgelog::catalog

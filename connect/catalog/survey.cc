@@ -1,0 +1,205 @@
+#include "connect/catalog/survey.h"
+
+#include <fmt/ranges.h>
+
+#include "common/fleet/records.h"
+#include "common/io/loop.h"
+#include "common/json/writer.h"
+#include "common/rdkafka/reader.h"
+#include "common/text/host.h"
+#include "common/worker/wait.h"
+#include "connect/catalog/currency.h"
+#include "connect/catalog/follower.h"
+#include "connect/catalog/service.h"
+#include "connect/catalog/sites_table.h"
+#include "connect/lake/iceberg/metadata.h"
+
+namespace edgelog::catalog {
+namespace {
+
+struct SurveyClients {
+  std::shared_ptr<bucket::Bucket> store;
+  Follower reports, heartbeats;
+  rdkafka::KafkaClient uncommitted;  // It also sees the events behind another producer's open transaction.
+};
+
+Result<SurveyClients> open_survey_clients(const lake::Settings& lake, const rdkafka::KafkaSettings& kafka) {
+  const auto store = bucket::open(lake.store);
+  if (!store) return store.error();
+  auto reports = Follower::open(kafka, std::string(fleet::sites_topic));
+  if (!reports) return reports.error();
+  auto heartbeats = Follower::open(kafka, "edgelog.fleet");
+  if (!heartbeats) return heartbeats.error();
+  auto uncommitted = rdkafka::make_client(RD_KAFKA_CONSUMER, kafka, {}, {{"isolation.level", "read_uncommitted"}}, {});
+  if (!uncommitted) return uncommitted.error();
+  return SurveyClients{*store, std::move(*reports), std::move(*heartbeats), std::move(*uncommitted)};
+}
+
+struct SurveyedTable {
+  std::string topic;
+  Currency currency = {};
+  lake::Totals totals = {};
+  WallMillis missing_at = {};
+  std::int64_t waiting = 0;  // offsets in the log that it has not reached
+};
+
+std::string catalog_json(const std::optional<Settings>& catalog) {
+  if (!catalog) return "null";
+  const auto authority = read_authority(*catalog);
+  const std::string own = fmt::format("{}://{}", catalog->certificate_file.empty() ? "http" : "https",
+                                      text::host_and_port(catalog->listen.host, catalog->listen.port));
+  return fmt::format(R"({{"url":{},"ca":{}}})", json::quoted(catalog->url.empty() ? own : catalog->url),
+                     json::quoted(authority ? *authority : ""));
+}
+
+// The order of a round is its proof. The fleet is read first, so the events that it calls acknowledged lie below the
+// ends that are asked for next. Its claims are stored when every table has reached those ends.
+class Survey {
+ public:
+  Survey(const lake::Settings& lake, SurveyClients clients, const std::atomic<bool>& stop)
+      : lake_(lake),
+        clients_(std::move(clients)),
+        stop_(stop),
+        fleet_(lake.topics),
+        sites_(*clients_.store, lake.topics, limits()) {
+    for (const std::string& topic : lake.topics) tables_.push_back({topic});
+  }
+  Status usable() {
+    TRY(clients_.reports.log().usable());
+    return clients_.heartbeats.log().usable();
+  }
+  Status run_round();
+  std::string json(const std::string& catalog) const;
+  // Why the table of sites stands still although the tables are surveyed.
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  bucket::Limits limits() const { return {seconds(30), &stop_}; }
+  Status note_claims();
+  Status survey_table(SurveyedTable& table);
+  Status store_sites();
+
+  const lake::Settings& lake_;
+  SurveyClients clients_;
+  const std::atomic<bool>& stop_;
+  Completeness fleet_;
+  SitesTable sites_;
+  std::vector<SurveyedTable> tables_;
+  Round round_;
+  bool has_lake_ = false, took_over_ = false;
+  std::deque<std::pair<std::int64_t, Claims>> unproved_;  // by the number of their round
+  std::vector<SiteRow> stored_;
+  Instant next_store_{};
+  std::string trouble_;
+};
+
+Status Survey::note_claims() {
+  TRY(clients_.reports.catch_up(stop_, [&](std::string_view key, std::optional<std::string_view> value) {
+    if (const auto named = fleet::parse_key(key); named && named->kind == fleet::Kind::report)
+      fleet_.take_report(named->agent, value);
+  }));
+  TRY(clients_.heartbeats.catch_up(
+      stop_, [&](std::string_view key, std::optional<std::string_view> value) { fleet_.take(key, value); }));
+  if (!has_lake_) return Ok{};  // The writer prepares the folder and checks the bucket first.
+  if (!took_over_) {
+    const auto earlier = sites_.load(round_.at);
+    if (!earlier) return earlier.error();
+    for (const auto& [agent, claim] : *earlier) fleet_.raise(agent, claim.until);
+    took_over_ = true;
+  }
+  if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();
+  unproved_.emplace_back(round_.number, fleet_.claims());
+  return Ok{};
+}
+
+Status Survey::survey_table(SurveyedTable& table) {
+  const auto newest = lake::load_newest(*clients_.store, lake::topic_prefix(table.topic), limits());
+  if (!newest) return newest.error();
+  Offsets stored, ends;
+  if (const std::optional<lake::Version>& version = *newest) {
+    has_lake_ = true;
+    table.totals = version->metadata.totals();
+    table.missing_at = version->metadata.progress.missing_at;
+    for (const auto& [partition, position] : version->metadata.progress.positions) stored[partition] = position.next;
+  }
+  const auto places = clients_.heartbeats.log().partitions(table.topic);
+  if (!places && places.error().code != Code::not_found) return places.error();
+  if (places) {
+    const auto found = rdkafka::list_offsets(clients_.uncommitted.get(), *places, RD_KAFKA_OFFSET_END, 10'000);
+    if (!found) return found.error();
+    for (const auto& [place, end] : *found) ends[place.partition] = end;
+  }
+  table.currency.note(round_, stored, ends);
+  table.waiting = 0;
+  for (const auto& [partition, end] : ends) table.waiting += std::max<std::int64_t>(0, end - stored[partition]);
+  return Ok{};
+}
+
+Status Survey::store_sites() {
+  std::int64_t reached = round_.number;
+  WallMillis since{};
+  for (const SurveyedTable& table : tables_) {
+    reached = std::min(reached, table.currency.reached().number);
+    since = std::max(since, table.missing_at);
+  }
+  while (unproved_.size() > 1 && unproved_[1].first <= reached) unproved_.pop_front();
+  if (unproved_.empty() || unproved_.front().first > reached || io::boottime_now() < next_store_) return Ok{};
+  const Status stored = sites_.store(unproved_.front().second, since, io::wall_now());
+  if (!stored) return stored.error().code == Code::exists ? Ok{} : stored;  // Another worker was faster.
+  stored_ = site_rows(unproved_.front().second);
+  next_store_ = io::boottime_now() + lake_.commit_every;
+  return Ok{};
+}
+
+Status Survey::run_round() {
+  round_ = {round_.number + 1, io::wall_now()};
+  rd_kafka_poll(clients_.uncommitted.get(), 0);
+  const Status noted = note_claims();
+  for (SurveyedTable& table : tables_) TRY(survey_table(table));
+  const Status stored = store_sites();
+  const Status& failed = noted ? stored : noted;
+  trouble_ = failed ? "" : "complete_until stands still: " + failed.error().what;
+  return Ok{};
+}
+
+std::string Survey::json(const std::string& catalog) const {
+  constexpr std::size_t slowest_max = 10;
+  std::vector<std::string> tables, slowest;
+  for (const SurveyedTable& table : tables_)
+    tables.push_back(fmt::format(
+        R"({{"name":"{}","rows":{},"bytes":{},"files":{},"waiting":{},"current_until_ms":{}}})", table.topic,
+        table.totals.rows, table.totals.bytes, table.totals.files, table.waiting, table.currency.reached().at.value()));
+  std::vector<SiteRow> sites(std::min(slowest_max, stored_.size()));
+  std::ranges::partial_sort_copy(stored_, sites, {}, &SiteRow::until, &SiteRow::until);
+  for (const SiteRow& site : sites)
+    slowest.push_back(fmt::format(R"({{"site":{},"complete_until_ms":{},"agent":{},"waits_for":{}}})",
+                                  json::quoted(site.site), site.until.value(), json::quoted(site.slowest_agent),
+                                  json::quoted(site.waits_for)));
+  return fmt::format(
+      R"({{"name":"{}","commit_every_ms":{},"catalog":{},"tables":[{}],"sites":{},"slowest_sites":[{}]}})", lake_.name,
+      to_millis(lake_.commit_every), catalog, fmt::join(tables, ","), stored_.size(), fmt::join(slowest, ","));
+}
+
+}  // namespace
+
+Status survey(const lake::Settings& lake, const std::optional<Settings>& catalog, const rdkafka::KafkaSettings& kafka,
+              const std::function<void(std::string)>& publish, connect::Report& report, const std::atomic<bool>& stop) {
+  auto clients = open_survey_clients(lake, kafka);
+  if (!clients) return clients.error();
+  Survey rounds(lake, std::move(*clients), stop);
+  const Duration pause = std::clamp(Duration{lake.commit_every.value() / 6}, milliseconds(200), seconds(10));
+  for (Instant worked = io::boottime_now(); !stop; worker::wait_for(pause, stop)) {
+    TRY(rounds.usable());
+    const Status surveyed = rounds.run_round();
+    publish(rounds.json(catalog_json(catalog)));
+    const std::string trouble = surveyed ? rounds.trouble() : surveyed.error().what;
+    if (trouble.empty()) worked = io::boottime_now();
+    report.waiting.set(to_millis(io::boottime_now() - worked) / 1000);
+    // The log, and a folder that the writer has yet to prepare, get a moment before this counts as trouble.
+    if (trouble.empty() || io::boottime_now() - worked > seconds(5))
+      report.state(trouble.empty() ? "running" : "waiting", trouble);
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::catalog
