@@ -62,6 +62,8 @@ void AgentNode::start() {
   checker_.started(index_);
   Persisted rows = store_.read();
   rows.lost = lost_;
+  inherited_ids_.clear();
+  for (const OriginRow& origin : rows.origins) inherited_ids_[origin.producer] = false;
   driver_ = std::make_unique<Driver>(
       config_, std::move(rows), base_.random.next(), !lost_.empty(), "sim",
       DriverPorts{*this, *this, [this] { return moment(); }, [this](Instant deadline) { wake_at(deadline); }});
@@ -184,7 +186,7 @@ void AgentNode::connect() {
     if (!driver_) return;
     checker_.answered(index_, answers);
     checker_.told_time(index_, answers.gateway_time);
-    hear(uplink::ack_topic(name_), uplink::encode(answers), false);
+    hear_answers(answers);
   };
   link.topics = [this](const uplink::TopicList& list, bool retained) {
     if (!driver_) return;

@@ -92,6 +92,9 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void hear_own(const Buffer& payload);
   void tick();  // once a second
   void ask_durable();
+  void hear_answers(const uplink::Answers& answers);
+  void note_fences(const uplink::LookAnswer& look);
+  void judge_id(ProducerId id);  // of a batch that it publishes
   void judge_log_bound(std::uint64_t dropped_before);
   std::map<std::string, std::int64_t> accounts() const;
   void judge_room(const SiteMessage& message, agent::Outcome outcome,
@@ -129,7 +132,8 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   std::uint32_t handed_ = 0;      // batches that the MQTT server has not taken
   std::size_t in_flight_ = 0;     // all publishes
   std::uint64_t last_ticket_ = 0, messages_ = 0;
-  bool listens_ = false;  // to the broadcast
+  std::map<ProducerId, bool> inherited_ids_;  // from earlier openings; true: a look has shown its fence
+  bool listens_ = false;                      // to the broadcast
   Instant armed_ = never;
   Duration skew_{0};
   std::uint64_t fence_count_ = 0;

@@ -267,8 +267,10 @@ void AgentNode::publish_batch(const std::string& topic, PartitionIndex partition
   base_.say("{}: {} publishes {:08x} sequence {} events {}..{}", name_, topic, short_id(content->producer),
             content->first.value(), first.value(), content->records.back().index.value());
   // While its bytes were read it may have been acknowledged: then a copy goes out that nobody needs.
-  if (stored != nullptr && stored->content == content)
+  if (stored != nullptr && stored->content == content) {
     checker_.published(index_, branch_, store_, {topic, partition, stored->row}, *content);
+    judge_id(content->producer);
+  }
   cloud_.publish_up({name_, topic, partition, content, std::nullopt, branch_, base_.now});
 }
 

@@ -101,7 +101,9 @@ const std::vector<std::string>& check_names() {
                                               "restarts and elections write no fence",
                                               "an idle site sends and hears nothing",
                                               "an idle site hears of an election",
-                                              "a site hears only of its own topics"};
+                                              "a site hears only of its own topics",
+                                              "answers from before an election do not count",
+                                              "a fence that a look has shown is heeded"};
   return names;
 }
 

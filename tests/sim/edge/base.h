@@ -114,6 +114,8 @@ enum class Check : std::uint8_t {
   idle_is_silent,
   idle_site_learns,
   only_own_topics,
+  old_answers_do_not_count,
+  shown_fence_is_heeded,
   count
 };
 const std::vector<std::string>& fault_names();

@@ -34,7 +34,8 @@ class Cloud {
 
   bool healed = false;  // liveness: the links are good
 
-  Instant deaf_until{};  // lists and calls for single sites are lost before then
+  Instant deaf_until{};          // lists and calls for single sites are lost before then
+  bool loses_next_list = false;  // the answer to one heartbeat does not arrive
 
   // Gateways: how each receives; who is subscribed.
   void add_gateway(std::function<void(const UpMessage&)> receive, std::function<void(const FleetMessage&)> hear) {

@@ -253,7 +253,7 @@ class World {
   }
 
   // Nothing travels while only others' topics change. Then all leaders change, and the sites must find out, although
-  // the call may be lost, or the gateway that should make it may lose its shards first.
+  // the call or the list may be lost, or the gateway that should make it may lose its shards first.
   void idle() {
     base_.say("--- idle");
     pass(settling_time);
@@ -268,6 +268,7 @@ class World {
         return fmt::format("{}: {} messages", agents_[i]->name(), agents_[i]->messages() - before[i]);
       });
     cloud_.deaf_until = base_.now + seconds(base_.random.between(0, 25));
+    cloud_.loses_next_list = base_.random.chance(1, 2);
     for (const std::string& topic : log_.topics())
       for (std::int32_t i = 0; i < log_.partitions(topic); ++i) log_.change_leader_of(topic, i, false);
     if (base_.random.chance(1, 2)) base_.after(seconds(11), [this] { share_out(); });

@@ -1,0 +1,42 @@
+// What an agent makes of answers when the leader has changed (docs/delivery.md, rule 9). A slip here loses or repeats
+// an event only if a second rare fault follows, so each answer is judged as it comes.
+#include <algorithm>
+
+#include "tests/sim/edge/agent_node.h"
+
+namespace edgelog::sim::edge {
+
+void AgentNode::hear_answers(const uplink::Answers& answers) {
+  const std::vector<agent::StreamStatus> before = core().status();
+  const auto life = life_;
+  hear(uplink::ack_topic(name_), uplink::encode(answers), false);
+  if (!driver_ || life != life_) return;
+  for (const agent::StreamStatus& now : core().status()) {
+    const auto was =
+        std::ranges::find_if(before, [&](const auto& each) { return each.state.topic == now.state.topic; });
+    if (was == before.end()) continue;
+    if (answers.looks.empty())
+      base_.check(Check::old_answers_do_not_count, now.leader_epoch >= was->leader_epoch, [&] {
+        return fmt::format("{}: a batch counts as stored under epoch {}, after the check under {}", now.state.topic,
+                           now.leader_epoch.value(), was->leader_epoch.value());
+      });
+    if (answers.looks.size() == 1 && answers.batches.empty() && now.leader_epoch != was->leader_epoch)
+      note_fences(answers.looks.front());
+  }
+}
+
+// The agent has taken over the look's epoch, so it has read the look.
+void AgentNode::note_fences(const uplink::LookAnswer& look) {
+  if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced)) return;
+  for (const uplink::Sighting& sighting : look.sightings)
+    if (const auto id = inherited_ids_.find(sighting.producer_id); sighting.is_fence && id != inherited_ids_.end())
+      id->second = true;
+}
+
+void AgentNode::judge_id(ProducerId id) {
+  const auto inherited = inherited_ids_.find(id);
+  base_.check(Check::shown_fence_is_heeded, inherited == inherited_ids_.end() || !inherited->second,
+              [&] { return fmt::format("{} publishes under {:08x}, whose fence it has seen", name_, short_id(id)); });
+}
+
+}  // namespace edgelog::sim::edge
