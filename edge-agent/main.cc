@@ -99,6 +99,7 @@ class AgentProcess {
     options.path = config_.data + "/agent.db";
     options.agent = config_.id;
     if (config_.compression == "zstd") options.codec = record::Codec::zstd;
+    options.writes_sectors = true;
     options.reserve_bytes = log_reserve_bytes;
     auto opened = SqliteLog::open(
         options, [this](std::function<void()> work) { loop_.post(std::move(work)); },

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <utility>
@@ -19,6 +20,8 @@ namespace {
 constexpr std::int64_t sector_bytes = 512, block_bytes = 4096;
 constexpr std::int64_t held_bytes_max = 15 << 10;   // a larger commit gains little
 constexpr std::uint64_t free_bytes_min = 16 << 20;  // on a fuller disk the WAL takes no room in advance
+
+std::atomic<std::int64_t> lone_after_ns{0};
 
 // Direct I/O needs aligned memory.
 struct alignas(block_bytes) Sectors {
@@ -70,9 +73,7 @@ class SectorWal {
  private:
   using Clock = std::chrono::steady_clock;
 
-  bool lone() const {
-    return direct_ >= 0 && Clock::now() - busy_at_ >= std::chrono::nanoseconds(lone_commit_pause.value());
-  }
+  bool lone() const { return direct_ >= 0 && Clock::now() - busy_at_ >= lone_after_; }
   int write_plainly(Bytes bytes, std::int64_t at) {
     return plain_->pMethods->xWrite(plain_, bytes.data(), static_cast<int>(bytes.size()), at);
   }
@@ -105,6 +106,7 @@ class SectorWal {
 
   sqlite3_file* const plain_;
   int direct_;  // SQLite locks only the database, so a second descriptor of the WAL releases no lock
+  const std::chrono::nanoseconds lone_after_{lone_after_ns.load()};
   Buffer held_;
   std::int64_t held_at_ = 0;
   Clock::time_point busy_at_ = Clock::now();
@@ -175,7 +177,8 @@ int open_in_sectors(sqlite3_vfs*, const char* path, sqlite3_file* file, int flag
 
 }  // namespace
 
-const char* sector_vfs() {
+const char* sector_vfs(Duration lone_after) {
+  lone_after_ns = lone_after.value();
   static sqlite3_vfs vfs = *sqlite3_vfs_find("unix");
   static const char* const name = [] {
     vfs.zName = "edgelog-sectors";

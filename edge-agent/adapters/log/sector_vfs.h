@@ -9,11 +9,10 @@
 
 namespace edgelog::agent {
 
-// A commit is lone if the WAL was not synced for this long. A busy log does not pay for direct I/O with its speed.
-inline constexpr Duration lone_commit_pause = milliseconds(250);
 inline constexpr std::int64_t prepared_wal_bytes = 288 << 10;  // all that small rounds use between two checkpoints
 
-// Registers it on the first call, and returns its name.
-const char* sector_vfs();
+// Registers it on the first call, and returns its name. In files that are opened from now on, a commit is lone if the
+// WAL was idle for `lone_after`; so a busy log does not pay for direct I/O with its speed.
+const char* sector_vfs(Duration lone_after = milliseconds(250));
 
 }  // namespace edgelog::agent
