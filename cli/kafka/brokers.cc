@@ -93,11 +93,13 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
   std::map<NodeId, std::string> members;
   for (Node& node : nodes) {
     if (!node.online) continue;
-    auto states = ask_states(cluster, node.id, {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state});
+    auto states = ask_states(cluster, node.id,
+                             {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state, wire::limits_state});
     if (!states) {
       status = states.error();
       continue;
     }
+    node.limits = states->find(wire::limits_state)->second;
     if (const std::int64_t left = state_number(states->find(wire::disk_seconds_state)->second); left >= 0)
       node.disk_full_in_ms = 1000 * left;
     for (const auto& [name, events] : listed_pairs(states->find(wire::overdue_state)->second))

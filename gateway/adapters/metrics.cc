@@ -24,6 +24,11 @@ void list_metrics(const Bridge& bridge, const client::Client& client, MetricList
            core.late_results);
   list.add("edgelog_gateway_pauses_total", "Times that this process was paused, as by a machine that sleeps.",
            core.pauses);
+  const FairShareMetrics& shares = bridge.share_metrics();
+  const char* const throttled = "Batches of sites that send faster than their rate.";
+  list.add("edgelog_gateway_throttled_batches_total", throttled, shares.delayed, {{"outcome", "delayed"}});
+  list.add("edgelog_gateway_throttled_batches_total", throttled, shares.refused, {{"outcome", "refused"}});
+  list.add("edgelog_gateway_throttled_agents", "Sites that are held to their rate.", shares.throttled);
   list.add("edgelog_gateway_in_hand", "Batches that wait for the log.", core.in_hand);
   list.add("edgelog_gateway_in_hand_bytes", "Their bytes.", core.in_hand_bytes);
   const LookMetrics& looks = bridge.look_metrics();

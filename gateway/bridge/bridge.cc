@@ -242,6 +242,14 @@ void Bridge::feed(const Input& input) {
   Effects effects;
   core_.step(ports_.timer.now(), input, effects);
   for (const Effect& effect : effects) std::visit([this](const auto& e) { perform(e); }, effect);
+  for (const auto& [agent, throttled] : core_.take_throttle_changes()) {
+    fleet_.throttled(agent, throttled);
+    if (throttled)
+      LOG(warning, "agent {} sends faster than its rate, so its backlog waits at the site; site_rates gives it more",
+          agent);
+    else
+      LOG(info, "agent {} is no longer throttled", agent);
+  }
   schedule();
 }
 

@@ -71,6 +71,7 @@ class Bridge final : public UplinkEvents {
 
   const BridgeMetrics& metrics() const { return metrics_; }
   const CoreMetrics& core_metrics() const { return core_.metrics(); }
+  const FairShareMetrics& share_metrics() const { return core_.share_metrics(); }
   const LookMetrics& look_metrics() const { return core_.look_metrics(); }
   const OutboxMetrics& outbox_metrics() const { return outbox_.metrics(); }
   const SitesMetrics& sites_metrics() const { return sites_.metrics(); }

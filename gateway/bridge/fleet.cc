@@ -53,6 +53,7 @@ std::string fleet_json(const std::string& agent, const AgentState& state, const 
   if (!name.site.empty()) out += fmt::format(R"(,"site":{})", json::quoted(name.site));
   if (name.twin) out += R"(,"twin":true)";
   if (state.pulse > Duration{0}) out += fmt::format(R"(,"pulse_ms":{})", to_millis(state.pulse));
+  if (state.throttled) out += R"(,"throttled":true)";
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
                        json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
@@ -119,6 +120,13 @@ void Fleet::named(const std::string& agent, SiteName name, bool at_start) {
   if (std::exchange(names_[agent], name) == name) return;
   const auto found = agents_.find(agent);
   if (found != agents_.end() && (found->second.state.online || at_start)) mark(agent, found->second, true);
+}
+
+void Fleet::throttled(const std::string& agent, bool throttled) {
+  Entry* const entry = find(agent);
+  if (!entry) return;
+  entry->state.throttled = throttled;
+  if (entry->state.online) mark(agent, *entry, true);
 }
 
 void Fleet::set_online(Entry& entry, bool online, WallMillis wall) {

@@ -51,7 +51,8 @@ struct AgentState {
   WallMillis since{};  // when `online` became what it is, by the gateway's clock
   WallMillis seen{};   // last heartbeat, by the gateway's clock; 0: none yet
   std::optional<uplink::Heartbeat> heartbeat;
-  Duration pulse{0};  // the longest time between its heartbeats; 0: it has promised none
+  Duration pulse{0};       // the longest time between its heartbeats; 0: it has promised none
+  bool throttled = false;  // it sends faster than its rate
 };
 // What of a heartbeat is told: streams of a topic's name, and so many.
 void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max);
@@ -67,6 +68,7 @@ class Fleet {
   void state(const std::string& agent, bool online, WallMillis wall, Duration pulse = {});
   // `at_start`: the record of an offline site is written again too. Later on, that site may be at another server.
   void named(const std::string& agent, SiteName name, bool at_start);
+  void throttled(const std::string& agent, bool throttled);
   void own(const Shards& shards);
   void tick(WallMillis wall);
   Instant deadline() const;
