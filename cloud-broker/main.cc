@@ -14,8 +14,10 @@
 #include "cloud-broker/adapters/descriptors.h"
 #include "cloud-broker/adapters/listener_watch.h"
 #include "cloud-broker/adapters/metrics.h"
+#include "cloud-broker/adapters/remote.h"
 #include "cloud-broker/adapters/shard_loop.h"
 #include "cloud-broker/adapters/stall_watch.h"
+#include "cloud-broker/adapters/threaded_bucket.h"
 #include "cloud-broker/log/reserve_disk.h"
 #include "cloud-broker/server/handlers/table.h"
 #include "common/base/log.h"
@@ -45,6 +47,7 @@ struct Config {
   Duration rebalance_delay = milliseconds(500), session_timeout_min = seconds(6), session_timeout_max = seconds(1800);
   Duration offsets_retention = seconds(7 * 86'400);
   broker::transaction::Settings transactions;
+  broker::RemoteConfig remote;
   std::vector<std::string> cluster;
   std::string cluster_secret;
   config::ByteSize scrub_rate{4 << 20};
@@ -231,6 +234,7 @@ broker::BrokerSettings broker_settings(const Config& config, const Endpoints& wh
   made.groups.groups_max = static_cast<std::size_t>(config.groups_max);
   made.user_connections_max = static_cast<std::size_t>(config.user_connections_max);
   made.transactions = config.transactions;
+  made.tier = config.remote.tier_settings();
   return made;
 }
 
@@ -290,6 +294,10 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   if (cluster) peers.emplace(loop, disk, *cluster, where.clients, config.request_bytes_max, clock);
   const auto descriptors = broker::raise_descriptors(static_cast<std::size_t>(config.connections_max));
   broker::ShardLoop node(loop, where.clients, server_options(config, where.clients, descriptors.connections));
+  auto remote = config.remote.open();
+  if (!remote) return fail("start", remote.error());
+  std::optional<broker::ThreadedBucket> bucket;
+  if (*remote) node.use_bucket(bucket.emplace(loop, config.remote.bucket, std::move(*remote)));
   broker::StoreConfig store;
   store.open_files_max = static_cast<std::uint32_t>(descriptors.segments);
   if (peers) store.cluster_id = peers->cluster().id();
@@ -313,6 +321,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
   MetricList metrics;
   if (!cluster) clock.list_metrics(metrics);
   broker::list_metrics(metrics, node, (*files)->syncs());
+  if (bucket) broker::list_tier_metrics(metrics, node.shard());
   if (peers) broker::list_cluster_metrics(metrics, peers->cluster());
   broker::ListenerWatch listeners(loop, where.clients, node, readiness);
   listeners.list_metrics(metrics);
@@ -363,10 +372,12 @@ int main(int argc, char** argv) {
   describe(settings, config);
   describe_transactions(settings, config);
   describe_cluster(settings, config);
+  broker::describe_remote(settings, config.remote);
   settings.check([&config]() -> Status {
     auto checked = endpoints(config);
     if (!checked) return std::move(checked).error();
     if (auto cluster = cluster_config(config); !cluster) return std::move(cluster).error();
+    TRY(config.remote.open());
     return Ok{};
   });
   std::vector<const char*> arguments(argv, argv + argc);

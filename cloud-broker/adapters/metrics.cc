@@ -1,5 +1,6 @@
 #include "cloud-broker/adapters/metrics.h"
 
+#include "cloud-broker/server/tier_service.h"
 #include "common/wire/apis.h"
 
 namespace edgelog::broker {
@@ -125,6 +126,7 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 
 void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
+  readiness.note("bucket", shard.tier().notes());
   readiness.note("limits", shard.limit_notes());
   readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns. Add space, shorten a "
                                                   "retention with `edgelog topic set`, or delete a topic."

@@ -36,6 +36,7 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
                           std::span<const Route> routes, std::uint64_t seed, std::function<void(const Error&)> fatal,
                           Replication* cluster) {
   ShardPorts ports{disk, clients_, [this] { turn_soon(); }, std::move(fatal), cluster};
+  ports.bucket = bucket_;
   ports.offload = std::bind_front(&ShardLoop::offload, this);
   ports.pause = [this](ConnectionId connection, bool paused) {
     server_.pause(connection, paused);

@@ -23,6 +23,7 @@ class ShardLoop final : public Service {
 
   // Every reading of the clocks passes through `guard`, which returns the time of day to use. Before recover().
   void guard_clock(std::function<WallMillis(Instant, WallMillis)> guard) { clock_guard_ = std::move(guard); }
+  void use_bucket(tier::Bucket& bucket) { bucket_ = &bucket; }  // likewise
   // Recovers. Nobody is served before listen().
   Status recover(port::Disk& disk, BrokerSettings settings, const StoreConfig& store, std::span<const Route> routes,
                  std::uint64_t seed, std::function<void(const Error&)> fatal, Replication* cluster = nullptr);
@@ -59,6 +60,7 @@ class ShardLoop final : public Service {
   const Listeners& listeners_;
   io::TcpServer server_;
   TimedClients clients_;
+  tier::Bucket* bucket_ = nullptr;
   std::unique_ptr<Shard> shard_;
   io::Alarm alarm_, stopping_;
   Instant alarm_at_ = never, stop_by_ = never;

@@ -198,6 +198,8 @@ EncodedMetadata encode(const MetadataRecord& record) {
           bytes_of(ProducerIdsMessage{format_version, ids.next})};
 }
 
+bool is_tier_record(Bytes key) { return key.size() >= 2 && static_cast<Kind>(key[1]) == Kind::tier; }
+
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
   const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
   if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};

@@ -82,6 +82,7 @@ struct EncodedMetadata {
 };
 
 EncodedMetadata encode(const MetadataRecord& record);
+bool is_tier_record(Bytes key);
 // Nothing if it is malformed or of a later version: a broker must not run on metadata it does not understand.
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value);
 

@@ -19,11 +19,16 @@ CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log, Offset 
       removed_(log.removal()),
       truncations_(log.truncations()),
       end_(end),
-      transactions_(log.aborted(Offset{0}, end)),
-      through_(log.compacted_through()) {}
+      through_(log.compacted_through()) {
+  if (const auto aborted = log.aborted(Offset{0}, end))
+    transactions_ = CompactedTransactions(*aborted);
+  else
+    phase_ = Phase::releasing;
+}
 
 CompactionPass::CompactionPass(StoreContext& context, PartitionLog& log, disklog::SegmentIndex::Place from)
     : CompactionPass(context, log, log.segments().front().info.end) {
+  if (phase_ == Phase::releasing) return;
   if (from.position == 0) {
     shed_below_ = log.shed_through_ = log.log_start();
   } else {

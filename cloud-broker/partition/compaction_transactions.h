@@ -11,6 +11,7 @@ namespace edgelog::broker {
 
 class CompactedTransactions {
  public:
+  CompactedTransactions() = default;
   explicit CompactedTransactions(const std::vector<AbortedRange>& aborted) {
     for (const AbortedRange& range : aborted) first_by_marker_[{range.producer, range.marker}] = range.first;
   }

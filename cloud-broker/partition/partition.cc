@@ -31,7 +31,7 @@ Offset Partition::written() const { return log_->written(); }
 Offset Partition::flushed() const { return log_->flushed(); }
 Offset Partition::committed() const { return log_->committed(); }
 Offset Partition::last_stable() const { return log_->last_stable(); }
-std::vector<AbortedRange> Partition::aborted(Offset from, Offset to) const { return log_->aborted(from, to); }
+Result<std::vector<AbortedRange>> Partition::aborted(Offset from, Offset to) const { return log_->aborted(from, to); }
 const Producers& Partition::producers() const { return log_->producers(); }
 LeaderEpoch Partition::leader_epoch() const { return log_->term(); }
 EpochEnd Partition::end_offset_for_epoch(LeaderEpoch epoch) const { return log_->end_offset_for_epoch(epoch); }

@@ -103,8 +103,8 @@ class Partition {
   Offset flushed() const;
   Offset committed() const;    // high watermark
   Offset last_stable() const;  // committed(), or the start of the oldest transaction without a committed marker
-  // The aborted transactions that overlap [from, to), by first offset.
-  std::vector<AbortedRange> aborted(Offset from, Offset to) const;
+  // The aborted transactions that overlap [from, to), by first offset. It may have to read the log, and fail.
+  Result<std::vector<AbortedRange>> aborted(Offset from, Offset to) const;
   const Producers& producers() const;
 
   // Goes up with every election, and so with every start of a node that is alone; never back.

@@ -3,6 +3,7 @@
 // puts it together before anybody sees it. See README.md for the invariants. Shard thread only.
 #include <algorithm>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -54,7 +55,7 @@ class PartitionLog {
   Offset copy_start();
   bool load(Offset from, std::size_t bytes, const std::function<void()>& done, int step = 0);
   Offset last_stable();
-  std::vector<AbortedRange> aborted(Offset from, Offset to);
+  Result<std::vector<AbortedRange>> aborted(Offset from, Offset to);
   EpochEnd end_offset_for_epoch(LeaderEpoch epoch) const;
   LeaderEpoch epoch_at(Offset offset) const;
   bool may_end_epoch(Offset end) const;  // one did, or still could, after a truncation too
@@ -247,6 +248,7 @@ class PartitionLog {
   ProducerVerdict check_producer(const record::BatchHeader& header, Bytes batch) const;
   void apply_producer(const record::BatchHeader& header, Bytes control);  // `control`: the batch, if it is a marker
   void forget_aborted();
+  Result<std::vector<AbortedRange>> search_aborted(Offset from, Offset to, Offset until);
   Status require_features(const record::BatchHeader& header);
   Purpose purpose_of(const record::BatchHeader& header) const;
   void mark_time(std::int64_t previous_ms, std::int64_t append_ms);
@@ -331,10 +333,11 @@ class PartitionLog {
   std::vector<disklog::ProducerHorizon> horizons_;
   std::size_t horizons_applied_ = 0;  // in recovery
   Producers producers_;
-  std::vector<Offset> snapshots_;  // in files; the last may not be durable yet
-  Offset durable_snapshot_{-1};    // those up to it are on the disk, and so is what they tell of
-  Offset confirmed_snapshot_{-1};  // and a durable manifest names this one
-  bool trim_waits_ = false;        // segments below log start wait for a checkpoint to confirm a snapshot
+  std::list<EndedTransaction> long_transactions_;  // that search_aborted() followed beyond its range
+  std::vector<Offset> snapshots_;                  // in files; the last may not be durable yet
+  Offset durable_snapshot_{-1};                    // those up to it are on the disk, and so is what they tell of
+  Offset confirmed_snapshot_{-1};                  // and a durable manifest names this one
+  bool trim_waits_ = false;  // segments below log start wait for a checkpoint to confirm a snapshot
   std::uint64_t bytes_since_snapshot_ = 0;
   std::uint32_t next_version_ = 1;
   std::uint64_t truncations_ = 0;

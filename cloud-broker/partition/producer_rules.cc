@@ -41,7 +41,8 @@ void PartitionLog::apply_producer(const record::BatchHeader& header, Bytes contr
   if (header.control()) {
     const auto marker = record::parse_marker(control);
     if (!marker) return damage(fmt::format("unreadable transaction marker at offset {}", header.base_offset.value()));
-    return producers_.transactions().apply(header, *marker);
+    producers_.transactions().apply(header, *marker);
+    return producers_.transactions().limit_aborted(context_.config.aborted_ranges_max);
   }
   if (has_sequence(header)) producers_.apply(producer_batch(header, header.base_offset));
   if (header.transactional()) producers_.transactions().apply(header);
@@ -52,11 +53,6 @@ Offset PartitionLog::last_stable() {
   return producers_.transactions().stabilize(committed_);
 }
 
-std::vector<AbortedRange> PartitionLog::aborted(Offset from, Offset to) {
-  forget_aborted();
-  return producers_.transactions().aborted(from, to);
-}
-
 // S9. Done before each use, since an older snapshot brings ranges back. A snapshot that lacks a range counts only once
 // a manifest names it, and that manifest has these two offsets.
 void PartitionLog::forget_aborted() {
@@ -65,6 +61,9 @@ void PartitionLog::forget_aborted() {
 
 // A follower may get the first transactional batch before the metadata that enables the feature.
 Status PartitionLog::require_features(const record::BatchHeader& header) {
+  // Older versions would take the ranges that are left for all, and show aborted records.
+  if (header.control() && producers_.transactions().aborted_count() >= context_.config.aborted_ranges_max)
+    TRY(context_.require_feature(wire::many_aborts_feature));
   return header.transactional() ? context_.require_feature(wire::transactions_feature) : Ok{};
 }
 

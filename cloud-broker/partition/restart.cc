@@ -56,6 +56,7 @@ Status PartitionLog::restart(const disklog::Restarted& change) {
   bare_ = named_ = false;
   pass_ = {};
   producers_ = Producers();
+  long_transactions_.clear();
   end_ = flushed_ = committed_ = change.base;
   flushed_epoch_ = LeaderEpoch{-1};
   bytes_since_snapshot_ = 0;

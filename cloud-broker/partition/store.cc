@@ -126,6 +126,11 @@ void Store::save() { state_->save(); }
 void Store::pause_compaction(Instant until) { state_->compaction_paused_until = until; }
 bool Store::full() const { return state_->context.full; }
 
+std::uint64_t Store::room_bytes() const {
+  const auto free = static_cast<std::uint64_t>(metrics().free_bytes.value());
+  return free - std::min(free, state_->context.config.free_bytes_min);
+}
+
 std::optional<Duration> Store::time_until_full(WallMillis wall) {
   state_->context.watch_space();
   const auto reserve = static_cast<std::int64_t>(state_->context.config.free_bytes_min);

@@ -51,6 +51,8 @@ struct StoreConfig {
   std::uint64_t free_bytes_min = 32u << 20;     // kept free for deletion and checkpoints; appends are refused below
   std::uint32_t open_files_max = 512;           // descriptors of segments; at least 64
   std::size_t producer_ids_max = 2'000'000;     // of all partitions; the longest idle go first
+  // In the memory of a partition. It must never grow: fewer ranges than this are taken for all.
+  std::size_t aborted_ranges_max = 1'000'000;
   Duration agent_producer_memory = seconds(90ll * 86'400);
   Duration producer_memory = seconds(86'400);         // of ids that a cluster handed out
   Duration checkpoint_idle = seconds(2);              // after so long without a round, segments are synced
@@ -144,7 +146,8 @@ class Store {
   // No pass of compaction begins before that time. A backup needs the records below its cut.
   void pause_compaction(Instant until);
 
-  bool full() const;  // appends are refused for space
+  bool full() const;                 // appends are refused for space
+  std::uint64_t room_bytes() const;  // for appends, when that was last measured
   // At the present rates of writing, and with what retention will delete. None: not within a year.
   std::optional<Duration> time_until_full(WallMillis wall);
   std::optional<WallMillis> newest_append() const;  // none: no partition holds a record

@@ -12,8 +12,6 @@ std::int16_t Transactions::check(const record::BatchHeader& batch) const {
   if (const OpenTransaction* const current = open(batch.producer_id)) {
     if (batch.producer_epoch < current->epoch) return code(ErrorCode::invalid_producer_epoch);
     if (batch.producer_epoch > current->epoch || !batch.transactional()) return code(ErrorCode::invalid_txn_state);
-  } else if (batch.transactional() && aborted_.size() >= aborted_max) {
-    return code(ErrorCode::policy_violation);
   }
   return 0;
 }
@@ -55,8 +53,8 @@ Offset Transactions::stabilize(Offset high_watermark) {
 std::vector<AbortedRange> Transactions::aborted(Offset from, Offset to) const {
   std::vector<AbortedRange> found;
   if (from >= to) return found;
-  for (auto range = std::ranges::lower_bound(aborted_, from, {}, &AbortedRange::marker); range != aborted_.end();
-       ++range) {
+  const auto all = remembered();
+  for (auto range = std::ranges::lower_bound(all, from, {}, &AbortedRange::marker); range != all.end(); ++range) {
     if (range->first < to) found.push_back(*range);
     if (range->oldest_open >= to) break;
   }
@@ -82,7 +80,20 @@ std::set<ProducerId> Transactions::producers() const {
 }
 
 void Transactions::forget_aborted(Offset offset) {
-  aborted_.erase(aborted_.begin(), std::ranges::lower_bound(aborted_, offset, {}, &AbortedRange::marker));
+  const auto all = remembered();
+  forget_oldest(
+      static_cast<std::size_t>(std::ranges::lower_bound(all, offset, {}, &AbortedRange::marker) - all.begin()));
+}
+
+void Transactions::limit_aborted(std::size_t count) {
+  forget_oldest(aborted_count() - std::min(count, aborted_count()));
+}
+
+void Transactions::forget_oldest(std::size_t count) {
+  forgotten_ += count;
+  if (32 * forgotten_ <= aborted_.size()) return;
+  aborted_.erase(aborted_.begin(), aborted_.begin() + static_cast<std::ptrdiff_t>(forgotten_));
+  forgotten_ = 0;
 }
 
 std::size_t Transactions::forget_markers(const std::function<bool(ProducerId)>& expired) {

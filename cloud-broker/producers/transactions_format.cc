@@ -40,7 +40,7 @@ void Transactions::encode(Buffer& out) const {
   wire::Encoder encoder(out, 0, false);
   write_rows(encoder, open_, open_row);
   write_rows(encoder, ending_, ending_row);
-  write_rows(encoder, aborted_, aborted_row);
+  write_rows(encoder, remembered(), aborted_row);
   write_rows(encoder, markers_, marker_row);
 }
 

@@ -67,6 +67,15 @@ void Fetches::advanced(const Partition& partition) {
   }
 }
 
+void Fetches::loaded(const PartitionId& partition) {
+  const auto at = watchers_.find(partition);
+  if (at == watchers_.end()) return;
+  for (const Number number : std::vector<Number>(at->second.begin(), at->second.end())) {
+    const auto found = parked_.find(number);
+    if (found != parked_.end() && Attempt(found->second.attempt)(false)) drop(number);
+  }
+}
+
 void Fetches::removed(const PartitionId& partition) {
   const auto at = watchers_.find(partition);
   if (at == watchers_.end()) return;

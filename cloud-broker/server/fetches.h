@@ -21,6 +21,7 @@ class Fetches {
   void park(ConnectionId connection, std::vector<const Partition*> watched, std::int64_t wanted_bytes, Instant deadline,
             Attempt attempt);
   void advanced(const Partition& partition);
+  void loaded(const PartitionId& partition);   // from the bucket: whoever watches it tries again
   void removed(const PartitionId& partition);  // whoever watches it is answered
   void closed(ConnectionId connection);        // nobody reads the answer any more
   void tick(Instant now);

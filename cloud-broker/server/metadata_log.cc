@@ -417,7 +417,10 @@ Offset MetadataLog::told_from(const std::string& topic) const {
 }
 
 Status MetadataLog::enable(std::string_view feature, WallMillis wall) {
-  const FeatureRecord record{std::string(feature)};
+  return record(FeatureRecord{std::string(feature)}, wall);
+}
+
+Status MetadataLog::record(const MetadataRecord& record, WallMillis wall) {
   Offset commit_at;
   if ((replicas_ && !leading_) || append(record, wall, commit_at) != ErrorCode::none)
     return Error{Code::io, "the cluster metadata cannot be written"};

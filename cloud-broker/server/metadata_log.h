@@ -67,6 +67,8 @@ class MetadataLog {
   void perform(MetadataDecision decision, WallMillis wall, Done done);
   // On the controller: appends the record that enables a feature.
   Status enable(std::string_view feature, WallMillis wall);
+  // On the controller: appends a record whose outcome nobody waits for.
+  Status record(const MetadataRecord& record, WallMillis wall);
   // On the controller: appends the records, and calls `done` once they are committed.
   void change_brokers(const std::vector<BrokerRecord>& records, WallMillis wall, Done done);
   // Whether what the controller's state says of the brokers' membership is committed.

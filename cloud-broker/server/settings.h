@@ -9,6 +9,7 @@
 #include "cloud-broker/controller/controller.h"
 #include "cloud-broker/group/types.h"
 #include "cloud-broker/server/caller.h"
+#include "cloud-broker/tier/settings.h"
 #include "cloud-broker/transaction/settings.h"
 #include "common/base/ids.h"
 
@@ -42,6 +43,7 @@ struct BrokerSettings {
   ControllerSettings controller;
   group::Settings groups;
   transaction::Settings transactions;
+  tier::Settings tier;
 };
 
 }  // namespace edgelog::broker

@@ -12,6 +12,7 @@
 #include "cloud-broker/server/sessions.h"
 #include "cloud-broker/server/stable_offset_watch.h"
 #include "cloud-broker/server/throttles.h"
+#include "cloud-broker/server/tier_service.h"
 #include "cloud-broker/server/transaction_service.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
@@ -65,6 +66,7 @@ struct Shard::State {
   ControllerSettings controller_settings() const {
     ControllerSettings made = settings.controller;
     made.joined = [this](NodeId node) { return metadata->votes(node); };
+    made.has_bucket = ports.bucket != nullptr;
     return made;
   }
 
@@ -166,6 +168,7 @@ struct Shard::State {
   std::optional<Removals> removals;
   std::optional<ConsumerService> consumers;
   std::optional<ClientLimits> limits;
+  std::optional<TierService> tier;
   std::optional<Sessions> sessions;
   std::optional<TransactionService> transactions;
   std::optional<StableOffsetWatch> stable_offsets;
@@ -216,6 +219,8 @@ Result<std::unique_ptr<Shard>> Shard::start(ShardPorts ports, BrokerSettings set
       raw->serve(raw->state_->at, connection, ticket, std::move(caller), frame);
   };
   state.world->transactions = &state.transactions.emplace(*state.world, state.log, cluster, seed, resume);
+  state.world->tier =
+      &state.tier.emplace(*state.world, state.log, cluster, state.ports.bucket, ~seed, state.ports.turn_soon);
   TRY(state.metadata->start(at.wall));
   if (cluster != nullptr) TRY(shard->join_cluster());
   state.access->advance();
@@ -239,6 +244,10 @@ Status Shard::join_cluster() {
   events.old_copy = [&state](const PartitionId& partition) { state.metadata->renew_copy(partition); };
   events.transactions = [&state](NodeId from, const TransactionMail& mail) {
     state.transactions->receive(from, mail);
+    state.ports.turn_soon();
+  };
+  events.uploaded = [&state](const PartitionId& partition, const Tier& next) {
+    state.tier->uploaded(partition, next);
     state.ports.turn_soon();
   };
   events.name = [&state](const PartitionId& partition) -> std::string {
@@ -396,6 +405,7 @@ void Shard::end_of_turn(At at) {
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.access->end_of_turn(at);
   if (const auto& failure = state.access->failure()) return state.ports.fatal(*failure);
+  state.tier->end_of_turn(at);
   state.stable_offsets->end_of_turn(at.now);
   state.elections.end_of_turn(at.now);
   state.deletions.end_of_turn(at.now);
@@ -430,8 +440,8 @@ Instant Shard::deadline() const {
   return std::min({state.store->deadline(), state.groups->deadline(), state.consumers->deadline(),
                    state.produces.deadline(), state.fetches.deadline(), state.forwarding.deadline(),
                    state.elections.deadline(), state.deletions.deadline(), state.transactions->deadline(),
-                   state.stable_offsets->deadline(), state.sessions->deadline(), state.new_leaders.deadline(),
-                   state.throttles.deadline(), state.limits->deadline(),
+                   state.tier->deadline(), state.stable_offsets->deadline(), state.sessions->deadline(),
+                   state.new_leaders.deadline(), state.throttles.deadline(), state.limits->deadline(),
                    state.held.empty() ? never : state.held_until});
 }
 
@@ -454,6 +464,7 @@ bool Shard::idle() const { return state_->waits.waiting() == 0; }
 void Shard::close(std::function<void(Status)> done) {
   state_->transactions->stop();
   state_->access->stop();
+  state_->tier->stop();
   state_->metadata->stop();
   if (state_->ports.cluster != nullptr) state_->ports.cluster->stop();
   state_->store->close(std::move(done));
@@ -469,6 +480,7 @@ std::vector<std::string> Shard::limit_notes() const { return state_->limits->not
 
 std::string Shard::listener_obstacle() const { return state_->access->open() ? "" : state_->access->obstacle(); }
 
+TierService& Shard::tier() { return *state_->tier; }
 Store& Shard::store() { return *state_->store; }
 const BrokerMetrics& Shard::metrics() const { return state_->metrics; }
 

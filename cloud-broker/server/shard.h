@@ -11,6 +11,7 @@
 #include <string>
 
 #include "cloud-broker/server/world.h"
+#include "cloud-broker/tier/bucket.h"
 
 namespace edgelog::broker {
 
@@ -24,6 +25,7 @@ struct ShardPorts {
   std::function<bool(std::function<void()> work, std::function<void()> done)> offload = {};
   // Stops or resumes the reading of a connection; it serves no request before it returns. None: all are always read.
   std::function<void(ConnectionId, bool paused)> pause = {};
+  tier::Bucket* bucket = nullptr;  // none: no topic can be tiered
 };
 
 class Shard {
@@ -62,6 +64,7 @@ class Shard {
   // Not empty: why the connections of `listeners` are closed for now.
   std::string listener_obstacle() const;
   Store& store();
+  TierService& tier();
   const BrokerMetrics& metrics() const;
 
  private:

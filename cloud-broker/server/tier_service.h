@@ -51,11 +51,14 @@ class TierService {
   void halt(std::string why);
 
   // ---- For operators.
-  std::vector<std::string> notes() const;
-  std::string state_text() const;  // common/wire/operator_configs.h, tier_state
+  const std::vector<std::string>& notes() const;
+  std::string state_text() const;    // common/wire/operator_configs.h, tier_state
+  std::string trouble_text() const;  // and tier_trouble_state
   const tier::Metrics& metrics() const;
 
  private:
+  bool in_use() const;
+
   struct State;
   std::unique_ptr<State> state_;
 };

@@ -23,6 +23,7 @@ class ClientLimits;
 class ConsumerService;
 class Removals;
 class Throttles;
+class TierService;
 class TransactionService;
 struct World;
 
@@ -57,6 +58,7 @@ struct World {
   AccessLog* access = nullptr;
   Removals* removals = nullptr;
   ConsumerService* consumers = nullptr;
+  TierService* tier = nullptr;
   ClientLimits* limits = nullptr;
   Throttles* throttles = nullptr;
 

@@ -37,6 +37,8 @@ class Bucket {
   virtual void remove(const std::string& key, Done<Ok> done) = 0;  // succeeds if there is none
   // Runs `work` on another thread, for compressing and checking, and then `done` on this one.
   virtual void compute(std::function<void()> work, std::function<void()> done) = 0;
+  // While the metadata names no object, a folder that does not exist is created. Later it would be a missing mount.
+  virtual void expect_empty(bool /*empty*/) {}
 };
 
 }  // namespace edgelog::broker::tier

@@ -2,9 +2,11 @@
 // Answers at once when min_bytes are there, any partition has an error, or max_wait_ms is 0; else parks until
 // data is committed or the time is over. Whole batches, in the order of the request (clients rotate it, so
 // that no partition starves); the first partition that has data gives one whole batch whatever its size.
+// Records that are only in the bucket are served once they are loaded; until then their partition is empty.
 // Only gateways get agents' fences as they are stored (hidden_fences.h).
 // A client that is over its quota gets no topics, and the time to wait; others at most a second of their rate.
-// Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged);
+// Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged,
+// or the bucket has failed for 30 seconds);
 // a diverging epoch is reported as such (KIP-595). 6 for a replica. Whole request: 70 for a session epoch
 // above 0.
 #include "common/wire/fetch.h"
@@ -15,6 +17,8 @@
 #include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/tier/drivers/cold_reads.h"
 
 namespace edgelog::broker {
 
@@ -35,7 +39,7 @@ struct Gathered {
   Response response;
   std::vector<Buffer> buffers;  // in the order of the response's partitions
   std::size_t bytes = 0, left = 0;
-  bool urgent = false;  // an error or a divergence: answer now
+  bool urgent = false;  // an error, a divergence, or history, which does not grow: answer now
 };
 
 const Topic* find_topic(const World& world, const Context& context, const Request::Topic& topic) {
@@ -65,11 +69,24 @@ Offset readable_end(const Partition& partition, const Request& request) {
   return request.isolation_level == 1 ? partition.last_stable() : partition.committed();
 }
 
-// The client skips their records; the broker never filters batches.
-std::vector<Answer::Aborted> aborted_between(const Partition& partition, Offset from, Offset to) {
-  std::vector<Answer::Aborted> listed;
-  for (const AbortedRange& range : partition.aborted(from, to)) listed.push_back({range.producer, range.first});
-  return listed;
+bool is_in_bucket(const Partition& partition, Offset offset) {
+  return partition.damage().empty() && offset >= partition.log_start() && offset < partition.local_start();
+}
+
+// From whichever tier has the records. The client skips those that were aborted; the broker never filters batches.
+tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch fetch, bool committed_only) {
+  if (is_in_bucket(partition, fetch.from)) {
+    tier::ColdRead cold = world.tier->cold_reads().read(partition, fetch);
+    // The topic may have been compacted once, and have nothing left up to the records on this disk.
+    if (!cold.found.batches.empty() || cold.found.next < partition.local_start()) return cold;
+    fetch.from = partition.local_start();
+  }
+  tier::ColdRead read{partition.read(fetch.from, fetch.bytes_max, fetch.at_least_one, fetch.limit), {}};
+  if (!committed_only || read.found.error != 0) return read;
+  auto aborted = partition.aborted(fetch.from, read.found.next);
+  if (!aborted) return {{.error = code(ErrorCode::kafka_storage_error)}, {}};
+  read.aborted = std::move(*aborted);
+  return read;
 }
 
 Answer fetch_one(World& world, const Context& context, const Request& request, const Topic* topic,
@@ -90,24 +107,26 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
     const bool committed_only = request.isolation_level == 1;
     const Offset limit = readable_end(*partition, request);
     const auto bytes_max = std::min(static_cast<std::size_t>(std::max(0, wanted.partition_max_bytes)), gathered.left);
-    Offset read_to = wanted.fetch_offset;
+    std::vector<Answer::Aborted> aborted;
     if (diverges(*partition, wanted, answer)) {
       gathered.urgent = true;
     } else if (world.cluster.leading(partition->id()) == Leading::yes) {
       // A leader that was just elected has nothing to show: the client may know more than it does.
-      ReadResult read = partition->read(wanted.fetch_offset, bytes_max, gathered.bytes == 0, limit);
+      auto [read, ranges] =
+          read_records(world, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0}, committed_only);
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);
-      read_to = read.next;
+      for (const AbortedRange& range : ranges) aborted.push_back({range.producer, range.first});
+      if (!into.empty() && is_in_bucket(*partition, wanted.fetch_offset)) gathered.urgent = true;
       const std::size_t last_fence = sees_fences(context.client_id) ? 0 : hide_fences(into, world.compressor);
       // Some clients ask for a fence at the end again, so it must not end their wait.
-      if (read_to >= limit) uncounted = last_fence;
+      if (read.next >= limit) uncounted = last_fence;
     }
     if (answer.error_code == ErrorCode::none) {
       answer.high_watermark = partition->committed();
       answer.last_stable_offset = partition->last_stable();
       answer.log_start_offset = partition->log_start();
-      if (committed_only) answer.aborted_transactions = aborted_between(*partition, wanted.fetch_offset, read_to);
+      if (committed_only) answer.aborted_transactions = std::move(aborted);
     }
   }
   if (answer.error_code != ErrorCode::none) {

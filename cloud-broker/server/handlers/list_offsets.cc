@@ -1,6 +1,7 @@
 // ListOffsets (2), versions 1-10. Timestamps: -1 the committed end (read_committed: the last stable offset),
-// -2 and -4 the log's start, -3 the record with the largest timestamp, -5 none (nothing is tiered), else the
-// first record not older, looked for inside of compressed batches too; none is offset -1 and no error.
+// -2 the log's start, -3 the record with the largest timestamp, -4 the first record on the leader's disk, -5 the last
+// one in the bucket, else the first record not older, looked for inside of compressed batches too; none is offset -1
+// and no error. The request waits for what a search needs from the bucket, and gets 56 if that takes too long.
 // Our own two timestamps (common/wire/backup.h) give the leader epoch, and where the log went back to since an epoch.
 // Refuses per partition: 29, 3, 6, 74, 75, 78 (a leader that was just elected), 56, 35 (a mark that the request's
 // version does not have), and 42, once, for one that is named twice.
@@ -13,6 +14,8 @@
 #include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
+#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/tier/drivers/cold_reads.h"
 #include "common/wire/backup.h"
 
 namespace edgelog::broker {
@@ -42,17 +45,46 @@ wire::Version known_since(std::int64_t mark) {
   }
 }
 
-void look_up(Partition& partition, std::int64_t timestamp, Offset limit, Answer& answer) {
+constexpr Duration search_wait_max = seconds(20);  // clients give up after 30
+
+// The partitions whose searches wait for the bucket.
+using Searching = std::vector<const Partition*>;
+
+// In the bucket first, which has the older records. Nothing: not yet.
+std::optional<TimedOffset> search(World& world, Partition& partition, std::int64_t timestamp, Offset limit) {
+  if (partition.local_start() == partition.log_start())
+    return timestamp >= 0 ? partition.offset_for_time(timestamp, limit) : partition.max_timestamp(limit);
+  tier::ColdReads& bucket = world.tier->cold_reads();
+  if (timestamp < 0) {
+    const auto cold = bucket.max_timestamp(partition, limit);
+    if (!cold || cold->error != 0) return cold;
+    const TimedOffset local = partition.max_timestamp(limit);
+    if (local.error != 0 || cold->timestamp < std::max<std::int64_t>(local.timestamp, 0)) return local;
+    timestamp = cold->timestamp;
+  }
+  const auto cold = bucket.offset_for_time(partition, timestamp, limit);
+  if (!cold || cold->error != 0 || cold->offset.value() >= 0) return cold;
+  return partition.offset_for_time(timestamp, limit);
+}
+
+void look_up(World& world, Partition& partition, std::int64_t timestamp, Offset limit, Answer& answer,
+             Searching& searching) {
   if (timestamp == Mark::latest) {
     answer.offset = limit;
     answer.leader_epoch = partition.leader_epoch();
   } else if (timestamp == Mark::earliest || timestamp == Mark::earliest_local) {
-    answer.offset = partition.log_start();
+    answer.offset = timestamp == Mark::earliest ? partition.log_start() : partition.local_start();
     const LeaderEpoch epoch = partition.epoch_at(answer.offset);
     answer.leader_epoch = epoch.value() >= 0 ? epoch : partition.leader_epoch();
+  } else if (timestamp == Mark::latest_tiered) {
+    const Tier* const tier = world.tier->history(partition.id());
+    if (tier == nullptr || tier->empty() || tier->end <= partition.log_start()) return;
+    answer.offset = tier->end + -1;
+    answer.leader_epoch = partition.epoch_at(answer.offset);
   } else if (timestamp == Mark::largest_timestamp || timestamp >= 0) {
-    const TimedOffset found =
-        timestamp >= 0 ? partition.offset_for_time(timestamp, limit) : partition.max_timestamp(limit);
+    const auto outcome = search(world, partition, timestamp, limit);
+    if (!outcome) searching.push_back(&partition);
+    const TimedOffset found = outcome.value_or(TimedOffset{.error = code(ErrorCode::kafka_storage_error)});
     answer.error_code = static_cast<ErrorCode>(found.error);
     answer.offset = found.offset;
     answer.timestamp = found.timestamp;
@@ -71,7 +103,8 @@ Offset restore_fact(const World& world, const Partition& partition, std::int64_t
 }
 
 Answer answer_one(World& world, const Context& context, const std::string& topic,
-                  const wire::ListOffsetsRequest::Topic::Partition& wanted, std::int8_t isolation) {
+                  const wire::ListOffsetsRequest::Topic::Partition& wanted, std::int8_t isolation,
+                  Searching& searching) {
   Answer answer;
   answer.partition_index = wanted.partition_index;
   Partition* partition = world.find(topic, wanted.partition_index);
@@ -88,14 +121,13 @@ Answer answer_one(World& world, const Context& context, const std::string& topic
     if (asks_about_restores(wanted.timestamp))
       answer.offset = restore_fact(world, *partition, wanted.timestamp);
     else
-      look_up(*partition, wanted.timestamp, limit, answer);
+      look_up(world, *partition, wanted.timestamp, limit, answer, searching);
   }
   return answer;
 }
 
-}  // namespace
-
-void handle_list_offsets(World& world, const Context& context, const wire::ListOffsetsRequest& request) {
+wire::ListOffsetsResponse answer_all(World& world, const Context& context, const wire::ListOffsetsRequest& request,
+                                     Searching& searching) {
   wire::ListOffsetsResponse response;
   std::map<std::string_view, std::size_t> numbers;  // of names, so that long ones are compared once a topic
   for (const auto& topic : request.topics) numbers.emplace(topic.name, numbers.size());
@@ -117,11 +149,30 @@ void handle_list_offsets(World& world, const Context& context, const wire::ListO
         out.partitions.emplace_back().partition_index = each.partition_index;
         out.partitions.back().error_code = ErrorCode::invalid_request;
       } else {
-        out.partitions.push_back(answer_one(world, context, topic.name, each, request.isolation_level));
+        out.partitions.push_back(answer_one(world, context, topic.name, each, request.isolation_level, searching));
       }
     }
   }
-  world.replies.send(context, response);
+  return response;
+}
+
+}  // namespace
+
+void handle_list_offsets(World& world, const Context& context, const wire::ListOffsetsRequest& request) {
+  Searching searching;
+  wire::ListOffsetsResponse response = answer_all(world, context, request, searching);
+  if (searching.empty() || world.fetches.waiting() >= static_cast<std::size_t>(world.settings.fetch_waiting_max))
+    return world.replies.send(context, response);
+  Context kept = context;
+  kept.frame = {};
+  const auto attempt = [&world, kept, held = std::make_shared<const wire::ListOffsetsRequest>(request)](bool last) {
+    Searching still;
+    wire::ListOffsetsResponse again = answer_all(world, kept, *held, still);
+    if (!still.empty() && !last) return false;
+    world.replies.send(kept, again);
+    return true;
+  };
+  world.fetches.park(context.connection, std::move(searching), INT64_MAX, context.at.now + search_wait_max, attempt);
 }
 
 }  // namespace edgelog::broker

@@ -48,16 +48,18 @@ void Ledger::judge_complete(const Visible& visible) {
 
 void Ledger::judge_replica(edgelog::broker::Partition& partition, const Visible* consumed) {
   Visible visible;
-  for (Offset from = partition.log_start(); from < partition.last_stable();) {
+  for (Offset from = partition.local_start(); from < partition.last_stable();) {
     const auto part = partition.read(from, 1 << 20, true, partition.last_stable());
     if (part.batches.empty()) break;
     Aborted aborted;
-    for (const auto& range : partition.aborted(from, part.next)) aborted.push_back({range.producer, range.first});
+    const auto ranges = partition.aborted(from, part.next);
+    if (!ranges) break;
+    for (const auto& range : *ranges) aborted.push_back({range.producer, range.first});
     from = read(part.batches, aborted, from, visible);
   }
   if (!partition.damage().empty()) return;  // found by this read; it will be copied again
   if (consumed != nullptr) {
-    checker_.expect(visible == Visible(consumed->lower_bound(partition.log_start()), consumed->end()), Check::atomic,
+    checker_.expect(visible == Visible(consumed->lower_bound(partition.local_start()), consumed->end()), Check::atomic,
                     [] { return "a replica shows other transactions than the consumer read"; });
     return;
   }

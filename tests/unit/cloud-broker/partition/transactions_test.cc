@@ -69,7 +69,7 @@ class PartitionTransactions : public ::testing::Test, public testing::StoreWorld
     }
     return text;
   }
-  std::size_t aborted_ranges() { return log().aborted(Offset{0}, log().end()).size(); }
+  std::size_t aborted_ranges() { return log().aborted(Offset{0}, log().end())->size(); }
 
   TopicSettings settings{.cleanup_delete = false,
                          .cleanup_compact = true,

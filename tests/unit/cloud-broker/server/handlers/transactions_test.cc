@@ -139,7 +139,7 @@ TEST_F(OneTransaction, OneThatNoCoordinatorKnowsIsAborted) {
   EXPECT_EQ(fetched().last_stable_offset, Offset{2});
   for (int round = 0; round < 4; ++round) later(seconds(30));
   EXPECT_EQ(fetched().last_stable_offset, fetched().high_watermark);
-  const auto aborted = log().aborted(Offset{0}, log().end());
+  const auto aborted = *log().aborted(Offset{0}, log().end());
   ASSERT_EQ(aborted.size(), 1u);
   EXPECT_EQ(aborted[0].first, Offset{2});
   EXPECT_EQ(shard->metrics().stable_offset_blocked_seconds.value(), 0);

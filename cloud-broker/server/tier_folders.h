@@ -1,0 +1,31 @@
+#pragma once
+// The controller's part in tiered storage: it opens a folder in the bucket for each partition that needs one, closes
+// those that are no longer needed, and commits the uploads that leaders report. Shard thread only.
+#include <string>
+
+#include "cloud-broker/server/feature_gate.h"
+
+namespace edgelog::broker {
+
+class TierFolders {
+ public:
+  TierFolders(World& world, const Replication* cluster) : world_(world), gate_(world, cluster) {}
+  bool controls() const;
+  // Brings the TierRecords in line with the topics. An empty `generation` opens no folder.
+  void align(const std::string& generation, WallMillis wall);
+  void commit(const PartitionId& partition, const Tier& next, WallMillis wall);
+  const std::string& obstacle() const { return obstacle_; }  // why a topic is not tiered although it asks to be
+
+ private:
+  enum class Use : std::uint8_t { none, history, copy };
+  Use use_of(const Topic& topic) const;
+  bool close_unused(WallMillis wall);
+  bool open_missing(const std::string& generation, WallMillis wall);
+
+  World& world_;
+  FeatureGate gate_;
+  Offset aligned_at_{-1};  // the end of the metadata when nothing was left to do
+  std::string obstacle_;
+};
+
+}  // namespace edgelog::broker

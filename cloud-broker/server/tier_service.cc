@@ -1,0 +1,157 @@
+#include "cloud-broker/server/tier_service.h"
+
+#include <utility>
+
+#include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/server/tier_state.h"
+#include "common/base/log.h"
+#include "common/wire/features.h"
+
+namespace edgelog::broker {
+
+namespace {
+// Each look at the uploads visits all partitions, so with many of them one look serves several events.
+constexpr Duration look_pause_per_partition = microseconds(20);
+}  // namespace
+
+TierService::State::State(World& shard, InternalLog& internal, Replication* brokers, tier::Bucket* configured,
+                          std::uint64_t seed, std::function<void()> turn_soon)
+    : world(shard),
+      log(internal),
+      cluster(brokers),
+      bucket(configured, metrics, std::move(turn_soon)),
+      environment{bucket,
+                  world.settings.tier,
+                  world.store,
+                  tiers,
+                  metrics,
+                  Prng(seed),
+                  [this](const PartitionId& id) { return knew_metadata && world.cluster.leading(id) == Leading::yes; },
+                  [this](const PartitionId& id) { return name_of(id); },
+                  [this](const PartitionId& id, const Tier& next) {
+                    cluster != nullptr ? cluster->report_upload(id, next) : folders.commit(id, next, environment.wall);
+                  }},
+      cold_reads(environment, [this](const PartitionId& id) { world.fetches.loaded(id); }) {}
+
+// The controller's own state is ahead of what is committed, so it must not decide what leaves a disk (T1).
+void TierService::State::follow_metadata() {
+  Partition& metadata = world.metadata.partition();
+  const auto take = [this](const ReplayedRecord& stored) -> Status {
+    const auto record = is_tier_record(stored.key) ? decode_metadata(stored.key, stored.value) : std::nullopt;
+    if (record) apply(tiers, std::get<TierRecord>(*record));
+    return Ok{};
+  };
+  // MetadataLog reports a log that is damaged, or holds what this version does not know.
+  for (applied = std::max(applied, metadata.log_start()); applied < metadata.committed();) {
+    const auto next = log.replay_some(metadata, applied, metadata.committed(), take);
+    if (!next) return;
+    applied = *next;
+  }
+}
+
+bool TierService::State::has_current_metadata() const {
+  return applied >= world.metadata.partition().committed() && (cluster == nullptr || cluster->has_all_metadata());
+}
+
+// The partitions take four fifths of the space that they could have.
+bool TierService::State::is_crowded() const {
+  std::uint64_t used = 0;
+  for (const Partition* const partition : world.store.all()) used += partition->size_bytes();
+  return world.store.full() || 4 * world.store.room_bytes() < used;
+}
+
+// Replicas begin at different offsets. Each gives up what it lacks, and the highest log start spreads (K20).
+void TierService::State::drop_histories() {
+  for (Partition* const partition : world.store.all()) {
+    if (partition->local_start() == partition->log_start() || !partition->settings().drops_history ||
+        partition->log().truncating() || !partition->delete_records(partition->local_start()))
+      continue;
+    LOG(info, "{}: tiering was turned off, so the log starts at {} now", name_of(partition->id()),
+        partition->log_start().value());
+  }
+}
+
+void TierService::State::sweep() {
+  if (!awaits_backups && folders.controls() && has_current_metadata() && std::exchange(baseline_at, applied) != applied)
+    sweeper.set_baseline({applied, tiers, generation.empty() ? world.store.identity().cluster_id : generation});
+  sweeper.tick(halted.empty() && folders.controls());
+}
+
+void TierService::State::tick() {
+  const bool current = has_current_metadata();
+  const bool works = bucket.configured() && halted.empty();
+  knew_metadata = knew_metadata || current;
+  bucket.expect_empty(current && std::ranges::all_of(tiers, [](const auto& each) { return each.second.version == 0; }));
+  if (current) drop_histories();
+  const std::string& named = generation.empty() ? world.store.identity().cluster_id : generation;
+  folders.align(works ? named : std::string(), environment.wall);
+  crowded = !tiers.empty() && is_crowded();
+  if (works && knew_metadata) trims.tick(crowded);
+  if (works) scrub.tick();
+  if (bucket.configured()) sweep();
+  cold_reads.tick();
+}
+
+TierService::TierService(World& world, InternalLog& log, Replication* cluster, tier::Bucket* bucket, std::uint64_t seed,
+                         std::function<void()> turn_soon)
+    : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {}
+
+TierService::~TierService() = default;
+
+void TierService::end_of_turn(At at) {
+  State& state = *state_;
+  if (state.stopped || !in_use()) return;
+  state.environment.now = at.now;
+  state.environment.wall = at.wall;
+  const Offset applied = state.applied;
+  state.follow_metadata();
+  state.bucket.end_of_turn();
+  const bool ticks = state.tick_at <= at.now;
+  if (ticks) {
+    state.tick_at = at.now + std::min(seconds(1), Duration{state.world.settings.tier.upload_interval.value() / 4});
+    state.tick();
+  }
+  if (ticks || ((state.uploads.has_news() || state.applied != applied) && state.uploads_at <= at.now)) {
+    state.uploads_at = at.now + Duration{look_pause_per_partition.value() * std::ssize(state.tiers)};
+    state.uploads.tick(state.crowded, !state.bucket.configured() || !state.halted.empty());
+  } else if (state.applied != applied) {
+    state.uploads.note_news();
+  }
+  if (ticks) state.survey();
+}
+
+// Without it, a broker does no work for the tier at all.
+bool TierService::in_use() const {
+  return state_->bucket.configured() || state_->world.controller.features().contains(wire::tiered_feature);
+}
+
+Instant TierService::deadline() const {
+  if (state_->stopped || !in_use()) return never;
+  return state_->uploads.has_news() ? std::min(state_->tick_at, state_->uploads_at) : state_->tick_at;
+}
+
+void TierService::stop() {
+  state_->stopped = true;
+  state_->bucket.stop();
+}
+
+void TierService::uploaded(const PartitionId& partition, const Tier& next) {
+  if (!state_->stopped && state_->halted.empty()) state_->folders.commit(partition, next, state_->environment.wall);
+}
+
+const Tier* TierService::history(const PartitionId& partition) const {
+  const Tier* const tier = state_->environment.tier(partition);
+  return tier != nullptr && !tier->whole ? tier : nullptr;
+}
+
+tier::ColdReads& TierService::cold_reads() { return state_->cold_reads; }
+tier::Bucket* TierService::bucket() { return state_->bucket.configured() ? &state_->bucket : nullptr; }
+const Tiers& TierService::committed() const { return state_->tiers; }
+Offset TierService::committed_end() const { return state_->applied; }
+void TierService::set_generation(std::string generation) { state_->generation = std::move(generation); }
+void TierService::await_backups() { state_->awaits_backups = true; }
+void TierService::backed_up(tier::Baseline baseline) { state_->sweeper.set_baseline(std::move(baseline)); }
+void TierService::halt(std::string why) { state_->halted = std::move(why); }
+const tier::Metrics& TierService::metrics() const { return state_->metrics; }
+
+}  // namespace edgelog::broker

@@ -1,0 +1,64 @@
+#pragma once
+// What a TierService consists of.
+#include <map>
+#include <string>
+
+#include "cloud-broker/server/tier_folders.h"
+#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/tier/drivers/cold_reads.h"
+#include "cloud-broker/tier/drivers/scrub.h"
+#include "cloud-broker/tier/drivers/sweeper.h"
+#include "cloud-broker/tier/drivers/trims.h"
+#include "cloud-broker/tier/drivers/watched_bucket.h"
+
+namespace edgelog::broker {
+
+struct TierService::State {
+  State(World& shard, InternalLog& internal, Replication* brokers, tier::Bucket* configured, std::uint64_t seed,
+        std::function<void()> turn_soon);
+
+  // tier_service.cc
+  void follow_metadata();
+  bool has_current_metadata() const;
+  bool is_crowded() const;
+  void drop_histories();
+  void tick();
+  void sweep();
+
+  // tier_status.cc
+  struct Sizes {
+    std::uint64_t tiered = 0, stored = 0, pending = 0;
+    std::int64_t pending_ms = 0;
+  };
+  std::string name_of(const PartitionId& partition) const;
+  void survey();
+
+  World& world;
+  InternalLog& log;
+  Replication* const cluster;
+  Tiers tiers;
+  Offset applied{0};  // of the metadata
+  tier::Metrics metrics;
+  tier::WatchedBucket bucket;
+  tier::Environment environment;
+  TierFolders folders{world, cluster};
+  tier::Uploads uploads{environment};
+  tier::Trims trims{environment};
+  tier::Scrub scrub{environment, uploads};
+  tier::Sweeper sweeper{environment};
+  tier::ColdReads cold_reads;
+
+  std::string generation;  // empty: the cluster's id
+  bool awaits_backups = false;
+  Offset baseline_at{-1};  // of the metadata, where that is the baseline itself
+  std::string halted;
+  bool knew_metadata = false;  // it has been current since the start
+  bool crowded = false;
+  bool stopped = false;
+  Instant tick_at{}, uploads_at{};
+
+  std::map<std::string, Sizes> sizes;  // by topic, of the tiered partitions that are led here
+  std::vector<std::string> notes;
+};
+
+}  // namespace edgelog::broker

@@ -1,0 +1,76 @@
+#include "cloud-broker/tier/drivers/trims.h"
+
+#include <fmt/format.h>
+
+#include "cloud-broker/partition/partition_log.h"
+
+namespace edgelog::broker::tier {
+
+namespace {
+
+constexpr std::size_t checks_running_max = 8;
+constexpr int check_failures_tolerated = 2;  // a sweep may take a manifest that this broker believes to be the latest
+
+// The end of the last segment that is unwanted and in the bucket.
+Offset trimmable_end(Partition& partition, const Tier& tier, Offset unwanted) {
+  const Offset limit = std::min({unwanted, agreed_end(tier, partition.epochs()), partition.last_stable()});
+  Offset end = partition.local_start();
+  for (const Segment& segment : partition.log().segments()) {
+    if (segment.info.end > limit) break;
+    end = std::max(end, segment.info.end);
+  }
+  return end;
+}
+
+}  // namespace
+
+void Trims::tick(bool crowded) {
+  std::erase_if(checks_, [this](const auto& each) {
+    return !each.second.running &&
+           (environment_.tier(each.first) == nullptr || !environment_.whole_replica(each.first));
+  });
+  for (const auto& [key, tier] : environment_.tiers) {
+    Partition* const partition = tier.whole || tier.empty() ? nullptr : environment_.whole_replica(id_of(key));
+    if (partition == nullptr || !partition->settings().tiered) continue;
+    const PartitionLog& log = partition->log();
+    const Offset wanted = trimmable_end(*partition, tier, log.unwanted_end(environment_.wall, crowded));
+    const auto earlier = checks_.find(partition->id());
+    if (earlier != checks_.end() && (earlier->second.running || earlier->second.retry_at > environment_.now)) continue;
+    if (wanted <= std::max(partition->local_start(), log.released())) {
+      checks_.erase(partition->id());
+      partition->log().release_below(log.released());  // its segments may have waited for a snapshot
+    } else if (running_ < checks_running_max) {
+      check(partition->id(), tier, wanted);
+    }
+  }
+}
+
+void Trims::check(const PartitionId& id, const Tier& tier, Offset wanted) {
+  ++running_;
+  checks_[id].running = true;
+  get_manifest(environment_.bucket, tier.manifest, [this, id, tier, wanted](const Result<Manifest>& manifest) {
+    --running_;
+    Check& check = checks_.at(id);
+    if (!manifest) {
+      check = {false, check.failures + 1, environment_.retry_time(check.failures + 1), manifest.error().what};
+      return;
+    }
+    checks_.erase(id);
+    Partition* const partition = environment_.whole_replica(id);
+    const Tier* const latest = environment_.tier(id);
+    if (partition != nullptr && latest != nullptr && latest->folder == tier.folder)
+      partition->log().release_below(trimmable_end(*partition, tier, wanted));
+  });
+}
+
+std::string Trims::trouble() const {
+  for (const auto& [id, check] : checks_)
+    if (check.failures > check_failures_tolerated)
+      return fmt::format(
+          "This broker keeps old records of {} on its disk, since it cannot find them in the bucket: {}. All brokers "
+          "need the same `url` under [remote].",
+          environment_.name(id), check.failure);
+  return {};
+}
+
+}  // namespace edgelog::broker::tier

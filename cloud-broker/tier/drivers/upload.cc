@@ -1,0 +1,134 @@
+// The steps of an upload that concern its manifest. Each object is stored before anything that names it (T5).
+#include "cloud-broker/tier/drivers/upload.h"
+
+#include <utility>
+
+#include "cloud-broker/partition/partition_log.h"
+
+namespace edgelog::broker::tier {
+
+Upload::Upload(Environment& environment, Order order, Done done)
+    : environment_(environment), order_(std::move(order)), done_(std::move(done)) {}
+
+Partition* Upload::partition() const {
+  Partition* const partition = environment_.led_replica(order_.partition);
+  if (partition != nullptr && partition->leader_epoch() == epoch_) return partition;
+  fail({Code::closed, "this broker no longer leads the partition"});
+  return nullptr;
+}
+
+void Upload::put(const std::string& key, Buffer bytes, std::function<void()> then) {
+  outcome_.stored_bytes += bytes.size();
+  environment_.bucket.put(key, std::move(bytes), [self = shared_from_this(), then = std::move(then)](Status stored) {
+    stored ? then() : self->fail(std::move(stored).error());
+  });
+}
+
+// The manifest is read from the bucket each time, so a broker with another bucket than its predecessor adds nothing.
+void Upload::start() {
+  const Partition& log = *environment_.led_replica(order_.partition);
+  epoch_ = log.leader_epoch();
+  if (order_.latest.manifest.empty() || order_.task == Task::rebuild) return expire();
+  get_manifest(environment_.bucket, order_.latest.manifest, [self = shared_from_this()](Result<Manifest> latest) {
+    if (!latest) return self->fail(std::move(latest).error());
+    self->manifest_ = std::move(*latest);
+    self->expire();
+  });
+}
+
+void Upload::expire() {
+  Partition* const log = partition();
+  if (log == nullptr) return;
+  cut_at(manifest_, agreed_end(order_.latest, log->epochs()));
+  drop_below(manifest_, log->log_start());
+  const Offset retained = retained_start(manifest_, retention_of(*log, order_.latest, environment_.wall));
+  log->delete_records(std::min(retained, log->last_stable()));
+  drop_below(manifest_, log->log_start());
+  if (!manifest_.entries.empty() && manifest_.entries.front().page) return open(0);
+  const auto damaged = entry_holding(manifest_, order_.damaged);
+  if (damaged && manifest_.entries[*damaged].page) return open(*damaged);
+  choose(*log);
+}
+
+void Upload::open(std::size_t page) {
+  get_manifest(environment_.bucket, manifest_.entries[page].key, [self = shared_from_this(), page](auto listed) {
+    if (!listed) return self->fail(std::move(listed).error());
+    open_page(self->manifest_, page, *listed);
+    self->expire();
+  });
+}
+
+void Upload::choose(Partition& log) {
+  const std::vector<Entry>& entries = manifest_.entries;
+  std::optional<Stretch> old;
+  switch (order_.task) {
+    case Task::append:
+    case Task::rebuild:
+      until_ = log.last_stable();  // T1
+      replaced_ = {entries.size(), 0};
+      outcome_.caught_up = manifest_.end >= until_;
+      if (outcome_.caught_up) break;
+      begin_object(manifest_.end);
+      return read_disk(false);
+    case Task::expire: break;
+    case Task::rewrite:
+      if (!entries.empty() && entries.front().base < manifest_.start) old = Stretch{0, 1};
+      break;
+    case Task::merge:
+      old = mergeable(manifest_, retention_of(log, order_.latest, environment_.wall), environment_.settings);
+      break;
+    case Task::repair:
+      if (const auto damaged = entry_holding(manifest_, order_.damaged)) old = Stretch{*damaged, 1};
+      break;
+  }
+  if (!old) return store_pages();
+  replaced_ = *old;
+  until_ = entries[old->first + old->count - 1].end;
+  begin_object(std::max(entries[old->first].base, manifest_.start));
+  // Compaction may have taken values from the disk whose successors are not in the bucket yet.
+  const bool is_here = !order_.latest.whole && builder_->end() >= log.local_start();
+  is_here ? read_disk(false) : read_bucket(old->first);
+}
+
+// The partition knows its producers as they are now. Those that have written since `end` are set back by their recent
+// batches, or else by the batches that this upload has seen.
+void Upload::store_producers() {
+  const Partition* const log = partition();
+  if (log == nullptr) return;
+  ProducerId last;
+  const auto bytes = std::make_shared<Buffer>(log->producers_after(ProducerId{INT64_MIN}, INT32_MAX, last));
+  const auto set_back = [self = shared_from_this(), bytes] {
+    if (const auto present = Producers::restore(*bytes)) self->producers_.take_over(*present, self->manifest_.end);
+    *bytes = encode_producers(self->producers_.snapshot(), self->manifest_.end);
+  };
+  environment_.bucket.compute(set_back, [self = shared_from_this(), bytes] {
+    self->manifest_.producers.clear();
+    if (self->producers_.size() == 0 && self->producers_.transactions().empty()) return self->store_pages();
+    self->manifest_.producers = self->fresh_key(KeyKind::producers);
+    self->put(self->manifest_.producers, std::move(*bytes), [self] { self->store_pages(); });
+  });
+}
+
+void Upload::store_pages() {
+  const auto page = fold_page(manifest_, environment_.settings, fresh_key(KeyKind::page));
+  if (!page) return store_manifest();
+  put(page->key, encode(*page), [self = shared_from_this()] { self->store_pages(); });
+}
+
+void Upload::store_manifest() {
+  Partition* const log = partition();
+  if (log == nullptr) return;
+  const Retention retention = retention_of(*log, order_.latest, environment_.wall);
+  outcome_.mergeable = mergeable(manifest_, retention, environment_.settings).has_value();
+  const Tier& latest = order_.latest;
+  if (outcome_.stored_bytes == 0 && manifest_.start == latest.start && manifest_.end == latest.end)
+    return done_(outcome_);
+  manifest_.key = fresh_key(KeyKind::manifest);
+  manifest_.epochs.clear();
+  for (const disklog::EpochStart& epoch : log->epochs())
+    if (epoch.start < manifest_.end || manifest_.epochs.empty()) manifest_.epochs.push_back(epoch);
+  outcome_.next = successor(latest, manifest_, epoch_);
+  put(manifest_.key, encode(manifest_), [self = shared_from_this()] { self->done_(self->outcome_); });
+}
+
+}  // namespace edgelog::broker::tier

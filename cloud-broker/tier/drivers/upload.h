@@ -1,0 +1,80 @@
+#pragma once
+// One attempt of a leader at the next manifest of a partition: it loads the latest, drops what retention has taken,
+// writes objects, and stores the new manifest. It commits nothing, so whatever fails leaves only objects that nobody
+// names. It keeps itself alive until it is done. Shard thread only, but for what it hands to Bucket::compute().
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "cloud-broker/tier/drivers/environment.h"
+#include "cloud-broker/tier/keys.h"
+#include "cloud-broker/tier/object.h"
+
+namespace edgelog::broker::tier {
+
+enum class Task : std::uint8_t {
+  expire,   // writes no object
+  append,   // the next stable records
+  rewrite,  // the first object, without its deleted records
+  merge,    // small objects into one
+  repair,   // a damaged object, from this broker's disk
+  rebuild,  // everything from this broker's disk, without a look at the latest manifest
+};
+
+struct Order {
+  PartitionId partition;
+  Tier latest;
+  Task task = Task::expire;
+  Offset damaged{-1};  // for a repair: an offset in the object
+};
+
+struct Uploaded {
+  std::optional<Tier> next;  // none: there was nothing to change
+  std::uint64_t stored_bytes = 0;
+  bool caught_up = false;  // with what was stable when it began
+  bool mergeable = false;
+};
+
+class Upload : public std::enable_shared_from_this<Upload> {
+ public:
+  // Code::closed: this broker no longer leads the partition.
+  using Done = std::function<void(Result<Uploaded>)>;
+  Upload(Environment& environment, Order order, Done done);
+  void start();
+
+ private:
+  // upload.cc
+  Partition* partition() const;  // null: the attempt is over, and the caller was told
+  void fail(Error error) const { done_(std::move(error)); }
+  void put(const std::string& key, Buffer bytes, std::function<void()> then);
+  std::string fresh_key(KeyKind kind) { return next_key(order_.latest, environment_.prng.next(), kind); }
+  void expire();
+  void open(std::size_t page);
+  void choose(Partition& partition);
+  void store_producers();
+  void store_pages();
+  void store_manifest();
+
+  // upload_objects.cc
+  void begin_object(Offset base);
+  bool is_object_full(const Retention& retention) const;
+  void read_disk(bool loaded);
+  Status read_some(Partition& partition);
+  void pack_run();
+  void read_bucket(std::size_t entry);
+  void store_object();
+
+  Environment& environment_;
+  const Order order_;
+  const Done done_;
+  LeaderEpoch epoch_{-1};
+  Manifest manifest_;
+  Stretch replaced_;  // by the object that is being built; none where it is appended
+  Offset until_;      // where the objects of this attempt end at the latest
+  std::optional<ObjectBuilder> builder_;
+  Run run_;
+  Producers producers_;  // of the batches that were appended
+  Uploaded outcome_;
+};
+
+}  // namespace edgelog::broker::tier
