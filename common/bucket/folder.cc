@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -110,6 +111,36 @@ Answer<Descriptor> lock_file(const std::string& path, const Limits& limits, stru
   return Failure{Kind::cancelled, fmt::format("lock {}: cancelled", path)};
 }
 
+// It is another kind of lock than that of lock_file(), which the object that the draft becomes must not hold.
+bool lock_draft(const Descriptor& draft) {
+  struct flock whole{};
+  whole.l_type = F_WRLCK;
+  return ::fcntl(draft.get(), F_OFD_SETLK, &whole) == 0;
+}
+
+// While it lives, a thread of root acts as the folder's owner. What `sudo edgelog restore` creates there must be the
+// broker's, and links that the owner planted must not be followed as root.
+class AsOwner {
+ public:
+  explicit AsOwner(const std::string& folder) {
+    struct stat owned{};
+    switched_ = ::geteuid() == 0 && ::stat(folder.c_str(), &owned) == 0 && owned.st_uid != 0;
+    if (!switched_) return;
+    ::setfsgid(owned.st_gid);
+    ::setfsuid(owned.st_uid);
+  }
+  ~AsOwner() {
+    if (!switched_) return;
+    ::setfsuid(0);
+    ::setfsgid(::getegid());
+  }
+  AsOwner(const AsOwner&) = delete;
+  AsOwner& operator=(const AsOwner&) = delete;
+
+ private:
+  bool switched_ = false;
+};
+
 class Folder final : public Bucket {
  public:
   explicit Folder(std::string root) : root_(std::move(root)) {}
@@ -118,12 +149,15 @@ class Folder final : public Bucket {
                           const Limits& limits) override {
     TRY(check_key(key));
     TRY(admit(limits));
+    const AsOwner owner(root_);
     remove_old_drafts();
     const std::string draft = fmt::format("{}{}/{:016x}", root_, drafts_name, io::random_seed());
-    Answer<std::string> etag = write_draft(draft, bytes);
+    Descriptor held;
+    Answer<std::string> etag = write_draft(draft, bytes, held);
     if (etag)
       if (auto placed = place(draft, path_of(key), condition, limits); !placed) etag = placed.error();
     ::unlink(draft.c_str());
+    held = Descriptor();
     if (etag.failed_with(Kind::missing)) return Failure{Kind::transient, etag.error().cause};
     if (!etag) return etag;
     if (auto synced = sync_parents(path_of(key), root_.size()); !synced)
@@ -167,6 +201,7 @@ class Folder final : public Bucket {
   Answer<Ok> remove(std::string_view key, const Limits& limits) override {
     TRY(check_key(key));
     TRY(admit(limits));
+    const AsOwner owner(root_);
     std::string path = path_of(key);
     struct stat file{};
     const auto lock = lock_file(path, limits, file);
@@ -208,10 +243,10 @@ class Folder final : public Bucket {
     return Failure{Kind::missing, path + " does not exist"};
   }
 
-  Answer<std::string> write_draft(const std::string& draft, std::string_view bytes) const {
+  Answer<std::string> write_draft(const std::string& draft, std::string_view bytes, Descriptor& descriptor) const {
     TRY(make_parents(draft, root_.size()));
-    const Descriptor descriptor(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
-    if (!descriptor) return file_failure("create", draft);
+    descriptor = Descriptor(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
+    if (!descriptor || !lock_draft(descriptor)) return file_failure("create", draft);
     while (!bytes.empty()) {
       const ssize_t size = ::write(descriptor.get(), bytes.data(), bytes.size());
       if (size < 0) return file_failure("write", draft);
@@ -274,16 +309,20 @@ class Folder final : public Bucket {
     return Ok{};
   }
 
-  // A killed writer leaves its draft. One that was only frozen for a day finds it gone, and fails.
+  // A killed writer leaves its draft. A living one has locked it before it writes the first byte.
   void remove_old_drafts() {
     const std::time_t now = std::time(nullptr);
     if (now / 3600 == swept_hour_.exchange(now / 3600)) return;
     const std::string drafts = fmt::format("{}{}/", root_, drafts_name);
     const auto names = sorted_names(drafts);
     if (!names) return;
-    for (const std::string& name : *names)
-      if (struct stat file{}; ::stat((drafts + name).c_str(), &file) == 0 && file.st_mtime < now - draft_seconds_max)
+    for (const std::string& name : *names) {
+      const Descriptor draft(::open((drafts + name).c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
+      struct stat file{};
+      if (!draft || ::fstat(draft.get(), &file) != 0) continue;
+      if ((file.st_size > 0 || file.st_mtime < now - draft_seconds_max) && lock_draft(draft))
         ::unlink((drafts + name).c_str());
+    }
   }
 
   const std::string root_;

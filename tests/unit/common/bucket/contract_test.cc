@@ -158,6 +158,15 @@ TEST_F(Contract, AStoppedCallWritesNothing) {
   EXPECT_THAT(keys(""), ElementsAre());
 }
 
+TEST_F(Contract, AFolderDropsWhatAKilledWriterLeft) {
+  const Settings folder{scratch + "/folder"};
+  granted(prepare(folder));
+  std::filesystem::create_directory(folder.url + "/.drafts");
+  std::ofstream(folder.url + "/.drafts/1") << "half an object";
+  granted((*open(folder))->put("a", "1"));
+  EXPECT_TRUE(std::filesystem::is_empty(folder.url + "/.drafts"));
+}
+
 // tests/e2e/bucket_test.py runs each of these with the store or the fault that it needs.
 using DISABLED_Store = Contract;
 
