@@ -224,6 +224,9 @@ std::optional<int> read_config(int argc, const char* const* argv, GatewayConfig&
   settings.add("retention", config.retention,
                "how long created topics keep events, such as 90d, or unlimited; a warning names topics that keep less",
                "outage plus reading time");
+  settings.add("tiered", config.bridge.topics.tiered,
+               "created topics keep their history in the brokers' bucket (remote.storage.enable)",
+               "the brokers need a bucket for that; `edgelog setup --bucket` sets both");
   settings
       .add("replication", config.replication,
            "replicas of created topics; creation waits for so many brokers. -1: 3 where there are three brokers, else "

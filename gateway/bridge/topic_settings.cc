@@ -56,6 +56,7 @@ std::vector<std::pair<std::string, std::string>> settings_to_create(bool compact
     out.emplace_back("compression.type", "producer");
     out.emplace_back("retention.ms", std::to_string(to_millis(expected.retention)));
     out.emplace_back("message.timestamp.after.max.ms", std::to_string(no_limit));
+    if (expected.tiered) out.emplace_back("remote.storage.enable", "true");
     constexpr std::int64_t kafka_default = 1'048'588;
     if (expected.batch_bytes_max > kafka_default)
       out.emplace_back("max.message.bytes", std::to_string(expected.batch_bytes_max));

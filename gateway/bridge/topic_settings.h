@@ -21,6 +21,7 @@ struct ExpectedSettings {
   Duration retention;
   std::int64_t batch_bytes_max;
   std::int16_t replication = replication_of_cluster;
+  bool tiered = false;
 };
 // A topic as the cluster tells it.
 struct TopicShape {

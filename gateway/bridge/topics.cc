@@ -168,6 +168,7 @@ void Topics::create_missing() {
     if (const auto former = events_.former_partitions(name)) add(name, std::max(partitions, *former), false);
   if (!there.contains(uplink::fleet_topic)) add(std::string(uplink::fleet_topic), 1, true);
   wanted.retention = questions_retention;
+  wanted.tiered = false;
   for (const std::string& name : own_needed_) {
     if (there.contains(name)) continue;
     add(name, 1, name == fleet::sites_topic);

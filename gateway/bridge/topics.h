@@ -30,6 +30,7 @@ struct TopicsConfig {
   Duration retention = seconds(7 * 86'400);
   std::int64_t batch_bytes_max = 768 * 1024;
   std::int16_t replication = replication_of_cluster;  // of created topics; creation waits for so many brokers
+  bool tiered = false;                                // created topics of events
   Duration refresh = seconds(10);
   Duration settings_age_max = seconds(300);
 };
@@ -76,7 +77,9 @@ class Topics {
   std::vector<std::string> listed_now() const;
   using Shape = std::vector<std::pair<std::string, std::vector<LeaderEpoch>>>;  // topics with their partitions
   Shape shape_now() const;
-  ExpectedSettings expected() const { return {config_.retention, config_.batch_bytes_max, config_.replication}; }
+  ExpectedSettings expected() const {
+    return {config_.retention, config_.batch_bytes_max, config_.replication, config_.tiered};
+  }
   TopicShape told_shape(const std::string& name) const;
   void begin();
   void create_missing();
