@@ -11,23 +11,25 @@ void AgentNode::hear_answers(const uplink::Answers& answers) {
   const auto life = life_;
   hear(uplink::ack_topic(name_), uplink::encode(answers), false);
   if (!driver_ || life != life_) return;
+  for (const uplink::LookAnswer& look : answers.looks) checked_topics_.erase(look.topic);
   for (const agent::StreamStatus& now : core().status()) {
     const auto was =
         std::ranges::find_if(before, [&](const auto& each) { return each.state.topic == now.state.topic; });
     if (was == before.end()) continue;
-    if (answers.looks.empty())
+    if (answers.looks.empty() && checked_topics_.contains(now.state.topic))
       base_.check(Check::old_answers_do_not_count, now.leader_epoch >= was->leader_epoch, [&] {
         return fmt::format("{}: a batch counts as stored under epoch {}, after the check under {}", now.state.topic,
                            now.leader_epoch.value(), was->leader_epoch.value());
       });
     if (answers.looks.size() == 1 && answers.batches.empty() && now.leader_epoch != was->leader_epoch)
-      note_fences(answers.looks.front());
+      note_look(answers.looks.front());
   }
 }
 
 // The agent has taken over the look's epoch, so it has read the look.
-void AgentNode::note_fences(const uplink::LookAnswer& look) {
+void AgentNode::note_look(const uplink::LookAnswer& look) {
   if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced)) return;
+  if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::found)) checked_topics_.insert(look.topic);
   for (const uplink::Sighting& sighting : look.sightings)
     if (const auto id = inherited_ids_.find(sighting.producer_id); sighting.is_fence && id != inherited_ids_.end())
       id->second = true;

@@ -93,7 +93,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void tick();  // once a second
   void ask_durable();
   void hear_answers(const uplink::Answers& answers);
-  void note_fences(const uplink::LookAnswer& look);
+  void note_look(const uplink::LookAnswer& look);
   void judge_id(ProducerId id);  // of a batch that it publishes
   void judge_log_bound(std::uint64_t dropped_before);
   std::map<std::string, std::int64_t> accounts() const;
@@ -133,6 +133,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   std::size_t in_flight_ = 0;     // all publishes
   std::uint64_t last_ticket_ = 0, messages_ = 0;
   std::map<ProducerId, bool> inherited_ids_;  // from earlier openings; true: a look has shown its fence
+  std::set<std::string> checked_topics_;      // their latest look found the acknowledged batch, under another epoch
   bool listens_ = false;                      // to the broadcast
   Instant armed_ = never;
   Duration skew_{0};
