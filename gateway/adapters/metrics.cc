@@ -1,8 +1,9 @@
 #include "gateway/adapters/metrics.h"
 
 namespace edgelog::gateway {
+namespace {
 
-void list_metrics(const Bridge& bridge, const client::Client& client, MetricList& list) {
+void list_core_metrics(const Bridge& bridge, MetricList& list) {
   const CoreMetrics& core = bridge.core_metrics();
   list.add("edgelog_gateway_batches_total", "Batches received from agents, including copies and fences.", core.batches);
   list.add("edgelog_gateway_batch_bytes_total", "Their bytes.", core.bytes);
@@ -38,6 +39,12 @@ void list_metrics(const Bridge& bridge, const client::Client& client, MetricList
            {{"result", "error"}});
   list.add("edgelog_gateway_look_rounds_total", "Scans of a partition for these requests.", looks.rounds);
   list.add("edgelog_gateway_looks_waiting", "Agents that wait for such an answer.", looks.waiting);
+}
+
+}  // namespace
+
+void list_metrics(const Bridge& bridge, const client::Client& client, MetricList& list) {
+  list_core_metrics(bridge, list);
   const BridgeMetrics& own = bridge.metrics();
   list.add("edgelog_gateway_messages_total", "MQTT messages.", own.messages);
   list.add("edgelog_gateway_bad_messages_total", "Messages that could not be decoded.", own.bad_topics,

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/net/tls_context.h"
-#include "common/text/strings.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {
@@ -126,11 +125,12 @@ Status read_site_rates(GatewayConfig& config) {
   SiteRates& rates = config.bridge.core.site_rates;
   rates = {{.per_second = config.site_rate.value(), .burst = config.site_burst.value()}};
   for (const std::string& entry : config.site_rates) {
-    std::string_view rest = entry;
-    const std::string agent(text::take_until(rest, '='));
-    const auto rate = config::parse_bytes(text::take_until(rest, '/'));
-    const auto burst = config::parse_bytes(rest);
-    const bool has_burst = entry.find('/') != std::string::npos;
+    const std::string agent = entry.substr(0, entry.find('='));
+    const std::string rest = entry.substr(std::min(entry.size(), agent.size() + 1));
+    const std::size_t slash = rest.find('/');
+    const bool has_burst = slash != std::string::npos;
+    const auto rate = config::parse_bytes(rest.substr(0, slash));
+    const auto burst = config::parse_bytes(has_burst ? rest.substr(slash + 1) : "");
     if (!uplink::valid_agent_id(agent) || !rate || rate->value() < site_rate_min ||
         rate->value() > ByteRate::per_second_max || (has_burst && !burst) || rates.named.contains(agent))
       return Error{Code::invalid, fmt::format("site_rates: expected each agent once, as in ams-0042=10KiB or "
