@@ -33,6 +33,12 @@ std::string Call::text(const std::string& flag, const std::string& fallback) con
   return has(flag) ? std::prev(flags.upper_bound(flag))->second : fallback;
 }
 
+std::vector<std::string> Call::texts(const std::string& flag) const {
+  std::vector<std::string> all;
+  for (auto [given, end] = flags.equal_range(flag); given != end; ++given) all.push_back(given->second);
+  return all;
+}
+
 Status Call::number(const std::string& flag, std::int64_t& target, std::pair<std::int64_t, std::int64_t> range) const {
   if (!has(flag)) return Ok{};
   const auto value = config::parse_integer(text(flag));

@@ -17,6 +17,8 @@ class Call {
 
   bool has(const std::string& flag) const { return flags.contains(flag); }
   std::string text(const std::string& flag, const std::string& fallback = "") const;
+  // Of a flag that may be repeated.
+  std::vector<std::string> texts(const std::string& flag) const;
   // These leave `target` as it is if the flag is absent.
   Status number(const std::string& flag, std::int64_t& target, std::pair<std::int64_t, std::int64_t> range) const;
   // An age ("2h"), a date or time, "start" or "end": milliseconds since 1970, at_start or at_end.
@@ -49,7 +51,7 @@ Status print_json(const Members& members);
 
 template <class Row>
 Status Call::print_list(const std::vector<Row>& rows, const std::string& sort, Cells head, auto cells) const {
-  const auto listing = list(rows, {text("show"), text("text"), text("sort", sort)});
+  const auto listing = list(rows, {text("show"), text("text"), text("sort", sort), texts("label")});
   if (!listing) return Error{Code::invalid, "--" + listing.error().what};
   std::vector<Cells> table;
   if (!has("json") && !has("names")) table.push_back(std::move(head));

@@ -27,7 +27,7 @@ Result<config::Flags> parse_arguments(int argc, const char* const* argv, Call& c
     if (*on) call.flags.emplace(name, value);
   }
   if (!parsed->config_file.empty() || parsed->check || parsed->print_config || parsed->print_docs)
-    return Error{Code::invalid, "only `edgelog console` has a configuration file"};
+    return Error{Code::invalid, "only `edgelog console` and `edgelog watch` have a configuration file"};
   return parsed;
 }
 

@@ -1,6 +1,8 @@
 // edgelog status, agent, losses.
 #include <fmt/core.h>
 
+#include <set>
+
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/kafka/options.h"
@@ -17,6 +19,62 @@ std::string age_text(std::int64_t then_ms, std::int64_t now_ms) {
 }
 
 std::string eta_text(const Agent& agent) { return agent.stalled() ? "Not draining" : duration_text(agent.eta_ms()); }
+
+std::string health_text(const Agent& agent) {
+  std::vector<std::string> lines = agent.problems();
+  if (agent.twin()) lines.insert(lines.begin(), "two machines use this name");
+  if (!agent.failed_order().empty()) lines.push_back(agent.failed_order());
+  return !lines.empty() ? joined(lines) : agent.health_name() == "ok" ? "OK" : "Unknown";
+}
+
+// A misspelt label must not look like a fleet without such sites.
+Status check_labels(const std::vector<std::string>& wanted, const std::vector<Agent>& agents) {
+  std::set<std::string> names;
+  for (const Agent& agent : agents)
+    if (agent.labels)
+      for (const auto& [name, value] : *agent.labels) names.insert(name);
+  for (const std::string& one : wanted)
+    if (const std::string name = one.substr(0, one.find('=')); !names.contains(name))
+      return Error{Code::invalid, fmt::format("--label: no site has a label \"{}\"; {}", name,
+                                              names.empty() ? "`edgelog fleet apply` takes them from sites.csv"
+                                                            : "there are " + joined({names.begin(), names.end()}))};
+  return Ok{};
+}
+
+void print_agent(const Agent& agent) {
+  const Report& report = *agent.report;
+  std::vector<Cells> table{{"Agent", agent.name},
+                           {"State", label(agent.state_name()) + (agent.reason().empty() ? "" : ": " + agent.reason())},
+                           {"Health", health_text(agent)},
+                           {"Last seen", local_time_text(report.seen_ms > 0 ? report.seen_ms : unknown)},
+                           {"ETA", eta_text(agent)},
+                           {"Free disk", size_text(report.disk_free_bytes)},
+                           {"Clock", std::string(report.clock)},
+                           {"Version", report.software},
+                           {"Gateway", report.gateway}};
+  if (agent.health) {
+    const fleet::Report& health = agent.health->report;
+    table.insert(table.end(), {Cells{"Site", agent.site()}, Cells{"Host", health.host}});
+    table.push_back({"Settings", health.running.serial > 0 ? "bundle " + health.running.bundle : "its own file"});
+    for (const auto& [subject, text] : health.notes) table.push_back({"Note", fmt::format("{}: {}", subject, text)});
+  }
+  if (agent.labels)
+    for (const auto& [name, value] : *agent.labels) table.push_back({"Label", fmt::format("{}={}", name, value)});
+  print_table(std::move(table));
+}
+
+void print_versions(const std::vector<Agent>& agents) {
+  constexpr std::size_t shown_max = 4;
+  std::map<std::string, std::int64_t> counts;
+  for (const Agent& agent : agents) ++counts[agent.report->software.empty() ? "unknown" : agent.report->software];
+  std::vector<std::pair<std::string, std::int64_t>> commonest(counts.begin(), counts.end());
+  std::ranges::stable_sort(commonest, std::greater{}, &std::pair<std::string, std::int64_t>::second);
+  std::vector<std::string> parts;
+  for (const auto& [version, count] : commonest)
+    if (parts.size() < shown_max) parts.push_back(fmt::format("{} on {}", version, count_text(count)));
+  if (counts.size() > shown_max) parts.push_back(fmt::format("{} more", counts.size() - shown_max));
+  if (!parts.empty()) print_line(printable("Versions  " + joined(parts)));
+}
 
 Cells loss_head() { return {"FROM", "KIND", "EVENTS", "WHERE", "LATEST", "REASON"}; }
 
@@ -39,6 +97,10 @@ void print_totals(const Snapshot& snapshot) {
   const Totals sum = totals_of(snapshot);
   print_line(fmt::format("\nSites     {} of {} online, {} in backlog", count_text(sum.online),
                          count_text(std::ssize(snapshot.agents)), plural(sum.backlog, "event")));
+  print_versions(snapshot.agents);
+  if (snapshot.watch.written_ms >= 0)
+    print_line(fmt::format("Devices   {}, {} silent, {} with a low battery", count_text(sum.devices),
+                           count_text(sum.silent_devices), count_text(sum.low_batteries)));
   print_line(fmt::format("Brokers   {} of {} online", std::ranges::count(snapshot.nodes, true, &Node::online),
                          snapshot.nodes.size()));
   print_line(fmt::format("Log       {} in {}, {}, {}", plural(sum.events, "event"), plural(sum.topics, "topic"),
@@ -86,6 +148,7 @@ Status status(Call& call) {
 Status agent_list(Call& call) {
   const auto snapshot = call.survey({.fleet = true});
   if (!snapshot) return snapshot.error();
+  TRY(check_labels(call.texts("label"), snapshot->agents));
   const auto cells = [&](const Agent& a) -> Cells {
     return {a.name,
             label(a.state_name()),
@@ -94,10 +157,14 @@ Status agent_list(Call& call) {
             age_text(a.flow.oldest_ms, a.report->seen_ms),
             rate_text(a.flow.sent_per_s),
             eta_text(a),
-            count_text(a.lost)};
+            count_text(a.lost),
+            a.report->software.empty() ? "-" : a.report->software,
+            health_text(a)};
   };
-  return call.print_list(snapshot->agents, "-urgency",
-                         {"AGENT", "STATE", "LAST SEEN", "BACKLOG", "OLDEST EVENT", "SEND RATE", "ETA", "LOST"}, cells);
+  return call.print_list(
+      snapshot->agents, "-urgency",
+      {"AGENT", "STATE", "LAST SEEN", "BACKLOG", "OLDEST EVENT", "SEND RATE", "ETA", "LOST", "VERSION", "HEALTH"},
+      cells);
 }
 
 Status agent_describe(Call& call) {
@@ -106,16 +173,8 @@ Status agent_describe(Call& call) {
   const Agent* agent = find_named(snapshot->agents, call.words[0]);
   if (!agent) return no_agent(call.words[0]);
   if (call.has("json")) return print_json([&](Document& out) { describe_fully(out, *agent, snapshot->losses); });
-  const Report& report = *agent->report;
-  print_table({{"Agent", agent->name},
-               {"State", label(agent->state_name()) + (agent->reason().empty() ? "" : ": " + agent->reason())},
-               {"Last seen", local_time_text(report.seen_ms > 0 ? report.seen_ms : unknown)},
-               {"ETA", eta_text(*agent)},
-               {"Free disk", size_text(report.disk_free_bytes)},
-               {"Clock", std::string(report.clock)},
-               {"Version", report.software},
-               {"Gateway", report.gateway}});
-  print_streams(report);
+  print_agent(*agent);
+  print_streams(*agent->report);
   std::vector<Cells> table{loss_head()};
   for (const Loss& loss : snapshot->losses)
     if (loss.of_agent() && loss.name == agent->name) table.push_back(loss_cells(loss));
@@ -135,6 +194,14 @@ Status agent_forget(Call& call) {
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
   TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
   TRY(writer.flush());
+  if (call.cluster().topic(fleet::sites_topic)) {
+    Writer sites(call.cluster(), std::string(fleet::sites_topic));
+    for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::labels})
+      TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, name)), std::nullopt));
+    TRY(sites.flush());
+  }
+  if (find_named(snapshot->sites, agent->site()))
+    tell(fmt::format("Its devices stay listed until `edgelog device forget {}/`.", agent->site()));
   tell(fmt::format("Also clear the retained MQTT message {}, or a restarted gateway lists it again.",
                    uplink::state_topic(name)));
   return call.done("Forgot agent " + name);

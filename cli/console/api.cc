@@ -6,6 +6,7 @@
 #include "cli/model/listing.h"
 #include "cli/model/metrics.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -36,7 +37,7 @@ http::Answer failure(const Error& error) {
 template <class Row>
 Status write_page(Document& out, const http::Request& request, const std::vector<Row>& rows) {
   const auto given = [&](std::string_view name) { return std::string(request.parameter(name)); };
-  const auto listing = list(rows, {given("show"), given("text"), given("sort")});
+  const auto listing = list(rows, {given("show"), given("text"), given("sort"), text::split(given("label"), ',')});
   if (!listing) return listing.error();
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, INT32_MAX));
@@ -89,7 +90,8 @@ Status read_parameter(const http::Request& request, std::string_view name, std::
 
 http::Answer Api::answer(const http::Request& request) {
   const ApiPath path(request.rest);
-  const Right needed = path.part.empty() || path.part == "settings" ? Right::state : Right::events;
+  const bool of_events = path.view == "devices" || (!path.part.empty() && path.part != "settings");
+  const Right needed = of_events ? Right::events : Right::state;
   if (auto refusal = access_.refusal(request, needed)) return std::move(*refusal);
   const auto snapshot = watcher_.snapshot();
   if (!snapshot->log_error.empty() && (snapshot->at_ms < 0 || !path.part.empty()))
@@ -103,7 +105,11 @@ http::Answer Api::answer(const http::Request& request) {
     out.put("updated_ms", snapshot->at_ms);
     out.put("log_error", snapshot->log_error);
     out.put_texts("unreadable", snapshot->unreadable);
-    if (path.name.empty())
+    if (request.rest == "devices")
+      written = write_devices(out, request, *snapshot);
+    else if (request.rest == "devices/csv")
+      written = write_device_sheet(out, request, *snapshot);
+    else if (path.name.empty())
       written = write_view(out, request, *snapshot);
     else if (path.part.empty())
       written = write_row(out, path.view, path.name, *snapshot);
@@ -150,16 +156,21 @@ Status Api::write_row(Document& out, std::string_view view, const std::string& n
   return Ok{};
 }
 
-// Each request has connections of its own. Few run at once, so that lists always find a thread and memory is bounded.
 Status Api::write_from_log(Document& out, const http::Request& request, const std::string& topic,
                            std::string_view part) {
+  const std::map<std::string_view, decltype(&write_messages)> parts{
+      {"messages", write_messages}, {"csv", write_sheet}, {"series", write_series}, {"settings", write_settings}};
+  if (!parts.contains(part)) return no_path();
+  return with_cluster(topic, [&](Cluster& cluster) { return parts.at(part)(out, request, cluster, topic); });
+}
+
+// Each request has connections of its own. Few run at once, so that lists always find a thread and memory is bounded.
+Status Api::with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work) {
   constexpr int readers_max = 3;
-  if (part != "messages" && part != "series" && part != "settings") return no_path();
-  const auto write = part == "messages" ? write_messages : part == "series" ? write_series : write_settings;
   Status status = Error{Code::full, "The console is busy with other searches; try again."};
   Cluster cluster(watcher_.options().cluster);
   if (++readers_ <= readers_max) status = cluster.refresh(topic);
-  if (status) status = write(out, request, cluster, topic);
+  if (status) status = work(cluster);
   --readers_;
   return status;
 }

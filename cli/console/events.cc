@@ -5,6 +5,7 @@
 #include "cli/console/api.h"
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
+#include "cli/model/event_sheet.h"
 #include "cli/model/series.h"
 #include "common/text/strings.h"
 
@@ -56,6 +57,7 @@ void put_progress(Document& out, std::int64_t before, const std::vector<Range>& 
 Result<std::vector<Range>> select_events(const http::Request& request, Cluster& cluster, const std::string& topic,
                                          Filter& filter) {
   filter.key = request.parameter("key");
+  filter.whole_key = filter.whole_key || !request.parameter("whole_key").empty();
   filter.text = SearchText(request.parameter("text"));
   std::int64_t partition = unknown, offset = 0;
   TRY(read_parameter(request, "from_ms", filter.from_ms, INT64_MAX));
@@ -88,7 +90,8 @@ Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
 }  // namespace
 
 Status write_messages(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic) {
-  const bool newest_first = request.parameter("from_ms").empty() && request.parameter("from_offset").empty();
+  const bool newest_first = request.parameter("order") == "newest" ||
+                            (request.parameter("from_ms").empty() && request.parameter("from_offset").empty());
   const RangeSide moving = newest_first ? &Range::to : &Range::from;
   std::int64_t limit = 50;
   TRY(read_parameter(request, "limit", limit, 200));
@@ -102,6 +105,36 @@ Status write_messages(Document& out, const http::Request& request, Cluster& clus
   if (!found) return found.error();
   out.put_rows("messages", *found);
   put_progress(out, total_size(*ranges), scan.remaining(), moving);
+  return Ok{};
+}
+
+// The header must not change between two steps. So each step is told the columns that are known, and returns them with
+// those that it has found; if they have grown, the caller starts again.
+Status write_sheet(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic) {
+  Search search{topic};
+  auto ranges = select_events(request, cluster, topic, search.filter);
+  if (!ranges) return ranges.error();
+  TRY(apply_cursor(request.parameter("until"), *ranges, &Range::to));
+  out.put("end", cursor_of(*ranges, &Range::to));
+  TRY(apply_cursor(request.parameter("cursor"), *ranges, &Range::from));
+  Scan scan(cluster, std::move(search), *ranges);
+  const auto found = search_step(scan, INT32_MAX);
+  if (!found) return found.error();
+
+  EventSheet sheet({.time_text = time_writer(request), .open_ended = request.parameter("other") == "true"});
+  if (const auto known = request.parameter("columns"); !known.empty()) sheet.learn({.value = std::string(known)});
+  for (const Event& event : *found) sheet.learn(event);
+  csv::Writer rows(separator_of(request));
+  sheet.write_header(rows);
+  out.put("header", csv::byte_order_mark + rows.take());
+  for (const Event& event : *found) TRY(sheet.write_row(event, rows));
+  out.put("csv", rows.take());
+  out.put("events", std::ssize(*found));
+  out.put("columns", document([&](Document& columns) {
+            for (const std::string& name : sheet.fields()) columns.put(name, 0);
+          }));
+  out.put("other", sheet.has_other());
+  put_progress(out, total_size(*ranges), scan.remaining(), &Range::from);
   return Ok{};
 }
 

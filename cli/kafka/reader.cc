@@ -6,6 +6,7 @@
 
 #include "cli/kafka/topics.h"
 #include "common/record/check.h"
+#include "common/uplink/names.h"
 #include "common/wire/fetch.h"
 
 namespace edgelog::cli {
@@ -109,6 +110,9 @@ Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, 
   for (EventView event{range.partition}; records->next(event.record);) {
     event.offset = header.base_offset.value() + event.record.offset_delta;
     if (event.offset >= range.to) return true;
+    // A copy of a topic has another producer, but the first record of each batch keeps its header.
+    event.from_agent = event.from_agent || is_agent_producer_id(header.producer_id) ||
+                       (!header.transactional() && record::find_header(event.record, uplink::header_origin));
     if (event.offset < range.from || event.is_fence()) continue;
     event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
     range.from = event.offset + 1;

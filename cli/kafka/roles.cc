@@ -6,6 +6,7 @@
 #include <array>
 #include <map>
 
+#include "cli/model/watched.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -41,6 +42,7 @@ class Granting {
   void source();
   void streams();
   void console();
+  void watch();
   void reader();
   void writer();
   void admin();
@@ -73,7 +75,9 @@ void Granting::allow(std::initializer_list<Operation> operations, Resource resou
 // It reads event topics to tell an agent which of its batches have arrived.
 void Granting::gateway() {
   Patterns topics = given("topics", {"*"});
-  for (const auto own : {uplink::gaps_topic, uplink::dead_letter_topic, uplink::fleet_topic}) topics.emplace_back(own);
+  for (const auto own :
+       {uplink::gaps_topic, uplink::dead_letter_topic, uplink::fleet_topic, fleet::sites_topic, fleet::questions_topic})
+    topics.emplace_back(own);
   allow({read, write, create, describe_configs}, Resource::topic, topics);
   allow({read}, Resource::group, given("groups", {"edgelog-gateway"}));
   allow_on_cluster(describe_configs);
@@ -110,6 +114,12 @@ void Granting::console() {
   allow_on_cluster(describe);
 }
 
+void Granting::watch() {
+  console();
+  for (const char* own : {alerts_topic, devices_topic, watch_topic}) allow({write, create}, Resource::topic, {own});
+  allow({read}, Resource::group, {watch_group});
+}
+
 void Granting::reader() {
   allow({read}, Resource::topic, required("topics"));
   allow({read}, Resource::group, given("groups", {user_ + "*"}));
@@ -130,7 +140,7 @@ Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
       {"gateway", &Granting::gateway}, {"sink", &Granting::sink},       {"source", &Granting::source},
       {"streams", &Granting::streams}, {"console", &Granting::console}, {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin}};
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},     {"watch", &Granting::watch}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();

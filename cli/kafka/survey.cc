@@ -55,11 +55,16 @@ void Survey::read_fleet(Snapshot& snapshot) {
   forget_replaced(snapshot.topics);
   bool complete = true;
   for (const Topic& topic : snapshot.topics) {
-    const bool fleet = topic.name == uplink::fleet_topic;
-    if (!fleet && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name)) continue;
+    const bool fleet = topic.name == uplink::fleet_topic, watch = topic.name == watch_topic;
+    const bool sites = topic.name == fleet::sites_topic;
+    if (!fleet && !watch && !sites && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name)) continue;
     const Status read = read_on(topic, [&](const EventView& record) {
       if (fleet)
         fleet_.add(record);
+      else if (sites)
+        healths_.add(record);
+      else if (watch)
+        watched_.add(record);
       else  // a site that returns after a week reports old losses, which are news all the same
         losses_.add(topic.name, record, caught_up_ ? snapshot.at_ms : std::min(record.time_ms, snapshot.at_ms));
       return true;
@@ -69,8 +74,11 @@ void Survey::read_fleet(Snapshot& snapshot) {
   }
   caught_up_ = caught_up_ || complete;
   snapshot.agents = fleet_.agents(snapshot.at_ms);
+  healths_.attach(snapshot.agents);
   snapshot.losses = losses_.all();
   attribute_losses(snapshot);
+  snapshot.watch = watched_.state();
+  snapshot.sites = watched_.sites(snapshot.agents);
 }
 
 // A topic that was deleted, created again or restored from a backup is read from its start.
@@ -82,6 +90,8 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     };
     if (topic && topic->id == entry.second.id && std::ranges::none_of(topic->partitions, went_back)) return false;
     if (entry.first == uplink::fleet_topic) fleet_.clear();
+    if (entry.first == watch_topic) watched_.clear();
+    if (entry.first == fleet::sites_topic) healths_.clear();
     losses_.forget(entry.first);
     caught_up_ = false;
     return true;

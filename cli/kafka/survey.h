@@ -1,6 +1,7 @@
 #pragma once
 // Takes snapshots of a pipeline. It remembers how far it has read the fleet's topics, so each further one is cheap.
 #include "cli/kafka/groups.h"
+#include "cli/model/health.h"
 #include "cli/model/snapshot.h"
 
 namespace edgelog::cli {
@@ -35,7 +36,9 @@ class Survey {
   Reader reader_{cluster_};
   LagMeter lag_{cluster_};
   Fleet fleet_;
+  Healths healths_;
   Losses losses_;
+  Watched watched_;
   std::map<std::string, Followed> followed_;
   bool caught_up_ = false;
 };

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "cli/model/format.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -17,6 +18,10 @@ struct Rule {
 
 // clang-format off
 constexpr Rule critical_rules[] = {
+    {"log_down", "The log does not answer", "", "",
+     "Start the brokers, or correct the address or login that is used for them. Sites keep their events."},
+    {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
+     "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
     {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
      "Start the brokers that hold them. Sites keep their events meanwhile."},
     {"node_offline", "{} offline", "broker", "",
@@ -27,6 +32,10 @@ constexpr Rule critical_rules[] = {
      "New events are being rejected. Free disk space at the site or raise the stream's limit."},
     {"blocked", "{} blocked", "agent", "agents?show=attention",
      "Check that the topic exists and is in the gateway's `topics`; the gateway's log names the cause."},
+    {"unwell", "Trouble at {}", "agent", "agents?show=attention",
+     "The site names the cause. `edgelog agent logs` shows its recent log."},
+    {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",
+     "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
      "`edgelog consume edgelog.gaps` names each range."},
     {"group_overtaken", "Retention deleted unread events of {}", "group", "groups?show=attention",
@@ -38,8 +47,16 @@ constexpr Rule warning_rules[] = {
      "Check the site's link and power. `edgelog agent forget` removes a site that has closed."},
     {"silent", "No heartbeat from {}", "agent", "agents?show=offline",
      "Check the gateways and their MQTT server, and this machine's clock."},
+    {"site_silent", "No events from the devices of {}", "site", "devices?show=site_silent",
+     "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
+    {"devices", "Too many devices at {}", "site", "devices",
+     "Further ones are not watched. Correct the mapping's device names, then run `edgelog device forget SITE/`."},
+    {"watch", "Alerts or devices are not watched", "", "",
+     "See the log of `edgelog watch`. `edgelog alert test` tries the destinations of alerts."},
     {"catching_up", "Backlog at {}", "agent", "agents?show=backlog",
      "If it does not drain, the site's link is too slow for its events."},
+    {"order", "New settings failed at {}", "agent", "agents?show=attention",
+     "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
     {"clock", "Wrong clock on {}", "agent", "agents?show=clock", "Set up NTP at the site: events get this time."},
     {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
      "Restart no further broker until the replicas are in sync."},
@@ -60,109 +77,130 @@ constexpr Rule warning_rules[] = {
 };
 // clang-format on
 
-class Findings {
- public:
-  void add(std::string_view kind, const std::string& example, std::int64_t since_ms = unknown) {
-    Finding& finding = by_kind_[kind];
-    if (++finding.count <= examples_max) finding.examples += (finding.count > 1 ? ", " : "") + example;
-    if (since_ms > 0 && (finding.since_ms < 0 || since_ms < finding.since_ms)) finding.since_ms = since_ms;
-  }
-
-  void report(const Rule& rule, bool critical, std::vector<Alert>& alerts) const {
-    const auto found = by_kind_.find(rule.kind);
-    if (found == by_kind_.end()) return;
-    const auto& [count, examples, since_ms] = found->second;
-    const std::string more = count > examples_max ? fmt::format(" and {} more", count_text(count - examples_max)) : "";
-    alerts.push_back({rule.kind, critical, fmt::format(fmt::runtime(rule.title), plural(count, rule.noun)),
-                      examples + more, rule.remedy, fmt::format("#/{}", rule.link), since_ms});
-  }
-
- private:
-  static constexpr int examples_max = 3;
-  struct Finding {
-    std::int64_t count = 0;
-    std::string examples;
-    std::int64_t since_ms = unknown;
-  };
-  std::map<std::string_view, Finding> by_kind_;
-};
-
-std::string with_note(const std::string& name, const std::string& note) {
-  return note.empty() ? name : fmt::format("{} ({})", name, note);
-}
+using Findings = std::vector<Finding>;
 
 void examine_disk(const Node& node, const std::string& name, Findings& findings) {
   constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
   if (node.disk_free_bytes < 0) return;
   const std::string free = size_text(node.disk_free_bytes) + " free";
-  if (node.disk_full_in_ms == 0) return findings.add("disk_full", with_note(name, free));
+  if (node.disk_full_in_ms == 0) return findings.push_back({"disk_full", name, free});
   const bool fills = node.disk_full_in_ms > 0;
   const bool scarce = node.disk_free_bytes < std::max<std::int64_t>(node.log_bytes / 10, 1 << 30);
   if (!scarce && (!fills || node.disk_full_in_ms >= notice_ms)) return;
   const std::string left =
       node.disk_full_in_ms < day_ms ? "less than a day" : plural(node.disk_full_in_ms / day_ms, "day");
-  findings.add("disk", with_note(name, fills ? fmt::format("{}, {} left at the present rate", free, left) : free));
+  findings.push_back({"disk", name, fills ? fmt::format("{}, {} left at the present rate", free, left) : free});
 }
 
 void examine_log(const Snapshot& snapshot, Findings& findings) {
+  if (!snapshot.log_error.empty()) findings.push_back({"log_down", "", snapshot.log_error, snapshot.at_ms});
   for (const Node& node : snapshot.nodes) {
     const std::string name = fmt::format("node {}", node.id.value());
-    if (!node.online) findings.add("node_offline", with_note(name, node.address));
-    if (node.membership == "leaving")
-      findings.add("leaving", with_note(name, plural(node.replicas, "replica") + " left"));
+    if (!node.online) findings.push_back({"node_offline", name, node.address});
+    if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     examine_disk(node, name, findings);
   }
   for (const Topic& topic : snapshot.topics) {
-    if (topic.overdue > 0) findings.add("overdue", with_note(topic.name, plural(topic.overdue, "event")));
-    if (topic.sum(&Partition::offline) > 0) findings.add("partition_offline", topic.name);
-    if (topic.sum(&Partition::under_replicated) > 0) findings.add("under_replicated", topic.name);
+    if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});
+    if (topic.sum(&Partition::offline) > 0) findings.push_back({"partition_offline", topic.name});
+    if (topic.sum(&Partition::under_replicated) > 0) findings.push_back({"under_replicated", topic.name});
   }
-  for (const std::string& reason : snapshot.unreadable) findings.add("unreadable", reason);
+  for (const std::string& reason : snapshot.unreadable) findings.push_back({"unreadable", "", reason});
+}
+
+void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) {
+  const std::int64_t heard_ms = std::max(agent.report->since_ms, agent.report->seen_ms);
+  const bool pushed_out = agent.twin() && !agent.connected() && now_ms - heard_ms < 60'000;  // by its twin
+  if (agent.state != AgentState::online && !pushed_out)
+    findings.push_back({std::string(agent.state_name()), agent.name, agent.reason(),
+                        agent.connected() ? agent.flow.oldest_ms : heard_ms});
+  if (agent.connected() && agent.clock_wrong())
+    findings.push_back({"clock", agent.name, std::string(agent.report->clock)});
+  if (agent.twin()) findings.push_back({"twin", agent.name, "", agent.health->received_ms});
+  if (agent.unwell()) findings.push_back({"unwell", agent.name, joined(agent.problems()), agent.health->received_ms});
+  if (std::string failed = agent.failed_order(); !failed.empty())
+    findings.push_back({"order", agent.name, std::move(failed)});
 }
 
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {
-  for (const Agent& agent : snapshot.agents) {
-    const std::int64_t heard_ms = std::max(agent.report->since_ms, agent.report->seen_ms);
-    if (agent.state != AgentState::online)
-      findings.add(agent.state_name(), with_note(agent.name, agent.reason()),
-                   agent.connected() ? agent.flow.oldest_ms : heard_ms);
-    if (agent.connected() && agent.clock_wrong())
-      findings.add("clock", with_note(agent.name, std::string(agent.report->clock)));
-  }
+  for (const Agent& agent : snapshot.agents) examine_agent(agent, snapshot.at_ms, findings);
   constexpr std::int64_t day_ms = 86'400'000;
   for (const Loss& loss : snapshot.losses)
     if (loss.last_ms > snapshot.at_ms - day_ms)
-      findings.add(loss.is_gap() ? "lost_events" : "dead_letters", with_note(loss.name, loss.explanation()),
-                   loss.first_ms);
+      findings.push_back(
+          {loss.is_gap() ? "lost_events" : "dead_letters", loss.name, loss.explanation(), loss.first_ms});
+}
+
+void examine_devices(const Snapshot& snapshot, Findings& findings) {
+  const WatchState& watch = snapshot.watch;
+  if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
+  for (const std::string& trouble : watch.troubles) findings.push_back({"watch", "", trouble});
+  for (const SiteDevices& site : snapshot.sites) {
+    if (site.silent && site.present)
+      findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms});
+    if (site.overfull) findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed"});
+  }
 }
 
 void examine_consumers(const Snapshot& snapshot, Findings& findings) {
   for (const Group& group : snapshot.groups) {
-    if (group.expired > 0) findings.add("group_overtaken", with_note(group.name, plural(group.expired, "event")));
-    if (group.lag_ms > lagging_after_ms) findings.add("group_lag", with_note(group.name, duration_text(group.lag_ms)));
+    if (group.expired > 0) findings.push_back({"group_overtaken", group.name, plural(group.expired, "event")});
+    if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
   }
   for (const Job& job : snapshot.connectors)
-    if (job.troubled()) findings.add("connector", with_note(job.name, job.reason), job.since_ms);
+    if (job.troubled()) findings.push_back({"connector", job.name, job.reason, job.since_ms});
   for (const Job& job : snapshot.queries)
-    if (job.troubled()) findings.add("query", with_note(job.name, job.reason), job.since_ms);
-  for (const std::string& reason : snapshot.silent_workers) findings.add("worker", reason);
+    if (job.troubled()) findings.push_back({"query", job.name, job.reason, job.since_ms});
+  for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"
+    std::string_view reason = line;
+    const std::string address(text::take_until(reason, ' '));
+    if (text::skip(reason, '(')) reason.remove_suffix(1);
+    findings.push_back({"worker", address, std::string(reason)});
+  }
+}
+
+void add_alert(const Rule& rule, bool critical, const Findings& findings, std::int64_t examples_max,
+               std::vector<Alert>& alerts) {
+  Alert alert{rule.kind, critical, "", "", rule.remedy, fmt::format("#/{}", rule.link)};
+  std::int64_t count = 0;
+  for (const Finding& finding : findings) {
+    if (finding.kind != alert.kind) continue;
+    if (++count <= examples_max) alert.detail += (count > 1 ? ", " : "") + finding.text();
+    if (finding.since_ms > 0 && (alert.since_ms < 0 || finding.since_ms < alert.since_ms))
+      alert.since_ms = finding.since_ms;
+  }
+  if (count == 0) return;
+  if (count > examples_max) alert.detail += fmt::format(" and {} more", count_text(count - examples_max));
+  alert.title = fmt::format(fmt::runtime(rule.title), plural(count, rule.noun));
+  alerts.push_back(std::move(alert));
 }
 
 }  // namespace
 
-std::vector<Alert> alerts_of(const Snapshot& snapshot) {
-  std::vector<Alert> alerts;
-  if (!snapshot.log_error.empty())
-    alerts.push_back({"log_down", true, "The log does not answer", snapshot.log_error,
-                      "Start the brokers, or correct the console's address or login. Sites keep their events.", "#/",
-                      snapshot.at_ms});
+std::string Finding::text() const {
+  return subject.empty() || note.empty() ? subject + note : fmt::format("{} ({})", subject, note);
+}
+
+bool is_critical(std::string_view kind) {
+  return std::ranges::any_of(critical_rules, [kind](const Rule& rule) { return rule.kind == kind; });
+}
+
+std::vector<Finding> findings_of(const Snapshot& snapshot) {
   Findings findings;
   examine_log(snapshot, findings);
   examine_fleet(snapshot, findings);
+  examine_devices(snapshot, findings);
   examine_consumers(snapshot, findings);
-  for (const Rule& rule : critical_rules) findings.report(rule, true, alerts);
-  for (const Rule& rule : warning_rules) findings.report(rule, false, alerts);
+  return findings;
+}
+
+std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max) {
+  std::vector<Alert> alerts;
+  for (const Rule& rule : critical_rules) add_alert(rule, true, findings, examples_max, alerts);
+  for (const Rule& rule : warning_rules) add_alert(rule, false, findings, examples_max, alerts);
   return alerts;
 }
+
+std::vector<Alert> alerts_of(const Snapshot& snapshot) { return alerts_of(findings_of(snapshot), 3); }
 
 }  // namespace edgelog::cli

@@ -6,7 +6,19 @@ namespace edgelog::cli {
 
 inline constexpr std::int64_t lagging_after_ms = 5 * 60'000;
 
-// The critical ones first.
+// One subject that breaks one rule. Kind and subject stay the same while the cause lasts; the note may change.
+struct Finding {
+  std::string kind, subject, note = {};
+  std::int64_t since_ms = unknown;
+
+  std::string text() const;  // "subject (note)"
+};
+
+std::vector<Finding> findings_of(const Snapshot& snapshot);
+bool is_critical(std::string_view kind);
+
+// The critical ones first. Each names at most `examples_max` of its subjects.
+std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max);
 std::vector<Alert> alerts_of(const Snapshot& snapshot);
 
 }  // namespace edgelog::cli

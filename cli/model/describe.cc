@@ -46,6 +46,13 @@ void put_totals(Document& out, const Snapshot& snapshot) {
     out.put("lag", sum.lag);
     out.put("lag_ms", sum.lag_ms);
   });
+  out.put_object("devices", [&] {
+    const bool known = snapshot.watch.written_ms >= 0;
+    out.put("devices", known ? sum.devices : unknown);
+    out.put("silent", known ? sum.silent_devices : unknown);
+    out.put("low_batteries", known ? sum.low_batteries : unknown);
+    out.put("destinations", snapshot.watch.destinations);
+  });
   out.put_object("losses", [&] {
     out.put("lost", sum.lost);
     out.put("dead_letters", sum.dead_letters);
@@ -98,10 +105,27 @@ void describe(Document& out, const Agent& agent) {
   out.put("clock", report.clock);
   out.put("software", report.software);
   out.put("gateway", report.gateway);
+  out.put("site", agent.site());
+  out.put("health", agent.health_name());
+  out.put_texts("problems", agent.problems());
+  out.put("failed_order", agent.failed_order());
+  out.put("bundle", agent.health ? agent.health->report.running.bundle : "");
+  out.put_object("labels", [&] {
+    if (!agent.labels) return;
+    for (const auto& [name, value] : *agent.labels) out.put(name, value);
+  });
 }
 
 void describe_fully(Document& out, const Agent& agent, const std::vector<Loss>& all_losses) {
   describe(out, agent);
+  const fleet::Report unknown_health;
+  const fleet::Report& health = agent.health ? agent.health->report : unknown_health;
+  out.put("host", health.host);
+  out.put("managed", health.managed);
+  out.put_rows("notes", health.notes, [&](const fleet::Remark& note) {
+    out.put("subject", note.subject);
+    out.put("text", note.text);
+  });
   out.put_rows("streams", agent.report->streams, [&](const Stream& stream) {
     out.put("topic", stream.topic);
     out.put("state", stream.state);
@@ -151,6 +175,8 @@ void describe(Document& out, const TopicSetting& setting) {
 void describe(Document& out, const Group& group) {
   out.put("name", group.name);
   out.put("state", group.state);
+  out.put("type", group.type);
+  out.put("assignor", group.assignor);
   out.put("members", std::ssize(group.members));
   out.put("lag", group.lag);
   out.put("lag_ms", group.lag_ms);
@@ -175,6 +201,7 @@ void describe_fully(Document& out, const Group& group) {
     out.put("lag", position.lag);
     out.put("lag_ms", position.lag_ms);
     out.put("member", position.member);
+    out.put("next_member", position.next_member);
   });
 }
 

@@ -17,6 +17,7 @@ struct EventView {
   PartitionIndex partition;
   std::int64_t offset = 0, time_ms = 0;
   record::RecordView record;
+  bool from_agent = false;  // a site wrote it, not a query or an application
 
   std::string_view key() const { return as_text(record.key.value_or(Bytes{})); }
   std::string_view value() const { return as_text(record.value.value_or(Bytes{})); }

@@ -24,6 +24,8 @@ class EventSheet {
   explicit EventSheet(Options options) : options_(std::move(options)), has_other_(options_.open_ended) {}
 
   void learn(const Event& event);
+  const std::vector<std::string>& fields() const { return names_; }
+  bool has_other() const { return has_other_; }
   void write_header(csv::Writer& out) const;
   // The column `other` takes fields without a column of their own, and values that are no JSON object. It exists only
   // if it was foreseen; without it, such an event is refused rather than written in part.

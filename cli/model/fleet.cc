@@ -115,6 +115,30 @@ std::string Agent::reason() const {
   return "";
 }
 
+std::vector<std::string> Agent::problems() const {
+  std::vector<std::string> lines;
+  if (!health || !connected()) return lines;
+  for (const auto& [subject, text] : health->report.problems)
+    if (state < AgentState::blocked || !subject.starts_with("stream "))
+      lines.push_back(fmt::format("{}: {}", subject, text));
+  return lines;
+}
+
+std::string Agent::failed_order() const {
+  if (!health) return "";
+  const fleet::OrderStatus& order = health->report.last;
+  if (order.state != fleet::OrderState::refused && order.state != fleet::OrderState::reverted) return "";
+  return fmt::format("bundle {} {}: {}", order.bundle, fleet::name_of(order.state), order.reason);
+}
+
+bool Agent::has_label(std::string_view wanted) const {
+  if (!labels) return false;
+  const std::size_t equals = wanted.find('=');
+  const auto found = labels->find(std::string(wanted.substr(0, equals)));
+  if (found == labels->end()) return false;
+  return equals == std::string_view::npos ? !found->second.empty() : found->second == wanted.substr(equals + 1);
+}
+
 void Fleet::add(const EventView& record) {
   auto found = entries_.find(record.key());
   if (found == entries_.end()) {

@@ -5,6 +5,7 @@
 
 #include "cli/model/event.h"
 #include "cli/model/log.h"
+#include "common/fleet/records.h"
 #include "common/json/reader.h"
 
 namespace edgelog::cli {
@@ -41,7 +42,25 @@ struct Agent {
   AgentState state = AgentState::online;
   Flow flow;  // unknown unless the report is current
   std::int64_t lost = 0, gaps = 0, dead_letters = 0;
+  std::shared_ptr<const fleet::ReportRecord> health = {};  // null: unknown, as for agents up to 0.3
+  std::shared_ptr<const fleet::Labels> labels = {};
 
+  // Its name in the keys of its events.
+  const std::string& site() const { return health && !health->report.site.empty() ? health->report.site : name; }
+  // Why it says that it is not ready, apart from what its state says already. Empty while it is away.
+  std::vector<std::string> problems() const;
+  bool unwell() const { return health && !health->report.problems.empty() && !problems().empty(); }
+  // Two machines take turns under its name.
+  bool twin() const { return health && health->twin; }
+  // Why it does not run its newest order; empty if it does, or may yet.
+  std::string failed_order() const;
+  std::string_view health_name() const {
+    return twin() ? "twin" : unwell() ? "unwell" : health && connected() ? "ok" : "unknown";
+  }
+  // `wanted` is NAME=VALUE, or NAME for any value.
+  bool has_label(std::string_view wanted) const;
+  // Whether an event of its devices would reach the log now.
+  bool delivers() const { return state == AgentState::online && flow.backlog >= 0 && !unwell() && !twin(); }
   std::string_view state_name() const { return agent_state_names[static_cast<std::size_t>(state)]; }
   bool connected() const { return state != AgentState::offline && state != AgentState::silent; }
   bool clock_wrong() const { return report->clock != "ok" && report->clock != "unknown"; }

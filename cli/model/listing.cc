@@ -50,6 +50,8 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
   std::vector<std::tuple<double, std::string_view, std::size_t>> order;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     if (!search.is_in(rows[i].name)) continue;
+    if constexpr (std::is_same_v<Row, Agent>)
+      if (!std::ranges::all_of(query.labels, [&](const std::string& one) { return rows[i].has_label(one); })) continue;
     for (auto count = listing.counts.begin(); const auto& each : filters) (count++)->second += each.of(rows[i]) > 0;
     const double rank = by_name ? 0 : figure->of(rows[i]);
     if (filter->of(rows[i]) > 0) order.emplace_back(descending ? -rank : rank, rows[i].name, i);
@@ -63,7 +65,9 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
 constexpr auto every_row = [](const auto&) { return true; };
 
 int urgency(const Agent& agent) {
-  return 4 * static_cast<int>(agent.state) + (agent.gaps > 0 ? 2 : 0) + (agent.clock_wrong() ? 1 : 0);
+  constexpr int as_bad_as_blocked = static_cast<int>(AgentState::blocked);
+  const int state = std::max(static_cast<int>(agent.state), agent.twin() || agent.unwell() ? as_bad_as_blocked : 0);
+  return 4 * state + (agent.gaps > 0 ? 2 : 0) + (agent.clock_wrong() || !agent.failed_order().empty() ? 1 : 0);
 }
 
 }  // namespace

@@ -6,9 +6,10 @@
 namespace edgelog::cli {
 
 struct ListQuery {
-  std::string show;  // a filter's name; empty: the first
-  std::string text;  // a part of the name, in any case
-  std::string sort;  // "name" or a figure's name; a leading - puts the largest first
+  std::string show;                      // a filter's name; empty: the first
+  std::string text;                      // a part of the name, in any case
+  std::string sort;                      // "name" or a figure's name; a leading - puts the largest first
+  std::vector<std::string> labels = {};  // an agent must have all of them; see Agent::has_label()
 };
 
 struct Listing {

@@ -100,18 +100,47 @@ void expose(Exposition& out, const Agent& agent) {
   const Report& report = *agent.report;
   out.labels(labelled("agent", agent.name));
   out.add("edgelog_fleet_agent_online", agent.connected(), "1 if the agent is connected and sends heartbeats.");
-  if (agent.flow.backlog < 0) return;
-  out.add("edgelog_fleet_agent_backlog_events", report.backlog, "Events that wait at the site.");
-  out.add_seconds("edgelog_fleet_agent_backlog_age_seconds",
-                  report.oldest_ms < 0 ? 0 : report.seen_ms - report.oldest_ms,
-                  "Age of the oldest event that waits at the site.");
-  out.add("edgelog_fleet_agent_disk_free_bytes", report.disk_free_bytes, "Free space for the agent's log.");
+  const bool current = agent.flow.backlog >= 0;
+  if (current) {
+    out.add("edgelog_fleet_agent_backlog_events", report.backlog, "Events that wait at the site.");
+    out.add_seconds("edgelog_fleet_agent_backlog_age_seconds",
+                    report.oldest_ms < 0 ? 0 : report.seen_ms - report.oldest_ms,
+                    "Age of the oldest event that waits at the site.");
+    out.add("edgelog_fleet_agent_disk_free_bytes", report.disk_free_bytes, "Free space for the agent's log.");
+  }
   const auto problem = [&](std::string_view which) {
     out.labels(labelled("agent", agent.name) + "," + labelled("problem", which));
-    out.add("edgelog_fleet_agent_problem", 1, "Present while the agent has the problem: blocked, log_full or clock.");
+    out.add("edgelog_fleet_agent_problem", 1,
+            "Present while the agent has the problem: blocked, log_full, clock, unwell, twin or order.");
   };
   if (agent.state >= AgentState::blocked) problem(agent.state_name());
-  if (agent.clock_wrong()) problem("clock");
+  if (current && agent.clock_wrong()) problem("clock");
+  if (agent.unwell()) problem("unwell");
+  if (agent.twin()) problem("twin");
+  if (!agent.failed_order().empty()) problem("order");
+}
+
+// Sites choose these texts, so their number is limited.
+void expose_versions(Exposition& out, const std::vector<Agent>& agents) {
+  constexpr std::size_t versions_max = 100;
+  std::map<std::string_view, std::int64_t> counts;
+  for (const Agent& agent : agents) {
+    const std::string_view version = agent.report->software;
+    ++counts[counts.size() < versions_max || counts.contains(version) ? version : "(others)"];
+  }
+  for (const auto& [version, count] : counts) {
+    out.labels(labelled("version", version.empty() ? "unknown" : version));
+    out.add("edgelog_fleet_agents_by_version", count, "Agents by the version of their package.");
+  }
+}
+
+void expose(Exposition& out, const SiteDevices& site) {
+  const auto problem = [&](std::string_view which) {
+    out.labels(labelled("problem", which) + "," + labelled("site", site.name));
+    out.add("edgelog_site_problem", 1, "Present while the site's devices have the problem: silent or too_many.");
+  };
+  if (site.silent && site.present) problem("silent");
+  if (site.overfull) problem("too_many");
 }
 
 void expose(Exposition& out, const Job& job, std::string_view kind) {
@@ -130,6 +159,13 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.add("edgelog_fleet_gaps_total", gaps, "Records in edgelog.gaps.");
     out.add("edgelog_fleet_lost_events_total", totals.lost, "Events that edgelog.gaps counts as lost.");
     out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
+  }
+  if (snapshot.watch.written_ms >= 0) {
+    out.add("edgelog_watch_up", !snapshot.watch.stopped(snapshot.at_ms) && snapshot.watch.troubles.empty(),
+            "1 if edgelog watch follows the events and can send its alerts.");
+    out.add("edgelog_devices", totals.devices, "Devices of all sites.");
+    out.add("edgelog_devices_silent", totals.silent_devices, "Devices that are quiet for longer than usual.");
+    out.add("edgelog_devices_low_battery", totals.low_batteries, "Devices whose battery is low.");
   }
   out.add("edgelog_unreadable_parts", std::ssize(snapshot.unreadable),
           "Parts of the log that the console cannot read.");
@@ -153,6 +189,8 @@ std::string metrics_text(const Snapshot& snapshot) {
   for (const Topic& topic : snapshot.topics) expose(out, topic);
   for (const Group& group : snapshot.groups) expose(out, group);
   for (const Agent& agent : snapshot.agents) expose(out, agent);
+  expose_versions(out, snapshot.agents);
+  for (const SiteDevices& site : snapshot.sites) expose(out, site);
   for (const Job& job : snapshot.connectors) expose(out, job, "connector");
   for (const Job& job : snapshot.queries) expose(out, job, "query");
   return out.take();

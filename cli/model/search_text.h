@@ -12,6 +12,8 @@ class SearchText {
   explicit SearchText(std::string_view typed);
 
   bool is_in(std::string_view text) const;
+  // What to look for in ASCII text in lower case.
+  const std::string& folded_text() const { return folded_; }
 
  private:
   std::string typed_, folded_;

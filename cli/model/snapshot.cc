@@ -58,6 +58,11 @@ Totals totals_of(const Snapshot& snapshot) {
     sum.lag_ms = std::max(sum.lag_ms, group.lag_ms);
   }
   for (const Loss& loss : snapshot.losses) (loss.is_gap() ? sum.lost : sum.dead_letters) += loss.events;
+  for (const SiteDevices& site : snapshot.sites) {
+    sum.devices += site.devices;
+    sum.silent_devices += site.present && !site.silent ? site.silent_devices : 0;
+    sum.low_batteries += site.low_batteries;
+  }
   return sum;
 }
 

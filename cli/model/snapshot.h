@@ -3,6 +3,7 @@
 // seconds.
 #include "cli/model/fleet.h"
 #include "cli/model/losses.h"
+#include "cli/model/watched.h"
 
 namespace edgelog::cli {
 
@@ -39,6 +40,8 @@ struct Snapshot {
   std::vector<std::string> unreadable;  // why parts are missing or old
   std::vector<std::string> silent_workers;
   std::vector<Alert> alerts;
+  std::vector<SiteDevices> sites;  // by name
+  WatchState watch;
 };
 
 struct Totals {
@@ -46,6 +49,7 @@ struct Totals {
   std::int64_t topics = 0, partitions = 0, offline_partitions = 0, events = 0, bytes = 0;
   double events_per_s = unknown;
   std::int64_t lag = 0, lag_ms = 0, lost = 0, dead_letters = 0;
+  std::int64_t devices = 0, silent_devices = 0, low_batteries = 0;
 };
 
 // Internal topics count only towards bytes and offline partitions.

@@ -1,12 +1,23 @@
 // The fleet. An agent that is offline cannot tell its backlog.
+import { deviceTable, loadList } from './devices.js';
 import { list, loader } from './list.js';
 import * as losses from './losses.js';
-import { ago, commands, count, duration, facts, h, heading, label, link, rate, section, size, status, table } from './ui.js';
+import { ago, commands, count, duration, facts, field, h, heading, label, link, rate, section, size, status, table, word } from './ui.js';
 
-export const load = loader('-urgency');
+// A token that may not read events leaves the rest of a site's page standing.
+export async function load(route, api) {
+  const data = await loader('-urgency')(route, api);
+  if (!route.name) return data;
+  return { ...data, listed: await loadList(route.query, data.site, api).catch((error) => ({ failure: error.message })) };
+}
 
 const levels = { online: 'ok', blocked: 'critical', log_full: 'critical' };
-const state = (a) => status(levels[a.state] ?? 'warning', label(a.state));
+const connection = (a) => status(levels[a.state] ?? 'warning', label(a.state));
+const state = (a) => (a.health === 'twin' ? status('critical', 'Cloned') : a.health === 'unwell' && a.state === 'online' ? status('critical', 'Trouble') : connection(a));
+const troubles = (a) => [a.health === 'twin' && 'Two machines use this name. Stop the copy and enrol it under a name of its own.', ...a.problems, a.failed_order].filter(Boolean);
+const health = (a) => (troubles(a).length ? troubles(a).join('; ').slice(0, 160) : h('span', { class: 'muted' }, a.health === 'ok' ? 'OK' : 'Unknown'));
+const labels = (a) => Object.entries(a.labels).filter(([, value]) => value).map(([name, value], i) =>
+  [i > 0 && ', ', h('a', { href: `#/agents?${new URLSearchParams({ label: `${name}=${value}` })}` }, `${name}=${value}`)]);
 const clock = (a) => status(['ok', 'unknown'].includes(a.clock) ? 'ok' : 'warning', a.clock === 'ok' ? 'OK' : label(a.clock));
 const backlog = (a) => (a.backlog === null ? h('span', { class: 'muted' }, 'Unknown') : count(a.backlog));
 const oldest = (flow, a) => flow.oldest_ms && duration(a.seen_ms - flow.oldest_ms);
@@ -16,6 +27,7 @@ const filters = { all: 'All', attention: 'Problems', offline: 'Offline', backlog
 const columns = (now) => [
   { id: 'name', name: 'Agent', sort: true, narrow: 'main', cell: (a) => link('agents', a.name) },
   { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { name: 'Health', narrow: 'wide', cell: health },
   { id: 'seen', name: 'Last seen', num: true, sort: true, cell: (a) => ago(a.seen_ms, now) },
   { id: 'backlog', name: 'Backlog', num: true, sort: true, cell: backlog },
   { id: 'bytes', name: 'Size', num: true, sort: true, narrow: 'hide', cell: (a) => a.bytes > 0 && size(a.bytes) },
@@ -29,7 +41,7 @@ const columns = (now) => [
 
 const streamLevels = { refused: 'critical', full: 'critical', waiting: 'warning' };
 const streams = (a) => table({ caption: 'Streams', rows: a.streams, key: (s) => s.topic, empty: 'No streams.', columns: [
-  { name: 'Topic', narrow: 'main', cell: (s) => link('topics', s.topic) },
+  { name: 'Topic', narrow: 'main', cell: (s) => link('topics', s.topic, s.topic, s.topic.startsWith('edgelog.') ? null : { tab: 'table', key: `${a.site}/` }) },
   { name: 'State', narrow: 'side', cell: (s) => status(streamLevels[s.state] ?? 'ok', label(s.state)) },
   { name: 'Backlog', num: true, cell: (s) => count(s.backlog) },
   { name: 'Size', num: true, cell: (s) => size(s.bytes) },
@@ -37,15 +49,19 @@ const streams = (a) => table({ caption: 'Streams', rows: a.streams, key: (s) => 
   { name: 'Receive rate', num: true, cell: (s) => rate(s.received_per_s) },
   { name: 'Send rate', num: true, cell: (s) => rate(s.sent_per_s) }] });
 
-const details = (a, { now }) => h('div', {},
+const details = (a, context, { now } = context) => h('div', {},
   heading('agents', 'Agents', a.name),
   h('p', { class: 'lead' }, state(a), a.reason && `: ${a.reason}`),
+  h('ul', { class: 'troubles' }, troubles(a).map((line) => h('li', {}, line)), a.notes.map((n) => h('li', { class: 'muted' }, `${n.subject}: ${n.text}`))),
   facts([['Last seen', ago(a.seen_ms, now)], ['Backlog', backlog(a)], oldest(a, a) && ['Oldest event', oldest(a, a)], eta(a) && ['ETA', eta(a)],
     ['Receive rate', rate(a.received_per_s)], ['Send rate', rate(a.sent_per_s)], ['Free disk', size(a.disk_free_bytes)],
-    ['Clock', clock(a)], ['Version', a.software], ['Gateway', a.gateway]]),
+    ['Clock', clock(a)], ['Version', a.software], ['Gateway', a.gateway], a.host ? ['Host', a.host] : ['Health', 'Unknown'],
+    a.site !== a.name && ['Site', a.site], a.bundle && ['Bundle', a.bundle], labels(a).length > 0 && ['Labels', labels(a)]]),
+  section('Devices', a.listed.failure ? h('p', { class: 'muted' }, a.listed.failure) : deviceTable(a.listed, context, a.site)),
   section('Streams at the last heartbeat', streams(a)),
   section('Losses', table({ caption: 'Losses', rows: a.losses, key: losses.key, columns: losses.columns, empty: 'No lost events, no dead letters.' })),
-  commands(`edgelog agent describe ${a.name}`, `edgelog consume edgelog.gaps --key ${a.name}`));
+  commands(`edgelog agent describe ${a.name}`, a.managed ? `sudo edgelog agent logs ${a.name}` : `edgelog device list --site ${word(a.site)}`, `edgelog consume edgelog.gaps --key ${a.name}`));
 
 export const render = (data, context) => (context.route.name ? details(data, context)
-  : list(data, context, { title: 'Agents', filters, columns: columns(context.now), none: 'No agent has connected to a gateway yet.' }));
+  : list(data, context, { title: 'Agents', filters, columns: columns(context.now), none: 'No agent has connected to a gateway yet.',
+    more: field('label', 'Label', context.route.query.label, 'region=north', (text) => context.set({ label: text, cursor: '' })) }));

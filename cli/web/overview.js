@@ -14,7 +14,9 @@ const stage = (name, view, figure, unit, ...details) => h('li', {},
   h('h3', {}, h('a', { href: `#/${view}` }, name)),
   h('p', { class: 'figure' }, figure, ' ', h('span', {}, unit)), details.map((line) => line && h('p', {}, line)));
 
-const pipeline = ({ sites, log, consumers, losses }, now) => h('ol', { class: 'pipeline' },
+const pipeline = ({ devices, sites, log, consumers, losses }, now) => h('ol', { class: 'pipeline' },
+  devices.devices === null ? stage('Devices', 'devices', count(null), 'not watched')
+    : stage('Devices', 'devices', count(devices.devices), 'known', `${count(devices.silent)} silent`, `${count(devices.low_batteries)} with a low battery`),
   stage('Sites', 'agents', `${count(sites.online)} of ${count(sites.agents)}`, 'online',
     `${plural(sites.backlog, 'event')} in backlog`, sites.oldest_ms && `Oldest: ${duration(now - sites.oldest_ms)}`),
   stage('Log', 'topics', count(log.events), 'events', `${size(log.bytes)} in ${plural(log.topics, 'topic')}`,
@@ -38,6 +40,7 @@ const nodes = (data) => table({ caption: 'Brokers', rows: data.nodes, key: (n) =
 export const render = (data, { now, redraw }) => h('div', {},
   h('h1', {}, data.alerts.length ? plural(data.alerts.length, 'active alert') : 'No active alerts'),
   h('ul', { class: 'alerts', hidden: !data.alerts.length }, data.alerts.map((a) => alert(a, data.now_ms))),
+  h('p', { class: 'lead' }, !data.devices.destinations && withCode('Alerts are sent to nobody. For mail or a webhook, give `edgelog watch` a `[[notify]]` table.')),
   section('Pipeline', pipeline(data, now)),
   h('div', { class: 'charts' },
     historyChart('Events stored per second', data.history, (p) => p.events_per_s, rate, redraw),

@@ -19,11 +19,12 @@ function merged(points, stepMs) {
   return [...buckets.values()].sort((a, b) => a.at_ms - b.at_ms);
 }
 
-export async function load({ name, query }, api) {
-  const id = JSON.stringify([name, query]), period = start(query.from ?? '1d');
+// With `device`, the chart stays with that one.
+export async function load({ name, query }, api, device) {
+  const id = JSON.stringify([name, query, device]), period = start(query.from ?? '1d');
   if (series?.id !== id) {
-    const keys = [...new Set((await api('messages', { limit: 200 })).messages.map((m) => m.key).filter(Boolean))].sort();
-    series = { id, keys, key: query.key ?? keys[0], field: query.field, fields: [], points: [], step_ms: 1, scanned: 0 };
+    const keys = device ? [device] : [...new Set((await api('messages', { limit: 200 })).messages.map((m) => m.key).filter(Boolean))].sort();
+    series = { id, keys, fixed: !!device, key: device ?? query.key ?? keys[0], field: query.field, fields: [], points: [], step_ms: 1, scanned: 0 };
   }
   const s = series, step = await api('series', { key: s.key, field: s.field, step_ms: s.step_ms, cursor: s.cursor, ...period });
   Object.assign(s, { field: step.field, fields: [...new Set([...s.fields, ...step.fields])].sort(), step_ms: step.step_ms,
@@ -35,15 +36,16 @@ export async function load({ name, query }, api) {
 
 const describe = ({ mean, min, max }) => (min === max ? String(min) : `${Number(mean.toPrecision(5))} (${min} to ${max})`);
 
-export function render({ series: s, failure }, { route: { query }, set, redraw }) {
+export function render({ series: s, failure, more_fields = [] }, { route: { query }, set, redraw }) {
   if (failure) return h('p', { class: 'pages' }, failure);
-  const device = field('search', 'Device', s.key, 'site/device', (key) => set({ key }));
+  const device = field('search', 'Device', s.key, 'site/device', (typed) => set({ key: typed }));
   device.querySelector('input').setAttribute('list', 'keys');
-  const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...s.fields, s.field])].filter(Boolean);
+  const key = s.fixed ? '' : s.key ?? '';
+  const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...s.fields, ...more_fields, s.field])].filter(Boolean);
   return h('div', { class: 'tall' },
-    h('div', { class: 'tools' }, device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
-      menu('field', 'Field', names.map((name) => [name, name]), s.field, (name) => set({ key: s.key ?? '', field: name })),
-      menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key: s.key ?? '', from }))),
+    h('div', { class: 'tools' }, !s.fixed && device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
+      menu('field', 'Field', names.map((name) => [name, name]), s.field, (name) => set({ key, field: name })),
+      menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key, from }))),
     h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, describe, redraw })),
     h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));
 }

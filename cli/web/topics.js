@@ -1,4 +1,5 @@
 // The list of topics, and one topic with its tabs.
+import * as entries from './entries.js';
 import * as events from './events.js';
 import { list, loader } from './list.js';
 import * as series from './series.js';
@@ -56,8 +57,13 @@ const settings = {
     commands(`edgelog topic set ${topic.name} --retention 30d`)),
 };
 
-const tabs = new Map([['', ['Events', events]], ['chart', ['Chart', series]], ['partitions', ['Partitions', partitions]], ['settings', ['Settings', settings]]]);
-const tabOf = ({ query }) => (tabs.has(query.tab) ? query.tab : '');
+const tabs = new Map([['events', ['Events', events]], ['table', ['Table', entries]], ['chart', ['Chart', series]], ['partitions', ['Partitions', partitions]], ['settings', ['Settings', settings]]]);
+
+// People read door entries as a table, unless the address has a filter that only the raw events have.
+function tabOf({ name, query }) {
+  if (tabs.has(query.tab)) return query.tab;
+  return /(^|[._-])doors?($|[._-])/i.test(name) && !['from', 'follow', 'partition'].some((filter) => query[filter]) ? 'table' : 'events';
+}
 
 // A tab that fails, such as for a token that may not read events, leaves the rest of the page standing.
 export async function load(route, api) {
@@ -70,7 +76,7 @@ export async function load(route, api) {
 
 function details(t, context) {
   const selected = tabOf(context.route), path = `#/topics/${encodeURIComponent(t.name)}`;
-  const tab = ([id, [name]]) => h('a', { href: id ? `${path}?tab=${id}` : path, 'aria-current': id === selected && 'page' }, name);
+  const tab = ([id, [name]]) => h('a', { href: `${path}?tab=${id}`, 'aria-current': id === selected && 'page' }, name);
   return h('div', {},
     heading('topics', 'Topics', t.name),
     facts([['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ['Events', count(t.events)], ['Retention', retention(t)],

@@ -118,6 +118,60 @@ groups:
           cause: "The topic is missing or not in the gateway's `topics`, or the log refuses its batches."
           remedy: "`edgelog agent describe` names the stream, the gateway's log the cause."
 
+      - alert: EdgelogSiteUnwell
+        expr: edgelog_fleet_agent_problem{problem="unwell"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Site {{ $labels.agent }} is not ready"
+          cause: "An input hears no devices, or its disk or certificate is in trouble."
+          remedy: "`edgelog agent describe` shows the cause that the site names."
+
+      - alert: EdgelogSiteCloned
+        expr: edgelog_fleet_agent_problem{problem="twin"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two machines use the name {{ $labels.agent }}"
+          cause: "An enrolled image was cloned."
+          remedy: "Stop the copy, empty its data folder and enrol it under a name of its own."
+
+      - alert: EdgelogSiteSettingsFailed
+        expr: edgelog_fleet_agent_problem{problem="order"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Site {{ $labels.agent }} does not run its newest settings"
+          cause: "It has refused or reverted its bundle."
+          remedy: "Correct the bundle and run `edgelog fleet apply` again."
+
+      - alert: EdgelogSiteSilent
+        expr: edgelog_site_problem{problem="silent"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No events from the devices of {{ $labels.site }}"
+          cause: "The agent is well, but all its devices fell silent together."
+          remedy: "Check their hub or their MQTT server."
+
+      - alert: EdgelogTooManyDevices
+        expr: edgelog_site_problem{problem="too_many"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some devices of {{ $labels.site }} are not watched"
+          cause: "The site or the fleet has reached the limit of devices."
+          remedy: "Correct the mapping's device names, then run `edgelog device forget SITE/`."
+
+      - alert: EdgelogWatchDown
+        expr: edgelog_watch_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Alerts or devices are not watched"
+          cause: "`edgelog watch` has stopped, cannot read the events, or cannot reach a destination."
+          remedy: "`edgelog status` names the cause."
+
       - alert: EdgelogSiteBehind
         expr: edgelog_fleet_agent_backlog_age_seconds > 900 and deriv(edgelog_fleet_agent_backlog_events[10m]) >= 0
         for: 10m

@@ -1,11 +1,16 @@
 #!/usr/bin/env python3
-"""The console in front of a large fleet: the time of each list and the peak of its memory.
+"""The console and `edgelog watch` in front of a large fleet: the time of each list, the events a second that watch
+follows, and the peak of their memory.
 
-The broker and its topics are real. The fleet's records are generated, and keep arriving as one gateway writes them."""
+The broker and its topics are real. The fleet's records are generated, and keep arriving as one gateway writes them.
+kcat writes the events of all devices in turn. `--rounds 10 --topics 100` is a short form."""
 import itertools
+import os
 import re
+import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
@@ -16,10 +21,16 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from rounds import Figure
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / 'cli'))
-from world import now_ms, report, world
+from world import BASE, now_ms, report, until, world
+
+# isort: split
+from console import Watch
+from procs import metrics, programs
 
 PATHS = [*(f'api/v1/{path}' for path in (
     'overview', 'agents?sort=-urgency', 'agents?sort=-backlog&limit=500', 'agents?text=99&show=backlog',
+    'devices?sort=-urgency', 'devices?sort=-seen&limit=500', 'devices?text=Sensor-7&show=battery',
+    'devices?sort=-urgency&values=1', 'devices?site=building-00007&values=1',
     'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'topics/topic-0/messages')), 'metrics']
 
 
@@ -49,29 +60,90 @@ def milliseconds(path):
     return 1000 * (time.monotonic() - began)
 
 
-def main():
-    from procs import programs
+def turns(args):
+    """The lines for kcat, in portions of --rate events."""
+    lines = (f'building-{i % args.agents:05}/sensor-{i // args.agents}|{{"temperature_c":{15 + i % 97 / 10:.1f},'
+             f'"humidity_percent":{30 + i % 41},"battery_percent":{i % 101}}}\n'
+             for i in sorted(range(args.devices), key=lambda i: i % args.agents))
+    return list(iter(lambda: ''.join(itertools.islice(lines, args.rate)).encode(), b''))
+
+
+def peak_mb(process):
+    return int(re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{process.pid}/status').read_text())[1]) * 1024 / 1e6
+
+
+def cpu_seconds(process):
+    return sum(map(int, Path(f'/proc/{process.pid}/stat').read_text().split()[13:15])) / os.sysconf('SC_CLK_TCK')
+
+
+def arguments():
     parser = harness.parser(__doc__, builds=True)
     parser.add_argument('--agents', type=int, default=10_000)
+    parser.add_argument('--devices', type=int, default=1_000_000)
+    parser.add_argument('--rate', type=int, default=100_000, help='events a second')
     parser.add_argument('--topics', type=int, default=1000, help='of 3 partitions; every twentieth has a group')
     parser.add_argument('--rounds', type=int, default=45, help='each takes a second and asks for every list')
-    args = parser.parse_args()
-    with world.opened(programs(args.bin)):
-        fleet, times = reports(args.agents), {path: [] for path in PATHS}
+    return parser.parse_args()
+
+
+def start_kcat():
+    return subprocess.Popen(['kcat', '-P', '-b', world.log.brokers, '-t', 'climate', '-K', '|', '-z', 'gzip', '-X',
+                             'compression.level=1', '-X', 'batch.num.messages=100', '-H', 'edgelog.origin=0'],
+                            stdin=subprocess.PIPE)
+
+
+def write_events(portions, pause):
+    """Returns how many there were."""
+    count, began = 0, time.monotonic()
+    with start_kcat() as kcat:
+        for i, portion in enumerate(portions):
+            time.sleep(max(0, began + i * pause - time.monotonic()))
+            kcat.stdin.write(portion)
+            count += portion.count(b'\n')
+    assert kcat.returncode == 0
+    return count
+
+
+def main():
+    args = arguments()
+    with world.opened(programs(args.bin)), ThreadPoolExecutor() as pool:
+        fleet, times, portions = reports(args.agents), {path: [] for path in PATHS}, turns(args)
         populate(args, fleet)
+        world.topic('climate', partitions=3)
+        watch = Watch(world.bin, world.log.brokers, BASE + 801, world.folder)
+        world.started.callback(watch.stop)
+        watch.start()
         world.start_console('--refresh', '5s')
-        assert (world.api('agents')['matching'], world.api('topics')['matching']) == (args.agents, args.topics)
+        assert (world.api('agents')['matching'], world.api('topics')['matching']) == (args.agents, args.topics + 1)
+
+        def beat():
+            world.produce('edgelog.fleet', itertools.islice(fleet, 500))
+
+        def followed():
+            return metrics(watch.url)['edgelog_watch_events_total']
+
+        print(f'Listing {args.devices:,} devices', file=sys.stderr)
+        write_events(portions, 0)
+        until(lambda: beat() or time.sleep(0.75) or world.api('devices')['matching'] == args.devices, 'all are listed', 600)
+        before, cpu, start = followed(), cpu_seconds(watch.process), time.monotonic()
+        written = pool.submit(write_events, itertools.islice(itertools.cycle(portions), args.rounds), 1)
         for _ in range(args.rounds):
             began = time.monotonic()
-            world.produce('edgelog.fleet', itertools.islice(fleet, 500))
+            beat()
             for path in PATHS:
                 times[path].append(milliseconds(path))
             time.sleep(max(0, began + 1 - time.monotonic()))
-        print(f'{args.agents:,} agents, {args.topics:,} topics; ms, median and range; goal for lists: 100')
+        events, offered = written.result(), time.monotonic() - start
+        until(lambda: followed() >= before + events, 'watch has read all events')
+        behind, cpu = time.monotonic() - start - offered, cpu_seconds(watch.process) - cpu
+
+        print(f'{args.agents:,} agents, {args.devices:,} devices, {args.topics:,} topics; ms, median and range; '
+              'goal for lists: 100')
         for path in PATHS:
-            print(f'  {path:<42}{Figure(times[path]):.1f}')
-        peak = re.search(r'VmHWM:\s*(\d+)', Path(f'/proc/{world.console.process.pid}/status').read_text())[1]
-        print(f'peak memory: {int(peak) * 1024 / 1e6:.0f} MB; goal: 100')
+            print(f'  {path:<48}{Figure(times[path]):.1f}')
+        print(f'watch: {events:,} events in {offered:.1f} s ({events / offered:,.0f} a second), all read {behind:.1f} s later; '
+              f'{events / cpu:,.0f} for each second of processor time; goal: 100,000')
+        print(f'peak memory: watch {peak_mb(watch.process):.0f} MB, goal: 300; console {peak_mb(world.console.process):.0f} MB')
 
 
 if __name__ == '__main__':

@@ -22,11 +22,12 @@ def axe_source():
 
 
 class Browser:
-    def __init__(self, profile):
+    def __init__(self, profile, downloads=None):
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which('chromium')
         for flag in (*FLAGS, f'--user-data-dir={profile}', *(['--no-sandbox'] if os.geteuid() == 0 else [])):
             options.add_argument(flag)
+        options.add_experimental_option('prefs', {'download.default_directory': str(downloads or profile)})
         options.set_capability('goog:loggingPrefs', {'browser': 'SEVERE'})
         self.driver = webdriver.Chrome(service=Service(shutil.which('chromedriver')), options=options)
         self.driver.set_script_timeout(SECONDS)

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """The console in Chromium, in front of real sites. With SCREENSHOTS=DIR it saves a picture of every view."""
+import csv
 import importlib.util
 import json
 import os
+import re
 import shutil
 import sys
 import unittest
@@ -12,9 +14,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
 
 # isort: split
+from building import MARKUP, Sites, event, furnish
 from world import BASE, kafka, main, now_ms, report, until, world, write_text
 
-MARKUP = '<img src=x onerror=alert(1)>'
 VIEWS = {  # and a text that shows that it has loaded
     '': 'Pipeline', 'agents': 'house-2', 'agents/depot': 'oldest events dropped', 'losses': 'Dead letters',
     'topics': 'Retention', 'topics/climate': 'newest first', 'topics/climate?tab=chart&field=temperature_c': r'\d values?',
@@ -23,15 +25,14 @@ VIEWS = {  # and a text that shows that it has loaded
     'groups/billing': 'Lag in events', 'connectors': 'archive', 'queries': 'warm', 'queries/warm': 'Latest results',
     'agents/absent': 'Cannot load'}
 
+BUILDING = {
+    'devices': r'rotterdam-hq/archive\s+Silent', 'devices?show=battery': 'Low, 9 %', 'devices/absent': 'not among the devices',
+    'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
+    'devices/rotterdam-hq%2Ffront-door': r'Person\s+Direction[^]*denied',
+    'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1'}
 
-class Page(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.sites = world.start_sites('house-1', 'house-2')
-        world.start_console('--workers', f'{world.start_connect("doors")},{world.start_streams()}')
-        cls.browser = Browser(world.folder / 'profile')
-        cls.addClassCleanup(cls.browser.driver.quit)
 
+class InBrowser(unittest.TestCase):
     def tearDown(self):
         self.assertEqual(self.browser.errors(), [])
 
@@ -46,7 +47,74 @@ class Page(unittest.TestCase):
             with self.subTest(view=name, width=width):
                 self.assertEqual(self.browser.violations(), [])
             if folder := os.environ.get('SCREENSHOTS'):
-                self.browser.driver.save_screenshot(f'{folder}/{width}-{name.replace("/", "-") or "overview"}.png')
+                self.browser.driver.save_screenshot(f'{folder}/{width}-{re.sub(r"[^a-z0-9]+", "-", name) or "overview"}.png')
+
+
+class Devices(InBrowser):
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(Sites('rotterdam-hq'))
+        world.topic('climate', partitions=3)
+        world.run('topic', 'set', 'climate', '--retention', '7d', '--yes')
+        world.topic('doors', partitions=3)
+        furnish('rotterdam-hq')
+        watch = world.start('watch', world.bin / 'edgelog', 'watch', '--admin', f'127.0.0.1:{BASE + 802}')
+        world.start_console()
+        cls.addClassCleanup(world.console.stop)
+        cls.addClassCleanup(world.run, 'topic', 'delete', 'edgelog.watch', '--yes')
+        cls.addClassCleanup(watch.stop)
+        cls.browser = Browser(world.folder / 'devices-profile', world.folder / 'downloads')
+        cls.addClassCleanup(cls.browser.driver.quit)
+
+    def downloaded(self, name):
+        self.browser.tab_to('[name=download]')
+        file = world.folder / 'downloads' / name
+        until(file.exists, f'{name} is saved')
+        with file.open(encoding='utf-8-sig', newline='') as text:
+            return list(csv.DictReader(text))
+
+    def test_every_view_is_accessible_and_fits(self):
+        for view, text in BUILDING.items():
+            self.open(view).shows(text)
+            self.examine(view)
+
+    def test_a_chart_is_one_click_from_the_site(self):
+        page = self.open('agents/rotterdam-hq')
+        page.tab_to('a[href*="kitchen?tab=chart&field=co2_ppm"]')
+        page.shows(r'kitchen[^]*Low, 9 %[^]*14\d values')
+        self.assertEqual(page.run('return document.querySelector("[name=field]").value'), 'co2_ppm')
+
+    def test_text_of_devices_stays_text_on_the_page_and_in_downloads(self):
+        key = f'rotterdam-hq/={MARKUP}?#%'
+        # Its new fields appear in a later step of the download than the first.
+        world.topic('side-doors', [*(event('elsewhere', now_ms(), event='opened') for _ in range(9000)),
+                                   event(key, now_ms(), event='badge', person='=1+1', card=2**70, **{MARKUP: MARKUP})])
+        page = self.open('agents/rotterdam-hq?text=IMG')
+        page.shows('onerror=alert.*\\s+Learning')
+        self.assertEqual([(row['device'], row['person']) for row in self.downloaded('devices-rotterdam-hq.csv')],
+                         [(f"'={MARKUP}?#%", "'=1+1")])
+        page.tab_to('td.main a[href*=onerror]')
+        page.shows(f'1 event, newest first[^]*{2**70}')
+        self.assertEqual(page.run('return document.images.length'), 0)
+        self.examine('markup')
+        self.open('topics/side-doors').shows('100 events')
+        rows = self.downloaded('side-doors.csv')
+        self.assertEqual((len(rows), rows[0]['card'], rows[-1]['card'], rows[-1][MARKUP]), (9001, '', str(2**70), MARKUP))
+
+    def test_the_period_limits_table_and_download(self):
+        self.open('topics/doors?key=rotterdam-hq/garage&period=1&text=DENIED').shows(r'1[34] events, newest first')
+        rows = self.downloaded('doors-rotterdam-hq-garage.csv')
+        self.assertIn(len(rows), (13, 14))
+        self.assertEqual({(row['device'], row['result']) for row in rows}, {('garage-door', 'denied')})
+
+
+class Page(InBrowser):
+    @classmethod
+    def setUpClass(cls):
+        cls.sites = world.start_sites('house-1', 'house-2')
+        world.start_console('--workers', f'{world.start_connect("doors")},{world.start_streams()}')
+        cls.browser = Browser(world.folder / 'profile')
+        cls.addClassCleanup(cls.browser.driver.quit)
 
     def test_a_site_goes_offline_returns_and_drains(self):
         page, site = self.open('', 390), self.sites[1]

@@ -1,0 +1,37 @@
+#pragma once
+// The console's copy of edgelog.devices, which a thread of its own keeps current. Any thread.
+#include <atomic>
+#include <mutex>
+#include <thread>
+
+#include "cli/devices/device_list.h"
+#include "cli/kafka/cluster.h"
+
+namespace edgelog::cli {
+
+struct DevicePage {
+  std::vector<DeviceRow> rows;
+  std::int64_t matching = 0;
+  std::vector<std::pair<std::string_view, std::int64_t>> counts;
+  std::string trouble;  // why the list is incomplete or old
+};
+
+class DeviceMirror {
+ public:
+  explicit DeviceMirror(ClusterOptions options);
+  ~DeviceMirror();
+
+  // The rows from `begin` up to the query's rows_max, without readings.
+  Result<DevicePage> page(const std::vector<SiteDevices>& sites, const DeviceQuery& query, std::size_t begin) const;
+
+ private:
+  void run(const ClusterOptions& options);
+
+  mutable std::mutex mutex_;
+  Registry registry_;
+  std::string trouble_ = "The console is still reading the list of devices.";
+  std::atomic<bool> stopping_{false};
+  std::thread thread_;
+};
+
+}  // namespace edgelog::cli

@@ -1,0 +1,70 @@
+// What `edgelog watch` takes from a snapshot: which findings are mere consequences, and what cannot be known.
+#include <set>
+
+#include "cli/alerts/ledger.h"
+#include "cli/model/format.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::cli {
+namespace {
+
+bool is_among(std::string_view kind, std::initializer_list<std::string_view> kinds) {
+  return std::ranges::find(kinds, kind) != kinds.end();
+}
+
+// A site tells these itself, so they are unknown while it is away.
+bool is_told_by_agent(std::string_view kind) {
+  return is_among(kind, {"log_full", "blocked", "catching_up", "clock", "unwell", "order"});
+}
+
+bool is_about_sites(std::string_view kind) {
+  return is_told_by_agent(kind) || is_among(kind, {"offline", "silent", "gateway", "twin", "site_silent"});
+}
+
+// The gateways through which several agents were connected and none is heard any more, with their number.
+std::map<std::string, std::int64_t> failed_gateways(const std::vector<Agent>& agents) {
+  std::map<std::string, std::int64_t> silent;
+  std::set<std::string_view> working;
+  for (const Agent& agent : agents) {
+    if (agent.state == AgentState::silent) ++silent[agent.report->gateway];
+    if (agent.connected()) working.insert(agent.report->gateway);
+  }
+  std::erase_if(silent, [&](const auto& pair) { return pair.second < 2 || working.contains(pair.first); });
+  return silent;
+}
+
+bool cannot_be_known(const Snapshot& snapshot, const Finding& finding) {
+  const std::string& kind = finding.kind;
+  if (kind == "unreadable") return false;
+  if (!snapshot.unreadable.empty()) return true;
+  if (is_among(kind, {"connector", "query"})) return !snapshot.silent_workers.empty();
+  if (is_among(kind, {"disk", "disk_full", "overdue", "group_lag", "group_overtaken"}))
+    return !std::ranges::all_of(snapshot.nodes, &Node::online);
+  if (kind == "site_silent") {
+    const SiteDevices* site = find_named(snapshot.sites, finding.subject);
+    return site != nullptr && site->silent;
+  }
+  const Agent* agent = find_named(snapshot.agents, finding.subject);
+  if (!agent) return false;
+  return kind == "offline" ? !agent->connected() : is_told_by_agent(kind) && agent->flow.backlog < 0;
+}
+
+}  // namespace
+
+Observation observe(const Snapshot& snapshot) {
+  Observation seen{findings_of(snapshot), [&snapshot](const Finding& one) { return cannot_be_known(snapshot, one); }};
+  const auto gateways = failed_gateways(snapshot.agents);
+  for (const auto& [name, agents] : gateways) seen.findings.push_back({"gateway", name, plural(agents, "agent")});
+  const Topic* fleet = find_named(snapshot.topics, uplink::fleet_topic);
+  const bool fleet_is_old = fleet != nullptr && fleet->sum(&Partition::offline) > 0;
+  std::erase_if(seen.findings, [&](const Finding& finding) {
+    if (fleet_is_old && is_about_sites(finding.kind)) return true;
+    return finding.kind == "silent" && gateways.contains(find_named(snapshot.agents, finding.subject)->report->gateway);
+  });
+  // A dead link shows first as one and then as the other. That is one outage.
+  for (Finding& finding : seen.findings)
+    if (finding.kind == "silent") finding = {"offline", finding.subject, "no heartbeat", finding.since_ms};
+  return seen;
+}
+
+}  // namespace edgelog::cli

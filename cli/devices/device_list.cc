@@ -1,0 +1,225 @@
+#include "cli/devices/device_list.h"
+
+#include <fmt/format.h>
+
+#include "cli/model/object.h"
+#include "common/text/utf8.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::array<std::string_view, 7> device_filters{"all",      "attention",   "silent",   "battery",
+                                                         "learning", "site_silent", "site_away"};
+constexpr std::array<std::string_view, 4> device_figures{"name", "urgency", "seen", "battery"};
+
+template <std::size_t size>
+Result<std::size_t> index_among(const std::array<std::string_view, size>& names, std::string_view wanted,
+                                std::string_view setting) {
+  const auto found = std::ranges::find(names, wanted.empty() ? names[0] : wanted);
+  if (found != names.end()) return static_cast<std::size_t>(found - names.begin());
+  return Error{Code::invalid,
+               fmt::format("{}: expected one of {}, got \"{}\"", setting, fmt::join(names, ", "), wanted)};
+}
+
+DeviceState device_state(const SiteDevices* site, const Device& device) {
+  if (site && !site->present) return DeviceState::site_away;
+  if (site && site->silent) return DeviceState::site_silent;
+  if (device.silent) return site ? DeviceState::silent : DeviceState::site_away;
+  return device.rhythm.learning() ? DeviceState::learning : DeviceState::ok;
+}
+
+// In the order of device_filters.
+std::array<bool, device_filters.size()> passes(const Device& device, DeviceState state) {
+  const bool low = device.low_battery();
+  return {true,
+          low || state >= DeviceState::site_silent,
+          state == DeviceState::silent,
+          low,
+          state == DeviceState::learning,
+          state == DeviceState::site_silent,
+          state == DeviceState::site_away};
+}
+
+// In the order of device_figures.
+std::int64_t figure_of(const Device& device, DeviceState state, std::size_t figure) {
+  constexpr int no_battery = 101;
+  switch (figure) {
+    case 1:
+      return (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) + (device.low_battery() ? 1 : 0);
+    case 2: return -device.last_ms;
+    case 3: return device.battery_percent >= 0 ? device.battery_percent : device.low_battery() ? 0 : no_battery;
+    default: return 0;
+  }
+}
+
+// Searches "site/device". SearchText allocates for each key, which is too slow for a million, so ASCII goes directly.
+class KeySearch {
+ public:
+  explicit KeySearch(std::string_view typed) : search_(typed) {}
+
+  void enter(std::string_view site) {
+    site_bytes_ = 0;
+    site_plain_ = copy(std::string(site) + '/');
+    site_bytes_ = key_.size();
+    whole_site_ = search_.is_in(key_);
+  }
+
+  bool finds(std::string_view device) {
+    if (whole_site_) return true;
+    if (!copy(device) || !site_plain_) return search_.is_in(key_);
+    return key_.find(search_.folded_text()) != std::string::npos;
+  }
+
+ private:
+  static bool is_plain(std::string_view text) {
+    return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
+  }
+  static char lowered(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+  // Puts `text` behind the site, and tells whether it is ASCII.
+  bool copy(std::string_view text) {
+    key_.resize(site_bytes_ + text.size());
+    std::ranges::transform(text, key_.data() + site_bytes_, lowered);
+    return is_plain(text);
+  }
+
+  SearchText search_;
+  std::string key_;
+  std::size_t site_bytes_ = 0;
+  bool site_plain_ = true, whole_site_ = false;
+};
+
+// Keeps the `size_max` smallest entries in at most twice that space.
+class Shortlist {
+ public:
+  using Entry = DeviceListing::Entry;
+  explicit Shortlist(std::size_t size_max) : size_max_(size_max) {}
+
+  void add(const Entry& entry) {
+    if (size_max_ == 0 || (cut_ && !before(entry, entries_[size_max_ - 1]))) return;
+    entries_.push_back(entry);
+    if (entries_.size() / 2 < size_max_) return;
+    std::ranges::nth_element(entries_, entries_.begin() + static_cast<std::ptrdiff_t>(size_max_ - 1), before);
+    entries_.resize(size_max_);
+    cut_ = true;
+  }
+
+  std::vector<Entry> take() {
+    std::ranges::sort(entries_, before);
+    entries_.resize(std::min(entries_.size(), size_max_));
+    return std::move(entries_);
+  }
+
+ private:
+  static constexpr auto before = [](const Entry& a, const Entry& b) {
+    return a.rank != b.rank ? a.rank < b.rank : a.order < b.order;
+  };
+
+  const std::size_t size_max_;
+  std::vector<Entry> entries_;
+  bool cut_ = false;
+};
+
+void add_object_readings(std::vector<Reading>& readings, json::Reader& reader, std::string_view text,
+                         const Reading& outer) {
+  constexpr std::size_t readings_max = 64, text_bytes_max = 256;
+  const Object object(reader, text);
+  for (const auto& [name, value] : object.fields()) {
+    Reading reading = outer;
+    reading.name += name.substr(0, text_bytes_max);
+    if (value.raw.starts_with('{') && std::ranges::count(outer.name, '.') < 2) {
+      reading.name += '.';
+      add_object_readings(readings, reader, value.raw, reading);
+      continue;
+    }
+    const bool cut = value.text.size() > text_bytes_max;
+    reading.kind = cut ? json::Kind::string : value.kind;
+    reading.text = value.text.substr(0, text_bytes_max);
+    if (cut) reading.text = reading.text.substr(0, text::valid_utf8(reading.text)) + "…";
+    if (const auto old = std::ranges::find(readings, reading.name, &Reading::name); old != readings.end())
+      *old = std::move(reading);
+    else if (readings.size() < readings_max)
+      readings.push_back(std::move(reading));
+  }
+}
+
+}  // namespace
+
+Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceQuery& query) {
+  const bool descending = query.list.sort.starts_with('-');
+  const auto filter = index_among(device_filters, query.list.show, "show");
+  if (!filter) return filter.error();
+  const auto figure = index_among(device_figures, std::string_view(query.list.sort).substr(descending ? 1 : 0), "sort");
+  if (!figure) return figure.error();
+
+  const std::string_view site_of_key = registry.site_of(query.key);
+  KeySearch search(query.list.text);
+  Shortlist shortlist(query.rows_max);
+  std::array<std::int64_t, device_filters.size()> counts{};
+  const std::size_t shown = *filter, sorted_by = *figure;
+  const std::int64_t sign = descending ? -1 : 1, order_sign = sorted_by == 0 ? sign : 1;
+  for (const auto& site : registry.sites()) {
+    if (!query.site.empty() && site.first != query.site) continue;
+    if (!query.key.empty() && site.first != site_of_key) continue;
+    const SiteDevices* summary = find_named(sites, site.first);
+    search.enter(site.first);
+    for (const Device& device : site.second.devices) {
+      if (!query.key.empty() && device.name != std::string_view(query.key).substr(site_of_key.size() + 1)) continue;
+      if (!search.finds(device.name)) continue;
+      const DeviceState state = device_state(summary, device);
+      const auto passed = passes(device, state);
+      for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
+      if (passed[shown])
+        shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, &device});
+    }
+  }
+  DeviceListing listing{shortlist.take(), counts[shown]};
+  for (std::size_t i = 0; i < counts.size(); ++i) listing.counts.emplace_back(device_filters[i], counts[i]);
+  return listing;
+}
+
+DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceListing::Entry& entry) {
+  const SiteDevices* site = find_named(sites, entry.site->first);
+  DeviceRow row{entry.site->first, site ? site->agent : "", *entry.device, device_state(site, *entry.device)};
+  for (const Latest& latest : row.device.latest) row.sources.push_back(registry.source(latest.source));
+  return row;
+}
+
+void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Event& event, const std::string& topic) {
+  if (!event.value) return;
+  reader.clear(event.value->size(), 1);
+  add_object_readings(readings, reader, *event.value, {.topic = topic, .time_ms = event.time_ms});
+}
+
+std::string readings_text(const std::vector<Reading>& readings) {
+  std::string text;
+  for (const Reading& reading : readings)
+    text += fmt::format("{}{}={}", text.empty() ? "" : " ", reading.name, reading.text);
+  return text;
+}
+
+void describe(Document& out, const DeviceRow& row) {
+  const Device& device = row.device;
+  out.put("key", row.key());
+  out.put("site", row.site);
+  out.put("name", device.name);
+  out.put("agent", row.agent);
+  out.put("state", row.state_name());
+  out.put("last_ms", device.last_ms);
+  out.put("silent_after_ms", row.silent_after_ms());
+  out.put("battery_percent", device.battery_percent);
+  out.put("battery_low", device.low_battery());
+  out.put("topic", row.sources.empty() ? "" : row.sources.back().topic);
+  out.put("row_ms", device.written_ms);
+  out.put_rows("values", row.readings, [&](const Reading& reading) {
+    out.put("name", reading.name);
+    if (reading.kind == json::Kind::string)
+      out.put("value", reading.text);
+    else
+      out.put_json("value", reading.text);
+    out.put("text", reading.text);
+    out.put("topic", reading.topic);
+    out.put("time_ms", reading.time_ms);
+  });
+}
+
+}  // namespace edgelog::cli

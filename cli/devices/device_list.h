@@ -1,0 +1,64 @@
+#pragma once
+// Filters, sorts and describes devices, for `edgelog device list` and the console.
+#include "cli/devices/registry.h"
+#include "cli/model/document.h"
+#include "cli/model/listing.h"
+
+namespace edgelog::cli {
+
+// In order of urgency. While a site is away or silent as a whole, nothing is said about its single devices.
+enum class DeviceState : std::uint8_t { ok, learning, site_away, site_silent, silent };
+inline constexpr std::string_view device_state_names[] = {"ok", "learning", "site_away", "site_silent", "silent"};
+
+// The latest value of one field.
+struct Reading {
+  std::string name, topic;
+  json::Kind kind = json::Kind::null;
+  std::string text;  // a string without its quotes; anything else as the device wrote it
+  std::int64_t time_ms = 0;
+};
+
+// A copy of a device that no longer depends on the registry.
+struct DeviceRow {
+  std::string site, agent;
+  Device device;
+  DeviceState state = DeviceState::ok;
+  std::vector<Source> sources;    // of each of device.latest
+  std::vector<Reading> readings;  // empty until they are fetched, and once retention has deleted the events
+
+  std::string key() const { return site + '/' + device.name; }
+  std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }
+  std::int64_t silent_after_ms() const { return device.rhythm.learning() ? unknown : device.rhythm.limit_ms(); }
+};
+
+struct DeviceQuery {
+  ListQuery list;    // its text is a part of the key
+  std::string site;  // empty: all
+  std::size_t rows_max = SIZE_MAX;
+  std::string key = {};  // empty: all
+};
+
+// Valid while the registry does not change.
+struct DeviceListing {
+  struct Entry {
+    std::int64_t rank, order;
+    const Registry::Sites::value_type* site;
+    const Device* device;
+  };
+  std::vector<Entry> entries;  // the first `rows_max`
+  std::int64_t matching = 0;
+  std::vector<std::pair<std::string_view, std::int64_t>> counts;  // how many each filter would show
+};
+
+// `sites` are those of a snapshot. Code::invalid names the filters or figures that exist.
+Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceQuery& query);
+DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceListing::Entry& entry);
+
+// Adds the fields of an event to the readings, replacing those of the same name.
+void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Event& event, const std::string& topic);
+// temperature_c=21.5 open=true
+std::string readings_text(const std::vector<Reading>& readings);
+
+void describe(Document& out, const DeviceRow& row);
+
+}  // namespace edgelog::cli

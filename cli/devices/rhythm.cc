@@ -1,0 +1,23 @@
+#include "cli/devices/rhythm.h"
+
+#include <algorithm>
+
+namespace edgelog::cli {
+
+void Rhythm::add(std::int64_t gap_ms, std::int64_t time_ms) {
+  constexpr std::int64_t week_ms = 7 * 86'400'000LL;
+  const auto its_week = static_cast<std::int32_t>(std::clamp<std::int64_t>(time_ms / week_ms, 0, INT32_MAX));
+  // A clock that was far ahead must not stop the weeks for good. Partitions that are read in turn may be a week apart.
+  if (its_week > week) longest_s = {0, longest_s[0], longest_s[1]};
+  if (its_week > week || its_week < week - 3) week = its_week;
+  const std::int64_t gap = std::clamp<std::int64_t>(gap_ms, 0, limit_ms_max);
+  longest_s[0] = std::max(longest_s[0], static_cast<std::int32_t>(gap / 1000));
+  observed_ms = static_cast<std::int32_t>(std::min<std::int64_t>(lesson_ms, observed_ms + gap));
+  events = std::min(lesson_events, events + 1);
+}
+
+std::int64_t Rhythm::limit_ms() const {
+  return std::clamp(std::int64_t{3000} * std::ranges::max(longest_s), limit_ms_min, limit_ms_max);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,22 @@
+#pragma once
+// How each site is in its own words, and its labels, from the records of edgelog.sites (docs/formats.md, "Sites").
+#include "cli/model/fleet.h"
+
+namespace edgelog::cli {
+
+class Healths {
+ public:
+  void add(const EventView& record);
+  void clear() { entries_.clear(); }
+  // Gives each agent its report and its labels.
+  void attach(std::vector<Agent>& agents) const;
+
+ private:
+  struct Entry {
+    std::shared_ptr<const fleet::ReportRecord> health;
+    std::shared_ptr<const fleet::Labels> labels;
+  };
+  std::map<std::string, Entry, std::less<>> entries_;
+};
+
+}  // namespace edgelog::cli

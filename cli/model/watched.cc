@@ -1,0 +1,60 @@
+#include "cli/model/watched.h"
+
+#include "cli/model/object.h"
+
+namespace edgelog::cli {
+
+Presences presence_of(const std::vector<Agent>& agents) {
+  Presences sites;
+  for (const Agent& agent : agents) {
+    Presence& site = sites.try_emplace(agent.site(), Presence{true, agent.report->seen_ms, agent.name}).first->second;
+    site.present = site.present && agent.delivers();
+    site.seen_ms = std::min(site.seen_ms, agent.report->seen_ms);
+  }
+  return sites;
+}
+
+void Watched::add(const EventView& record) {
+  constexpr std::size_t troubles_max = 32, trouble_bytes_max = 512;
+  if (record.key() == watch_state_key) {
+    const Object told = Object::parse(reader_, record.value());
+    state_ = {told.valid() ? record.time_ms : unknown, told.count("destinations")};
+    for (const json::Value& trouble : told.array("troubles", troubles_max))
+      state_.troubles.emplace_back(trouble.text.substr(0, trouble_bytes_max));
+  }
+  if (!record.key().starts_with(watch_site_prefix)) return;
+  const std::string name(record.key().substr(watch_site_prefix.size(), 256));
+  const Object told = Object::parse(reader_, record.value());
+  sites_.erase(name);
+  if (!told.valid() || sites_.size() >= sites_max) return;
+  const auto count = [&](std::string_view field) { return std::max<std::int64_t>(0, told.count(field)); };
+  sites_[name] = {name,
+                  count("devices"),
+                  count("silent_devices"),
+                  count("low_batteries"),
+                  told.is_true("silent"),
+                  told.is_true("overfull"),
+                  told.count("last_ms")};
+}
+
+void Watched::clear() {
+  state_ = {};
+  sites_.clear();
+}
+
+std::vector<SiteDevices> Watched::sites(const std::vector<Agent>& agents) const {
+  std::vector<SiteDevices> all;
+  if (sites_.empty()) return all;
+  const Presences presences = presence_of(agents);
+  all.reserve(sites_.size());
+  for (const auto& [name, site] : sites_) {
+    all.push_back(site);
+    const auto found = presences.find(name);
+    if (found == presences.end()) continue;
+    all.back().present = found->second.present;
+    all.back().agent = found->second.agent;
+  }
+  return all;
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,62 @@
+#pragma once
+// What `edgelog watch` tells about itself and about each site's devices, from the records of edgelog.watch
+// (docs/formats.md, "Watch"). It holds counts and no device's name, so it may be part of a snapshot.
+#include "cli/model/fleet.h"
+
+namespace edgelog::cli {
+
+inline constexpr const char* watch_topic = "edgelog.watch";
+inline constexpr const char* devices_topic = "edgelog.devices";
+inline constexpr const char* alerts_topic = "edgelog.alerts";
+inline constexpr const char* watch_group = "edgelog-watch";
+inline constexpr std::string_view watch_state_key = "state", watch_site_prefix = "site/";
+
+struct WatchState {
+  static constexpr std::int64_t period_ms = 30'000;  // it is written at least this often
+
+  std::int64_t written_ms = unknown;  // unknown: it has never run
+  std::int64_t destinations = unknown;
+  std::vector<std::string> troubles;
+
+  bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
+};
+
+struct SiteDevices {
+  std::string name;
+  std::int64_t devices = 0, silent_devices = 0, low_batteries = 0;
+  bool silent = false;    // all its devices are quiet together
+  bool overfull = false;  // it has devices beyond the limits
+  std::int64_t last_ms = unknown;
+  bool present = false;  // see presence_of()
+  std::string agent = {};
+
+  bool operator==(const SiteDevices&) const = default;
+};
+
+struct Presence {
+  bool present = true;  // each of the site's agents is online, caught up and hears its devices
+  std::int64_t seen_ms = 0;
+  std::string agent;  // the first one
+};
+using Presences = std::map<std::string, Presence, std::less<>>;
+
+// By the site's name in the keys of events, which several agents may share.
+Presences presence_of(const std::vector<Agent>& agents);
+
+class Watched {
+ public:
+  static constexpr std::size_t sites_max = Fleet::agents_max;
+
+  void add(const EventView& record);
+  void clear();
+  const WatchState& state() const { return state_; }
+  // By name.
+  std::vector<SiteDevices> sites(const std::vector<Agent>& agents) const;
+
+ private:
+  WatchState state_;
+  std::map<std::string, SiteDevices, std::less<>> sites_;
+  json::Reader reader_;
+};
+
+}  // namespace edgelog::cli

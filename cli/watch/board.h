@@ -1,0 +1,50 @@
+#pragma once
+// What the three threads of `edgelog watch` share. Any thread.
+#include <atomic>
+#include <memory>
+
+#include "cli/kafka/cluster.h"
+#include "cli/watch/destination.h"
+#include "common/http/admin.h"
+
+namespace edgelog::cli {
+
+struct WatchConfig {
+  ClusterOptions cluster;
+  std::vector<Address> workers;
+  std::vector<Destination> destinations;
+  std::string name, ping_url;
+  Duration alert_after = seconds(300);
+};
+
+inline constexpr const char* not_elected_yet = "it has not joined its group yet";
+
+struct Board {
+  // Each time that this instance is elected has a new number. It is 0 while another one is active, or may be.
+  std::int64_t term() const { return io::boottime_now().value() < lease_end.load() ? elected.load() : 0; }
+  // Sleeps, but not beyond a stop.
+  void rest(Cluster& cluster, Duration time) const {
+    const Instant end = io::boottime_now() + time;
+    while (!stopping && io::boottime_now() < end) cluster.pause(std::min(time, milliseconds(200)));
+  }
+
+  std::atomic<bool> stopping{false};
+  std::atomic<std::int64_t> elected{0}, lease_end{0};
+  http::Readiness readiness;  // by the subjects election, alerts, devices and notify
+
+  struct Sites {
+    Instant at{};
+    std::shared_ptr<const Presences> presences;
+  };
+  http::Shared<Sites> sites;
+  http::Shared<Digest> digest;
+  Counter events, messages;
+  Gauge devices;
+};
+
+// Each runs until the stop.
+void stand_for_election(const WatchConfig& config, Board& board);
+void send_alerts(const WatchConfig& config, Board& board);
+void track_devices(const WatchConfig& config, Board& board);
+
+}  // namespace edgelog::cli

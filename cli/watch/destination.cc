@@ -1,0 +1,187 @@
+#include "cli/watch/destination.h"
+
+#include <curl/curl.h>
+#include <fmt/core.h>
+
+#include <cstdlib>
+#include <cstring>
+#include <fstream>
+#include <memory>
+
+#include "cli/model/format.h"
+#include "common/base/hash.h"
+#include "common/io/loop.h"
+#include "common/text/host.h"
+
+namespace edgelog::cli {
+namespace {
+
+// Empty if the URL is malformed or lacks the part.
+std::string url_part(const std::string& url, CURLUPart which) {
+  const std::unique_ptr<CURLU, void (*)(CURLU*)> parsed(curl_url(), curl_url_cleanup);
+  char* part = nullptr;
+  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return "";
+  std::ignore = curl_url_get(parsed.get(), which, &part, 0);
+  const std::unique_ptr<char, void (*)(void*)> owner(part, curl_free);
+  return part ? part : "";
+}
+
+bool is_mail_address(std::string_view address) {
+  const auto plain = [](char c) { return c > ' ' && c <= '~' && !std::strchr("<>(),;:\\\"", c); };
+  return std::ranges::count(address, '@') == 1 && !address.starts_with('@') && !address.ends_with('@') &&
+         address.size() < 255 && std::ranges::all_of(address, plain);
+}
+
+std::string secret_in(const config::Table& table, const char* key) {
+  const std::string file = table.file(key);
+  if (file.empty()) return "";
+  const auto secret = config::read_secret(file);
+  if (!secret) table.refuse(key, fmt::format("a file that can be read ({})", secret.error().what));
+  return secret ? *secret : "";
+}
+
+void read_mail_settings(const config::Table& table, Destination& d) {
+  d.to = table.texts("to", {});
+  if (d.to.empty() || !std::ranges::all_of(d.to, is_mail_address))
+    return table.refuse("to", "a list of plain addresses, such as [\"ops@example.org\"]");
+  d.from = table.text("from", is_mail_address(d.user) ? d.user : d.to[0]);
+  if (!is_mail_address(d.from)) table.refuse("from", "a plain address, such as \"edgelog@example.org\"");
+  if (d.user.empty() && !d.password.empty()) d.user = d.from;
+}
+
+class Transfer {
+ public:
+  Transfer(const std::string& url, const std::string& ca_file) {
+    ASSERT(curl_ != nullptr);
+    set(CURLOPT_URL, url.c_str());
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_TIMEOUT, 20L);
+    set(CURLOPT_USERAGENT, "edgelog-watch");
+    set(CURLOPT_ERRORBUFFER, error_.data());
+    set(CURLOPT_WRITEFUNCTION, +[](char*, std::size_t, std::size_t size, void*) { return size; });
+    set(CURLOPT_HEADERDATA, &refusal_);
+    set(CURLOPT_HEADERFUNCTION, keep_refusal);
+    if (text::is_loopback(url_part(url, CURLUPART_HOST))) set(CURLOPT_PROXY, "");
+    // OpenSSL's variable for a private CA, which libcurl does not read by itself.
+    if (const char* file = ca_file.empty() ? std::getenv("SSL_CERT_FILE") : ca_file.c_str()) set(CURLOPT_CAINFO, file);
+  }
+
+  void set(CURLoption option, auto value) { curl_easy_setopt(curl_.get(), option, value); }
+  void set_list(CURLoption option, const std::vector<std::string>& lines) {
+    for (const std::string& line : lines) list_.reset(curl_slist_append(list_.release(), line.c_str()));
+    set(option, list_.get());
+  }
+
+  Status perform() {
+    const CURLcode code = curl_easy_perform(curl_.get());
+    long status = 0;
+    curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
+    if (code == CURLE_OK && status / 100 == 2) return Ok{};
+    if (code == CURLE_OK) return Error{Code::io, fmt::format("it answered with status {}", status)};
+    std::string why = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
+    if (!refusal_.empty()) why += fmt::format(" (\"{}\")", printable(refusal_));
+    if (code == CURLE_LOGIN_DENIED) why += "; check user and password_file";
+    if (code == CURLE_PEER_FAILED_VERIFICATION) why += "; for a private CA, set ca_file";
+    if (code == CURLE_SSL_CONNECT_ERROR) why += "; a mail server on port 25 or 587 needs smtp://";
+    if (code == CURLE_USE_SSL_FAILED) why += "; a password is sent only over TLS";
+    return Error{Code::io, why};
+  }
+
+ private:
+  // A mail server explains itself in a line that begins with a code of 400 or more.
+  static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal) {
+    const std::string_view line(data, std::min<std::size_t>(size, 200));
+    if (line.size() > 4 && (line[0] == '4' || line[0] == '5') && line[3] == ' ')
+      *static_cast<std::string*>(refusal) = line.substr(0, line.find('\r'));
+    return size;
+  }
+
+  std::array<char, CURL_ERROR_SIZE> error_{};
+  std::string refusal_;
+  std::unique_ptr<curl_slist, void (*)(curl_slist*)> list_{nullptr, curl_slist_free_all};
+  std::unique_ptr<CURL, void (*)(CURL*)> curl_{curl_easy_init(), curl_easy_cleanup};
+};
+
+std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from) {
+  auto& rest = *static_cast<std::string_view*>(from);
+  const std::size_t size = rest.copy(to, room);
+  rest.remove_prefix(size);
+  return size;
+}
+
+Status send_mail(const Destination& d, const Message& message) {
+  const std::string mail = mail_text(message, d.from, d.to, io::wall_now().value());
+  std::string_view rest = mail;
+  Transfer transfer(d.url, d.ca_file);
+  const bool local = text::is_loopback(d.host) && d.ca_file.empty();
+  const curl_usessl tls = local                                     ? CURLUSESSL_NONE
+                          : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY
+                                                                    : CURLUSESSL_ALL;
+  transfer.set(CURLOPT_USE_SSL, static_cast<long>(tls));
+  if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
+  if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
+  transfer.set(CURLOPT_MAIL_FROM, d.from.c_str());
+  transfer.set_list(CURLOPT_MAIL_RCPT, d.to);
+  transfer.set(CURLOPT_UPLOAD, 1L);
+  transfer.set(CURLOPT_READDATA, &rest);
+  transfer.set(CURLOPT_READFUNCTION, take_mail_bytes);
+  return transfer.perform();
+}
+
+Status post_webhook(const Destination& d, const Message& message) {
+  const std::string body = webhook_json(message);
+  std::vector<std::string> headers{"Content-Type: application/json", "Expect:", "Idempotency-Key: " + message.id};
+  if (d.user.empty() && !d.password.empty()) headers.push_back("Authorization: Bearer " + d.password);
+  Transfer transfer(d.url, d.ca_file);
+  if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
+  if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
+  transfer.set_list(CURLOPT_HTTPHEADER, headers);
+  transfer.set(CURLOPT_POSTFIELDS, body.c_str());
+  return transfer.perform();
+}
+
+}  // namespace
+
+std::string Destination::name() const {
+  const std::string port = url_part(url, CURLUPART_PORT);
+  return fmt::format("{}://{}{}", url_part(url, CURLUPART_SCHEME), host, port.empty() ? "" : ":" + port);
+}
+
+// Mail is known by its recipients, so that servers with different relays agree.
+std::string Destination::id() const { return fmt::format("{:016x}", fnv1a(mail ? joined(to) : url)); }
+
+bool is_web_url(const std::string& url) {
+  const std::string scheme = url_part(url, CURLUPART_SCHEME);
+  return scheme == "http" || scheme == "https";
+}
+
+Destination read_destination(const config::Table& table) {
+  Destination d{
+      .user = table.text("user", ""), .password = secret_in(table, "password_file"), .ca_file = table.file("ca_file")};
+  const char* key = table.has("url_file") ? "url_file" : "url";
+  d.url = table.has("url_file") ? secret_in(table, key) : table.required_text(key);
+  d.host = url_part(d.url, CURLUPART_HOST);
+  const std::string scheme = url_part(d.url, CURLUPART_SCHEME);
+  d.mail = scheme == "smtp" || scheme == "smtps";
+  if (d.mail) {
+    read_mail_settings(table, d);
+  } else if (!is_web_url(d.url)) {
+    for (const char* other : {"to", "from"}) table.ignore(other);
+    if (!d.url.empty() || !table.has("url_file"))
+      table.refuse(key, "a URL that begins with https://, http://, smtps:// or smtp://");
+  }
+  if (!url_part(d.url, CURLUPART_USER).empty()) table.refuse(key, "a URL without a login; use user and password_file");
+  if (!d.user.empty() && !table.has("password_file")) table.refuse("user", "password_file beside it");
+  if (!d.ca_file.empty() && !std::ifstream(d.ca_file)) table.refuse("ca_file", "a file that can be read");
+  return d;
+}
+
+Status deliver(const Destination& destination, const Message& message) {
+  const Status sent = destination.mail ? send_mail(destination, message) : post_webhook(destination, message);
+  if (sent) return Ok{};
+  return Error{Code::io, fmt::format("cannot send to {}: {}", destination.name(), sent.error().what)};
+}
+
+Status ping(const std::string& url) { return Transfer(url, "").perform(); }
+
+}  // namespace edgelog::cli

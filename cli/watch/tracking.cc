@@ -1,0 +1,154 @@
+// The thread that follows the events and keeps edgelog.devices.
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/devices/rows.h"
+#include "cli/kafka/follower.h"
+#include "cli/model/format.h"
+#include "cli/model/object.h"
+#include "cli/watch/board.h"
+#include "cli/watch/event_feed.h"
+#include "cli/watch/table_writer.h"
+#include "common/base/log.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::int64_t states_per_s = 50'000, figures_per_s = 500;
+constexpr Duration judging_period = seconds(2), sweep_period = seconds(3), saving_period = seconds(30);
+constexpr Duration unwatched_after = seconds(60);  // a longer pause between two readings does not count as quiet time
+constexpr const char* since_key = "since";
+
+// One term of this instance, or the part of it between two errors.
+class Tracking {
+ public:
+  Tracking(Cluster& cluster, Board& board) : cluster_(cluster), board_(board) {}
+
+  Status run(std::int64_t term) {
+    TRY(load());
+    while (!board_.stopping && board_.term() == term) {
+      const Instant began = io::boottime_now();
+      TRY(cluster_.retrying([this] { return cluster_.refresh(); }));
+      TRY(read_tombstones());
+      read_events();
+      TRY(write_changes());
+      board_.devices.set(std::ssize(registry_));
+      board_.rest(cluster_, (began + seconds(1)) - io::boottime_now());
+    }
+    return Ok{};
+  }
+
+ private:
+  Status load() {
+    std::int64_t since_ms = unknown;
+    TRY(Follower(cluster_, watch_topic).read_on([&](const EventView& record) {
+      if (record.key() == since_key) since_ms = Object::parse(json_, record.value()).count("since_ms");
+      read_site_row(registry_, json_, record);
+      feed_.load(record);
+      return !board_.stopping;
+    }));
+    TRY(own_rows_.read_on([this](const EventView& record) {
+      read_device_row(registry_, json_, record);
+      return !board_.stopping;
+    }));
+    if (since_ms < 0)
+      sites_.put(since_key, fmt::format(R"({{"v":1,"since_ms":{}}})", since_ms = io::wall_now().value()));
+    tracker_.emplace(registry_, since_ms);
+    swept_from_ = feed_.places();
+    LOG(info, "watching {}", plural(std::ssize(registry_), "known device"));
+    return sites_.flush();
+  }
+
+  // `edgelog device forget` writes them. A row of ours may have overtaken one, and must be removed again.
+  Status read_tombstones() {
+    std::set<std::string, std::less<>> forgotten;
+    TRY(own_rows_.read_on([&](const EventView& record) {
+      if (!record.record.value) {
+        registry_.erase(record.key());
+        forgotten.emplace(record.key());
+      } else if (forgotten.contains(record.key())) {
+        devices_.put(std::string(record.key()), std::nullopt);
+      }
+      return true;
+    }));
+    return devices_.flush();
+  }
+
+  void read_events() {
+    const Board::Sites sites = board_.sites.load();
+    const bool sites_known = sites.presences && io::boottime_now() - sites.at < unwatched_after;
+    if (!sites_known && current_at_ == never) return;  // they tell where a site's name ends in a key
+    if (sites_known) tracker_->learn_sites(*sites.presences);
+    const auto current = feed_.read(*tracker_);
+    const Instant now = io::boottime_now();
+    if (current_at_ == never) current_at_ = now;
+    if (current && *current) {
+      if (sites_known && now - current_at_ < unwatched_after)
+        tracker_->pass(to_millis(now - current_at_), *sites.presences, io::wall_now().value());
+      current_at_ = now;
+      board_.readiness.clear("devices");
+    } else if (now - current_at_ > unwatched_after) {
+      board_.readiness.set("devices", current ? "it is still reading older events" : current.error().what);
+    }
+  }
+
+  Status write_changes() {
+    const Instant now = io::boottime_now();
+    const std::int64_t elapsed_ms = std::min<std::int64_t>(to_millis(now - std::exchange(written_at_, now)), 4000);
+    if (now >= judging_due_) {
+      const Digest digest = tracker_->judge(sites_.putter(), io::wall_now().value());
+      // A first reading is incomplete, and a digest goes out only once a day.
+      if (current_at_ != never && now - current_at_ < seconds(1)) board_.digest.store(digest);
+      judging_due_ = now + judging_period;
+    }
+    tracker_->write_states(states_per_s * elapsed_ms / 1000, devices_.putter());
+    const bool swept = now >= sweep_due_ && tracker_->sweep(figures_per_s * elapsed_ms / 1000, devices_.putter());
+    TRY(devices_.flush());
+    if (swept) {
+      if (now >= saving_due_) {
+        feed_.save(swept_from_, sites_.putter());
+        saving_due_ = now + saving_period;
+      }
+      swept_from_ = feed_.places();
+      sweep_due_ = now + sweep_period;
+    }
+    return sites_.flush();
+  }
+
+  Cluster& cluster_;
+  Board& board_;
+  Registry registry_;
+  std::optional<Tracker> tracker_;
+  EventFeed feed_{cluster_, registry_, board_.events};
+  EventFeed::Places swept_from_;  // the rows in the log cover these events once the present sweep has ended
+  Follower own_rows_{cluster_, devices_topic};
+  TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
+  json::Reader json_;
+  Instant current_at_ = never;  // when it last had read everything
+  Instant written_at_{}, judging_due_{}, sweep_due_{}, saving_due_{};
+};
+
+Status track_for_a_term(Cluster& cluster, Board& board, std::int64_t term) {
+  TRY(cluster.refresh());
+  for (const char* topic : {devices_topic, watch_topic}) TRY(ensure_table(cluster, topic));
+  return Tracking(cluster, board).run(term);
+}
+
+}  // namespace
+
+void track_devices(const WatchConfig& config, Board& board) {
+  Cluster cluster(config.cluster);
+  for (std::string last_trouble; !board.stopping;) {
+    const std::int64_t term = board.term();
+    const Status tracked = term == 0 ? Ok{} : track_for_a_term(cluster, board, term);
+    const std::string trouble = tracked || board.stopping ? "" : "devices: " + tracked.error().what;
+    if (!trouble.empty() && trouble != last_trouble) LOG(warning, "{}; retrying", trouble);
+    board.readiness.report("devices", last_trouble = trouble);
+    board.digest.store({});
+    board.devices.set(0);
+    board.rest(cluster, tracked ? milliseconds(100) : seconds(2));
+  }
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,183 @@
+#include "cli/watch/watch.h"
+
+#include <curl/curl.h>
+#include <malloc.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <set>
+#include <thread>
+
+#include "cli/adapters/terminal.h"
+#include "cli/kafka/options.h"
+#include "cli/model/format.h"
+#include "cli/watch/board.h"
+#include "common/base/log.h"
+#include "common/config/settings.h"
+#include "common/io/process.h"
+#include "common/worker/pause.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr const char* packaged_file = "/etc/edgelog/watch.toml";
+constexpr const char* notify_sample = R"(# Where alerts go. Write one table for each destination.
+# [[notify]]
+# url = "smtps://mail.example.org"   # smtp://HOST:587 for STARTTLS; https://... for a webhook
+# url_file = "hook.url"              # instead of url, where that is a secret
+# to = ["ops@example.org"]           # for mail
+# from = "edgelog@example.org"       # default: user, else the first of `to`
+# user = "edgelog@example.org"       # default for mail: from. Without one, a webhook gets the password as a bearer token
+# password_file = "smtp.password"
+# ca_file = "mail-ca.pem"            # default: the system's CAs
+)";
+
+struct WatchSettings {
+  WatchConfig config;
+  ClusterSettings cluster{.timeout = seconds(5)};
+  std::vector<std::string> brokers, workers;
+  std::string admin = "127.0.0.1:8091";
+  config::Endpoint admin_address;
+};
+
+std::string host_name() {
+  std::array<char, 256> name{};
+  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "edgelog";
+}
+
+Status read_destinations(const config::Table& root, std::vector<Destination>& destinations) {
+  constexpr std::size_t destinations_max = 16;
+  std::set<std::string> ids;
+  for (const config::Table& table : root.tables("notify")) {
+    const Destination& added = destinations.emplace_back(read_destination(table));
+    if (!ids.insert(added.id()).second) table.refuse(added.mail ? "to" : "url", "each destination only once");
+  }
+  if (destinations.size() > destinations_max) root.refuse("notify", "at most 16 destinations");
+  return Ok{};
+}
+
+Status resolve(WatchSettings& w) {
+  const auto admin = config::parse_endpoint(w.admin);
+  if (!admin) return Error{Code::invalid, "admin: " + admin.error().what};
+  w.cluster.brokers = joined(w.brokers);
+  const auto cluster = cluster_options(w.cluster);
+  if (!cluster) return cluster.error();
+  const auto workers = parse_addresses("workers", joined(w.workers));
+  if (!workers) return workers.error();
+  if (!w.config.ping_url.empty() && !is_web_url(w.config.ping_url))
+    return Error{Code::invalid, "ping_url: expected a URL that begins with https:// or http://"};
+  w.admin_address = *admin;
+  w.config.cluster = *cluster;
+  w.config.workers = *workers;
+  if (w.config.name.empty()) w.config.name = host_name();
+  return Ok{};
+}
+
+// Returns the exit code if the program shall not go on.
+std::optional<int> read_watch_settings(config::Program program, int argc, const char* const* argv, WatchSettings& w) {
+  ::curl_global_init(CURL_GLOBAL_DEFAULT);
+  worker::watch_for_pause(argc, argv);
+  config::Settings s(std::move(program));
+  s.add("brokers", w.brokers, "host:port of brokers; empty: $EDGELOG_BROKERS, else 127.0.0.1:9092",
+        "as for the other commands");
+  s.add("kafka_config", w.cluster.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
+        "programs can share one");
+  s.add("admin", w.admin, "host:port of /healthz, /readyz and /metrics", "loopback: safe by default");
+  s.add("name", w.config.name, "begins the subject of each message, such as \"production\"", "empty: the host's name");
+  s.add("workers", w.workers, "admin host:port of each edgelog-connect and edgelog-streams",
+        "the log does not know them");
+  s.add("alert_after", w.config.alert_after, "how long a fault must last, or be gone, before a message tells of it",
+        "restarts and short outages wake nobody")
+      .range = {seconds(1).value(), seconds(86'400).value()};
+  s.add("ping_url", w.config.ping_url, "is fetched each minute while alerts work, for a service that notices its end",
+        "a dead server cannot tell of itself");
+  s.nested(notify_sample, [&w](const config::Table& root) { return read_destinations(root, w.config.destinations); });
+  s.check([&w] { return resolve(w); });
+  return s.start(argc, argv);
+}
+
+void list_metrics(MetricList& metrics, const Board& board) {
+  metrics.add("edgelog_watch_events_total", "Events that were read.", board.events);
+  metrics.add("edgelog_watch_messages_total", "Messages that a destination has taken.", board.messages);
+  metrics.add("edgelog_watch_devices", "Devices that this instance watches.", board.devices);
+  metrics.add({"edgelog_watch_active", "1 if this instance is the active one.", {}, false, [&board] {
+                 return board.term() > 0 ? 1.0 : 0.0;
+               }});
+}
+
+int serve_watch(const WatchSettings& w) {
+  ::mallopt(M_ARENA_MAX, 1);  // else each thread keeps the memory of its busiest moment
+  const io::Signals signals{SIGINT, SIGTERM};
+  for (const std::string& warning : w.config.cluster.security.warnings) LOG(warning, "{}", warning);
+  if (w.config.destinations.empty()) LOG(warning, "there is no [[notify]] table, so no alert is sent anywhere");
+  Board board;
+  board.readiness.set("election", not_elected_yet);
+  MetricList metrics;
+  list_metrics(metrics, board);
+  http::Admin admin(metrics, board.readiness);
+  if (const Status started = admin.start(w.admin_address.host, w.admin_address.port); !started) {
+    LOG(error, "{}", started.error().what);
+    return started.error().code == Code::invalid ? config::exit_bad_config : 1;
+  }
+  std::atomic<int> running = 3;
+  for (const auto work : {stand_for_election, send_alerts, track_devices})
+    std::thread([&, work] {
+      work(w.config, board);
+      --running;
+    }).detach();
+  while (signals.wait(seconds(3600)) < 0) {
+  }
+  // A thread may be waiting for a dead broker. Whatever it has not written is done again after the next start.
+  board.stopping = true;
+  for (int waited = 0; running > 0 && waited < 40; ++waited) signals.wait(milliseconds(50));
+  std::_Exit(0);
+}
+
+}  // namespace
+
+int run_watch(int argc, const char* const* argv) {
+  WatchSettings w;
+  const auto code = read_watch_settings(
+      {"edgelog watch",
+       "Keeps the list of devices, and sends what `edgelog status` would show by mail or to a webhook.",
+       {"edgelog watch --config /etc/edgelog/watch.toml", "edgelog watch --print-config > watch.toml"}},
+      argc, argv, w);
+  return code ? *code : serve_watch(w);
+}
+
+int run_alert_test(int argc, const char* const* argv) {
+  std::vector<const char*> words(argv, argv + argc);
+  const auto names_file = [](std::string_view word) { return word.starts_with("--config"); };
+  if (std::error_code ignored;
+      std::ranges::none_of(words, names_file) && std::filesystem::exists(packaged_file, ignored))
+    words.insert(words.end(), {"--config", packaged_file});
+  WatchSettings w;
+  const auto code = read_watch_settings(
+      {"edgelog alert test",
+       "Sends a message to each destination in the settings of `edgelog watch`, by default /etc/edgelog/watch.toml.",
+       {"sudo edgelog alert test", "edgelog alert test --config watch.toml"}},
+      static_cast<int>(words.size()), words.data(), w);
+  if (code) return *code;
+  if (w.config.destinations.empty()) {
+    tell(
+        "edgelog: there is no destination: add a [[notify]] table to the file that --config names; "
+        "`edgelog watch --print-config` shows one");
+    return config::exit_bad_config;
+  }
+  if (worker::is_paused()) {
+    tell(fmt::format("edgelog: nothing was sent: this server is {}", worker::pause_reason));
+    return 1;
+  }
+  int exit_code = 0;
+  for (const Destination& destination : w.config.destinations) {
+    const Status sent = deliver(destination, test_message(w.config.name, io::wall_now().value()));
+    if (sent)
+      print_line(fmt::format("Sent to {}", destination.mail ? joined(destination.to) : destination.name()));
+    else
+      tell("edgelog: " + sent.error().what);
+    exit_code = sent ? exit_code : 1;
+  }
+  return exit_code;
+}
+
+}  // namespace edgelog::cli

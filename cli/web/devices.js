@@ -1,0 +1,99 @@
+// Devices: the list of all, the table on a site's page, and one device with its chart and its events.
+import { download } from './download.js';
+import * as entries from './entries.js';
+import { listBody } from './list.js';
+import * as series from './series.js';
+import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
+import { chartable, fieldOf, shown } from './values.js';
+
+const valuesMax = 6;
+const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'] };
+const meanings = {
+  learning: 'It can be called silent once it has been watched for a day and ten events.',
+  site_away: 'Its site is offline, behind or cannot hear its devices, so nothing is known about it now.',
+  site_silent: 'All devices of its site fell silent together. Check their hub.',
+  silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.' };
+const state = (d) => status(...states[d.state]);
+const limit = (d) => d.silent_after_ms && duration(d.silent_after_ms);
+function battery(d) {
+  const percent = d.battery_percent === null ? '' : `${d.battery_percent} %`;
+  return d.battery_low ? status('warning', percent ? `Low, ${percent}` : 'Low') : percent;
+}
+
+// What a device measures comes before what its maker adds.
+const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$)/.test(v.name);
+const ordered = (d) => d.values.toSorted((a, b) => isMinor(a) - isMinor(b));
+
+function reading(d, v) {
+  const parts = [h('span', { class: 'muted' }, fieldOf(v.name).title), ' ', shown(v.name, v.value, v.text).slice(0, 60)];
+  return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
+}
+
+function readings(d) {
+  const main = d.values.filter((v) => !isMinor(v)), first = (main.length ? main : d.values).slice(0, valuesMax);
+  return first.length > 0 && h('ul', { class: 'readings' }, first.map((v) => reading(d, v)));
+}
+
+const filters = { all: 'All', attention: 'Problems', silent: 'Silent', battery: 'Low battery', learning: 'Learning', site_silent: 'Site silent', site_away: 'Site away' };
+const columns = (now, ofOneSite) => [
+  { id: 'name', name: 'Device', sort: true, narrow: 'main', cell: (d) => link('devices', d.key, ofOneSite ? d.name : d.key) },
+  { id: 'urgency', name: 'State', sort: true, descending: true, narrow: 'side', cell: state },
+  { name: 'Latest values', narrow: 'wide', cell: readings },
+  { id: 'battery', name: 'Battery', num: true, sort: true, ascending: true, cell: battery },
+  { id: 'seen', name: 'Last event', num: true, sort: true, cell: (d) => ago(d.last_ms, now) },
+  { name: 'Silent after', num: true, cell: limit }];
+
+const selection = ({ show, text, sort = '-urgency' }, site) => ({ show, text, sort, site });
+
+export async function loadList(query, site, api) {
+  const wanted = selection(query, site);
+  return { ...await api('devices', { ...wanted, cursor: query.cursor, values: 1 }), sort: wanted.sort };
+}
+
+// Filters that would show nothing are left out, unless they are the usual ones.
+export function deviceTable(data, context, site) {
+  const { route: { query }, redraw } = context;
+  const useful = Object.entries(filters).filter(([id], i) => i < 4 || data.counts[id] > 0 || id === query.show);
+  const none = data.watched ? 'No device has sent an event yet.' : ['Devices are listed by ', h('code', {}, 'edgelog watch'), ', which has not run yet.'];
+  const fetchSheet = async (api) => [(await api('devices/csv', selection(query, site))).csv];
+  const trouble = data.trouble || (data.values_error && `Some values are missing: ${data.values_error}`);
+  return h('div', {},
+    h('p', { class: 'lead', role: 'status' }, trouble && status('warning', trouble)),
+    listBody(data, context, { title: 'Devices', rows: data.devices, filters: Object.fromEntries(useful), key: (d) => d.key, none,
+      columns: columns(data.now_ms, site), more: download(site ? `devices-${site}` : 'devices', fetchSheet, redraw) }));
+}
+
+const tabs = new Map([['chart', ['Chart', series]], ['table', ['Events', entries]]]);
+
+export async function load(route, api) {
+  if (!route.name) return loadList(route.query, route.query.site, api);
+  const data = await api('devices', { key: route.name, values: 1 }), [device] = data.devices;
+  if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
+  const numbers = ordered(device).filter((v) => chartable(v.value));
+  const isDoor = device.values.some((v) => v.name === 'event') || numbers.every(isMinor);
+  const tab = tabs.has(route.query.tab) ? route.query.tab : isDoor ? 'table' : 'chart';
+  const value = numbers.find((v) => v.name === route.query.field) ?? numbers[0];
+  const topic = (tab === 'chart' ? value : device.values.find((v) => v.name === 'event'))?.topic ?? device.topic;
+  const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
+  const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
+  const query = tab === 'chart' ? { ...route.query, field: route.query.field ?? value?.name } : route.query;
+  const loaded = await tabs.get(tab)[1].load({ name: topic, query }, part, device.key).catch(failed);
+  return { ...data, ...loaded, device, tab, name: topic, more_fields: numbers.map((v) => v.name) };
+}
+
+function details(data, context) {
+  const d = data.device, tab = ([id, [name]]) => Object.assign(link('devices', d.key, name, { tab: id }), { ariaCurrent: id === data.tab ? 'page' : null });
+  return h('div', {},
+    h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', d.agent ? link('agents', d.agent, d.site) : d.site),
+    h('h1', {}, d.name),
+    h('p', { class: 'lead' }, state(d), meanings[d.state] && `. ${meanings[d.state]}`),
+    facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
+      ['Topic', link('topics', data.name)], ['Listed', ago(d.row_ms, data.now_ms)]]),
+    h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
+    h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].map(tab)),
+    h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
+    commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device forget ${word(d.key)}`));
+}
+
+export const render = (data, context) => (context.route.name ? details(data, context)
+  : h('div', {}, h('h1', {}, context.route.query.site ? `Devices of ${context.route.query.site}` : 'Devices'), deviceTable(data, context, context.route.query.site)));

@@ -1,0 +1,43 @@
+// A button that saves a CSV file. The token travels in a header, so the page fetches the text and then offers it.
+import { get } from './api.js';
+import { h, status } from './ui.js';
+
+let job = null;  // the download that runs, or the last one that failed
+addEventListener('hashchange', () => {
+  job?.stop.abort();
+  job = null;
+});
+
+// Spreadsheets expect semicolons wherever the decimal mark is a comma.
+const format = { zone: Intl.DateTimeFormat().resolvedOptions().timeZone, separator: (1.5).toLocaleString().includes(',') ? ';' : ',' };
+
+function save(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, { type: 'text/csv;charset=utf-8' }));
+  h('a', { href, download: `${name.replace(/[^\p{L}\p{N}._-]+/gu, '-')}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}
+
+// `fetchParts(api, tell)` returns the pieces of the file, and may tell its progress.
+export function download(name, fetchParts, redraw) {
+  const onclick = async () => {
+    if (job?.running) return job.stop.abort();
+    const mine = (job = { running: true, stop: new AbortController(), text: 'Preparing the file' });
+    const tell = (text) => ((mine.text = text), redraw());
+    const api = (path, query) => get(path, { ...query, ...format }, mine.stop.signal).catch(async (error) => {
+      if (error.status !== 429) throw error;
+      await new Promise((resume) => setTimeout(resume, 300));
+      return api(path, query);
+    });
+    redraw();
+    try {
+      save(name, await fetchParts(api, tell));
+    } catch (error) {
+      mine.error = !mine.stop.signal.aborted && error.message;
+    }
+    mine.running = false;
+    if (job === mine) redraw();
+  };
+  return h('span', { class: 'download' },
+    h('span', { role: 'status' }, job?.running ? job.text : job?.error && status('critical', job.error)),
+    h('button', { type: 'button', class: 'quiet', name: 'download', onclick }, job?.running ? 'Cancel' : 'Download CSV'));
+}

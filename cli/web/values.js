@@ -1,0 +1,37 @@
+// Fields of events as people read them. The shipped mappings end a field's name with its unit.
+import { label } from './ui.js';
+
+const units = { c: '°C', percent: '%', ppm: 'ppm', hpa: 'hPa', lux: 'lx', w: 'W', wh: 'Wh', va: 'VA', var: 'var', v: 'V', mv: 'mV', a: 'A', hz: 'Hz', dbm: 'dBm', db: 'dB' };
+const measures = /^(.*(?:temperature|setpoint|point|humidity|moisture|valve|battery|pressure|co2|illuminance|power|energy\w*|voltage|current|frequency|rssi|snr))_([a-z]+)$/;
+
+// temperature_c: {title: 'Temperature', unit: '°C'}. Nested names keep the device's own spelling.
+export function fieldOf(name) {
+  const [, stem, suffix] = measures.exec(name) ?? [];
+  const known = Object.hasOwn(units, suffix ?? ''), title = known ? stem : name;
+  return { title: { co2: 'CO₂', rssi: 'RSSI', snr: 'SNR' }[known && title] ?? (/^[a-z][a-z0-9_]*$/.test(title) ? label(title) : title), unit: known ? units[suffix] : '' };
+}
+
+// `text` is the value as the device wrote it, so that no number is rounded.
+export function shown(name, value, text) {
+  if (typeof value === 'boolean') return value ? 'yes' : 'no';
+  return typeof value === 'number' ? `${text} ${fieldOf(name).unit}`.trim() : text;
+}
+
+export const chartable = (value) => typeof value === 'number' || typeof value === 'boolean';
+
+// The top-level fields of a JSON object as a Map of {value, text}; null for anything else.
+export function fieldsOf(json) {
+  const texts = new Map();
+  let object;
+  try {
+    object = JSON.parse(json, function keep(name, value, context) {
+      if (typeof value === 'number' && context) texts.set(this, (texts.get(this) ?? new Map()).set(name, context.source));
+      return value;
+    });
+  } catch {
+    return null;
+  }
+  if (object === null || typeof object !== 'object' || Array.isArray(object)) return null;
+  const text = (name, value) => texts.get(object)?.get(name) ?? (typeof value === 'string' ? value : value === null ? '' : JSON.stringify(value));
+  return new Map(Object.entries(object).map(([name, value]) => [name, { value, text: text(name, value) }]));
+}

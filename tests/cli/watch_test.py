@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+"""edgelog watch in front of a real log, a real mail server and a webhook."""
+import csv
+import io
+import json
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from building import Sites, event, furnish
+from world import main, now_ms, until, world, write_text
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+from alerting import MailServer, Webhook, start_watch
+
+# isort: split
+import certificates
+from procs import get, metrics
+
+
+class Case(unittest.TestCase):
+    def watch(self, settings='', **more):
+        watch = start_watch(world.bin, world.folder, world.log.brokers, settings, **{'alert_after': '1s', **more})
+        self.addCleanup(watch.stop)
+        return watch
+
+    def status(self):
+        return subprocess.run([world.bin / 'edgelog', 'status'], env=world.environment, capture_output=True, text=True,
+                              check=False).stdout
+
+
+def titles(hook):
+    """Without what a busy machine may add, such as a nearly full disk."""
+    return [post['title'] for post in hook.posts
+            if any(one['kind'] in ('offline', 'log_down') for one in post['opened'] + post['resolved'])]
+
+
+class Alerts(Case):
+    def test_ten_thousand_sites_send_one_message_and_one_resolve_across_a_restart(self):
+        mail, hook = self.enterContext(MailServer()), self.enterContext(Webhook())
+        sites = self.enterContext(Sites(*(f'building-{i:05}' for i in range(10_000))))
+        settings = mail.notify_table() + hook.notify_table()
+        sites.beat(online=False)
+        first = self.watch(settings)
+        subject, body = mail.wait_for(1)[0]
+        self.assertEqual(subject, '[test] 10,000 agents offline')
+        self.assertIn('building-00019 and 9,980 more', body)
+        until(lambda: hook.posts, 'the webhook is called')
+        first.stop()
+        sites.beat(online=True)
+        self.watch(settings)
+        until(lambda: len(hook.posts) > 1, 'the resolve arrives')
+        self.assertEqual([one[0] for one in mail.messages], [subject, '[test] Resolved: 10,000 agents offline'])
+        self.assertEqual([(post['opened_count'], post['resolved_count']) for post in hook.posts], [(10_000, 0), (0, 10_000)])
+
+    def test_a_failing_destination_is_shown_holds_up_no_other_and_catches_up(self):
+        good, bad = self.enterContext(Webhook()), self.enterContext(Webhook())
+        bad.status = 500
+        self.enterContext(Sites('ams')).beat(online=False)
+        self.watch(good.notify_table() + bad.notify_table(), wait=False)
+        until(lambda: 'status 500' in self.status(), 'the command names the failure')
+        self.assertNotIn('secret-path', self.status())
+        bad.status = 200
+        until(lambda: 'status 500' not in self.status(), 'the failure is gone')
+        self.assertEqual([len(titles(good)), len(titles(bad))], [1, 1])
+
+    def test_a_restored_server_sends_nothing_until_it_takes_over(self):
+        hook, paused = self.enterContext(Webhook()), write_text(world.folder / 'paused', '')
+        self.addCleanup(paused.unlink, missing_ok=True)
+        self.enterContext(Sites('ams')).beat(online=False)
+        watch = self.watch(f'ping_url = "{hook.url}"\n' + hook.notify_table())
+        started = now_ms()
+        until(lambda: 'paused after a restore' in get(f'{watch.url}/readyz')[1] and now_ms() > started + 2500, 'it says why')
+        self.assertEqual(alert_test(hook.notify_table()).returncode, 1)
+        self.assertEqual((hook.posts, hook.pings), ([], 0))
+        paused.unlink()
+        until(lambda: titles(hook) and hook.pings, 'the alert and a ping arrive')
+
+
+class Failures(Case):
+    def test_one_of_two_instances_sends_and_the_other_takes_over(self):
+        hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
+        active, standby = (self.watch(hook.notify_table(), name=name) for name in ('first', 'second'))
+        self.assertEqual([metrics(one.url)['edgelog_watch_active'] for one in (active, standby)], [1, 0])
+        sites.beat(online=False)
+        until(lambda: titles(hook), 'the alert arrives')
+        self.assertEqual(metrics(standby.url)['edgelog_watch_messages_total'], 0)
+        until(lambda: f'"id":{hook.posts[-1]["id"].split("-")[1]}}}' in world.run('consume', 'edgelog.alerts').stdout, 'it is marked')
+        active.kill()
+        sites.beat(online=True)
+        until(lambda: len(titles(hook)) > 1, 'the resolve arrives')
+        self.assertEqual(titles(hook), ['1 agent offline: ams', 'Resolved: 1 agent offline: ams'])
+
+    def test_a_dead_log_is_told_from_memory(self):
+        hook = self.enterContext(Webhook())
+        self.watch(hook.notify_table(), alert_after='3s')
+        world.log.kill()
+        until(lambda: titles(hook), 'the alert arrives')
+        world.log.start()
+        until(lambda: len(titles(hook)) > 1, 'the resolve arrives')
+        self.assertEqual(titles(hook), ['The log does not answer', 'Resolved: The log does not answer'])
+
+
+def alert_test(settings):
+    config = write_text(world.folder / 'tried.toml', settings)
+    return subprocess.run([world.bin / 'edgelog', 'alert', 'test', '--config', config], capture_output=True, text=True,
+                          check=False)
+
+
+class Destinations(Case):
+    def test_mail_over_tls_with_a_login(self):
+        folder = world.folder / 'mail-ca'
+        folder.mkdir()
+        ca = certificates.make_ca(folder)
+        certificates.make_server(folder, ['127.0.0.1'])
+        write_text(world.folder / 'smtp.password', 'sesame\r\n')
+        write_text(world.folder / 'wrong.password', 'barley\n')
+        for starttls in (False, True):
+            with self.subTest(starttls=starttls), MailServer(None, folder, starttls=starttls,
+                                                             login=('ops@example.org', 'sesame')) as mail:
+                table = f'name = "Zürich"\n{mail.notify_table()}ca_file = "{ca}"\n'
+                done = alert_test(table + 'password_file = "smtp.password"\n')
+                self.assertEqual((done.returncode, done.stdout), (0, 'Sent to ops@example.org\n'), done.stderr)
+                self.assertEqual(mail.messages[0][0], '[Zürich] Test message')
+                done = alert_test(table + 'password_file = "wrong.password"\n')
+                self.assertRegex(done.stderr, 'check user and password_file')
+                self.assertEqual((done.returncode, len(mail.messages)), (1, 1))
+
+    def test_a_webhook_gets_its_token(self):
+        hook = self.enterContext(Webhook())
+        write_text(world.folder / 'hook.url', hook.url)
+        write_text(world.folder / 'hook.token', 'abc')
+        self.assertEqual(alert_test('[[notify]]\nurl_file = "hook.url"\npassword_file = "hook.token"\n').returncode, 0)
+        self.assertEqual((hook.posts[0]['type'], hook.authorization), ('test', 'Bearer abc'))
+
+    def test_mistakes_are_refused_with_their_line(self):
+        for table, cause in {
+                '': 'there is no destination',
+                '[[notify]]\nurl = "file:///dev/null"\n': r'toml:2: notify\[0\].url: expected a URL that begins',
+                '[[notify]]\nurl = "smtp://127.0.0.1:1"\n': r'to: expected a list of plain addresses',
+                '[[notify]]\nurl = "smtp://127.0.0.1:1"\nto = ["a@b\\r\\nBcc: c"]\n': r'toml:3: .*to: expected',
+                '[[notify]]\nurl = "http://127.0.0.1:1"\npassword_file = "absent"\n': r'toml:3: .*password_file: expected',
+                '[[notify]]\nurl = "http://127.0.0.1:1"\npassword = "x"\n': r'toml:3: .*password'}.items():
+            done = alert_test(table)
+            self.assertRegex(done.stderr, cause)
+            self.assertEqual(done.returncode, 2)
+
+
+class Devices(Case):
+    def states(self):
+        done = subprocess.run([world.bin / 'edgelog', 'device', 'list', '--json'], env=world.environment, text=True,
+                              capture_output=True, check=False)
+        return {row['key']: row['state'] for row in map(json.loads, done.stdout.splitlines())}
+
+    def test_a_building_from_its_first_events_to_a_forgotten_device(self):
+        hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
+        furnish('ams')
+        world.topic('averages', [{'key': 'ams/derived', 'value': '{}'}])
+        world.produce('doors', [event('ams/=1+1', now_ms(), person='@cmd', count=-3)])
+        watch = self.watch(hook.notify_table())
+        until(lambda: self.states().get('ams/archive') == 'silent' and len(self.states()) == 10, 'all devices are listed')
+        self.assertEqual((self.states()['ams/lobby'], self.states()['ams/=1+1']), ('ok', 'learning'))
+        self.assertRegex(world.run('device', 'list', '--show', 'battery').stdout,
+                         r'\nams/kitchen\tOK\t.*\t30 min\t9 %, low\ttemperature_c=21\.\d humidity_percent=\d+')
+        rows = {row['device']: row for row in csv.DictReader(io.StringIO(world.run('device', 'list', '--csv').stdout[1:]))}
+        self.assertEqual([rows["'=1+1"][name] for name in ('person', 'count', 'co2_ppm')], ["'@cmd", '-3', ''])
+        until(lambda: 'Devices   10, 1 silent, 1 with a low battery' in self.status(), 'the command counts them')
+        [digest] = until(lambda: [post for post in hook.posts if post['type'] == 'digest'], 'the digest arrives')
+        self.assertRegex(digest['body'], r'(?s)ams/archive: last event 10 h.*ams/kitchen: 9 %')
+
+        sites.beat(online=False)
+        self.assertEqual(set(self.states().values()), {'site_away'})
+        sites.beat(online=True)
+        world.run('device', 'forget', 'ams/=1+1', '--yes')
+        until(lambda: metrics(watch.url)['edgelog_watch_devices'] == 9, 'it forgets the device')
+        watch.stop()
+        for topic in ('climate', 'doors'):
+            world.run('topic', 'delete', topic, '--yes')
+        self.watch(hook.notify_table())
+        world.topic('lifts', [event('ams/lobby', now_ms(), floor=3)])
+        until(lambda: 'floor=3' in world.run('device', 'list', '--text', 'LOBBY').stdout, 'it follows a new topic')
+        self.assertEqual((len(self.states()), self.states()['ams/archive']), (9, 'silent'))
+        self.assertEqual(sum(post['type'] == 'digest' for post in hook.posts), 1)
+        world.run('device', 'list', '--site', 'absent', code=1)
+        world.run('device', 'forget', 'ams/', '--yes')
+        self.assertEqual(self.states(), {})
+
+
+if __name__ == '__main__':
+    main(__doc__)

@@ -1,0 +1,170 @@
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include "cli/alerts/message.h"
+#include "cli/model/health.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::int64_t second = 1000, minute = 60 * second, began = 1'800'000'000'000;
+
+Agent agent_in(AgentState state, const std::string& name = "ams") {
+  Agent agent{name, std::make_shared<Report>(Report{.gateway = "one"}), state};
+  if (agent.connected()) agent.flow.backlog = 0;
+  return agent;
+}
+
+Agent unwell_in(AgentState state) {
+  Agent agent = agent_in(state);
+  agent.health = std::make_shared<fleet::ReportRecord>(
+      fleet::ReportRecord{.report = {.problems = {{"input site", "connection refused"}}}});
+  return agent;
+}
+
+// A ledger with one destination, whose records go to a map.
+struct Office {
+  void watch(std::int64_t time, const std::function<Snapshot(std::int64_t)>& snapshot_after,
+             std::int64_t step = 5 * second) {
+    for (std::int64_t passed = 0; passed < time; passed += step, now += step) {
+      const Snapshot snapshot = snapshot_after(passed);
+      ledger->update(observe(snapshot), {now, now});
+      if (News news = ledger->news_for("ops"); news.id > 0 && reachable) {
+        ledger->mark_sent("ops", news.id);
+        messages.push_back(alert_message(std::move(news), "test"));
+      }
+      ledger->forget_resolved({"ops"}, now);
+    }
+  }
+  void watch(std::int64_t time, const std::vector<Agent>& agents) {
+    watch(time, [&](std::int64_t) { return Snapshot{.agents = agents}; });
+  }
+
+  void restart() {
+    ledger.emplace(5 * minute, [this](const std::string& key, const std::optional<std::string>& value) {
+      records.erase(key);
+      if (value) records[key] = *value;
+    });
+    for (const auto& [key, value] : records) ledger->load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+  }
+  std::vector<std::string> titles() const {
+    std::vector<std::string> all;
+    all.reserve(messages.size());
+    for (const Message& message : messages) all.push_back(message.title);
+    return all;
+  }
+
+  Office() { restart(); }
+  std::map<std::string, std::string> records;
+  std::optional<Ledger> ledger;
+  std::vector<Message> messages;
+  std::int64_t now = began;
+  bool reachable = true;
+};
+using Titles = std::vector<std::string>;
+using enum AgentState;
+
+TEST(Alerts, TenThousandSitesThatFailTogetherSendOneMessageAndOneResolve) {
+  // The failure takes two minutes to reach all of them, and they come back within four.
+  const auto fleet = [](std::int64_t first_offline, std::int64_t first_online) {
+    Snapshot snapshot;
+    for (int i = 0; i < 10'000; ++i)
+      snapshot.agents.push_back(
+          agent_in(i >= first_offline && i < first_online ? offline : online, fmt::format("b{:05}", i)));
+    return snapshot;
+  };
+  Office office;
+  office.watch(12 * minute, [&](std::int64_t passed) { return fleet(0, passed / 12); }, 30 * second);
+  office.restart();
+  office.watch(12 * minute, [&](std::int64_t passed) { return fleet(passed / 24, 10'000); }, 30 * second);
+  EXPECT_EQ(office.titles(), (Titles{"10,000 agents offline", "Resolved: 10,000 agents offline"}));
+  EXPECT_LT(webhook_json(office.messages[0]).size(), 200'000U);
+  EXPECT_EQ(office.records.size(), 1U) << "resolved alerts stay in the topic";
+}
+
+TEST(Alerts, ShortOutagesAndShortReturnsSendNothing) {
+  Office office;
+  for (int i = 0; i < 3; ++i) {
+    office.watch(4 * minute, {agent_in(offline)});
+    office.watch(minute, {agent_in(online)});
+  }
+  EXPECT_EQ(office.titles(), Titles{});
+  for (const AgentState state : {silent, offline, silent}) {
+    office.watch(6 * minute, {agent_in(state)});
+    office.watch(4 * minute, {agent_in(online)});
+  }
+  EXPECT_EQ(office.titles(), Titles{"1 agent offline: ams"});
+}
+
+TEST(Alerts, WhatIsUnknownDoesNotResolve) {
+  Office office;
+  office.watch(6 * minute, {unwell_in(online)});
+  office.watch(20 * minute, {unwell_in(offline)});
+  office.watch(20 * minute, [](std::int64_t) { return Snapshot{.unreadable = {"edgelog.fleet"}}; });
+  for (const Message& message : office.messages) EXPECT_TRUE(message.news.resolved.empty()) << message.title;
+  EXPECT_NE(office.messages.at(0).body.find("ams (input site: connection refused)"), std::string::npos);
+  office.watch(6 * minute, {agent_in(online)});
+  EXPECT_EQ(office.messages.back().news.resolved.size(), 3U);
+}
+
+TEST(Alerts, AFailedGatewayIsToldInsteadOfItsSites) {
+  Office office;
+  office.watch(10 * minute, {agent_in(silent, "a"), agent_in(silent, "b")});
+  EXPECT_EQ(office.titles(), Titles{"No heartbeats through 1 gateway: one"});
+}
+
+TEST(Alerts, AMessageThatWasNotMarkedIsRepeatedWithItsId) {
+  Office office;
+  office.reachable = false;
+  office.watch(6 * minute, {agent_in(offline)});
+  const std::int64_t id = office.ledger->news_for("ops").id;
+  office.restart();
+  office.reachable = true;
+  office.watch(6 * minute, {agent_in(offline)});
+  office.restart();
+  office.watch(6 * minute, {agent_in(offline)});
+  ASSERT_EQ(office.messages.size(), 1U);
+  EXPECT_EQ(office.messages[0].id, fmt::format("alerts-{}", id));
+}
+
+TEST(Alerts, EndlessChangesDelayAMessageByAtMostTheWaitAgain) {
+  Office office;
+  office.watch(10 * minute + 5 * second, [](std::int64_t passed) {
+    Snapshot snapshot;
+    for (int i = 0; i <= passed / (10 * second); ++i)
+      snapshot.agents.push_back(agent_in(offline, fmt::format("b{:03}", i)));
+    return snapshot;
+  });
+  EXPECT_EQ(office.messages.size(), 1U);
+}
+
+TEST(Health, ARestartLoopIsNoTwinAndAnOldAgentHasNone) {
+  Healths healths;
+  std::vector<Agent> agents{agent_in(online), agent_in(online, "old")};
+  const auto report = [&](int run, bool twin) {
+    const std::string value = fleet::encode_report_record(
+        fleet::encode({.version = "0.4.0", .site = "north", .run = std::to_string(run)}), began, twin);
+    healths.add({.record = {.key = as_bytes("report/ams"), .value = as_bytes(value)}});
+    healths.attach(agents);
+    return alerts_of(Snapshot{.agents = agents});
+  };
+  for (int run = 0; run < 9; ++run) EXPECT_TRUE(report(run, false).empty());
+  EXPECT_EQ(agents[0].site(), "north");
+  EXPECT_EQ(agents[0].health_name(), "ok");
+  EXPECT_EQ(agents[1].health_name(), "unknown");
+  EXPECT_EQ(report(1, true).at(0).kind, "twin");
+  EXPECT_FALSE(agents[0].delivers());
+}
+
+TEST(Messages, WhatASiteWroteAddsNoHeaderAndMentionsNobody) {
+  const Message message =
+      alert_message({1, {{"unwell", "a\r\nBcc: x@example.org", "<!channel> ```\n.\n", began}}}, "t");
+  const std::string mail = mail_text(message, "a@example.org", {"b@example.org"}, began);
+  EXPECT_EQ(mail.find("\nBcc:"), std::string::npos);
+  EXPECT_EQ(mail.find("\n.\r"), std::string::npos);
+  EXPECT_NE(mail.find("Date: 15 Jan 2027 08:00:00 +0000\r\n"), std::string::npos);
+  EXPECT_NE(webhook_json(message).find("&lt;!channel&gt; '''"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace edgelog::cli
