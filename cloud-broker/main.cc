@@ -281,6 +281,19 @@ void stop_at_once(const Error& error) {
   _exit(exit_sync_failed);
 }
 
+int run_until_stopped(io::Loop& loop, broker::ShardLoop& node) {
+  int code = 0;
+  loop.on_stop_signal([&] {
+    LOG(info, "stopping");
+    node.stop(stop_patience, [&](Status closed) {
+      if (!closed) code = fail("stop", closed.error());
+      loop.stop();
+    });
+  });
+  loop.run();
+  return code;
+}
+
 int serve(const Config& config, const Endpoints& where, const Cluster& cluster) {
   io::Loop loop;
   auto files = io::PosixDisk::open(config.data, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
@@ -343,15 +356,7 @@ int serve(const Config& config, const Endpoints& where, const Cluster& cluster) 
 
   if (!cluster) warn_of_unnamed(where.clients);
 
-  int code = 0;
-  loop.on_stop_signal([&] {
-    LOG(info, "stopping");
-    node.stop(stop_patience, [&](Status closed) {
-      if (!closed) code = fail("stop", closed.error());
-      loop.stop();
-    });
-  });
-  loop.run();
+  const int code = run_until_stopped(loop, node);
   admin.stop();
   return code;
 }

@@ -8,6 +8,7 @@
 #include "cloud-broker/partition/store_state.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
+#include "common/wire/features.h"
 
 namespace edgelog::broker {
 
@@ -134,9 +135,10 @@ std::uint64_t Store::room_bytes() const {
 std::optional<Duration> Store::time_until_full(WallMillis wall) {
   state_->context.watch_space();
   const auto reserve = static_cast<std::int64_t>(state_->context.config.free_bytes_min);
+  const bool has_tier = identity().features.contains(wire::tiered_feature);
   std::vector<Growth> growths;
   for (auto& [id, partition] : state_->partitions)
-    if (partition->local_start() == partition->log_start())  // or the bucket takes what the disk has no room for
+    if (!has_tier || !partition->settings().tiered)  // or the bucket takes what the disk has no room for
       growths.push_back(growth_of(partition->log().segments(), partition->settings(), wall));
   return time_to_fill(growths, full() ? 0 : metrics().free_bytes.value() - reserve);
 }
