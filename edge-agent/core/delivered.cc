@@ -42,6 +42,8 @@ void merge_cheapest_spans(std::vector<DeliveredSpan>& spans) {
 
 // The parts of a span that stand in the log, ascending.
 std::vector<IndexRange> sighted_of(const DeliveredSpan& span, const uplink::LookAnswer& answer) {
+  if (span.offset >= answer.log_start && span.offset <= answer.from && answer.from > answer.log_start)
+    return {{span.first, span.last}};
   std::vector<IndexRange> seen;
   for (const uplink::Sighting& s : answer.sightings) {
     const bool ours = span.origin == no_producer || s.origin == span.origin;
@@ -79,9 +81,28 @@ struct Verdicts {
 }  // namespace
 
 void note_delivered(std::vector<DeliveredSpan>& spans, const DeliveredSpan& span) {
-  spans.insert(std::ranges::upper_bound(spans, span.first, {}, &DeliveredSpan::first), span);
+  const auto added = spans.insert(std::ranges::upper_bound(spans, span.first, {}, &DeliveredSpan::first), span);
+  // Later events stand before a late batch, and a look that began at it would miss them. So its offset is not kept.
+  if (added + 1 != spans.end() && !is_named(span)) added->offset = span.offset + 1;
   if (spans.size() <= delivered_spans_max) return;
   while (spans.size() > delivered_spans_merged) merge_cheapest_spans(spans);
+}
+
+Offset look_back_from(const StreamRow& row, Offset limit) {
+  Offset from{0};
+  for (const DeliveredSpan& span : row.delivered)
+    if (span.offset <= limit) from = std::max(from, span.offset);
+  return from;
+}
+
+bool covers_the_loss(const StreamRow& row, const uplink::LookAnswer& answer) {
+  const auto first = std::ranges::find(answer.sightings, answer.from, &uplink::Sighting::offset);
+  const auto ends_there = [&](const DeliveredSpan& span) {
+    return span.offset == answer.from && span.first <= first->first && first->first <= span.last &&
+           (span.origin == no_producer || span.origin == first->origin);
+  };
+  return answer.from <= answer.log_start ||
+         (first != answer.sightings.end() && !first->is_fence && std::ranges::any_of(row.delivered, ends_there));
 }
 
 std::vector<Gap> take_lost(StreamRow& row, const uplink::LookAnswer& answer) {

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/uplink/names.h"
+#include "edge-agent/core/delivered.h"
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/settle.h"
@@ -79,7 +80,8 @@ void fence_all_known(Stream& stream) {
 void begin_look(State& state, Stream& stream) {
   Looking looking;
   looking.look_id = ++state.last_look_id;
-  looking.from = stream.row.went_back ? Offset{0} : std::max(stream.row.look_from, Offset{0});
+  looking.from = stream.row.went_back ? look_back_from(stream.row, stream.row.look_from)
+                                      : std::max(stream.row.look_from, Offset{0});
   stream.state = looking;
 }
 
@@ -178,7 +180,11 @@ void looked(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
   if (replaced && !believed(state, moment, stream, answer)) return;
   stream.stale_since = never;
   if (replaced) return went_back(state, stream, answer.leader_epoch);
-  if (look_from_less(state, stream, answer.leader_epoch)) {
+  if (stream.row.went_back) {
+    const bool covered = covers_the_loss(stream.row, answer) && answer.from <= answer.to;
+    stream.row.look_from = covered ? answer.from : std::max(Offset{0}, std::min(answer.from, answer.to) + -1);
+    if (!covered) return begin_look(state, stream);
+  } else if (look_from_less(state, stream, answer.leader_epoch)) {
     stream.row.leader_epoch = answer.leader_epoch;
     return begin_look(state, stream);
   }

@@ -249,8 +249,8 @@ void settle(State& state, Moment moment, Stream& stream, const uplink::LookAnswe
 void went_back(State& state, Stream& stream, LeaderEpoch now) {
   ++state.counts.went_back;
   stream.row.went_back = true;
+  stream.row.look_from = std::max(Offset{0}, std::min(stream.row.look_from, stream.row.acknowledged.offset + -1));
   stream.row.acknowledged = {};
-  stream.row.look_from = Offset{0};
   stream.row.leader_epoch = now;
   put_stream(state, stream);
   // Whatever the first lane's id has in the log ends somewhere before what it was told. Where nothing waits, the

@@ -38,6 +38,72 @@ TEST(Delivered, TheCountIsExactAndTheFirstTimeIsNeverLate) {
   }
 }
 
+// Steps back as an agent does, over a log that holds the events below `end`. Returns the offsets read.
+std::int64_t look_back(const StreamRow& row, Offset limit, std::int64_t end, uplink::LookAnswer& answer) {
+  for (std::int64_t read = 0;; limit = std::min(answer.from, answer.to) + -1) {
+    const Offset from = look_back_from(row, limit);
+    answer = log_with(from.value(), end - 1);
+    answer.from = from;
+    answer.log_start = Offset{0};
+    read += std::max<std::int64_t>(0, end - from.value());
+    if (covers_the_loss(row, answer)) return read;
+  }
+}
+
+TEST(Delivered, TheLookAfterARestoreGrowsWithTheLossAndNotWithTheHistory) {
+  const StreamRow week = row_after(604'800);
+  for (const std::int64_t lost : {1, 40, 660, 3'600}) {
+    StreamRow row = week;
+    uplink::LookAnswer answer;
+    EXPECT_LE(look_back(row, Offset{604'798}, 604'800 - lost, answer), 4 * lost);
+    const auto gaps = take_lost(row, answer);
+    ASSERT_EQ(gaps.size(), 1U);
+    EXPECT_EQ(gaps[0].count, lost);
+    EXPECT_EQ(row.delivered.front().first, EventIndex{0});
+  }
+}
+
+// The sites take turns in one partition, each with a batch an hour, and the last 150 minutes are lost.
+TEST(Delivered, AThousandSitesReadHoursOfAMonthAndNameEachLostEvent) {
+  constexpr std::int64_t sites = 1'000, hours = 720, end = sites * hours - 2'500;
+  std::int64_t named = 0;
+  for (std::int64_t site = 0; site < sites; ++site) {
+    StreamRow row;
+    for (std::int64_t n = 0; n < hours; ++n) {
+      const WallMillis time{n * 3'600'000};
+      note_delivered(row.delivered, {our_origin, EventIndex{n}, EventIndex{n}, time, time, Offset{n * sites + site}});
+    }
+    uplink::LookAnswer answer;
+    Offset limit = row.delivered.back().offset + -1;
+    do {
+      const Offset from = look_back_from(row, limit);
+      ASSERT_GE(from.value(), end - 8 * sites);
+      answer = log_with(from.value() / sites, (end - 1 - site) / sites);
+      for (uplink::Sighting& sighting : answer.sightings) sighting.offset = from;
+      answer.log_start = Offset{0};
+      answer.from = from;
+      answer.to = Offset{end};
+      limit = std::min(from, answer.to) + -1;
+    } while (!covers_the_loss(row, answer));
+    for (const Gap& gap : take_lost(row, answer)) named += gap.count;
+  }
+  EXPECT_EQ(named, 2'500);
+}
+
+TEST(Delivered, NeitherAnotherEventNorALateBatchEndsTheLook) {
+  StreamRow row = row_after(10);
+  uplink::LookAnswer answer = log_with(5, 5, ProducerId{8});
+  answer.from = Offset{5};
+  answer.log_start = Offset{0};
+  EXPECT_FALSE(covers_the_loss(row, answer));
+  answer.sightings[0].origin = our_origin;
+  EXPECT_TRUE(covers_the_loss(row, answer));
+  const DeliveredSpan late = row.delivered[5];
+  row.delivered.erase(row.delivered.begin() + 5);
+  note_delivered(row.delivered, late);
+  EXPECT_FALSE(covers_the_loss(row, answer));
+}
+
 TEST(Delivered, ASecondRestoreNamesALossAgainOnlyIfItsGapIsLostToo) {
   StreamRow row = row_after(90);
   EXPECT_EQ(take_lost(row, log_with(0, 49)).at(0).count, 40);
