@@ -8,6 +8,7 @@ set up by its address.
 examples:
   sudo edgelog setup log1.example.org
   sudo edgelog setup log1.example.org --lake doors,climate
+  sudo edgelog setup log1.example.org --bucket s3://acme/log --bucket-region eu-central-1 --bucket-credentials keys.txt
   sudo edgelog setup log1.example.org --add log2.example.org,log3.example.org
   sudo edgelog setup log2.example.org --join CODE
 """
@@ -18,6 +19,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+import bucket
 import certificates
 import lake
 import machine
@@ -54,6 +56,7 @@ def arguments() -> argparse.Namespace:
                         help='form a cluster with these servers, and print the command that joins each. It adds them '
                         'to broker.toml and restarts the broker. For a member of the cluster it only prints the command')
     growth.add_argument('--join', metavar='CODE', help='join the server that printed this code')
+    bucket.add_arguments(parser)
     return parser.parse_args()
 
 
@@ -112,18 +115,18 @@ def joined(code: str, place: Place, names: list[str]) -> Place:
     return place
 
 
-def make_server(place: Place, names: list[str]) -> None:
+def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
     say('Starting Mosquitto and the enrolment of sites')
     server.make_site_ca(place.host, names)
     server.start_site_services()
     if server.has_own_broker():
         say('Starting the broker')
         server.check_cluster_port(place)
-        server.make_broker(place, names)
+        server.make_broker(place, names, remote)
     if server.has_our_logins():
         server.make_client(place)
     say('Starting the gateway and the console')
-    server.make_gateway(place)
+    server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
     workers.make_workers(place)
 
@@ -134,6 +137,7 @@ def report(place: Place) -> None:
     print(f'  Sites         ports {events} and {enrolment}; add one: sudo edgelog agent invite NAME')
     if server.has_our_logins():
         print(f'  Applications  port {texts.KAFKA_PORT}, with {texts.KAFKA_CA} and a login: sudo edgelog user add --help')
+    bucket.report()
     lake.report(place)
     if place.cluster:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
@@ -146,7 +150,9 @@ def report(place: Place) -> None:
 
 
 def setup(args: argparse.Namespace) -> None:
-    place = server.present_place(args.host)
+    place, remote = server.present_place(args.host), bucket.wanted(args)
+    if remote and not server.has_own_broker():
+        raise Trouble(f'--bucket is for our own broker. For another log, set `tiered = true` in {server.GATEWAY}.')
     check_host(place.host, in_cluster=bool(args.add or args.join))
     if place.cluster and not (args.add or args.join or (server.ENROL / 'server').exists()):
         raise Trouble("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server that "
@@ -158,7 +164,7 @@ def setup(args: argparse.Namespace) -> None:
     if server.has_lost_kafka_ca():
         say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
-    make_server(place, args.names)
+    make_server(place, args.names, remote)
     lake.make_lake(place, args.lake)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

@@ -9,6 +9,7 @@ import tempfile
 import urllib.parse
 from pathlib import Path
 
+import bucket
 import certificates
 import logins
 import machine
@@ -122,6 +123,8 @@ def join(code: str, host: str, names: list[str]) -> Place:
     for path in SHARED:
         create_private(path, bundle[path.name])
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
+    if bundle.get('remote'):
+        bucket.configure_broker(bundle['remote'])
     if has_our_logins():
         create(GATEWAY, texts.gateway(place, bundle['gateway']), mode=0o644)
     return place
@@ -130,7 +133,7 @@ def join(code: str, host: str, names: list[str]) -> Place:
 def invite(place: Place, host: str) -> str:
     """The command that joins a server."""
     gateway = {key: value for key, value in machine.read_toml(GATEWAY).items() if key in texts.TOPIC_SETTINGS}
-    bundle = {'cluster': place.cluster, 'secured': has_our_logins(), 'gateway': gateway,
+    bundle = {'cluster': place.cluster, 'secured': has_our_logins(), 'gateway': gateway, 'remote': bucket.present(),
               **{path.name: path.read_text() for path in SHARED}}
     if secret := machine.read_toml(BROKER).get('cluster_secret'):
         bundle[CLUSTER_SECRET.name] = Path(secret).read_text()
@@ -153,7 +156,7 @@ def has_lost_kafka_ca() -> bool:
     return has_own_broker() and not BROKER.exists() and not (CA / 'ca.pem').exists() and any(BROKER_DATA.glob('*'))
 
 
-def make_broker(place: Place, names: list[str]) -> None:
+def make_broker(place: Place, names: list[str], remote: bucket.Remote) -> None:
     certificates.require_ca_key(CA)
     create(KAFKA_CA, certificates.make_ca(CA).read_text(), mode=0o644)
     certificates.make_server(CA, ['localhost', '127.0.0.1', '::1', place.host, *names])
@@ -164,6 +167,8 @@ def make_broker(place: Place, names: list[str]) -> None:
     for path in (ADMIN_PASSWORD, CLUSTER_SECRET):
         create_private(path, logins.new_secret())
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
+    if remote:
+        bucket.configure_broker(remote)
     if former := former_host(place.host):
         rename(Place(former), place)
     ports = sorted({member.rpartition(':')[2] for member in place.cluster})
@@ -197,7 +202,7 @@ def is_mqtt_password(password: str) -> bool:
     return hashlib.pbkdf2_hmac('sha512', password.encode(), base64.b64decode(line[2]), int(line[1])) == base64.b64decode(line[3])
 
 
-def make_gateway(place: Place) -> None:
+def make_gateway(place: Place, *, tiered: bool = False) -> None:
     copy, password = ETC / 'gateway/mqtt.password', (ENROL / 'gateway.password').read_text()
     if copy.exists() and copy.read_text() != password and not is_mqtt_password(copy.read_text().strip()):
         Service('gateway').stop()  # the enrolment folder was restored from another installation's backup
@@ -209,6 +214,8 @@ def make_gateway(place: Place) -> None:
     elif not GATEWAY.exists():
         raise Trouble(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {GATEWAY}, or add '
                       f'this to {BROKER} and restart the broker:\n\n{texts.listener_lines(place, every_address())}')
+    if tiered:
+        bucket.configure_gateway()
     Service('gateway').start(machine.read_toml(GATEWAY).get('admin', ADMINS['gateway']))
 
 

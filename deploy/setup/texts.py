@@ -11,7 +11,7 @@ ADMIN_PASSWORD = ETC / 'broker/admin.password'
 CLUSTER_SECRET = ETC / 'broker/cluster.secret'
 KAFKA_PORT, CLUSTER_PORT = 9093, 9094
 ADMINS = {'broker': '127.0.0.1:9292', 'gateway': '127.0.0.1:9392', 'console': '127.0.0.1:8090', 'enrol': '127.0.0.1:9443'}
-TOPIC_SETTINGS = 'retention', 'partitions', 'replication', 'topics'  # of gateways: any of them may create a topic
+TOPIC_SETTINGS = 'retention', 'partitions', 'replication', 'topics', 'tiered'  # of gateways: any of them may create a topic
 NOTE = '# What differs from the defaults; `{} --print-config` shows all settings. `edgelog setup` keeps your changes.\n'
 
 

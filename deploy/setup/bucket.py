@@ -1,0 +1,120 @@
+"""Gives the broker a bucket, and lets the gateway create tiered topics."""
+import argparse
+import json
+import os
+import pwd
+import subprocess
+from pathlib import Path
+
+import machine
+from machine import Service, Trouble, say
+from texts import ETC
+
+BROKER, GATEWAY = ETC / 'broker.toml', ETC / 'gateway.toml'
+FILES = {'credentials_file': ETC / 'broker/bucket.credentials', 'ca_file': ETC / 'broker/bucket-ca.pem'}
+DROP_IN = Path('/etc/systemd/system/edgelog-broker.service.d/bucket.conf')
+
+Remote = dict[str, str]  # as the table [remote], but with the text of each file in place of its path
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    group = parser.add_argument_group('history in a bucket')
+    group.add_argument('--bucket', metavar='URL', help='s3://BUCKET/PREFIX, or a folder that all servers share; '
+                       'topics that the gateway creates from now on keep their history there')
+    group.add_argument('--bucket-endpoint', metavar='URL', help="the S3 server's address; default: Amazon's")
+    group.add_argument('--bucket-region', metavar='NAME', help='default: us-east-1')
+    group.add_argument('--bucket-credentials', metavar='FILE', type=Path,
+                       help='with aws_access_key_id and aws_secret_access_key; setup copies it')
+    group.add_argument('--bucket-ca', metavar='FILE', type=Path, help="the CA of the S3 server's certificate")
+
+
+def file_text(path: Path) -> str:
+    data = path.read_bytes()
+    return data.decode('utf-16' if data[:2] in (b'\xff\xfe', b'\xfe\xff') else 'utf-8-sig')
+
+
+def wanted(args: argparse.Namespace) -> Remote:
+    given = {'url': args.bucket, 'endpoint': args.bucket_endpoint, 'region': args.bucket_region,
+             'credentials_file': args.bucket_credentials, 'ca_file': args.bucket_ca}
+    remote = {key: file_text(value) if key in FILES else value for key, value in given.items() if value}
+    if remote and 'url' not in remote:
+        raise Trouble('The options of a bucket need --bucket URL.')
+    if remote and '://' not in (folder := remote['url'].removeprefix('file://')):
+        remote['url'] = str(Path(folder).absolute())
+    elif remote and not args.bucket_credentials:
+        raise Trouble('--bucket needs --bucket-credentials FILE, with aws_access_key_id and aws_secret_access_key.')
+    return remote
+
+
+def present() -> Remote:
+    """What a joining server needs in order to use the same bucket."""
+    table = machine.read_toml(BROKER).get('remote', {})
+    return {key: file_text(ETC / value) if key in FILES else value for key, value in table.items()
+            if key in ('url', 'endpoint', 'region', *FILES) and value}
+
+
+def open_folder(folder: Path, user: pwd.struct_passwd) -> None:
+    """The service may otherwise write only to its data directory."""
+    if any(folder.is_relative_to(hidden) for hidden in ('/home', '/root', '/tmp', '/var/tmp', '/run/user')):
+        raise Trouble(f'The broker cannot see {folder}. Choose a folder elsewhere, such as /mnt/history.')
+    if not folder.parent.is_dir():
+        raise Trouble(f'There is no folder {folder.parent}. Mount the shared folder first.')
+    machine.directory(folder, user.pw_name, user.pw_gid, 0o700)
+    if not any(name != 'lost+found' for name in os.listdir(folder)):
+        os.chown(folder, user.pw_uid, user.pw_gid)
+
+
+def probe(remote: Remote, user: pwd.struct_passwd) -> None:
+    """Tries the bucket as the broker's user, with copies of the files, so that wrong keys replace no right ones."""
+    trial = {key: path.with_suffix('.trial') for key, path in FILES.items() if key in remote}
+    try:
+        for key, path in trial.items():
+            machine.replace(path, remote[key], user.pw_gid)
+        flags = [f'--remote-{key.replace("_", "-")}={trial.get(key, value)}' for key, value in remote.items()]
+        done = subprocess.run(['edgelog-broker', '--check-config', '--data=/var/lib/edgelog-broker', *flags], cwd='/',
+                              user=user.pw_uid, group=user.pw_gid, extra_groups=[], capture_output=True, text=True,
+                              check=False)
+    finally:
+        for path in trial.values():
+            path.unlink(missing_ok=True)
+    if done.returncode:
+        raise Trouble(f'The bucket does not work, so nothing uses it:\n{done.stderr.strip()}')
+
+
+def configure_broker(remote: Remote) -> None:
+    """Call it once broker.toml exists, and start the broker afterwards."""
+    table = machine.read_toml(BROKER).get('remote')
+    values = {key: str(FILES.get(key, value)) for key, value in remote.items()}
+    if table is not None and any(table.get(key) != value for key, value in values.items()):
+        raise Trouble(f'{BROKER} already has another [remote]. History does not move by itself, so change it there.')
+    say(f'Trying {remote["url"]}')
+    user = pwd.getpwnam(Service('broker').show('User'))
+    if is_folder := remote['url'].startswith('/'):
+        open_folder(Path(remote['url']), user)
+    probe(remote, user)
+    for key in FILES.keys() & remote.keys():
+        machine.replace(FILES[key], remote[key], user.pw_gid)
+    if table is not None:
+        return
+    if is_folder:
+        machine.directory(DROP_IN.parent, 'root', 'root', 0o755)
+        quoted = json.dumps('-' + remote['url'].replace('%', '%%'), ensure_ascii=False)
+        machine.replace(DROP_IN, f'[Service]\nReadWritePaths={quoted}\n', mode=0o644)
+        machine.run('systemctl', 'daemon-reload')
+    Service('broker').stop()  # first, so that a broker that runs always has the file's settings
+    lines = ''.join(f'{key} = {json.dumps(value, ensure_ascii=False)}\n' for key, value in values.items())
+    machine.edit(BROKER, f'{BROKER.read_text()}\n[remote]\n{lines}')
+
+
+def configure_gateway() -> None:
+    """Call it once gateway.toml exists, and start the gateway afterwards. The operator's own choice stays."""
+    if 'tiered' not in machine.read_toml(GATEWAY):
+        Service('gateway').stop()
+        machine.edit(GATEWAY, f'tiered = true  # new topics keep their history in the bucket\n{GATEWAY.read_text()}')
+
+
+def report() -> None:
+    if url := machine.read_toml(BROKER).get('remote', {}).get('url'):
+        retention = machine.read_toml(GATEWAY).get('retention', '7d')
+        print(f'  History       {url}; new topics keep events for: {retention} (`retention` in {GATEWAY}).\n'
+              '                For an existing topic: sudo edgelog topic set NAME remote.storage.enable=true')
