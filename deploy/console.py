@@ -1,10 +1,10 @@
-"""`edgelog console` on loopback, beside a stack."""
+"""`edgelog console` and `edgelog watch` on loopback, beside a stack."""
 from collections.abc import Sequence
 from pathlib import Path
 
-from procs import Process, ready, wait_until
+from procs import Process, port_answers, ready, wait_until
 
-CONSOLE_PORT = 800  # above the base port
+CONSOLE_PORT, WATCH_PORT = 800, 801  # above the base port
 
 
 class Console:
@@ -18,6 +18,23 @@ class Console:
     def start(self, seconds: float = 60) -> None:
         self.process.start()
         wait_until(lambda: ready(self.url), 'the console is ready', seconds, [self.process])
+
+    def stop(self) -> None:
+        self.process.stop()
+
+
+class Watch:
+    def __init__(self, bin_dir: Path, brokers: str, port: int, logs: Path, *, workers: Sequence[str] = (),
+                 flags: Sequence[str | Path] = ()) -> None:
+        self.port, self.url = port, f'http://127.0.0.1:{port}'
+        self.process = Process('watch', [
+            bin_dir / 'edgelog', 'watch', '--brokers', brokers, '--admin', f'127.0.0.1:{port}',
+            *(['--workers', ','.join(workers)] if workers else []), *flags], logs / 'watch.log')
+
+    def start(self, seconds: float = 60) -> None:
+        """Does not wait for its election, which takes as long as the session of an instance that was killed."""
+        self.process.start()
+        wait_until(lambda: port_answers(self.port), 'edgelog watch has started', seconds, [self.process])
 
     def stop(self) -> None:
         self.process.stop()

@@ -27,7 +27,7 @@ import base_port
 import foreground
 from account import Account, Reader
 from brokers import Brokers
-from console import CONSOLE_PORT, Console
+from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
 from procs import (ROOT, Ports, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs,
                    raise_when_stopped, say)
@@ -58,6 +58,7 @@ class Demo:
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
         self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
         self.queries = Queries(args.bin, self.stack.brokers, args.base_port + QUERIES_PORT, directory, self.topics)
+        self.watch = Watch(args.bin, self.stack.brokers, args.base_port + WATCH_PORT, self.stack.logs)
         self.console = Console(args.bin, self.stack.brokers, args.base_port + CONSOLE_PORT, self.stack.logs,
                                workers=[self.queries.address])
         self.rows = 0
@@ -126,7 +127,8 @@ class Demo:
     # ---- doing
     def start(self):
         self.tell('starting Mosquitto, gateway and three brokers' if self.brokers else 'starting Mosquitto and gateway')
-        check_free([self.console.port, self.queries.port, *(port for site in self.sites for port in site.ports)])
+        check_free([self.console.port, self.watch.port, self.queries.port,
+                    *(port for site in self.sites for port in site.ports)])
         if self.brokers:
             self.stack.check_ports()
             self.brokers.check_ports()
@@ -140,6 +142,7 @@ class Demo:
             service.start()
         self.reader.start()
         self.queries.process.start()
+        self.watch.start()
         self.console.start()
         if not self.live:
             print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
@@ -239,6 +242,7 @@ class Demo:
     def stop(self):
         self.reader.stopping.set()
         self.console.stop()
+        self.watch.stop()
         self.queries.process.stop()
         for service in self.services:
             service.stop()
@@ -276,7 +280,7 @@ def port_offsets(args: argparse.Namespace) -> list[int]:
     ports = Ports(0)
     brokers = [] if args.brokers else [offset + i for offset in Brokers.PORT_OFFSETS for i in range(3)]
     sites = [port(k) for port in (ports.site, ports.agent_admin, ports.devices_admin, ports.proxy) for k in range(len(SITES))]
-    return [*brokers, *sites, ports.mqtt, ports.gateway_admin, CONSOLE_PORT, QUERIES_PORT]
+    return [*brokers, *sites, ports.mqtt, ports.gateway_admin, CONSOLE_PORT, WATCH_PORT, QUERIES_PORT]
 
 
 def watch(demo):

@@ -8,6 +8,7 @@ from pathlib import Path
 ROLES = {
     'gateway': ('--role', 'gateway'),
     'console': ('--role', 'console', '--topics', '*'),
+    'watch': ('--role', 'watch', '--topics', '*'),
     'streams': ('--role', 'streams', '--topics', '*', '--outputs', '*'),
     'connect': ('--role', 'sink,source', '--topics', '*'),
 }

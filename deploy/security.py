@@ -13,7 +13,7 @@ class Security:
         folder.mkdir(0o700, parents=True, exist_ok=True)
         self.ca = certificates.make_ca(folder)
         certificates.make_server(folder, ['localhost', '127.0.0.1'])
-        for user in ('admin', 'gateway', 'console'):
+        for user in ('admin', 'gateway', 'console', 'watch'):
             if not self.password(user).exists():
                 self.password(user).write_text(logins.new_secret())
             self.config(user).write_text(logins.kafka_table(self.ca, user, self.password(user)))
@@ -34,7 +34,7 @@ class Security:
         return ['--kafka-config', self.config(user)]
 
     def add_users(self, brokers: str) -> None:
-        for user in ('gateway', 'console'):
+        for user in ('gateway', 'console', 'watch'):
             words = logins.add_user(user, logins.ROLES[user], self.password(user), brokers=brokers, admin=self.config('admin'))
             done = subprocess.run([self.program, *words], capture_output=True, text=True, check=False)
             if done.returncode:

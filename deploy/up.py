@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
-"""Starts Mosquitto, broker, gateway and console on loopback and stays in the foreground. With --sites, also sites to
-which devices can connect: each an agent in front of a Mosquitto of its own.
+"""Starts Mosquitto, broker, gateway, console and watch on loopback and stays in the foreground. With --sites, also sites
+to which devices can connect: each an agent in front of a Mosquitto of its own.
 
 When all are ready, one line of JSON with the endpoints stands on stdout; all else goes to stderr. Ctrl-C or
 SIGTERM stops everything, also while it starts; the exit code is then 0. If one of them ends by itself, that is said,
 the others are stopped, and the exit code is 1. All ports derive from the base: Kafka base, MQTT +100, admin +200
-(broker) and +300 (gateway), devices of the first site +700, console +800, so that two run side by side when their
-bases are 1,000 apart.
+(broker) and +300 (gateway), devices of the first site +700, console +800, watch +801, so that two run side by side
+when their bases are 1,000 apart.
 
 With --nodes 3, three brokers form a cluster. Kill one: the others continue, and it is restarted after 5 s. The second
 and third have the ports behind those of the first.
 
-With --secure, the brokers demand TLS and a login, and gateway and console have only the rights of their roles. The JSON
+With --secure, the brokers demand TLS and a login, and the other programs have only the rights of their roles. The JSON
 line then names the administrator's login: kafka_config for `edgelog --kafka-config`, kafka_properties for `kcat -F`.
 
   ./run up
@@ -29,7 +29,7 @@ from pathlib import Path
 
 import foreground
 from brokers import Brokers
-from console import CONSOLE_PORT, Console
+from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
 from flags import BROKERS, number, words
 from procs import Ports, Stack, Trouble, check_free, json_line, programs, say
 from security import Security
@@ -66,6 +66,8 @@ def arguments():
     parser.add_argument('--gateways', type=number(1, 16), default=1, help='how many gateways share the work')
     parser.add_argument('--workers', type=words(*BROKERS), default=[],
                         help='HOST:PORT,... of each edgelog-connect and edgelog-streams that the console shall show')
+    parser.add_argument('--alerts', type=lambda text: Path(text).absolute(), metavar='FILE',
+                        help='settings of edgelog watch, whose [[notify]] tables say where alerts go')
     parser.add_argument('--secure', action='store_true', help='TLS, logins and ACLs at the brokers')
     args = parser.parse_args()
     if args.brokers and args.secure:
@@ -110,7 +112,10 @@ def main():
         sites = [Site(stack, k, name, mapping, name, link=False) for k, name in enumerate(args.sites)]
         console = Console(bin_dir, stack.brokers, args.base_port + CONSOLE_PORT, stack.logs, workers=args.workers,
                           flags=security.client_flags('console') if security else ())
-        check_free([console.port, *(port for site in sites for port in site.ports)])
+        watch = Watch(bin_dir, stack.brokers, args.base_port + WATCH_PORT, stack.logs, workers=args.workers,
+                      flags=[*(security.client_flags('watch') if security else ()),
+                             *(('--config', args.alerts) if args.alerts else ())])
+        check_free([console.port, watch.port, *(port for site in sites for port in site.ports)])
         if brokers:
             stack.check_ports()
             brokers.check_ports()
@@ -121,6 +126,8 @@ def main():
         for site in sites:
             started.callback(site.stop)
             site.start()
+        started.callback(watch.stop)
+        watch.start()
         started.callback(console.stop)
         console.start()
         say(f'up in {stack.data}; logs in {stack.logs}; console at {console.url}; Ctrl-C stops it')
@@ -133,7 +140,8 @@ def main():
             time.sleep(0.2)
             if brokers:
                 brokers.restart_killed()
-            for process in (*stack.processes, console.process, *(process for site in sites for process in site.processes)):
+            for process in (*stack.processes, console.process, watch.process,
+                            *(process for site in sites for process in site.processes)):
                 process.must_run()
 
     return foreground.run('up', work, args.data, stopped_code=0)

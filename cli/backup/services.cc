@@ -30,7 +30,7 @@ Status systemctl(std::vector<std::string> words, const std::vector<std::string>&
 Result<std::vector<std::string>> stop_services() {
   std::vector<std::string> running;
   if (!enrol::file_exists("/run/systemd/system")) return running;
-  for (const char* name : {"connect", "streams", "console", "gateway", "enrol", "mqtt", "broker"}) {
+  for (const char* name : {"connect", "streams", "console", "watch", "gateway", "enrol", "mqtt", "broker"}) {
     const std::string unit = fmt::format("edgelog-{}.service", name);
     // A service that keeps failing is not active, but would start in the middle of the restore.
     if (systemctl({"is-active", "--quiet", unit}) ||

@@ -20,6 +20,11 @@ from procs import get, metrics
 
 
 class Case(unittest.TestCase):
+    def setUp(self):
+        """A new destination would be told the alerts that another test has left open."""
+        if 'edgelog.alerts' in world.run('topic', 'list', '--show', 'all', '--names').stdout:
+            world.produce('edgelog.alerts', ({'key': key} for key in {row['key'] for row in world.rows('consume', 'edgelog.alerts')}))
+
     def watch(self, settings='', **more):
         watch = start_watch(world.bin, world.folder, world.log.brokers, settings, **{'alert_after': '1s', **more})
         self.addCleanup(watch.stop)

@@ -32,7 +32,7 @@ class MailServer:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificates / 'server.pem', certificates / 'server.key')
             options = {'tls_context': context, 'require_starttls': True} if starttls else {'ssl_context': context}
-            options |= {'auth_require_tls': starttls, 'auth_required': True, 'authenticator': lambda *given: AuthResult(
+            options |= {'auth_require_tls': starttls, 'auth_required': starttls, 'authenticator': lambda *given: AuthResult(
                 success=(given[-1].login.decode(), given[-1].password.decode()) == login, handled=False)}
         self.controller = Controller(self, hostname='127.0.0.1', port=self.port, server_hostname='localhost',
                                      ready_timeout=60, **options)
