@@ -48,7 +48,6 @@ void Registry::erase(std::string_view key) {
   const Device* found = find_named(devices, key.substr(site->first.size() + 1));
   if (!found) return;
   devices.erase(devices.begin() + (found - devices.data()));
-  site->second.overfull = false;
   --size_;
 }
 

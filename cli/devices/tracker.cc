@@ -130,6 +130,8 @@ void Tracker::pass(std::int64_t elapsed_ms, const Presences& presences, std::int
 Digest Tracker::judge(const Write& write_site, std::int64_t now_ms) {
   Digest digest;
   for (auto& [name, site] : registry_.sites()) {
+    if (registry_.size() < Registry::devices_max && site.devices.size() < Registry::site_devices_max)
+      site.overfull = false;
     SiteDevices counts{.devices = std::ssize(site.devices), .silent = site_is_silent(site), .overfull = site.overfull};
     for (Device& device : site.devices) {
       judge_device(site, device);
