@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <deque>
 #include <memory>
 #include <utility>
 
@@ -14,20 +13,14 @@
 #include "edge-agent/adapters/agent_config.h"
 #include "edge-agent/adapters/drain.h"
 #include "edge-agent/adapters/enrolment/enrol_command.h"
+#include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/renewal.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
-#include "edge-agent/adapters/inputs/http_input.h"
-#include "edge-agent/adapters/inputs/mqtt_input.h"
-#include "edge-agent/adapters/inputs/mqtt_proxy.h"
-#include "edge-agent/adapters/inputs/socket_input.h"
-#include "edge-agent/adapters/inputs/stdin_input.h"
-#include "edge-agent/adapters/inputs/topic_probe.h"
-#include "edge-agent/adapters/json_parser.h"
 #include "edge-agent/adapters/log/data_folder.h"
 #include "edge-agent/adapters/log/sqlite_log.h"
 #include "edge-agent/adapters/status_board.h"
 #include "edge-agent/adapters/try_command.h"
-#include "edge-agent/manage/reporter.h"
+#include "edge-agent/manage/liaison.h"
 
 namespace edgelog::agent {
 namespace {
@@ -47,19 +40,9 @@ void keep_memory_small() {
   mallopt(M_TRIM_THRESHOLD, 128 << 10);
 }
 
-Remarks remarks_of(const http::Readiness& readiness) {
-  Remarks all;
-  for (auto& [subject, text] : readiness.reasons()) all.problems.push_back({std::move(subject), std::move(text)});
-  for (const auto& [subject, texts] : readiness.notes())
-    for (const std::string& text : texts) all.notes.push_back({subject, text});
-  return all;
-}
-
 class AgentProcess {
  public:
-  explicit AgentProcess(AgentConfig config)
-      : config_(std::move(config)),
-        parser_(static_cast<std::size_t>(config_.message_bytes_max.value()) + list_growth_bytes_max) {}
+  explicit AgentProcess(AgentConfig config) : config_(std::move(config)) {}
 
   int run() {
     if (auto status = open(); !status) {
@@ -70,27 +53,19 @@ class AgentProcess {
     }
     loop_.on_stop_signal([this] { stop(); });
     uplink_->start(*driver_);
-    for (auto& input : mqtt_inputs_) input->start();
-    if (auto status = start_listeners(); !status) {
+    if (auto status = inputs_->start(); !status) {
       LOG(error, "{}", status.error().what);
       return EXIT_FAILURE;
     }
-    if (stdin_input_) stdin_input_->start();
     tick();
     driver_->settle();
     loop_.run();
     const bool complete = !drain_ || drain_->report();
-    return complete && !(stdin_input_ && stdin_input_->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;
+    const StdinInput* const lines = inputs_->stdin_input();
+    return complete && (lines == nullptr || !lines->failed()) ? EXIT_SUCCESS : EXIT_FAILURE;
   }
 
  private:
-  Status start_listeners() {
-    for (auto& input : socket_inputs_) TRY(input->start());
-    for (auto& input : http_inputs_) TRY(input->start());
-    for (auto& proxy : proxies_) TRY(proxy->start());
-    return Ok{};
-  }
-
   Status open() {
     auto folder = DataFolder::open(config_.data);
     if (!folder) return std::move(folder).error();
@@ -129,80 +104,37 @@ class AgentProcess {
           io::random_seed());
     wake_ = std::make_unique<io::Alarm>(loop_, [this] { driver_->wake(); });
     const std::vector<BirthRow> births = std::move(opened->persisted.births);
+    Plan plan = liaison_.first_plan();
+    Config core = config_.core;
+    core.streams = std::move(plan.streams);
     driver_ =
-        std::make_unique<Driver>(config_.core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
+        std::make_unique<Driver>(core, std::move(opened->persisted), io::random_seed(), opened->lost, version,
                                  DriverPorts{*log_, *uplink_, moment_now, [this](Instant at) { wake_->wake_at(at); }});
     board_ = std::make_unique<StatusBoard>(config_.id, version, *driver_, *log_, *uplink_);
-    reporter_ = std::make_unique<Reporter>(*driver_, version, config_.site, io::random_seed());
-    driver_->on_document([this](uplink::Carried document) {
-      if (document.kind == uplink::Document::report_request) reporter_->send();
-    });
-    for (InputConfig& input : config_.inputs) open_input(input);
-    for (Intake& intake : intakes_) intake.restore(births);
+    open_inputs(std::move(plan.inputs), births);
     const config::Endpoint& admin = config_.admin_endpoint;
     if (auto status = board_->start(admin.host, admin.port); !status) return status;
     LOG(info, "agent {} is ready; status page: http://{}:{}/", config_.id, admin.host, board_->port());
     return Ok{};
   }
 
-  io::MqttOptions server_of(const InputConfig& input) const {
-    return {.host = input.host,
-            .port = input.port,
-            .client_id = config_.id + "-" + input.name,
-            .user = input.user,
-            .password = input.password,
-            .tls = input.server_tls};
-  }
-
-  void open_input(InputConfig& input) {
-    Intake& intake = intakes_.emplace_back(
-        IntakeOptions{input.name, config_.site, config_.id, static_cast<std::size_t>(config_.message_bytes_max.value()),
-                      config_.dead_letters, input.kind == "mqtt"},
-        std::move(input.mapping), *driver_,
-        [this](Bytes document, JsonObject& out) { return parser_.parse(document, out); });
-    if (input.kind == "mqtt-proxy") return open_proxy(input, intake);
-    if (input.kind == "http")
-      return board_->add(intake,
-                         *http_inputs_.emplace_back(std::make_unique<HttpInput>(loop_, input.http, intake, *driver_)));
-    const MqttInput* mqtt = nullptr;
-    if (input.kind == "mqtt") {
-      const MqttInputOptions options{server_of(input), input.filters, input.session_expiry};
-      topic_probes_.push_back(std::make_unique<TopicProbe>(loop_, options.server, intake));
-      mqtt = mqtt_inputs_.emplace_back(std::make_unique<MqttInput>(loop_, options, session_notes_, intake, *driver_))
-                 .get();
-    } else if (input.kind == "stdin") {
-      stdin_input_ = std::make_unique<StdinInput>(loop_, intake, *driver_, [this] {
-        if (drain_) drain_->begin();
-      });
-      if (config_.inputs.size() == 1)
-        drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, *stdin_input_, config_.drain, [this] { stop(); });
-    }
-    if (input.kind == "socket")
-      socket_inputs_.push_back(std::make_unique<SocketInput>(loop_, input.path, intake, *driver_));
-    board_->add(intake, mqtt);
-  }
-
-  void open_proxy(const InputConfig& input, Intake& intake) {
-    constexpr std::uint64_t other_files = 200, files_per_device = 2;
-    MqttProxyOptions options;
-    options.host = input.listen.host;
-    options.port = input.listen.port;
-    options.tls = input.listen_tls;
-    options.check_access = input.check_access;
-    options.store.bridged_path = config_.data + "/bridged-" + input.name + ".txt";
-    options.server = server_of(input);
-    const std::uint64_t files = io::raise_open_files_limit();
-    options.connections_max =
-        std::min(options.connections_max, (std::max(files, 2 * other_files) - other_files) / files_per_device);
-    board_->add(intake, *proxies_.emplace_back(std::make_unique<MqttProxy>(loop_, options, intake, *driver_)));
+  void open_inputs(std::vector<InputConfig> inputs, std::span<const BirthRow> births) {
+    const auto stdin_ended = [this] {
+      if (drain_) drain_->begin();
+    };
+    inputs_ = std::make_unique<SiteInputs>(config_, SiteInputs::Ports{loop_, *driver_, *board_, stdin_ended});
+    inputs_->open(std::move(inputs), births);
+    if (const StdinInput* lines = inputs_->stdin_input(); lines != nullptr && config_.inputs.size() == 1)
+      drain_ = std::make_unique<Drain>(loop_, *driver_, *uplink_, *lines, config_.drain, [this] { stop(); });
+    liaison_.start({*inputs_, *driver_, *board_});
   }
 
   void tick() {
     driver_->tend();
-    for (auto& probe : topic_probes_) probe->tend(io::boottime_now());
+    inputs_->tend();
     if (renewal_) tend_renewal();
     board_->refresh();
-    if (!stopping_) reporter_->observe(remarks_of(board_->readiness()), uplink_->connected());
+    if (!stopping_) liaison_.tend(uplink_->connected());
     const Instant now = io::boottime_now();
     if (stopping_) driver_->hurry();  // deletions do not linger beyond a stop
     if (stopping_ && (is_quiet() || now >= give_up_)) return loop_.stop();
@@ -217,21 +149,14 @@ class AgentProcess {
     if (servers && uplink_->use_servers(*servers)) config_.uplink_servers = renewal_->servers();
   }
 
-  bool is_quiet() const {
-    return driver_->core().all_durable() &&
-           std::all_of(proxies_.begin(), proxies_.end(), [](const auto& proxy) { return proxy->idle(); });
-  }
+  bool is_quiet() const { return driver_->core().all_durable() && inputs_->idle(); }
 
   // Takes nothing more, and leaves once what was taken is durable.
   void stop() {
     if (stopping_) return;
     stopping_ = true;
     give_up_ = io::boottime_now() + stop_patience;
-    for (auto& input : mqtt_inputs_) input->stop();
-    for (auto& input : socket_inputs_) input->stop();
-    for (auto& proxy : proxies_) proxy->stop();
-    for (auto& input : http_inputs_) input->stop();
-    if (stdin_input_) stdin_input_->stop();
+    inputs_->stop();
     driver_->publish_heartbeat();  // edgelog.fleet keeps the last one
     uplink_->say_goodbye();
     ticker_.wake_at(io::boottime_now());
@@ -240,22 +165,14 @@ class AgentProcess {
   AgentConfig config_;
   io::Loop loop_;
   std::unique_ptr<DataFolder> folder_;
-  JsonParser parser_;
   std::unique_ptr<SqliteLog> log_;
   std::unique_ptr<MqttUplink> uplink_;
   std::unique_ptr<Renewal> renewal_;
   std::unique_ptr<io::Alarm> wake_;
   std::unique_ptr<Driver> driver_;
-  std::unique_ptr<Reporter> reporter_;
-  std::deque<Intake> intakes_;
-  SessionNotes session_notes_{config_.data + "/mqtt-sessions.json"};
-  std::vector<std::unique_ptr<MqttInput>> mqtt_inputs_;
-  std::vector<std::unique_ptr<TopicProbe>> topic_probes_;
-  std::unique_ptr<StdinInput> stdin_input_;
+  std::unique_ptr<SiteInputs> inputs_;
   std::unique_ptr<Drain> drain_;
-  std::vector<std::unique_ptr<SocketInput>> socket_inputs_;
-  std::vector<std::unique_ptr<MqttProxy>> proxies_;
-  std::vector<std::unique_ptr<HttpInput>> http_inputs_;
+  Liaison liaison_{config_, version};
   std::unique_ptr<StatusBoard> board_;  // its thread reads the counters of all above: it goes first
   io::Alarm ticker_{loop_, [this] { tick(); }};
   Instant give_up_ = never;
@@ -269,17 +186,20 @@ int main(int argc, char** argv) {
   using namespace edgelog;
   if (argc > 1 && std::string_view(argv[1]) == "try") return agent::run_try_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "enrol") return agent::run_enrol_command(argc - 1, argv + 1);
+  if (argc > 1 && std::string_view(argv[1]) == "manage") return agent::run_manage_command(argc - 1, argv + 1);
   agent::keep_memory_small();
   agent::AgentConfig config;
   config::Settings settings(
       {"edgelog-agent",
        "Takes events from devices, keeps them in a durable log, and carries them to the cloud's log "
        "exactly once.",
-       {"sudo edgelog-agent enrol EL1-...", "edgelog-agent --config agent.toml",
+       {"sudo edgelog-agent enrol EL1-...", "sudo edgelog-agent manage on", "edgelog-agent --config agent.toml",
         "edgelog-agent --id edge-1 --stdin json --drain 5m < events.jsonl",
         "mosquitto_sub -v -t '#' | edgelog-agent try --mapping zigbee2mqtt-2"}});
   agent::describe_settings(settings, config);
   if (const auto code = settings.start(argc, argv)) return *code;
+  if (const auto no_file = config::Document::empty("flags"); config.manage.enabled)
+    config.printed = settings.sample(&no_file);
   agent::hide_proxy_variables();
   const int code = agent::AgentProcess(std::move(config)).run();
   if (agent::Renewal::has_thread()) std::_Exit(code);  // exit() would take OpenSSL away from it

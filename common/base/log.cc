@@ -1,11 +1,16 @@
 #include "common/base/log.h"
 
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include <atomic>
+#include <deque>
 #include <exception>
 #include <memory>
+#include <mutex>
+
+#include "common/base/recent_log.h"
 
 namespace edgelog::log {
 namespace {
@@ -23,9 +28,36 @@ spdlog::level::level_enum to_spdlog(Level level) {
   return spdlog::level::err;
 }
 
+class RecentLines final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  RecentLines() { set_level(spdlog::level::off); }
+  std::vector<std::string> lines() {
+    const std::lock_guard lock(mutex_);
+    return {lines_.begin(), lines_.end()};
+  }
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& entry) override {
+    constexpr std::size_t lines_max = 500, bytes_max = 500;
+    spdlog::memory_buf_t line;
+    formatter_->format(entry, line);
+    if (lines_.size() == lines_max) lines_.pop_front();
+    lines_.emplace_back(line.data(), std::min(line.size() - 1, bytes_max));
+  }
+  void flush_() override {}
+
+  std::deque<std::string> lines_;
+};
+
+const std::shared_ptr<RecentLines>& recent_sink() {
+  static const auto instance = std::make_shared<RecentLines>();
+  return instance;
+}
+
 spdlog::logger& logger() {
   static const auto instance = [] {
     auto made = std::make_shared<spdlog::logger>("edgelog", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+    made->sinks().push_back(recent_sink());
     made->set_level(spdlog::level::trace);
     made->flush_on(spdlog::level::trace);
     return made;
@@ -64,6 +96,10 @@ void start(std::string_view process, Level least) {
   least_level.store(least, std::memory_order_relaxed);
   logger().set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %L " + std::string(process) + ": %v", spdlog::pattern_time_type::utc);
 }
+
+void keep_recent_lines() { recent_sink()->set_level(spdlog::level::trace); }
+
+std::vector<std::string> recent_lines() { return recent_sink()->lines(); }
 
 bool parse_level(std::string_view text, Level& out) {
   constexpr std::string_view names[] = {"trace", "debug", "info", "warning", "error"};

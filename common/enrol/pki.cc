@@ -1,6 +1,7 @@
 #include "common/enrol/pki.h"
 
 #include <arpa/inet.h>
+#include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
@@ -15,6 +16,9 @@ namespace edgelog::enrol {
 namespace {
 
 using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
+using Digest = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
+
+const unsigned char* octets_of(std::string_view bytes) { return reinterpret_cast<const unsigned char*>(bytes.data()); }
 
 template <class Read>
 auto read_pem(std::string_view pem, Read read) {
@@ -63,6 +67,26 @@ std::optional<Key> Key::from_private_pem(std::string_view pem) {
 std::optional<Key> Key::from_public_pem(std::string_view pem) {
   EVP_PKEY* const key = read_pem(pem, PEM_read_bio_PUBKEY);
   return key != nullptr ? std::optional(Key(key)) : std::nullopt;
+}
+
+std::string Key::sign(std::string_view message) const {
+  const Digest context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  auto size = static_cast<std::size_t>(EVP_PKEY_get_size(get()));
+  std::string signature(size, '\0');
+  ASSERT(context && EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, get()) == 1);
+  ASSERT(EVP_DigestSign(context.get(), reinterpret_cast<unsigned char*>(signature.data()), &size, octets_of(message),
+                        message.size()) == 1);
+  signature.resize(size);
+  return signature;
+}
+
+bool Key::has_signed(std::string_view message, std::string_view signature) const {
+  const Digest context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  const bool valid =
+      context && EVP_DigestVerifyInit(context.get(), nullptr, EVP_sha256(), nullptr, get()) == 1 &&
+      EVP_DigestVerify(context.get(), octets_of(signature), signature.size(), octets_of(message), message.size()) == 1;
+  ERR_clear_error();  // or this thread's next TLS call would report it
+  return valid;
 }
 
 std::string Key::private_pem() const {

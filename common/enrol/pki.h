@@ -32,6 +32,9 @@ class Key {
   // The start of the public key's SHA-256.
   std::string fingerprint() const;
   bool is_p256() const;
+  // Over the message's SHA-256. Only a private key can sign.
+  std::string sign(std::string_view message) const;
+  bool has_signed(std::string_view message, std::string_view signature) const;
   evp_pkey_st* get() const { return key_.get(); }
 
  private:

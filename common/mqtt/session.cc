@@ -90,11 +90,13 @@ std::uint16_t Session::next_id() {
 
 void Session::subscribe(const SessionOptions::Filter& filter) {
   filters_.emplace(filter.text, filter);
+  std::erase(options_.former_filters, filter.text);
   if (subscriptions_.add(filter.text) && accepted()) send_subscribe({filter.text});
 }
 
 void Session::unsubscribe(const std::string& filter) {
-  filters_.erase(filter);
+  // The session at the server has it until an UNSUBSCRIBE arrives, on this connection or the next.
+  if (filters_.erase(filter) > 0 && options_.expiry.value() > 0) options_.former_filters.push_back(filter);
   if (subscriptions_.remove(filter) && accepted()) send_unsubscribe({filter});
   tell_refused();
 }
@@ -105,18 +107,28 @@ void Session::send_subscribe(std::vector<std::string> wanted) {
     return filters_.at(text).optional && (subscriptions_.is_careful() || limits_.refusal_of(text) != 0);
   });
   for (std::vector<std::string>& group : subscriptions_.ask(wanted, limits_)) {
-    Subscribe packet;
-    packet.id = next_id();
-    for (const std::string& text : group) {
-      const SessionOptions::Filter& filter = filters_.at(text);
-      unsigned choice = static_cast<unsigned>(filter.qos);
-      if (version_ == Version::v5 && !filter.retained) choice |= retain_handling_never;
-      packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
+    std::map<std::uint32_t, std::vector<std::string>> by_id;  // an identifier belongs to a whole SUBSCRIBE
+    for (std::string& text : group) {
+      const std::uint32_t id = identifies_ ? filters_.at(text).id : 0;
+      by_id[id].push_back(std::move(text));
     }
-    send(packet);
-    asked_[packet.id] = std::move(group);
+    for (auto& [id, texts] : by_id) send_subscribe(std::move(texts), id);
   }
   subscriptions_answered();
+}
+
+void Session::send_subscribe(std::vector<std::string> group, std::uint32_t id) {
+  Subscribe packet;
+  packet.id = next_id();
+  if (id != 0) add_subscription_id(packet.properties, id);
+  for (const std::string& text : group) {
+    const SessionOptions::Filter& filter = filters_.at(text);
+    unsigned choice = static_cast<unsigned>(filter.qos);
+    if (version_ == Version::v5 && !filter.retained) choice |= retain_handling_never;
+    packet.subscriptions.push_back({filter.text, static_cast<std::uint8_t>(choice)});
+  }
+  send(packet);
+  asked_[packet.id] = std::move(group);
 }
 
 void Session::subscriptions_answered() {
@@ -248,6 +260,7 @@ void Session::on_connack(const Connack& packet) {
   kept_ = packet.session_present;
   if (!kept_) taken_before_.clear();
   limits_ = ServerLimits::from(packet.properties);
+  identifies_ = version_ == Version::v5 && packet.properties.subscription_ids_available.value_or(1) != 0;
   in_flight_max_ =
       std::min(version_ == Version::v5 ? limits_.receive_maximum : in_flight_default, options_.in_flight_max);
   // The session is known by that id from now on.

@@ -30,6 +30,7 @@ struct SessionOptions {
     Qos qos = Qos::at_least_once;
     bool retained = false;  // the server also sends what it retains
     bool optional = false;  // nobody is told that it was refused
+    std::uint32_t id = 0;   // its subscription identifier, if the server has those; 0: none
   };
   std::vector<Filter> filters;
   std::vector<std::string> former_filters;  // of the session at the server, to be taken back
@@ -124,6 +125,7 @@ class Session {
   void send(const Packet& packet);
   void connect();
   void send_subscribe(std::vector<std::string> wanted);
+  void send_subscribe(std::vector<std::string> group, std::uint32_t id);
   void subscriptions_answered();
   void ping(Ping what);
   void on_pingresp();
@@ -150,6 +152,7 @@ class Session {
   std::string weak_filter_;  // one for which the server granted only QoS 0
   bool spoke_5_ = false;     // once the server did, it is not asked in 3.1.1
   Instant now_{}, since_{}, sent_at_{}, heard_at_{}, pinged_at_{}, ask_again_at_ = never;
+  bool identifies_ = false;  // the server takes subscription identifiers
   bool kept_ = false, awaits_pong_ = false;
   bool blocked_ = false;  // a message is to be offered again: until then nothing is heard
   std::uint64_t messages_ = 0;

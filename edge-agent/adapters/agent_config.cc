@@ -12,6 +12,7 @@
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/adapters/agent_config_link.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/manage_command.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/agent/mapping_file.h"
 #include "edge-agent/agent/topic_filters.h"
@@ -25,7 +26,7 @@ using config::Table;
 constexpr std::size_t inputs_max = 32;
 
 constexpr const char* inputs_sample = R"toml([[input]]
-name = "site"                # in metrics, and part of what names a device; may not change while devices number
+name = "site"                # in metrics and logs; under a new name, it goes on where it stopped
 kind = "mqtt"                # mqtt-proxy (devices connect to it), mqtt (it subscribes), http, stdin or socket
 mapping = "json"             # one that ships, by its name (docs/mappings.md: zigbee2mqtt-2, shelly-2...), or a path
 host = "127.0.0.1"           # of the site's MQTT server
@@ -57,18 +58,6 @@ priority = 10                # the greater goes first
 when_full = "block"          # block: senders wait, and nothing is lost here; or drop-oldest, or drop-newest.
                              # The default is block, but drop-oldest if all inputs are sockets
 )toml";
-
-// MQTT 5, 4.7: a wildcard stands for whole levels, '#' for the last ones.
-bool valid_filter(std::string_view filter) {
-  if (filter.empty() || filter.size() > 65'535 || !is_utf8(filter) || filter.find('\0') != std::string_view::npos)
-    return false;
-  for (std::size_t at = 0; at < filter.size(); ++at) {
-    const bool first = at == 0 || filter[at - 1] == '/', last = at + 1 == filter.size();
-    if (filter[at] == '#' && (!first || !last)) return false;
-    if (filter[at] == '+' && (!first || (!last && filter[at + 1] != '/'))) return false;
-  }
-  return true;
-}
 
 config::Endpoint read_endpoint(const Table& table, std::string_view key) {
   auto endpoint = config::parse_endpoint(table.required_text(key));
@@ -125,7 +114,9 @@ void read_input(const Table& table, AgentConfig& config) {
     if (other.name == input.name)
       table.refuse("name", fmt::format("a name that no other input has, not '{}'", input.name));
   const std::string mapping = table.text("mapping", input.kind == "http" ? "json" : "plain-json");
-  auto found = find_mapping(locate_mapping(table, mapping));
+  input.mapping_source = locate_mapping(table, mapping);
+  input.mapping_is_file = std::ranges::count(shipped_mappings(), mapping, &ShippedMapping::name) == 0;
+  auto found = find_mapping(input.mapping_source);
   if (found)
     input.mapping = std::move(*found);
   else
@@ -152,6 +143,7 @@ void read_input(const Table& table, AgentConfig& config) {
   input.path = table.text("path", "");
   if (input.kind == "socket" && input.path.empty()) table.refuse("path", "the path of the socket");
   if (const std::string zone = table.text("time_zone", ""); !zone.empty()) {
+    input.time_zone = zone;
     input.mapping.time.zone = TimeZone::load(zone);
     if (!input.mapping.time.zone)
       table.refuse("time_zone", fmt::format("a time zone such as \"Europe/Amsterdam\", not '{}'", zone));
@@ -240,6 +232,15 @@ Status check_renewal(const AgentConfig& config) {
   return Ok{};
 }
 
+Status check_manage(AgentConfig& config) {
+  config.manage.enabled = config.manage.enabled || is_switched_to_managed(config.data);
+  for (const std::string& address : config.manage.servers)
+    if (const auto endpoint = config::parse_endpoint(address); !endpoint)
+      return Error{Code::invalid,
+                   fmt::format("manage.servers: expected {}, got \"{}\"", endpoint.error().what, address)};
+  return Ok{};
+}
+
 Status check(AgentConfig& config) {
   if (!uplink::valid_agent_id(config.id))
     return Error{Code::invalid, fmt::format("id: expected 1 to 64 of a-z 0-9 . _ -, got '{}'", config.id)};
@@ -264,6 +265,7 @@ Status check(AgentConfig& config) {
   tls.on = tls.on || !tls.ca_file.empty() || !tls.certificate_file.empty();
   if (auto trouble = io::check_tls_files(tls); !trouble.empty()) return Error{Code::invalid, "uplink." + trouble};
   TRY(check_renewal(config));
+  TRY(check_manage(config));
   TRY(choose_proxy(config));
   if (!config.stdin_mapping.empty()) {
     auto mapping = find_mapping(config.stdin_mapping);
@@ -273,6 +275,8 @@ Status check(AgentConfig& config) {
     InputConfig input;
     input.name = input.kind = "stdin";
     input.mapping = std::move(*mapping);
+    input.mapping_source = config.stdin_mapping;
+    input.mapping_is_file = std::ranges::count(shipped_mappings(), config.stdin_mapping, &ShippedMapping::name) == 0;
     for (const Objection& objection : objections(input, config.inputs))
       return Error{Code::invalid, fmt::format("stdin: expected {}", objection.expected)};
     config.inputs.push_back(std::move(input));
@@ -337,6 +341,18 @@ void describe_uplink(config::Settings& settings, AgentConfig& config) {
   settings.second_file([&config] { return use_enrolment(config); });
 }
 
+void describe_manage(config::Settings& settings, ManageConfig& manage) {
+  settings.add("manage.enabled", manage.enabled,
+               "whether the servers may change mappings and streams here, and read the log (docs/fleet.md)",
+               "a site opts in; `edgelog-agent manage on` does the same");
+  settings.add("manage.servers", manage.servers, "more MQTT servers, as HOST:PORT, at which an order may subscribe",
+               "empty: only those of the inputs in this file");
+  settings.add("manage.payloads", manage.payloads, "whether `edgelog agent try` may show what devices sent",
+               "the servers get those events anyway");
+  settings.add("manage.ca_file", manage.ca_file, "the CA whose key signs orders, in PEM format",
+               "empty: uplink.ca_file");
+}
+
 }  // namespace
 
 Result<Mapping> find_mapping(const std::string& name_or_path) {
@@ -365,6 +381,7 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
   settings.add("admin", config.admin, "host:port of /healthz, /readyz, /metrics and the page of status",
                "loopback; port 0: any free one, which the log names");
   describe_uplink(settings, config);
+  describe_manage(settings, config.manage);
   settings
       .add("message_bytes_max", config.message_bytes_max, "largest message that an input takes",
            "under every limit on the way: Mosquitto's packet size, the topic's max.message.bytes; docs/inputs.md says "

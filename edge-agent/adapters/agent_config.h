@@ -21,6 +21,9 @@ struct InputConfig {
   std::string name;
   std::string kind;  // mqtt, mqtt-proxy, http, stdin, socket
   Mapping mapping;
+  std::string mapping_source;  // the name of one that ships, or what tells its file from others
+  bool mapping_is_file = false;
+  std::string time_zone;  // empty: the mapping's
   HttpInputOptions http;
   std::string host, user, password;  // of the site's MQTT server
   std::uint16_t port = 0;
@@ -30,6 +33,12 @@ struct InputConfig {
   std::vector<std::string> filters;
   std::string path;                           // of a socket
   Duration session_expiry = seconds(86'400);  // of a subscription
+};
+
+struct ManageConfig {
+  bool enabled = false, payloads = true;
+  std::string ca_file;
+  std::vector<std::string> servers;
 };
 
 struct AgentConfig {
@@ -51,6 +60,8 @@ struct AgentConfig {
   std::vector<std::string> streams_without_when_full;  // their default depends on the inputs, also on --stdin
   Duration drain = seconds(0);
   std::vector<InputConfig> inputs;
+  ManageConfig manage;
+  std::string printed;  // at a managed site: the plain settings, as --print-config shows them
   Config core;
   config::Endpoint admin_endpoint;  // `admin`, read
 };

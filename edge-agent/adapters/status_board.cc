@@ -89,56 +89,83 @@ void StatusBoard::describe() {
   });
 }
 
-void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
-  inputs_.push_back({&intake, mqtt == nullptr ? nullptr : &mqtt->trouble(), {}});
+void StatusBoard::show(const Intake& intake, const std::string* trouble, MetricList metrics) {
+  inputs_.push_back({&intake, trouble, {}});
   const MetricList::Labels labels{{"input", intake.options().input}};
   const IntakeCounts& counts = intake.counts();
-  metrics_.add("edgelog_agent_input_messages_total", "Messages delivered.", counts.messages, labels);
-  metrics_.add("edgelog_agent_input_bytes_total", "Their payload bytes.", counts.bytes, labels);
-  metrics_.add("edgelog_agent_input_ignored_total", "Messages that the mapping ignores.", counts.ignored, labels);
-  metrics_.add("edgelog_agent_input_snapshots_total", "States that a server or bridge repeats, not taken.",
-               counts.snapshots, labels);
-  metrics_.add("edgelog_agent_input_unknown_topics_total", "Messages on topics without a rule.", counts.unknown_topics,
-               labels);
-  metrics_.add("edgelog_agent_input_refused_total", "Messages that are no events: dead letters.", counts.refused,
-               labels);
-  metrics_.add("edgelog_agent_input_clocks_off_total", "Events whose device time is not to be trusted.",
-               counts.clocks_off, labels);
-  if (mqtt == nullptr) return;
-  metrics_.add("edgelog_agent_input_lost_total",
-               "Messages that the MQTT server dropped for want of room, of any client.", mqtt->dropped(), labels);
-  metrics_.add("edgelog_agent_input_sessions_lost_total", "Sessions that the MQTT server did not keep.",
-               mqtt->sessions_lost(), labels);
+  metrics.add("edgelog_agent_input_messages_total", "Messages delivered.", counts.messages, labels);
+  metrics.add("edgelog_agent_input_bytes_total", "Their payload bytes.", counts.bytes, labels);
+  metrics.add("edgelog_agent_input_ignored_total", "Messages that the mapping ignores.", counts.ignored, labels);
+  metrics.add("edgelog_agent_input_snapshots_total", "States that a server or bridge repeats, not taken.",
+              counts.snapshots, labels);
+  metrics.add("edgelog_agent_input_unknown_topics_total", "Messages on topics without a rule.", counts.unknown_topics,
+              labels);
+  metrics.add("edgelog_agent_input_refused_total", "Messages that are no events: dead letters.", counts.refused,
+              labels);
+  metrics.add("edgelog_agent_input_clocks_off_total", "Events whose device time is not to be trusted.",
+              counts.clocks_off, labels);
+  const std::lock_guard lock(mutex_);
+  input_metrics_[intake.options().input] = std::move(metrics);
+}
+
+void StatusBoard::remove(const Intake& intake) {
+  const std::string& name = intake.options().input;
+  std::erase_if(inputs_, [&](const Shown& shown) { return shown.intake == &intake; });
+  ready_.clear("input " + name);
+  ready_.clear("mapping of input " + name);
+  const std::lock_guard lock(mutex_);
+  input_metrics_.erase(name);
+}
+
+std::string StatusBoard::metrics_text() {
+  MetricList all = metrics_;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [input, metrics] : input_metrics_)
+    for (const Metric& metric : metrics.all()) all.add(metric);
+  return http::prometheus_text(all);
+}
+
+void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
+  if (mqtt == nullptr) return show(intake, nullptr, {});
+  const MetricList::Labels labels{{"input", intake.options().input}};
+  MetricList metrics;
+  metrics.add("edgelog_agent_input_lost_total",
+              "Messages that the MQTT server dropped for want of room, of any client.", mqtt->dropped(), labels);
+  metrics.add("edgelog_agent_input_sessions_lost_total", "Sessions that the MQTT server did not keep.",
+              mqtt->sessions_lost(), labels);
+  show(intake, &mqtt->trouble(), std::move(metrics));
 }
 
 void StatusBoard::add(const Intake& intake, const HttpInput& input) {
-  add(intake, nullptr);
-  inputs_.back().trouble = &input.trouble();
-  metrics_.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: log, disk or input is full.",
-               input.turned_away(), {{"input", intake.options().input}});
-  metrics_.add("edgelog_agent_http_rejected_total",
-               "Requests that never reached the mapping, such as those with a wrong login.", input.rejected(),
-               {{"input", intake.options().input}});
+  MetricList metrics;
+  metrics.add("edgelog_agent_http_unavailable_total", "Requests answered with 503: log, disk or input is full.",
+              input.turned_away(), {{"input", intake.options().input}});
+  metrics.add("edgelog_agent_http_rejected_total",
+              "Requests that never reached the mapping, such as those with a wrong login.", input.rejected(),
+              {{"input", intake.options().input}});
+  show(intake, &input.trouble(), std::move(metrics));
 }
 
 void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
-  add(intake, nullptr);
-  inputs_.back().trouble = &proxy.trouble();
+  MetricList metrics;
   const MetricList::Labels labels{{"input", intake.options().input}};
   const MqttProxyCounts& counts = proxy.counts();
-  metrics_.add("edgelog_agent_proxy_connections", "Devices connected through the proxy.", counts.connections, labels);
-  metrics_.add("edgelog_agent_proxy_waiting_bytes", "Packets that wait for the server or the log.",
-               counts.waiting_bytes, labels);
-  metrics_.add("edgelog_agent_proxy_refused_total", "Connections refused, since there were too many.", counts.refused,
-               labels);
-  metrics_.add("edgelog_agent_proxy_denied_total", "Events that the site's MQTT server refused.", counts.denied,
-               labels);
-  metrics_.add("edgelog_agent_proxy_faults_total", "Connections closed for what the device sent.", counts.faults,
-               labels);
+  metrics.add("edgelog_agent_proxy_connections", "Devices connected through the proxy.", counts.connections, labels);
+  metrics.add("edgelog_agent_proxy_waiting_bytes", "Packets that wait for the server or the log.", counts.waiting_bytes,
+              labels);
+  metrics.add("edgelog_agent_proxy_refused_total", "Connections refused, since there were too many.", counts.refused,
+              labels);
+  metrics.add("edgelog_agent_proxy_denied_total", "Events that the site's MQTT server refused.", counts.denied, labels);
+  metrics.add("edgelog_agent_proxy_faults_total", "Connections closed for what the device sent.", counts.faults,
+              labels);
+  show(intake, &proxy.trouble(), std::move(metrics));
 }
 
 Status StatusBoard::start(const std::string& host, std::uint16_t port) {
-  http_ = std::make_unique<http::Admin>(metrics_, ready_);
+  http_ = std::make_unique<http::Server>(http::ServerOptions{.purpose = "admin HTTP"});
+  http::serve_health(*http_, ready_);
+  http_->get("/metrics",
+             [this](const http::Request&) { return http::Answer{200, http::prometheus_content_type, metrics_text()}; });
   http_->get("/", [this](const http::Request&) { return http::Answer{200, "text/html; charset=utf-8", page_.load()}; });
   refresh();
   return http_->start(host, port);
@@ -155,6 +182,11 @@ void StatusBoard::show_renewal(const std::string& trouble) {
   const bool blocks = !trouble.empty() && !uplink_.connected();
   ready_.report("certificate", blocks ? trouble : "");
   ready_.note("certificate", trouble.empty() || blocks ? std::vector<std::string>{} : std::vector{trouble});
+}
+
+void StatusBoard::show_orders(const std::string& trouble, const std::string& ignored) {
+  ready_.report("order", trouble);
+  ready_.note("order", ignored.empty() ? std::vector<std::string>{} : std::vector{ignored});
 }
 
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {

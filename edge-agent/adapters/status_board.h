@@ -2,7 +2,9 @@
 // What the agent shows on its admin port: metrics, readiness and a page. The loop's thread refreshes it; the
 // HTTP threads read copies.
 #include <deque>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,13 +23,16 @@ class StatusBoard {
   void add(const Intake& intake, const MqttInput* mqtt);  // `mqtt`: null for other inputs
   void add(const Intake& intake, const MqttProxy& proxy);
   void add(const Intake& intake, const HttpInput& input);
-  // Binds the admin port. Adding is over.
+  void remove(const Intake& intake);
+  // Binds the admin port.
   Status start(const std::string& host, std::uint16_t port);
   std::uint16_t port() const { return http_->port(); }
   void refresh();
   const http::Readiness& readiness() const { return ready_; }
   // Why the certificate is not renewed. That makes the agent unready only while it has no uplink.
   void show_renewal(const std::string& trouble);
+  // Why the site does not run what was ordered, and why it has ignored an order.
+  void show_orders(const std::string& trouble, const std::string& ignored);
 
  private:
   struct Figure {
@@ -43,6 +48,8 @@ class StatusBoard {
   void counter(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));
   void gauge(const char* name, const char* help, std::uint64_t (*read)(const StatusBoard&));
   void describe();
+  void show(const Intake& intake, const std::string* trouble, MetricList metrics);
+  std::string metrics_text();  // on an HTTP thread
   void refresh_readiness(const std::vector<StreamStatus>& streams);
   std::string page(const std::vector<StreamStatus>& streams) const;
 
@@ -54,9 +61,11 @@ class StatusBoard {
   std::deque<Figure> figures_;
   std::vector<Shown> inputs_;
   MetricList metrics_;
+  std::mutex mutex_;  // guards the next one, and keeps an input alive while its counters are read
+  std::map<std::string, MetricList> input_metrics_;
   http::Readiness ready_;
   http::Shared<std::string> page_;
-  std::unique_ptr<http::Admin> http_;
+  std::unique_ptr<http::Server> http_;
 };
 
 }  // namespace edgelog::agent

@@ -77,6 +77,12 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
   return taking;
 }
 
+void Driver::set_streams(std::map<std::string, StreamSettings> streams) {
+  config_.streams = streams;
+  core_.set_streams(std::move(streams));
+  wake();
+}
+
 void Driver::device_says(const DeviceSays& says) { core_.step(ports_.clock(), says, effects_); }
 
 // What is gathered may be a gap or a source's number alone.

@@ -53,6 +53,7 @@ class Driver {
   Outcome begin_group(std::span<const TakenEvent> events) { return core_.begin_group(events); }
   void end_group(const std::optional<Receipt>& receipt) { core_.end_group(now(), receipt, effects_); }
   void set_cannot_wait(bool cannot) { core_.set_cannot_wait(cannot); }
+  void set_streams(std::map<std::string, StreamSettings> streams);
   void keep_birth(BirthRow row) { core_.keep_birth(std::move(row)); }
   void device_says(const DeviceSays& says);
   // Inlet::durable(ticket) will be called once everything taken so far is durable; at once if it is.

@@ -17,6 +17,7 @@ namespace {
 constexpr std::size_t confirm_topics_max = 100'000;
 constexpr std::size_t dead_letter_topic_max = 1024;
 constexpr std::size_t event_headers_bytes_max = 160;
+constexpr Duration trial_afterglow = seconds(5);
 
 bool must_wait(Outcome outcome) { return outcome == Outcome::blocked || outcome == Outcome::later; }
 
@@ -37,13 +38,14 @@ Intake::Intake(IntakeOptions options, Mapping mapping, Driver& driver, Parse par
       driver_(driver),
       republished_(translator_.mapping().republished),
       started_(driver.now().now) {
-  taken_.source.input = options_.input;
+  if (options_.identity.empty()) options_.identity = options_.input;
+  taken_.source.input = options_.identity;
   taken_.awaited = options_.awaited;
 }
 
 void Intake::restore(std::span<const BirthRow> births) {
   for (const BirthRow& row : births)
-    if (row.input == options_.input) translator_.sparkplug().births().restore(row);
+    if (row.input == options_.identity) translator_.sparkplug().births().restore(row);
 }
 
 Outcome Intake::deliver(std::string_view topic, Bytes payload, bool retained, std::size_t whole_bytes) {
@@ -82,7 +84,12 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
   topic_ = topic.size() <= dead_letter_topic_max ? topic : std::string_view{};
   tally_ = {};
   refusal_.clear();
-  const auto messages = translator_.translate(topic, payloads, retained, driver_.core().best_time(driver_.now()));
+  const Moment now = driver_.now();
+  if (now.now >= trial_until_) trial_.reset();
+  const WallMillis time = driver_.core().best_time(now);
+  const auto messages = trial_ ? trial_->translate(topic, payloads, retained, time)
+                               : translator_.translate(topic, payloads, retained, time);
+  if (trial_) republished_.use(mapping().republished);
   if (messages.front().reason == reason_no_rule || topic_.empty()) {
     counts_.unknown_topics.add();
     seen(topic);
@@ -90,7 +97,7 @@ std::span<Translated> Intake::translate(std::string_view topic, std::span<const 
     topics_.matched();
   }
   for (BirthRow& row : translator_.sparkplug().births().take_changes()) {
-    row.input = options_.input;
+    row.input = options_.identity;
     driver_.keep_birth(std::move(row));
   }
   return messages;
@@ -101,6 +108,21 @@ void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
   if (outcome == Outcome::blocked) return;  // counted when it comes again
   counts_.messages.add(payloads.size());
   for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
+  if (options_.recent_bytes == 0 || tally_.ignored > 0) return;
+  for (const Payload& payload : payloads.last(std::min(payloads.size(), RecentMessages::count_max)))
+    recent_.add(mapping(), topic_, payload);
+}
+
+void Intake::begin_trial(std::shared_ptr<const Mapping> mapping, std::vector<std::string> filters) {
+  trial_.emplace(translator_, std::move(mapping), std::move(filters));
+  trial_until_ = never;
+}
+
+void Intake::end_trial(bool keep) {
+  if (!trial_) return;
+  trial_->end(keep);
+  trial_until_ = driver_.now().now + trial_afterglow;
+  republished_.use(mapping().republished);
 }
 
 Outcome Intake::begin_group(std::span<const Translated> messages) {
@@ -153,7 +175,7 @@ Outcome Intake::take(Translated& message) {
       return Outcome::repeat;
     case Mapped::Verdict::notice: break;
   }
-  driver_.device_says({{options_.input, message.device},
+  driver_.device_says({{options_.identity, message.device},
                        message.source.incarnation,
                        message.notice.confirmed_through,
                        message.notice.lost_through});
@@ -161,7 +183,7 @@ Outcome Intake::take(Translated& message) {
 }
 
 bool Intake::wants(std::string_view topic) {
-  if (topic == mapping().republished.topic) return true;
+  if (topic == mapping().republished.topic || (trial_ && trial_->other_wants(topic))) return true;
   const TopicRule* rule = mapping().match(topic, captures_, true);
   if (rule == nullptr) {
     counts_.unknown_topics.add();

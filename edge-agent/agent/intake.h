@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,8 @@
 #include "edge-agent/agent/event_headers.h"
 #include "edge-agent/agent/intake_topics.h"
 #include "edge-agent/agent/mapping.h"
+#include "edge-agent/agent/mapping_trial.h"
+#include "edge-agent/agent/recent_messages.h"
 #include "edge-agent/agent/republished.h"
 #include "edge-agent/agent/translator.h"
 
@@ -25,11 +28,14 @@ struct IntakeCounts {
 };
 
 struct IntakeOptions {
-  std::string input;  // SourceName::input
+  std::string input;  // its name, for people
   std::string site, agent;
   std::size_t message_bytes_max = 512 << 10;
   bool dead_letters = true;
   bool awaited = false;  // whoever sends waits until it is durable: many of them are committed at once
+  // SourceName::input, and what else outlives a start: the name that it had first. Empty: its present one.
+  std::string identity = {};
+  std::size_t recent_bytes = 0;  // see RecentMessages
 };
 
 // What became of messages.
@@ -77,6 +83,14 @@ class Intake {
   // A topic that was seen at the input's server, where the mapping's own filters may fit nothing.
   void seen(std::string_view topic);
 
+  // See MappingTrial. The mapping changes between two deliveries.
+  void begin_trial(std::shared_ptr<const Mapping> mapping, std::vector<std::string> filters);
+  TrialResult trial_result() const { return trial_ ? trial_->result() : TrialResult{}; }
+  void end_trial(bool keep);
+  // The last deliveries, without those that the mapping ignores, such as commands with a PIN.
+  const RecentMessages& recent() const { return recent_; }
+
+  const std::shared_ptr<const Mapping>& shared_mapping() const { return translator_.shared_mapping(); }
   const Mapping& mapping() const { return translator_.mapping(); }
   const IntakeCounts& counts() const { return counts_; }
   const IntakeOptions& options() const { return options_; }
@@ -101,6 +115,9 @@ class Intake {
   Translator translator_;
   Driver& driver_;
   Republished republished_;
+  std::optional<MappingTrial> trial_;
+  Instant trial_until_ = never;  // after its end, it still takes what was on its way
+  RecentMessages recent_{options_.recent_bytes};
   SeenTopics topics_;
   Instant started_;
   IntakeCounts counts_;

@@ -19,6 +19,12 @@ class Republished {
  public:
   explicit Republished(RepublishRule rule) : rule_(std::move(rule)) {}
 
+  // For another mapping. What it knows of the devices stays as long as the bridge is the same.
+  void use(const RepublishRule& rule) {
+    if (rule.topic != rule_.topic) *this = Republished(rule);
+    rule_ = rule;
+  }
+
   // Every delivery on the rule's topic: the bridge says there that it has started.
   void watch(std::string_view payload, bool retained, Moment now);
   // Whether this message of the device has nothing new. Otherwise taken() follows once it is taken: it may be offered

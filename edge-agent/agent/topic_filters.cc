@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "common/text/utf8.h"
+
 namespace edgelog::agent {
 namespace {
 
@@ -23,6 +25,18 @@ bool covers(std::string_view wide, std::string_view narrow) {
 }
 
 }  // namespace
+
+// MQTT 5, 4.7: a wildcard stands for whole levels, '#' for the last ones.
+bool valid_filter(std::string_view filter) {
+  if (filter.empty() || filter.size() > 65'535 || !text::is_utf8(filter) || filter.find('\0') != std::string_view::npos)
+    return false;
+  for (std::size_t at = 0; at < filter.size(); ++at) {
+    const bool first = at == 0 || filter[at - 1] == '/', last = at + 1 == filter.size();
+    if (filter[at] == '#' && (!first || !last)) return false;
+    if (filter[at] == '+' && (!first || (!last && filter[at + 1] != '/'))) return false;
+  }
+  return true;
+}
 
 std::vector<std::string> without_covered(const std::vector<std::string>& filters) {
   std::vector<std::string> kept;

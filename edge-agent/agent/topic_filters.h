@@ -1,9 +1,12 @@
 #pragma once
 // Sets of MQTT filters. Pure.
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace edgelog::agent {
+
+bool valid_filter(std::string_view filter);
 
 // Without those whose topics another one has too: Mosquitto sends a message once for each filter that fits it.
 std::vector<std::string> without_covered(const std::vector<std::string>& filters);

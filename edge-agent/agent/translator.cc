@@ -21,11 +21,16 @@ constexpr std::size_t reused_messages_max = 16, reused_delivery_bytes_max = 256 
 }  // namespace
 
 Translator::Translator(Mapping mapping, std::string site, std::size_t message_bytes_max, ParseJson parse)
-    : mapping_(std::move(mapping)),
+    : mapping_(std::make_shared<const Mapping>(std::move(mapping))),
       site_(std::move(site)),
       message_bytes_max_(message_bytes_max),
       parse_(std::move(parse)) {
-  object_.positions = mapping_.positions;
+  object_.positions = mapping_->positions;
+}
+
+std::shared_ptr<const Mapping> Translator::exchange(std::shared_ptr<const Mapping> mapping) {
+  object_.positions = mapping->positions;
+  return std::exchange(mapping_, std::move(mapping));
 }
 
 std::span<Translated> Translator::translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
@@ -45,7 +50,7 @@ std::span<Translated> Translator::translate(std::string_view topic, std::span<co
   }
   for (Translated& message : std::span(messages_).first(count_))
     if (message.verdict == Mapped::Verdict::refused) add_advice(message);
-  if (mapping_.republished.topic.empty()) release_parsed();  // nobody asks for last_parsed()
+  if (mapping_->republished.topic.empty()) release_parsed();  // nobody asks for last_parsed()
   return {messages_.data(), count_};
 }
 
@@ -82,16 +87,16 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   Translated& message = add_message(payload);
   if (topic_.size() > delivery_topic_bytes_max || !is_utf8(topic_))
     return message.refuse("topic too long or not UTF-8");
-  if (names_a_secret(mapping_.secrets, topic_)) return;
-  const TopicRule* rule = mapping_.match(topic_, captures_, true);
+  if (names_a_secret(mapping_->secrets, topic_)) return;
+  const TopicRule* rule = mapping_->match(topic_, captures_, true);
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
-  message.snapshot = retained && !mapping_.snapshots;
-  const bool cleared =
-      payload.bytes.empty() && (mapping_.ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
+  message.snapshot = retained && !mapping_->snapshots;
+  const bool cleared = payload.bytes.empty() &&
+                       (mapping_->ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
   if (message.snapshot || cleared) return;
 
-  mapping_.name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
+  mapping_->name_device(*rule, {site_, topic_, &captures_, nullptr}, message);
   if (!payload.fault.empty()) return message.refuse(payload.fault);
   decoded_.clear();
   const TopicRule& first_rule = *rule;
@@ -112,7 +117,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
   Envelope envelope(rule, object_, list);
   const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
   // The elements take the place of the payload's own message, unless that has a number to carry.
-  const bool numbered = mapping_.source.kind != SourceKind::plain;
+  const bool numbered = mapping_->source.kind != SourceKind::plain;
   if (numbered) apply(rule);
   if (!numbered && !elements.empty()) --count_;
   for (std::size_t position = 0; position < elements.size() && !overflows(); ++position) {
@@ -138,7 +143,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
 
 void Translator::apply(const TopicRule& rule) {
   const std::size_t first = count_ - 1;
-  mapping_.apply(rule, {site_, topic_, &captures_, &object_}, now_, messages_[first]);
+  mapping_->apply(rule, {site_, topic_, &captures_, &object_}, now_, messages_[first]);
   const std::size_t count = messages_[first].count;
   for (const MappedEvent& event : std::span(messages_[first].events).first(count))
     bytes_out_ += event.value.size() + event.key.size() - messages_[first].key.size();
@@ -166,8 +171,8 @@ std::string Translator::size_fault(const TopicRule& rule, const Payload& payload
 
 void Translator::add_advice(Translated& message) const {
   const bool malformed = message.reason != reason_too_large && message.reason != reason_no_rule;
-  if (malformed && !mapping_.advice.empty() && (message.detail.empty() || message.detail == topic_))
-    message.detail = fmt::format("({})", mapping_.advice);
+  if (malformed && !mapping_->advice.empty() && (message.detail.empty() || message.detail == topic_))
+    message.detail = fmt::format("({})", mapping_->advice);
 }
 
 // In a list that the input has read whole, the limit applies to each element.
@@ -193,7 +198,7 @@ std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
   } else {
     return decode_json(rule, payload);
   }
-  const bool had_secrets = remove_secrets(mapping_.secrets, decoded_, without_secrets_);
+  const bool had_secrets = remove_secrets(mapping_->secrets, decoded_, without_secrets_);
   return parse_(as_bytes(had_secrets ? without_secrets_ : decoded_), object_);
 }
 
@@ -202,10 +207,10 @@ std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) 
     if (const auto reason = xml_as_json(as_text(payload), rule->each, decoded_); !reason.empty()) return reason;
     payload = as_bytes(decoded_);
   }
-  if (remove_secrets(mapping_.secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
+  if (remove_secrets(mapping_->secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
   const std::string_view reason = parse_(payload, object_);
   if (!reason.empty() || object_.bare) return decode_bare(*rule, trim_payload(as_text(payload)), reason);
-  if (!rule->bare.empty()) rule = mapping_.match(topic_, captures_);
+  if (!rule->bare.empty()) rule = mapping_->match(topic_, captures_);
   return {};
 }
 

@@ -2,6 +2,7 @@
 // Turns deliveries into messages: finds the mapping's rule, decodes the payload, takes lists apart, and applies the
 // rule. It stores nothing, so the inputs and `edgelog-agent try` share it. One thread.
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,7 +53,10 @@ class Translator {
   // Gives back the memory that a large delivery took.
   void release();
 
-  const Mapping& mapping() const { return mapping_; }
+  // Uses `mapping` from the next delivery on, and returns the one before.
+  std::shared_ptr<const Mapping> exchange(std::shared_ptr<const Mapping> mapping);
+  const std::shared_ptr<const Mapping>& shared_mapping() const { return mapping_; }
+  const Mapping& mapping() const { return *mapping_; }
   const JsonObject& last_parsed() const { return object_; }  // only for a mapping with [republished]
   Sparkplug& sparkplug() { return sparkplug_; }
 
@@ -72,7 +76,7 @@ class Translator {
   bool overflows() const;
   void release_parsed();
 
-  Mapping mapping_;
+  std::shared_ptr<const Mapping> mapping_;
   std::string site_;
   std::size_t message_bytes_max_;
   ParseJson parse_;

@@ -227,6 +227,17 @@ bool Agent::is_gathering() const {
   return !state.journal.empty() || state.new_bytes > 0 || state.sources.dirty();
 }
 
+void Agent::set_streams(std::map<std::string, StreamSettings> streams) {
+  State& state = parts_->state;
+  state.config.streams = std::move(streams);
+  for (auto& [id, stream] : state.streams) {
+    const auto configured = state.config.streams.find(stream->row.topic);
+    stream->settings = configured != state.config.streams.end() ? configured->second : state.config.defaults;
+  }
+  std::ranges::stable_sort(state.by_priority, std::greater{},
+                           [&](StreamId id) { return state.stream(id).settings.priority; });
+}
+
 void Agent::set_cannot_wait(bool cannot) { parts_->state.cannot_wait = cannot; }
 
 bool Agent::waits_for_commit() const {

@@ -74,6 +74,8 @@ constexpr Command all_commands[] = {
   {"revoke", "NAME", "Cut a site off on all servers: its connection, certificates, password and codes", revoke_command,
    "force", "ams-0042"},
   {"list", "", "List the invited, enrolled and revoked sites", list_command, "", "| grep expired"},
+  {"sign", "", "Sign each line of standard input for sites; `edgelog fleet apply` runs this", sign_command,
+   "", "< orders.jsonl"},
   {"init", "HOST", "Set up the first server: the CA and Mosquitto's files; again, to add names or ports", init_command,
    "names port mqtt-port gateway-listen mosquitto-dir import", "log.example.org --import /etc/edgelog/mosquitto"},
   {"invite-server", "", "Print a one-time code with which another server gets the CA", invite_server_command,

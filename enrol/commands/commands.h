@@ -32,6 +32,7 @@ Status forget_server_command(const Arguments& arguments);
 Status invite_command(const Arguments& arguments);
 Status revoke_command(const Arguments& arguments);
 Status list_command(const Arguments& arguments);
+Status sign_command(const Arguments& arguments);
 
 // Tells the other servers now, and prints which were reached. Fails unless all were; `meanwhile` says what the rest
 // do until they have copied the facts.

@@ -17,6 +17,7 @@ Duration pause_after(int attempts) { return seconds(std::int64_t{10} << std::min
 bool Stamps::Site::lacks_report(Instant now) const {
   if (!stamp) return report.has_value();  // its stamp went to a gateway that is gone
   if (stamp->report.empty()) return false;
+  if (report && report->twin && now < by_stamps.until()) return false;  // each turn would bring another report
   return !report || report->hash != stamp->report || report->twin != (now < twin_until());
 }
 
@@ -42,6 +43,7 @@ void Stamps::review(Instant now, const std::string& agent, Site& site) {
     return at <= now;
   };
   is_due(site.twin_until());
+  is_due(site.by_stamps.until());
   if (site.lacks_report(now) && is_due(site.ask.at)) to_ask_.insert(agent);
   if (site.order && site.lacks_order(now) && is_due(site.send.at)) to_send_[site.order->offset] = agent;
   if (site.timer != never) timers_.emplace(site.timer, agent);

@@ -1,8 +1,6 @@
 #include "edge-agent/adapters/enrolment/enrol_command.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -16,13 +14,14 @@
 #include "common/enrol/pki.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
+#include "edge-agent/adapters/enrolment/manage_command.h"
+#include "edge-agent/adapters/enrolment/service_control.h"
 #include "edge-agent/adapters/enrolment/site_proxy.h"
 #include "edge-agent/agent/server_ring.h"
 
 namespace edgelog::agent {
 namespace {
 
-constexpr const char* installed_config = "/etc/edgelog/agent.toml";
 constexpr Duration connect_patience = seconds(15);
 constexpr const char* enrol_help =
     R"(edgelog-agent enrol: connects this site to the servers, with the code from `edgelog agent invite NAME`.
@@ -41,6 +40,7 @@ Flags:
   --data DIR     DATA itself
   --proxy URL    the site's HTTP proxy, which the agent then uses too; default: uplink.proxy, else $https_proxy
   --port N       reach the servers on this port only, now and later; docs/links.md has the servers' part
+  --managed      also take orders from the servers, as after `edgelog-agent manage on`
   --no-start     do not enable and restart the service edgelog-agent
 
 Exit codes: 0 enrolled and connected, 1 failed, 2 the code or a flag is refused.
@@ -54,6 +54,7 @@ struct EnrolPlan {
   SiteProxy proxy = {};
   bool proxy_is_configured = false;  // in the agent's file
   std::uint16_t only_port = 0;
+  bool managed = false;
 };
 
 Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string& configured_proxy) {
@@ -93,8 +94,9 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
     configured_proxy = document->root().table("uplink").text("proxy", "");
   }
   if (!given.text("data").empty()) plan.data = given.text("data");
-  plan.starts_service = path == installed_config && given.text("data").empty() && given.text("no_start").empty() &&
-                        ::geteuid() == 0 && enrol::file_exists("/run/systemd/system");
+  plan.starts_service =
+      path == installed_config && given.text("data").empty() && given.text("no_start").empty() && can_control_service();
+  plan.managed = given.text("managed") == "true";
   TRY(choose_route(plan, given, configured_proxy));
   return plan;
 }
@@ -203,6 +205,7 @@ Status enrol_site(const EnrolPlan& plan) {
   const EnrolmentFiles files = enrolment_files(plan.data);
   const auto enrolment = obtain_certificate(plan, files);
   TRY(enrolment);
+  if (plan.managed) TRY(switch_managed(plan.data, true));
   fmt::print(stderr, "Stored key and certificate in {}; connecting\n", files.folder);
   const auto server = connect_once(*enrolment, files, plan.proxy.proxy);
   TRY(server);
@@ -210,44 +213,18 @@ Status enrol_site(const EnrolPlan& plan) {
   return Ok{};
 }
 
-int exit_code_of(const Status& status) {
-  std::fflush(stdout);
-  if (status) return 0;
-  fmt::print(stderr, "edgelog-agent enrol: {}\n", status.error().what);
-  return status.error().code == Code::invalid ? 2 : 1;
-}
-
-template <class Work>
-int in_child_process(Work work) {
-  const pid_t child = ::fork();
-  if (child == 0) ::_exit(work());
-  int status = 0;
-  return child > 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-}
-
-bool systemctl(const char* verb) {
-  return in_child_process(
-             [verb] { return ::execlp("systemctl", "systemctl", "--quiet", verb, "edgelog-agent", nullptr); }) == 0;
-}
-
-// `restart` succeeds as soon as the process exists, also if it then refuses its settings.
-bool start_service() {
-  constexpr int checks = 6, pause_ms = 500;
-  bool running = systemctl("enable") && systemctl("restart");
-  for (int i = 0; running && i < checks; ++i) {
-    ::poll(nullptr, 0, pause_ms);
-    running = systemctl("is-active");
-  }
-  return running;
-}
+int exit_code_of(const Status& status) { return command_exit_code("enrol", status); }
 
 }  // namespace
 
 int run_enrol_command(int argc, const char* const* argv) {
   std::vector<std::string> words;
-  const auto flags = config::parse_flags(
-      {{"data", "--data"}, {"proxy", "--proxy"}, {"port", "--port"}, {"no_start", "--no-start", true}}, argc, argv,
-      &words);
+  const auto flags = config::parse_flags({{"data", "--data"},
+                                          {"proxy", "--proxy"},
+                                          {"port", "--port"},
+                                          {"managed", "--managed", true},
+                                          {"no_start", "--no-start", true}},
+                                         argc, argv, &words);
   if (!flags) return exit_code_of(flags.error());
   if (flags->help) return std::fputs(enrol_help, stdout) < 0 ? 1 : 0;
   const auto plan = read_enrol_plan(*flags, words);

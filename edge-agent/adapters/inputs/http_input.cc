@@ -84,14 +84,14 @@ HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, D
   const auto handler = [this](const http::Request& request) { return handle(request); };
   for (const char* method : {"POST", "PUT"}) server_.route(method, "/*", handler, options_.login);
   if (options_.accept_get) server_.get("/*", handler, options_.login);
-  driver_.add_input(intake_.options().input, *this);
+  driver_.add_input(intake_.options().identity, *this);
 }
 
 HttpInput::~HttpInput() {
   stop();
   for (Post* post : committing_) post->answer(http::unavailable("the agent stopped before the events were durable"));
   server_.stop();
-  driver_.remove_input(intake_.options().input);
+  driver_.remove_input(intake_.options().identity);
 }
 
 Status HttpInput::start() {
@@ -120,19 +120,33 @@ void HttpInput::stop() {
   for (Post* post : std::exchange(queued_, {})) post->answer(http::unavailable("the agent is stopping"));
 }
 
-// The intake's mapping and options never change, so this thread may read them.
+void HttpInput::decode_by(std::vector<std::shared_ptr<const Mapping>> mappings) {
+  const std::lock_guard lock(mutex_);
+  mappings_ = std::move(mappings);
+}
+
+std::shared_ptr<const Mapping> HttpInput::mapping_of(std::string_view topic) {
+  Captures captures;
+  const std::lock_guard lock(mutex_);
+  for (const auto& mapping : mappings_)
+    if (mapping == mappings_.back() || mapping->match(topic, captures, true) != nullptr) return mapping;
+  UNREACHABLE();
+}
+
+// The intake's options never change, so this thread may read them.
 http::Answer HttpInput::handle(const http::Request& request) {
   const std::string_view topic = topic_of_path(request.path);
   Captures captures;
   if (options_.login.has_password()) rejections_.note_login(request.peer, io::boottime_now());
   if (request.method == "HEAD") return {};  // a device tests its settings
-  PostedBody body({intake_.options().message_bytes_max, options_.keep_files,
-                   intake_.mapping().match(topic, captures, true), options_.keep_query});
+  const std::shared_ptr<const Mapping> mapping = mapping_of(topic);
+  PostedBody body({intake_.options().message_bytes_max, options_.keep_files, mapping->match(topic, captures, true),
+                   options_.keep_query});
   if (const Status read = body.read(request); !read) body.refuse(request, read.error().what);
   if (body.payloads().empty()) return answer_for({}, {}, 0);  // an empty array
   Post post{topic, body};
   if (const std::string_view key = request.header("idempotency-key"); !key.empty())
-    post.receipt = receipt_for(intake_.options().input, topic, key, body.payloads());
+    post.receipt = receipt_for(intake_.options().identity, topic, key, body.payloads());
   auto answer = post.promise.get_future();
   if (!enqueue(post)) return http::unavailable("the agent is stopping");
   http::Answer result = answer.get();

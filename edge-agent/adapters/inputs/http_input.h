@@ -23,6 +23,9 @@ class HttpInput : public Inlet {
   Status start();
   void stop();  // answers further requests with 503
 
+  // A body is decoded for the first of these mappings that has a rule for its path. At first: for the intake's.
+  void decode_by(std::vector<std::shared_ptr<const Mapping>> mappings);
+
   const Counter& turned_away() const { return turned_away_; }      // requests answered with 503
   const Counter& rejected() const { return rejections_.count(); }  // requests that never reached the mapping
   const std::string& trouble() const { return trouble_; }          // empty: none of late
@@ -36,6 +39,7 @@ class HttpInput : public Inlet {
   http::Answer handle(const http::Request& request);                        // on a server thread
   bool enqueue(Post& post);                                                 // likewise
   void note_rejection(const http::Request& request, std::string_view why);  // likewise
+  std::shared_ptr<const Mapping> mapping_of(std::string_view topic);        // likewise
   void take_arrived();
   void take(Post& post);
   void turn_away(Post& post, std::string_view why);
@@ -52,7 +56,8 @@ class HttpInput : public Inlet {
   std::uint64_t last_ticket_ = 0;
   std::deque<Post*> queued_, committing_;  // each lives on its server thread until it is answered
 
-  std::mutex mutex_;  // guards the next two
+  std::mutex mutex_;  // guards the next three
+  std::vector<std::shared_ptr<const Mapping>> mappings_{intake_.shared_mapping()};
   std::vector<Post*> arrived_;
   bool stopped_ = false;
 

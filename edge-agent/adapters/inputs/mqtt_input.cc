@@ -40,6 +40,7 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
     : options_(std::move(options)),
       filters_(options_.filters.empty() ? intake.mapping().filters() : options_.filters),
       name_(intake.options().input),
+      identity_(intake.options().identity),
       address_(fmt::format("{}:{}", options_.server.host, options_.server.port)),
       notes_(notes),
       intake_(intake),
@@ -47,10 +48,10 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       link_(loop, options_.server, session_options(), handlers()),
       test_timeout_(loop, [this] { judge_test(); }),
       test_again_(loop, [this] { send_test_messages(); }) {
-  driver_.add_input(name_, *this);
+  driver_.add_input(identity_, *this);
 }
 
-MqttInput::~MqttInput() { driver_.remove_input(name_); }
+MqttInput::~MqttInput() { driver_.remove_input(identity_); }
 
 io::SessionLinkHandlers MqttInput::handlers() {
   io::SessionLinkHandlers out;
@@ -75,7 +76,7 @@ mqtt::SessionOptions MqttInput::session_options() const {
   if (!intake_.mapping().snapshots)
     for (auto& filter : out.filters) filter.retained = false;
   out.filters.push_back({std::string(drops_topic), mqtt::Qos::at_most_once, true, true});
-  if (const SessionNote* before = notes_.find(name_); before != nullptr && before->server == address_)
+  if (const SessionNote* before = notes_.find(identity_); before != nullptr && before->server == address_)
     for (const std::string& filter : before->filters)
       if (std::find(filters_.begin(), filters_.end(), filter) == filters_.end()) out.former_filters.push_back(filter);
   return out;
@@ -84,6 +85,27 @@ mqtt::SessionOptions MqttInput::session_options() const {
 void MqttInput::start() { link_.start(); }
 
 void MqttInput::stop() { stopping_ = true; }
+
+void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
+  std::vector<std::string> wanted;
+  for (const std::string& filter : filters)
+    if (!listed(wanted, filter)) wanted.push_back(filter);
+  if (wanted == filters_) return;
+  // The note comes first, so that a start after a crash takes back whatever the server may have got.
+  if (const SessionNote* known = notes_.find(identity_)) {
+    SessionNote note = *known;
+    std::ranges::copy_if(wanted, std::back_inserter(note.filters),
+                         [&](const std::string& filter) { return !listed(known->filters, filter); });
+    notes_.put(identity_, std::move(note));
+  }
+  ++changes_;
+  for (const std::string& filter : wanted)
+    session_.subscribe({filter, mqtt::Qos::at_least_once, intake_.mapping().snapshots, false, changes_});
+  for (const std::string& filter : filters_)
+    if (!listed(wanted, filter)) session_.unsubscribe(filter);
+  filters_ = std::move(wanted);
+  if (session_.ready()) send_test_messages();
+}
 
 void MqttInput::received() {
   driver_.settle();
@@ -96,6 +118,13 @@ void MqttInput::received() {
 // What cannot be taken now stays in the connection, and behind that at the server.
 bool MqttInput::message(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (stopping_) return false;
+  if (!options_.filters_change) return take(packet, payload_bytes);
+  if (!copies_.is_copy(packet) && !take(packet, payload_bytes)) return false;
+  copies_.passed(packet);
+  return true;
+}
+
+bool MqttInput::take(const mqtt::Publish& packet, std::size_t payload_bytes) {
   if (packet.topic == drops_topic) return server_dropped(as_text(packet.payload)), true;
   if (is_test(packet.topic, as_text(packet.payload))) return test_message_came(packet.topic, packet.payload), true;
   if (intake_.deliver(packet.topic, packet.payload, packet.retain, payload_bytes) == Outcome::blocked) return false;
@@ -114,7 +143,7 @@ void MqttInput::resume() {
 }
 
 void MqttInput::subscribed(bool kept) {
-  const SessionNote* before = notes_.find(name_);
+  const SessionNote* before = notes_.find(identity_);
   const bool known = before != nullptr && before->server == address_;
   if (known && !kept && options_.session_expiry.value() > 0) {
     sessions_lost_.add();
@@ -124,7 +153,7 @@ void MqttInput::subscribed(bool kept) {
         "keep sessions (Mosquitto: persistence true), and session_expiry be longer than the agent is away",
         name_, address_);
   }
-  notes_.put(name_, {address_, filters_, known ? before->dropped : server_total_});
+  notes_.put(identity_, {address_, filters_, known ? before->dropped : server_total_});
   LOG(info, "input {}: connected to {}{}", name_, address_,
       session_.version() == mqtt::Version::v5 ? "" : ", which speaks MQTT 3.1.1 only");
   send_test_messages();
@@ -135,11 +164,11 @@ void MqttInput::server_dropped(std::string_view total) {
   std::uint64_t now = 0;
   if (std::from_chars(total.data(), total.data() + total.size(), now).ec != std::errc{}) return;
   server_total_ = now;
-  const SessionNote* known = notes_.find(name_);
+  const SessionNote* known = notes_.find(identity_);
   if (known == nullptr || known->server != address_) return;
   SessionNote note = *known;
   const auto before = std::exchange(note.dropped, now);
-  notes_.put(name_, std::move(note));
+  notes_.put(identity_, std::move(note));
   const std::uint64_t more = !before ? 0 : now < *before ? now : now - *before;
   if (more == 0) return;
   dropped_.add(more);

@@ -10,6 +10,7 @@
 
 #include "common/base/metrics.h"
 #include "common/mqtt/io/session_link.h"
+#include "edge-agent/adapters/inputs/message_copies.h"
 #include "edge-agent/adapters/inputs/session_notes.h"
 #include "edge-agent/adapters/inputs/window_guess.h"
 #include "edge-agent/agent/intake.h"
@@ -20,6 +21,7 @@ struct MqttInputOptions {
   io::MqttOptions server;
   std::vector<std::string> filters;  // empty: those of the mapping
   Duration session_expiry = seconds(86'400);
+  bool filters_change = false;  // subscribe_to() may be called, in this run or an earlier one
 };
 
 class MqttInput : public Inlet {
@@ -28,6 +30,9 @@ class MqttInput : public Inlet {
   ~MqttInput() override;
   void start();
   void stop();  // takes nothing more; what was taken is still acknowledged
+  bool all_acknowledged() const { return session_.unacknowledged() == 0; }
+  // Changes the filters without ending the connection. A message that fits an old and a new one is taken once.
+  void subscribe_to(const std::vector<std::string>& filters);
 
   void durable(std::uint64_t message) override;
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
@@ -43,6 +48,7 @@ class MqttInput : public Inlet {
   io::SessionLinkHandlers handlers();
   void received();
   bool message(const mqtt::Publish& packet, std::size_t payload_bytes);
+  bool take(const mqtt::Publish& packet, std::size_t payload_bytes);
   void subscribed(bool kept);
   void server_dropped(std::string_view total);
   void send_test_messages();
@@ -53,8 +59,8 @@ class MqttInput : public Inlet {
   void say(const std::string& trouble);
 
   const MqttInputOptions options_;
-  const std::vector<std::string> filters_;
-  const std::string name_, address_;
+  std::vector<std::string> filters_;
+  const std::string name_, identity_, address_;
   SessionNotes& notes_;
   Intake& intake_;
   Driver& driver_;
@@ -62,7 +68,9 @@ class MqttInput : public Inlet {
   mqtt::Session& session_ = link_.session();
   io::Alarm test_timeout_, test_again_;
   WindowGuess window_;
-  std::uint64_t asked_ = 0;  // when the messages up to this one are durable, durable() is called
+  MessageCopies copies_;
+  std::uint32_t changes_ = 0;  // of the filters
+  std::uint64_t asked_ = 0;    // when the messages up to this one are durable, durable() is called
   bool stopping_ = false;
   // Messages to this client that show whether the server lets it read: by topic, the ticket.
   std::map<std::string, std::uint64_t, std::less<>> tests_;

@@ -121,11 +121,11 @@ MqttProxy::MqttProxy(io::Loop& loop, MqttProxyOptions options, Intake& intake, D
           tls_),
       tender_(loop, [this] { tend(); }),
       probe_(loop) {
-  driver_.add_input(name_, *this);
+  driver_.add_input(intake.options().identity, *this);
 }
 
 MqttProxy::~MqttProxy() {
-  driver_.remove_input(name_);
+  driver_.remove_input(intake_.options().identity);
   for (const auto& [number, c] : connections_) {
     c->device.send(c->session.take_for_device());
     c->device.flush();

@@ -1,11 +1,17 @@
 #include "edge-agent/adapters/inputs/session_notes.h"
 
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "common/base/log.h"
+#include "edge-agent/agent/topic_pattern.h"
 
 namespace edgelog::agent {
 namespace {
@@ -15,12 +21,21 @@ using nlohmann::json;
 SessionNote read_note(const json& from) {
   SessionNote note;
   if (const auto at = from.find("server"); at != from.end() && at->is_string()) note.server = at->get<std::string>();
+  if (const auto at = from.find("renamed"); at != from.end() && at->is_string()) note.renamed = at->get<std::string>();
   if (const auto at = from.find("dropped"); at != from.end() && at->is_number_unsigned())
     note.dropped = at->get<std::uint64_t>();
   if (const auto at = from.find("filters"); at != from.end() && at->is_array())
     for (const json& filter : *at)
       if (filter.is_string()) note.filters.push_back(filter.get<std::string>());
   return note;
+}
+
+// A power cut must not leave an empty file: a renamed input would lose its session.
+bool is_synced(const std::string& path) {
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const bool synced = file >= 0 && ::fsync(file) == 0;
+  if (file >= 0) ::close(file);
+  return synced;
 }
 
 }  // namespace
@@ -42,21 +57,78 @@ const SessionNote* SessionNotes::find(const std::string& input) const {
 void SessionNotes::put(const std::string& input, SessionNote note) {
   SessionNote& mine = notes_[input];
   if (mine.server == note.server && mine.filters == note.filters && mine.dropped == note.dropped) return;
+  note.renamed = mine.renamed;
   mine = std::move(note);
   write();
+}
+
+std::string SessionNotes::name_at(const std::string& identity) const {
+  const std::string& renamed = notes_.at(identity).renamed;
+  return renamed.empty() ? identity : renamed;
+}
+
+void SessionNotes::set_name(const std::string& identity, const std::string& name) {
+  notes_[identity].renamed = name == identity ? "" : name;
+  write();
+}
+
+// Of several, the one with the most filters in common. One that read other topics is another input.
+std::string SessionNotes::predecessor_of(const Place& input, const std::vector<std::string>& taken) const {
+  std::string best;
+  std::size_t most = 0;
+  for (const auto& [identity, note] : notes_) {
+    if (input.address.empty() || note.server != input.address || std::ranges::count(taken, identity) > 0) continue;
+    std::size_t common = input.filters.empty() ? 1 : 0;
+    for (const std::string& ours : input.filters)
+      for (const std::string& theirs : note.filters) common += ours == theirs ? 2 : filters_meet(ours, theirs) ? 1 : 0;
+    if (common > most) best = identity;
+    most = std::max(most, common);
+  }
+  return best;
+}
+
+std::string SessionNotes::identity_of(const std::string& name) {
+  for (const auto& [identity, note] : notes_)
+    if (name_at(identity) == name) return identity;
+  std::string identity = name;
+  for (int number = 2; notes_.contains(identity); ++number) identity = fmt::format("{}-{}", name, number);
+  if (identity != name) set_name(identity, name);
+  return identity;
+}
+
+std::vector<std::string> SessionNotes::identify(const std::vector<Place>& inputs) {
+  std::vector<std::string> identities(inputs.size());
+  for (std::size_t i = 0; i < inputs.size(); ++i)
+    for (const auto& [identity, note] : notes_)
+      if (name_at(identity) == inputs[i].name && note.server == inputs[i].address) identities[i] = identity;
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (!identities[i].empty()) continue;
+    identities[i] = predecessor_of(inputs[i], identities);
+    if (identities[i].empty()) continue;
+    LOG(info, "input {}: it was called {}, and goes on where that stopped", inputs[i].name, name_at(identities[i]));
+    set_name(identities[i], inputs[i].name);
+  }
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    if (identities[i].empty()) identities[i] = identity_of(inputs[i].name);
+    // A subscriber makes its own note, once it has a session.
+    if (inputs[i].filters.empty() && !inputs[i].address.empty()) put(identities[i], {inputs[i].address, {}, {}});
+  }
+  return identities;
 }
 
 void SessionNotes::write() const {
   json all = json::object();
   for (const auto& [input, note] : notes_) {
     json& one = all[input] = {{"server", note.server}, {"filters", note.filters}};
+    if (!note.renamed.empty()) one["renamed"] = note.renamed;
     if (note.dropped) one["dropped"] = *note.dropped;
   }
   const std::string fresh = path_ + ".new";
   std::ofstream file(fresh, std::ios::trunc);
   file << all.dump(1, ' ', false, json::error_handler_t::replace) << '\n';
   file.close();
-  if (!file || std::rename(fresh.c_str(), path_.c_str()) != 0) LOG(warning, "{}: cannot be written", path_);
+  if (!file || !is_synced(fresh) || std::rename(fresh.c_str(), path_.c_str()) != 0)
+    LOG(warning, "{}: cannot be written", path_);
 }
 
 }  // namespace edgelog::agent

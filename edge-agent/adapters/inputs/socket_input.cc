@@ -147,11 +147,11 @@ void SocketInput::State::close(const Ref& c) {
 SocketInput::SocketInput(io::Loop& loop, std::string path, Intake& intake, Driver& driver)
     : state_(std::make_shared<State>(loop, std::move(path), intake, driver)) {
   state_->owner = this;
-  driver.add_input(intake.options().input, *this);
+  driver.add_input(intake.options().identity, *this);
 }
 
 SocketInput::~SocketInput() {
-  state_->driver.remove_input(state_->intake.options().input);
+  state_->driver.remove_input(state_->intake.options().identity);
   stop();
   state_->owner = nullptr;
 }

@@ -83,7 +83,7 @@ StdinInput::StdinInput(io::Loop& loop, Intake& intake, Driver& driver, std::func
       feed_(intake),
       reader_(std::make_shared<Reader>()) {
   reader_->input = this;
-  driver_.add_input(intake_.options().input, *this);
+  driver_.add_input(intake_.options().identity, *this);
 }
 
 void StdinInput::start() {
@@ -95,7 +95,7 @@ void StdinInput::start() {
 }
 
 StdinInput::~StdinInput() {
-  driver_.remove_input(intake_.options().input);
+  driver_.remove_input(intake_.options().identity);
   reader_->input = nullptr;
   {
     const std::lock_guard lock(reader_->mutex);

@@ -1,0 +1,42 @@
+#pragma once
+// Signs orders, writes them to the log, and waits for what their sites report.
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cli/fleet/folder.h"
+#include "cli/fleet/signer.h"
+#include "cli/fleet/site_log.h"
+
+namespace edgelog::cli {
+
+struct SiteOutcome {
+  std::string state;  // applied, refused, reverted, ignored, silent...
+  std::string reason = {};
+  std::int64_t messages = 0;
+};
+using Outcomes = std::map<std::string, SiteOutcome>;  // by agent
+
+struct OrderSender {
+  using Sites = std::span<const PlannedSite* const>;
+
+  Cluster& cluster;
+  SiteLog& log;
+  const Signer& signer;
+  Duration trial, patience;  // the second counts from the end of the first
+
+  // The site runs this bundle, and no other order is on its way to it.
+  bool is_current(const PlannedSite& site) const;
+  // The log has an order with this bundle, and the site has not come to an end with it.
+  bool is_under_way(const PlannedSite& site) const;
+
+  // Leaves out those that are under way.
+  Status send(Sites sites) const;
+  // Has an outcome for each. `title` is for the progress.
+  Result<Outcomes> await(Sites sites, const std::string& title) const;
+  // Removes their orders from the log, so that they do not get them later.
+  Status withdraw(const std::vector<std::string>& agents) const;
+};
+
+}  // namespace edgelog::cli

@@ -1,0 +1,177 @@
+#include "cli/fleet/rollout.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "cli/adapters/terminal.h"
+#include "cli/fleet/tally.h"
+#include "cli/fleet/waves.h"
+#include "cli/kafka/writer.h"
+#include "cli/model/format.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::size_t questions_at_once = 200;
+
+using Planned = std::vector<const PlannedSite*>;
+
+class Rollout {
+ public:
+  Rollout(const RolloutOptions& options, const OrderSender& sender, const Asker& asker)
+      : options_(options), sender_(sender), asker_(asker), log_(sender.log), tally_(options.json) {}
+
+  Result<int> run(const std::vector<PlannedSite>& sites) {
+    if (std::ranges::none_of(sites, [this](const PlannedSite& site) { return is_chosen(site); }))
+      return Error{Code::invalid, "--label: no site in sites.csv has that; nothing was sent"};
+    TRY(sender_.signer.sign({}));  // a missing sudo shows before anything is written
+    TRY(log_.read_on());
+    TRY(log_.refresh_online());
+    if (!options_.dry_run) TRY(write_labels(sites));
+    sort_out(sites);
+    TRY(options_.dry_run ? check_at_sites() : run_waves());
+    return tally_.finish();
+  }
+
+ private:
+  bool is_chosen(const PlannedSite& site) const { return std::ranges::includes(site.row.labels, options_.only); }
+
+  Status write_labels(const std::vector<PlannedSite>& sites) {
+    Writer writer(sender_.cluster, std::string(fleet::sites_topic));
+    for (const PlannedSite& site : sites)
+      if (log_.site(site.row.agent).labels != site.row.labels)
+        TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::labels, site.row.agent)),
+                       as_bytes(fleet::encode_labels(site.row.labels))));
+    TRY(writer.flush());
+    if (writer.stored().events > 0) tally_.say("labels: changed for " + plural(writer.stored().events, "site"));
+    return Ok{};
+  }
+
+  void sort_out(const std::vector<PlannedSite>& sites) {
+    std::map<std::string, Waves::Done> done;
+    Outcomes settled;
+    for (const PlannedSite& site : sites) {
+      const std::string& agent = site.row.agent;
+      if (!site.bundle || !is_chosen(site)) continue;
+      by_agent_[agent] = &site;
+      Waves::Done& of_bundle = done[site.row.bundle];
+      if (std::string why = log_.obstacle(agent); !why.empty()) {
+        settled[agent] = {"skipped", std::move(why)};
+      } else if (sender_.is_current(site)) {
+        settled[agent] = {"unchanged"};
+        ++of_bundle.sites;
+        of_bundle.messages += std::clamp<std::int64_t>(log_.site(agent).record->report.running.messages, 0, 1);
+      } else {
+        (log_.is_online(agent) ? online_ : offline_).push_back(&site);
+      }
+    }
+    std::ranges::stable_partition(online_, [this](const PlannedSite* site) { return sender_.is_under_way(*site); });
+    std::map<std::string, std::vector<std::string>> waiting;
+    for (const PlannedSite* site : online_) waiting[site->row.bundle].push_back(site->row.agent);
+    for (const auto& [bundle, so_far] : done) waves_.try_emplace(bundle, waiting[bundle], so_far, !options_.allow_idle);
+    tally_.add("before", settled);
+  }
+
+  Status check_at_sites() {
+    Outcomes outcomes;
+    for (std::span<const PlannedSite* const> left = online_; !left.empty();) {
+      std::vector<fleet::Question> questions;
+      for (; !left.empty() && questions.size() < questions_at_once; left = left.subspan(1)) {
+        const PlannedSite& site = *left.front();
+        questions.push_back({.agent = site.row.agent, .what = std::string(fleet::ask::check), .bundle = *site.bundle});
+        outcomes[site.row.agent] = {"silent", "it has not answered"};
+      }
+      show_progress(fmt::format("Checking: {} left", plural(std::ssize(left) + std::ssize(questions), "site")));
+      const auto answers = asker_.ask_all(std::move(questions));
+      TRY(answers);
+      for (const auto& [agent, answer] : *answers)
+        if (outcomes.contains(agent))
+          outcomes[agent] = answer.ok ? SiteOutcome{"accepted"} : SiteOutcome{"refused", answer.verdict};
+    }
+    for (const PlannedSite* site : offline_) outcomes[site->row.agent] = {"offline"};
+    tally_.add("dry run", outcomes);
+    return Ok{};
+  }
+
+  // The bundles go side by side, and the first that fails stops all.
+  Status run_waves() {
+    for (int number = 1;; ++number) {
+      Planned wave;
+      for (auto& [bundle, waves] : waves_)
+        for (const std::string& agent : waves.next()) wave.push_back(by_agent_.at(agent));
+      if (wave.empty()) return serve_offline();
+      const std::string title = fmt::format("wave {}", number);
+      TRY(sender_.send(wave));
+      tell(fmt::format("{}: sent to {}, for a trial of {}", title,
+                       wave.size() == 1 ? wave.front()->row.agent : plural(std::ssize(wave), "site"),
+                       config::write_duration(sender_.trial)));
+      const auto outcomes = sender_.await(wave, title);
+      TRY(outcomes);
+      tally_.add(title, *outcomes);
+      for (const auto& [agent, outcome] : *outcomes)
+        if (outcome.state == "silent") silent_.push_back(agent);
+      if (const std::string why = judge(*outcomes); !why.empty()) return stop(why);
+    }
+  }
+
+  std::string judge(const Outcomes& outcomes) {
+    std::map<std::string, std::pair<Waves::Done, std::size_t>> by_bundle;
+    for (const auto& [agent, outcome] : outcomes) {
+      auto& [applied, failed] = by_bundle[by_agent_.at(agent)->row.bundle];
+      ++(outcome.state == "applied" ? applied.sites : failed);
+      if (outcome.state == "applied") applied.messages += std::clamp<std::int64_t>(outcome.messages, 0, 1);
+    }
+    for (const auto& [bundle, counts] : by_bundle)
+      if (const std::string why = waves_.at(bundle).finish(counts.first, counts.second); !why.empty())
+        return fmt::format("stopped at bundle {}: {}", bundle, why);
+    return {};
+  }
+
+  Status stop(const std::string& why) {
+    TRY(sender_.withdraw(silent_));
+    tally_.say(why);
+    Outcomes held;
+    for (const auto& [bundle, waves] : waves_)
+      for (const std::string& agent : waves.waiting()) held[agent] = {"not sent"};
+    for (const PlannedSite* site : offline_) held[site->row.agent] = {"not sent"};
+    tally_.add("the rest", held);
+    return Ok{};
+  }
+
+  Status serve_offline() {
+    Planned queued;
+    Outcomes outcomes;
+    for (const PlannedSite* site : offline_) {
+      const bool trusted = options_.allow_idle || waves_.at(site->row.bundle).is_proven();
+      if (trusted) queued.push_back(site);
+      outcomes[site->row.agent] =
+          trusted
+              ? SiteOutcome{"queued"}
+              : SiteOutcome{"not sent", "no online site has mapped a message with its bundle; --allow-idle sends it"};
+    }
+    if (!queued.empty()) TRY(sender_.send(queued));
+    tally_.add("offline", outcomes);
+    return Ok{};
+  }
+
+  const RolloutOptions& options_;
+  const OrderSender& sender_;
+  const Asker& asker_;
+  SiteLog& log_;
+  RolloutTally tally_;
+  std::map<std::string, const PlannedSite*> by_agent_;
+  Planned online_, offline_;  // that lack their bundle
+  std::map<std::string, Waves> waves_;
+  std::vector<std::string> silent_;
+};
+
+}  // namespace
+
+Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions& options, const OrderSender& sender,
+                     const Asker& asker) {
+  return Rollout(options, sender, asker).run(sites);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,23 @@
+#pragma once
+// `edgelog fleet apply`: takes the bundles to their sites, wave by wave. It keeps nothing itself: the log says how far
+// an interrupted command came.
+#include <string>
+#include <vector>
+
+#include "cli/fleet/ask.h"
+#include "cli/fleet/order_sender.h"
+
+namespace edgelog::cli {
+
+inline constexpr int exit_sites_away = 3;  // nothing failed, but offline sites have yet to apply their orders
+
+struct RolloutOptions {
+  fleet::Labels only;  // the sites that have all of these labels
+  bool dry_run = false, allow_idle = false, json = false;
+};
+
+// Prints as it goes, and returns the exit code.
+Result<int> roll_out(const std::vector<PlannedSite>& sites, const RolloutOptions& options, const OrderSender& sender,
+                     const Asker& asker);
+
+}  // namespace edgelog::cli

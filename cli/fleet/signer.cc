@@ -1,0 +1,70 @@
+#include "cli/fleet/signer.h"
+
+#include <fmt/core.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdlib>
+
+#include "cli/adapters/machine.h"
+#include "cli/adapters/terminal.h"
+#include "common/enrol/descriptor.h"
+#include "common/enrol/files.h"
+#include "common/fleet/json_fields.h"
+#include "common/text/strings.h"
+
+namespace edgelog::cli {
+namespace {
+
+// Files in memory stand in for pipes, so neither process waits for the other.
+bool run_signer(const std::string& folder, int input, int output) {
+  std::vector<std::string> arguments{"sign"};
+  if (!folder.empty()) arguments.insert(arguments.end(), {"--dir", folder});
+  const pid_t child = ::fork();
+  if (child == 0) {
+    if (::dup2(input, STDIN_FILENO) >= 0 && ::dup2(output, STDOUT_FILENO) >= 0)
+      tell(hand_over("edgelog-enrol", std::move(arguments)).what);
+    ::_exit(1);
+  }
+  int status = 0;
+  return child > 0 && ::waitpid(child, &status, 0) == child && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+}
+
+std::string content_of(int file) {
+  std::string text;
+  std::array<char, 64 << 10> chunk{};
+  for (ssize_t got = 0; (got = ::pread(file, chunk.data(), chunk.size(), static_cast<off_t>(text.size()))) > 0;)
+    text.append(chunk.data(), static_cast<std::size_t>(got));
+  return text;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& documents) const {
+  const enrol::Descriptor input(::memfd_create("documents", MFD_CLOEXEC)),
+      output(::memfd_create("signed", MFD_CLOEXEC));
+  if (input.get() < 0 || output.get() < 0) return enrol::system_error("create", "a file in memory");
+  for (const std::string& document : documents) TRY(enrol::write_all(input.get(), document + '\n', "a file in memory"));
+  TRY(flush_output());  // or the child would print it again
+  if (::lseek(input.get(), 0, SEEK_SET) != 0 || !run_signer(folder_, input.get(), output.get()))
+    return Error{Code::io, "cannot sign: run this with sudo, on a server that `edgelog setup` has prepared"};
+  const std::vector<std::string> lines = text::split(content_of(output.get()), '\n');
+  if (lines.size() != 2 * documents.size()) return Error{Code::io, "edgelog-enrol has not signed every document"};
+  std::vector<std::string> signed_texts;
+  signed_texts.reserve(documents.size());
+  for (std::size_t i = 0; i < lines.size(); i += 2) signed_texts.push_back(lines[i] + '\n' + lines[i + 1]);
+  return signed_texts;
+}
+
+std::string author_name() {
+  const char* user = std::getenv("SUDO_USER");
+  if (user == nullptr) user = std::getenv("USER");
+  std::array<char, 256> host{};
+  ::gethostname(host.data(), host.size() - 1);
+  const std::string name = fmt::format("{}@{}", user != nullptr ? user : std::to_string(::getuid()), host.data());
+  return std::string(fleet::cut_to(name, 64));
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,97 @@
+#include "cli/fleet/site_log.h"
+
+#include <fmt/core.h>
+
+#include "cli/adapters/terminal.h"
+#include "cli/kafka/topics.h"
+#include "cli/model/format.h"
+#include "common/enrol/signed.h"
+#include "common/fleet/order.h"
+
+namespace edgelog::cli {
+namespace {
+
+bool show_reading(const std::string& topic, std::int64_t left) {
+  show_progress(fmt::format("Reading {}: {} left", topic, plural(left, "record")));
+  return true;
+}
+
+}  // namespace
+
+Result<std::int64_t> TopicFollower::offset_at(std::int64_t time) {
+  const auto offsets = offsets_at(cluster_, topic_, time);
+  TRY(offsets);
+  if (offsets->size() != 1) return Error{Code::io, topic_ + " must have one partition"};
+  return offsets->front();
+}
+
+Status TopicFollower::skip_to_end() {
+  const auto end = offset_at(at_end);
+  TRY(end);
+  next_ = *end;
+  return Ok{};
+}
+
+Status TopicFollower::read_on(const Reader::Visit& visit) {
+  const auto end = offset_at(at_end), first = next_ < 0 ? offset_at(at_start) : Result<std::int64_t>(next_);
+  TRY(end);
+  TRY(first);
+  for (Range range{PartitionIndex{0}, next_ = *first, *end}; range.size() > 0; next_ = range.from)
+    TRY(cluster_.retrying([&] { return reader_.read_some(topic_, range, visit); }));
+  return Ok{};
+}
+
+SiteLog::SiteLog(Cluster& cluster)
+    : cluster_(cluster), follower_(cluster, fleet::sites_topic), survey_(cluster, {.fleet = true}, show_reading) {}
+
+Status SiteLog::read_on() {
+  if (!cluster_.topic(fleet::sites_topic))
+    return Error{Code::not_found,
+                 fmt::format("there is no topic {}, or this login may not see it; a gateway creates it "
+                             "when the first agent of 0.4 or later connects",
+                             fleet::sites_topic)};
+  return follower_.read_on([this](const EventView& record) {
+    add(record);
+    return true;
+  });
+}
+
+void SiteLog::add(const EventView& record) {
+  const auto key = fleet::parse_key(record.key());
+  if (!key) return;
+  KnownSite& site = sites_[key->agent];
+  if (key->kind == fleet::Kind::report) site.record = fleet::decode_report_record(record.value());
+  if (key->kind == fleet::Kind::labels) site.labels = fleet::decode_labels(record.value()).value_or(fleet::Labels{});
+  if (key->kind != fleet::Kind::order) return;
+  site.order.reset();
+  if (const auto order = fleet::decode_order(enrol::unverified_document(record.value())))
+    site.order = SentOrder{order->serial, order->bundle.digest(), fleet::short_hash(record.value())};
+}
+
+Status SiteLog::refresh_online() {
+  const auto snapshot = survey_.take();
+  TRY(snapshot);
+  if (snapshot->agents.empty() && !snapshot->unreadable.empty()) return Error{Code::io, snapshot->unreadable.front()};
+  online_.clear();
+  for (const Agent& agent : snapshot->agents)
+    if (agent.connected()) online_.insert(agent.name);
+  return Ok{};
+}
+
+const KnownSite& SiteLog::site(const std::string& agent) const {
+  static const KnownSite unknown_site;
+  const auto found = sites_.find(agent);
+  return found == sites_.end() ? unknown_site : found->second;
+}
+
+std::string SiteLog::obstacle(const std::string& agent) const {
+  const auto& record = site(agent).record;
+  if (!record) return "no agent of this name has reported; it needs version 0.4 or later";
+  if (record->twin) return "two machines use this name; enrol one of them under another";
+  if (record->report.managed) return "";
+  for (const fleet::Remark& problem : record->report.problems)
+    if (problem.subject == "order") return problem.text;
+  return "it is not managed; run `sudo edgelog-agent manage on` there";
+}
+
+}  // namespace edgelog::cli

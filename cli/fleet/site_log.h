@@ -1,0 +1,63 @@
+#pragma once
+// What the log knows of the sites: their reports, orders and labels, and who is online.
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/kafka/reader.h"
+#include "cli/kafka/survey.h"
+#include "common/fleet/records.h"
+
+namespace edgelog::cli {
+
+// Reads a topic with one partition, each time from where it stopped.
+class TopicFollower {
+ public:
+  TopicFollower(Cluster& cluster, std::string_view topic) : cluster_(cluster), topic_(topic), reader_(cluster) {}
+  Status skip_to_end();
+  Status read_on(const Reader::Visit& visit);
+
+ private:
+  Result<std::int64_t> offset_at(std::int64_t time);
+
+  Cluster& cluster_;
+  const std::string topic_;
+  Reader reader_;
+  std::int64_t next_ = -1;
+};
+
+struct SentOrder {
+  std::int64_t serial = 0;
+  std::string digest;  // of its bundle
+  std::string hash;    // of the signed text
+};
+
+struct KnownSite {
+  std::optional<fleet::ReportRecord> record;
+  std::optional<SentOrder> order;
+  fleet::Labels labels;
+};
+
+class SiteLog {
+ public:
+  explicit SiteLog(Cluster& cluster);
+  Status read_on();
+  Status refresh_online();
+
+  const KnownSite& site(const std::string& agent) const;
+  bool is_online(const std::string& agent) const { return online_.contains(agent); }
+  // Why the site can be sent nothing, whether it is online or not; empty: it can.
+  std::string obstacle(const std::string& agent) const;
+
+ private:
+  void add(const EventView& record);
+
+  Cluster& cluster_;
+  TopicFollower follower_;
+  Survey survey_;
+  std::map<std::string, KnownSite> sites_;
+  std::set<std::string> online_;
+};
+
+}  // namespace edgelog::cli

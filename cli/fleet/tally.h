@@ -1,0 +1,25 @@
+#pragma once
+// Prints what became of the sites of a rollout, and derives the exit code from it.
+#include <map>
+#include <string>
+
+#include "cli/fleet/order_sender.h"
+
+namespace edgelog::cli {
+
+class RolloutTally {
+ public:
+  // With `json`, stdout gets one object for each site, and the sentences go to stderr.
+  explicit RolloutTally(bool json) : json_(json) {}
+
+  void say(const std::string& sentence) const;
+  // A line of counts, and under it each reason with some of its sites.
+  void add(const std::string& step, const Outcomes& outcomes);
+  int finish() const;
+
+ private:
+  const bool json_;
+  std::map<std::string, std::int64_t> counts_;  // by state
+};
+
+}  // namespace edgelog::cli

@@ -1,0 +1,34 @@
+#include "cli/fleet/waves.h"
+
+#include <algorithm>
+#include <array>
+
+namespace edgelog::cli {
+
+Waves::Waves(std::vector<std::string> waiting, Done done, bool needs_messages)
+    : waiting_(waiting.begin(), waiting.end()),
+      total_(waiting.size() + done.sites),
+      needs_messages_(needs_messages),
+      done_(done) {}
+
+std::vector<std::string> Waves::next() {
+  if (waiting_.empty()) return {};
+  const std::array<std::size_t, 5> stages{0, 1, (total_ + 99) / 100, (total_ + 9) / 10, total_};
+  const std::size_t served = total_ - waiting_.size();
+  const auto* const end = std::ranges::upper_bound(stages, served);
+  const std::size_t count = is_proven() ? *end - served : 1;
+  stage_sites_ = is_proven() ? *end - *(end - 1) : 1;
+  std::vector<std::string> wave(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(count));
+  waiting_.erase(waiting_.begin(), waiting_.begin() + static_cast<std::ptrdiff_t>(count));
+  return wave;
+}
+
+std::string Waves::finish(Done applied, std::size_t failed) {
+  done_.sites += applied.sites;
+  done_.messages += applied.messages;
+  if (20 * failed > stage_sites_) return "more than 5 % of the wave failed";
+  if (is_proven() || waiting_.empty()) return {};
+  return "no site has mapped a message with it; repeat the command to try the next site, or add --allow-idle";
+}
+
+}  // namespace edgelog::cli

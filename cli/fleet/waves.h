@@ -1,0 +1,36 @@
+#pragma once
+// Which sites get one bundle next, and whether to go on: one site, then up to 1 %, 10 % and all of those that are
+// online. Sites that have the bundle already count, so a repeated command resumes where the last one stopped. Pure.
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+namespace edgelog::cli {
+
+class Waves {
+ public:
+  struct Done {
+    std::size_t sites = 0;
+    std::int64_t messages = 0;  // that they mapped in their trials
+  };
+  // `waiting`: the online sites that lack the bundle, in the order in which they are to get it.
+  Waves(std::vector<std::string> waiting, Done done, bool needs_messages);
+
+  // Empty: there is none. Not after a stop.
+  std::vector<std::string> next();
+  // How the last wave ended. Returns why no further site may get the bundle; empty: they may.
+  std::string finish(Done applied, std::size_t failed);
+  // Whether it has earned the trust for sites that nobody watches, such as those that are offline.
+  bool is_proven() const { return done_.sites > 0 && (done_.messages > 0 || !needs_messages_); }
+  const std::deque<std::string>& waiting() const { return waiting_; }
+
+ private:
+  std::deque<std::string> waiting_;
+  const std::size_t total_;
+  const bool needs_messages_;
+  Done done_;
+  std::size_t stage_sites_ = 0;  // of the last wave, with those that an earlier command has served
+};
+
+}  // namespace edgelog::cli

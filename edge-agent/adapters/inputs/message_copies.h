@@ -1,0 +1,37 @@
+#pragma once
+// While an input's filters change, an old and a new one may both fit a topic. Mosquitto then sends the message once
+// for each, one copy right behind the other. Their subscription identifiers tell a copy from a second, equal message.
+#include <functional>
+#include <set>
+#include <string_view>
+
+#include "common/mqtt/packets.h"
+
+namespace edgelog::agent {
+
+class MessageCopies {
+ public:
+  bool is_copy(const mqtt::Publish& packet) const {
+    return !subscriptions_.empty() && !subscriptions_.contains(subscription_of(packet)) && digest(packet) == digest_;
+  }
+  // Every message that has been dealt with, copies too.
+  void passed(const mqtt::Publish& packet) {
+    if (!is_copy(packet)) subscriptions_.clear();
+    subscriptions_.insert(subscription_of(packet));
+    digest_ = digest(packet);
+  }
+
+ private:
+  static std::uint32_t subscription_of(const mqtt::Publish& packet) {
+    return mqtt::only_subscription_id(packet.properties);
+  }
+  static std::size_t digest(const mqtt::Publish& packet) {
+    const std::hash<std::string_view> hash;
+    return 31 * hash(packet.topic) + hash(as_text(packet.payload));
+  }
+
+  std::size_t digest_ = 0;                 // of the last message
+  std::set<std::uint32_t> subscriptions_;  // that have brought it
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,221 @@
+#include "edge-agent/adapters/site_inputs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/io/process.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t recent_bytes_of_all = 768 << 10, recent_bytes_of_one = 256 << 10;
+
+SessionNotes::Place place_of(const InputConfig& input) {
+  if (input.kind == "mqtt") return {input.name, fmt::format("{}:{}", input.host, input.port), filters_of(input)};
+  if (input.kind == "mqtt-proxy") return {input.name, fmt::format("proxy {}:{}", input.listen.host, input.listen.port)};
+  if (input.kind == "http") return {input.name, fmt::format("http {}:{}", input.http.host, input.http.port)};
+  return {input.name, input.kind == "socket" ? "socket " + input.path : ""};
+}
+
+}  // namespace
+
+std::vector<std::string> filters_of(const InputConfig& input) {
+  return input.filters.empty() ? input.mapping.filters() : input.filters;
+}
+
+SiteInputs::SiteInputs(const AgentConfig& config, Ports ports)
+    : config_(config),
+      ports_(std::move(ports)),
+      parser_(static_cast<std::size_t>(config.message_bytes_max.value()) + list_growth_bytes_max),
+      notes_(config.data + "/mqtt-sessions.json") {}
+
+void SiteInputs::open(std::vector<InputConfig> inputs, std::span<const BirthRow> births) {
+  if (config_.manage.enabled) recent_bytes_ = std::min(recent_bytes_of_one, recent_bytes_of_all / (inputs.size() + 1));
+  std::vector<SessionNotes::Place> places;
+  std::ranges::transform(inputs, std::back_inserter(places), place_of);
+  const std::vector<std::string> identities = notes_.identify(places);
+  for (std::size_t i = 0; i < inputs.size(); ++i) open(std::move(inputs[i]), identities[i]).intake.restore(births);
+}
+
+SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& identity) {
+  std::vector<std::string> filters = config.kind == "mqtt" ? filters_of(config) : std::vector<std::string>{};
+  Input& input = inputs_.emplace_back(
+      IntakeOptions{config.name, config_.site, config_.id, static_cast<std::size_t>(config_.message_bytes_max.value()),
+                    config_.dead_letters, config.kind == "mqtt", identity, recent_bytes_},
+      std::move(config.mapping), ports_.driver,
+      [this](Bytes document, JsonObject& out) { return parser_.parse(document, out); });
+  input.filters = std::move(filters);
+  input.mapping_source = config.mapping_source;
+  if (config.kind == "mqtt") {
+    open_subscriber(input, config);
+  } else if (config.kind == "mqtt-proxy") {
+    open_proxy(input, config);
+  } else if (config.kind == "http") {
+    input.http = std::make_unique<HttpInput>(ports_.loop, config.http, input.intake, ports_.driver);
+    ports_.board.add(input.intake, *input.http);
+  } else {
+    if (config.kind == "stdin")
+      input.lines = std::make_unique<StdinInput>(ports_.loop, input.intake, ports_.driver, ports_.stdin_ended);
+    else
+      input.socket = std::make_unique<SocketInput>(ports_.loop, config.path, input.intake, ports_.driver);
+    ports_.board.add(input.intake, nullptr);
+  }
+  return input;
+}
+
+io::MqttOptions SiteInputs::server_of(const Input& input, const InputConfig& config) const {
+  return {.host = config.host,
+          .port = config.port,
+          .client_id = config_.id + "-" + input.intake.options().identity,
+          .user = config.user,
+          .password = config.password,
+          .tls = config.server_tls};
+}
+
+void SiteInputs::open_subscriber(Input& input, const InputConfig& config) {
+  const MqttInputOptions options{server_of(input, config), input.filters, config.session_expiry,
+                                 config_.manage.enabled};
+  input.probe = std::make_unique<TopicProbe>(ports_.loop, options.server, input.intake);
+  input.mqtt = std::make_unique<MqttInput>(ports_.loop, options, notes_, input.intake, ports_.driver);
+  ports_.board.add(input.intake, input.mqtt.get());
+}
+
+void SiteInputs::open_proxy(Input& input, const InputConfig& config) {
+  constexpr std::uint64_t other_files = 200, files_per_device = 2;
+  MqttProxyOptions options;
+  options.host = config.listen.host;
+  options.port = config.listen.port;
+  options.tls = config.listen_tls;
+  options.check_access = config.check_access;
+  options.store.bridged_path = config_.data + "/bridged-" + input.intake.options().identity + ".txt";
+  options.server = server_of(input, config);
+  const std::uint64_t files = io::raise_open_files_limit();
+  options.connections_max =
+      std::min(options.connections_max, (std::max(files, 2 * other_files) - other_files) / files_per_device);
+  input.proxy = std::make_unique<MqttProxy>(ports_.loop, options, input.intake, ports_.driver);
+  ports_.board.add(input.intake, *input.proxy);
+}
+
+Status SiteInputs::start() {
+  started_ = true;
+  for (Input& input : inputs_) {
+    if (input.mqtt) input.mqtt->start();
+    if (input.socket) TRY(input.socket->start());
+    if (input.http) TRY(input.http->start());
+    if (input.proxy) TRY(input.proxy->start());
+  }
+  for (Input& input : inputs_)
+    if (input.lines) input.lines->start();
+  return Ok{};
+}
+
+void SiteInputs::stop() {
+  for (Input& input : inputs_) {
+    if (input.mqtt) input.mqtt->stop();
+    if (input.socket) input.socket->stop();
+    if (input.proxy) input.proxy->stop();
+    if (input.http) input.http->stop();
+    if (input.lines) input.lines->stop();
+  }
+}
+
+void SiteInputs::tend() {
+  for (Input& input : inputs_)
+    if (input.probe) input.probe->tend(io::boottime_now());
+  inputs_.remove_if([](const Input& input) { return input.fate == Fate::closing && input.mqtt->all_acknowledged(); });
+}
+
+bool SiteInputs::idle() const {
+  return std::ranges::all_of(inputs_, [](const Input& input) { return !input.proxy || input.proxy->idle(); });
+}
+
+const StdinInput* SiteInputs::stdin_input() const {
+  for (const Input& input : inputs_)
+    if (input.lines) return input.lines.get();
+  return nullptr;
+}
+
+const Intake* SiteInputs::intake(std::string_view name) const {
+  for (const Input& input : inputs_)
+    if (input.intake.options().input == name && input.fate != Fate::closing) return &input.intake;
+  return nullptr;
+}
+
+void SiteInputs::begin_trial(const std::vector<InputConfig>& next) {
+  for (Input& input : inputs_) {
+    if (input.fate == Fate::closing) continue;
+    const auto config = std::ranges::find(next, input.intake.options().input, &InputConfig::name);
+    if (config == next.end())
+      input.fate = Fate::goes;
+    else
+      try_on(input, *config);
+  }
+  for (const InputConfig& config : next)
+    if (intake(config.name) == nullptr) add_on_trial(config);
+}
+
+void SiteInputs::try_on(Input& input, const InputConfig& config) {
+  const auto former = input.intake.shared_mapping();
+  input.tried_source = config.mapping_source;
+  if (input.mqtt) input.tried_filters = filters_of(config);
+  input.intake.begin_trial(std::make_shared<const Mapping>(config.mapping), input.tried_filters);
+  if (input.http) input.http->decode_by({former, input.intake.shared_mapping()});
+  if (!input.mqtt) return;
+  std::vector<std::string> both = input.filters;
+  both.insert(both.end(), input.tried_filters.begin(), input.tried_filters.end());
+  input.mqtt->subscribe_to(both);
+}
+
+void SiteInputs::add_on_trial(const InputConfig& config) {
+  ASSERT(config.kind == "mqtt");
+  inputs_.remove_if([&](const Input& closing) { return closing.intake.options().input == config.name; });
+  Input& input = open(config, notes_.identity_of(config.name));
+  input.fate = Fate::comes;
+  try_on(input, config);
+  if (started_) input.mqtt->start();
+}
+
+TrialResult SiteInputs::trial_result() const {
+  TrialResult all;
+  for (const Input& input : inputs_) {
+    if (input.fate == Fate::goes || input.fate == Fate::closing) continue;
+    const TrialResult one = input.intake.trial_result();
+    const auto named = [&](const std::string& what) {
+      return what.empty() ? what : fmt::format("input {}: {}", input.intake.options().input, what);
+    };
+    const bool changed = input.fate == Fate::comes || input.tried_source != input.mapping_source;
+    all.mapped += one.mapped;
+    if (all.failure.empty()) all.failure = named(one.failure);
+    if (all.refusal.empty() && changed && one.mapped == 0) all.refusal = named(one.refusal);
+  }
+  return all;
+}
+
+void SiteInputs::end_trial(bool keep) {
+  for (Input& input : inputs_) {
+    if (input.fate == Fate::closing) continue;
+    const Fate fate = std::exchange(input.fate, Fate::stays);
+    if (fate == (keep ? Fate::goes : Fate::comes)) close(input);
+    if (fate == Fate::goes || input.fate == Fate::closing) continue;
+    input.intake.end_trial(keep);
+    if (keep) {
+      input.filters = input.tried_filters;
+      input.mapping_source = input.tried_source;
+    }
+    if (input.mqtt) input.mqtt->subscribe_to(input.filters);
+    if (input.http) input.http->decode_by({input.intake.shared_mapping()});
+  }
+}
+
+// Only a subscriber that an order has added gets here. Its server stops collecting messages for it.
+void SiteInputs::close(Input& input) {
+  input.fate = Fate::closing;
+  input.probe.reset();
+  input.mqtt->subscribe_to({});
+  input.mqtt->stop();
+  ports_.board.remove(input.intake);
+}
+
+}  // namespace edgelog::agent

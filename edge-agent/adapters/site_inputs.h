@@ -1,0 +1,82 @@
+#pragma once
+// The agent's open inputs. While it runs, their mappings and filters can change and subscribers can come and go, first
+// on trial and then for good. No connection is closed for that. Loop thread.
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "edge-agent/adapters/agent_config.h"
+#include "edge-agent/adapters/inputs/socket_input.h"
+#include "edge-agent/adapters/inputs/stdin_input.h"
+#include "edge-agent/adapters/inputs/topic_probe.h"
+#include "edge-agent/adapters/json_parser.h"
+#include "edge-agent/adapters/status_board.h"
+
+namespace edgelog::agent {
+
+class SiteInputs {
+ public:
+  struct Ports {
+    io::Loop& loop;
+    Driver& driver;
+    StatusBoard& board;
+    std::function<void()> stdin_ended;
+  };
+  // `config` outlives this object; its inputs are not read.
+  SiteInputs(const AgentConfig& config, Ports ports);
+
+  void open(std::vector<InputConfig> inputs, std::span<const BirthRow> births);
+  Status start();
+  void stop();  // they take nothing more
+  void tend();  // about once a second
+  bool idle() const;
+  const StdinInput* stdin_input() const;
+  const Intake* intake(std::string_view name) const;
+
+  // Inputs that `next` lacks, and the old subscriptions, stay until the trial has been passed.
+  void begin_trial(const std::vector<InputConfig>& next);
+  // Of all inputs together. A refusal counts only for a changed input that has mapped nothing.
+  TrialResult trial_result() const;
+  void end_trial(bool keep);
+
+ private:
+  enum class Fate : std::uint8_t { stays, comes, goes, closing };
+  struct Input {
+    Input(IntakeOptions options, Mapping mapping, Driver& driver, ParseJson parse)
+        : intake(std::move(options), std::move(mapping), driver, std::move(parse)) {}
+    Intake intake;
+    Fate fate = Fate::stays;
+    std::string mapping_source;                       // InputConfig's, outside a trial
+    std::string tried_source;                         // and in it
+    std::vector<std::string> filters, tried_filters;  // of a subscriber
+    std::unique_ptr<MqttInput> mqtt;
+    std::unique_ptr<TopicProbe> probe;
+    std::unique_ptr<MqttProxy> proxy;
+    std::unique_ptr<HttpInput> http;
+    std::unique_ptr<SocketInput> socket;
+    std::unique_ptr<StdinInput> lines;
+  };
+
+  Input& open(InputConfig config, const std::string& identity);
+  void open_subscriber(Input& input, const InputConfig& config);
+  void open_proxy(Input& input, const InputConfig& config);
+  io::MqttOptions server_of(const Input& input, const InputConfig& config) const;
+  void add_on_trial(const InputConfig& config);
+  void try_on(Input& input, const InputConfig& config);
+  void close(Input& input);
+
+  const AgentConfig& config_;
+  const Ports ports_;
+  JsonParser parser_;
+  SessionNotes notes_;
+  std::size_t recent_bytes_ = 0;  // for each input
+  bool started_ = false;
+  std::list<Input> inputs_;
+};
+
+// What a subscriber subscribes to.
+std::vector<std::string> filters_of(const InputConfig& input);
+
+}  // namespace edgelog::agent

@@ -1,0 +1,20 @@
+#include "edge-agent/agent/recent_messages.h"
+
+#include "edge-agent/agent/mapping_secrets.h"
+
+namespace edgelog::agent {
+
+void RecentMessages::add(const Mapping& mapping, std::string_view topic, const Payload& payload) {
+  const bool whole = payload.fault.empty() && payload.whole_bytes <= payload.bytes.size();
+  if (!whole || topic.empty() || topic.size() + payload.bytes.size() > bytes_max_ / 4) return;
+  Message message{std::string(topic), {}};
+  if (!remove_secrets(mapping.secrets, as_text(payload.bytes), message.payload))
+    message.payload = as_text(payload.bytes);
+  if (before_secrets(mapping.secrets, as_bytes(message.payload)).size() < message.payload.size()) return;
+  bytes_ += message.topic.size() + message.payload.size();
+  messages_.push_back(std::move(message));
+  for (; messages_.size() > count_max || bytes_ > bytes_max_; messages_.pop_front())
+    bytes_ -= messages_.front().topic.size() + messages_.front().payload.size();
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,77 @@
+#include "edge-agent/manage/liaison.h"
+
+#include <utility>
+
+#include "common/base/recent_log.h"
+#include "common/enrol/files.h"
+#include "common/io/process.h"
+#include "edge-agent/manage/shown_settings.h"
+
+namespace edgelog::agent {
+namespace {
+
+Result<enrol::Key> read_authority(const AgentConfig& own) {
+  const std::string& path = own.manage.ca_file.empty() ? own.uplink_tls.ca_file : own.manage.ca_file;
+  if (path.empty()) return Error{Code::invalid, "it has no CA; enrol it, or set manage.ca_file"};
+  const auto pem = enrol::read_file(path);
+  TRY(pem);
+  const auto certificate = enrol::Certificate::from_pem(*pem);
+  if (!certificate) return Error{Code::invalid, path + ": expected a certificate in PEM format"};
+  return certificate->key();
+}
+
+Remarks remarks_of(const http::Readiness& readiness, const AgentConfig& own) {
+  Remarks all;
+  for (const auto& [subject, text] : readiness.reasons()) all.problems.push_back({subject, without_secrets(text, own)});
+  for (const auto& [subject, texts] : readiness.notes())
+    for (const std::string& text : texts) all.notes.push_back({subject, text});
+  return all;
+}
+
+}  // namespace
+
+Liaison::Liaison(AgentConfig& own, std::string version) : own_(own), version_(std::move(version)) {
+  if (!own.manage.enabled) return;
+  log::keep_recent_lines();
+  auto authority = read_authority(own);
+  if (authority) {
+    authority_ = std::move(*authority);
+    return;
+  }
+  trouble_ = "this site cannot take orders: " + authority.error().what;
+  LOG(warning, "{}", trouble_);
+}
+
+Plan Liaison::first_plan() {
+  if (authority_) return orders_.emplace(own_, *authority_).running();
+  Plan plan = own_plan(own_);
+  for (InputConfig& input : own_.inputs) input.mapping = {};  // only orders need a second copy
+  return plan;
+}
+
+void Liaison::start(Ports ports) {
+  ports_.emplace(ports);
+  reporter_.emplace(ports.driver, version_, own_.site, io::random_seed());
+  ports.driver.on_document([this](uplink::Carried document) { document_came(document); });
+  if (!orders_ || !authority_) return;
+  questions_.emplace(Questions::Sources{own_, *orders_, ports.inputs}, *authority_, reporter_->run());
+  orders_->start({ports.inputs, ports.driver, *reporter_});
+}
+
+void Liaison::document_came(uplink::Carried document) {
+  if (document.kind == uplink::Document::report_request) return reporter_->send();
+  if (!orders_ || !questions_ || document.text.size() > uplink::signed_bytes_max) return;
+  if (document.kind == uplink::Document::order) return orders_->receive(document.text);
+  if (document.kind != uplink::Document::question) return;
+  if (const auto answer = questions_->answer(document.text))
+    ports_->driver.publish_document({uplink::Document::answer, *answer});
+}
+
+void Liaison::tend(bool connected) {
+  ports_->board.show_orders(orders_ ? orders_->trouble() : trouble_, orders_ ? orders_->ignored() : "");
+  const Remarks remarks = remarks_of(ports_->board.readiness(), own_);
+  if (orders_) orders_->tend(remarks.problems, connected);
+  reporter_->observe(remarks, connected);
+}
+
+}  // namespace edgelog::agent

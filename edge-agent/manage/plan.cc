@@ -1,0 +1,220 @@
+#include "edge-agent/manage/plan.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "common/fleet/bundle.h"
+#include "common/fleet/records.h"
+#include "edge-agent/adapters/agent_config_checks.h"
+#include "edge-agent/adapters/site_inputs.h"
+#include "edge-agent/agent/topic_filters.h"
+#include "edge-agent/mappings/bundle_mapping.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::size_t planned_inputs_max = 32;
+constexpr std::int64_t stream_bytes_min = 1 << 20;
+
+template <class... T>
+Error refusal(fmt::format_string<T...> format, T&&... values) {
+  return {Code::invalid, fmt::format(format, std::forward<T>(values)...)};
+}
+
+Status placed(const Status& status, const std::string& place) {
+  return status ? Status(Ok{}) : refusal("{}: {}", place, status.error().what);
+}
+
+bool is_at(const std::string& address, const std::string& host, std::uint16_t port) {
+  const auto endpoint = config::parse_endpoint(address);
+  return endpoint && endpoint->host == host && endpoint->port == port;
+}
+
+bool share_a_server(const InputConfig& a, const InputConfig& b) {
+  return a.kind.starts_with("mqtt") && b.kind.starts_with("mqtt") && a.host == b.host && a.port == b.port;
+}
+
+Status check_place(const fleet::BundleInput& wish, const InputConfig& input) {
+  if (wish.kind.value_or(input.kind) != input.kind) return refusal("its kind is \"{}\", and stays so", input.kind);
+  const bool http = input.kind == "http";
+  const bool stays = wish.host.value_or(input.host) == input.host && wish.port.value_or(input.port) == input.port &&
+                     (!wish.server || is_at(*wish.server, input.host, input.port)) &&
+                     (!wish.listen || is_at(*wish.listen, http ? input.http.host : input.listen.host,
+                                            http ? input.http.port : input.listen.port));
+  if (stays) return Ok{};
+  return refusal("the site has it at another address, where messages may wait; `edgelog agent settings` shows it");
+}
+
+// A new subscriber gets the login of the site's own input at that server, so no login goes anywhere else.
+Result<InputConfig> new_subscriber(const AgentConfig& own, const fleet::BundleInput& wish) {
+  if (wish.kind.value_or("mqtt") != "mqtt" || wish.listen || wish.server)
+    return refusal("the site has no input of this name; names are fixed, and a bundle can add only the kind \"mqtt\"");
+  const auto is_plain = [](char c) { return c == '-' || c == '_' || c == '.' || std::isalnum(c & 0xff) != 0; };
+  if (wish.name.empty() || wish.name.size() > 64 || !std::ranges::all_of(wish.name, is_plain))
+    return refusal("expected a name of 1 to 64 letters, digits and . _ -");
+  if (!wish.mapping) return refusal("the site has no input of this name, and a new one needs a mapping");
+  InputConfig input;
+  input.name = wish.name;
+  input.kind = "mqtt";
+  input.host = wish.host.value_or("127.0.0.1");
+  input.port = wish.port.value_or(1883);
+  const auto known = std::ranges::find_if(own.inputs, [&](const auto& other) { return share_a_server(input, other); });
+  if (known != own.inputs.end()) {
+    input.user = known->user;
+    input.password = known->password;
+    input.server_tls = known->server_tls;
+    input.mapping.secrets = known->mapping.secrets;
+  } else if (std::ranges::none_of(own.manage.servers,
+                                  [&](const auto& address) { return is_at(address, input.host, input.port); })) {
+    return refusal("the site's file allows no input at {}:{}; add that to manage.servers there", input.host,
+                   input.port);
+  }
+  return input;
+}
+
+bool numbers_alike(const SourceRule& a, const SourceRule& b) {
+  return a.kind == b.kind && a.number == b.number && a.incarnation == b.incarnation && a.modulus == b.modulus &&
+         a.name.sample() == b.name.sample() && a.name.fields() == b.name.fields() && a.confirmed == b.confirmed &&
+         a.lost == b.lost;
+}
+
+// No trial could show these faults: a wrong number makes events look like repeats, and a confirmation is a publish.
+Status check_source(const Mapping& own, const Mapping& next, bool ships, bool is_new) {
+  if (!is_new && (own.source.kind == SourceKind::ring) != (next.source.kind == SourceKind::ring))
+    return refusal("whether devices get confirmations ([source] kind = \"ring\") can change only in the site's file");
+  if (ships) return Ok{};
+  if (!is_new && next.source.kind != SourceKind::plain && !numbers_alike(own.source, next.source))
+    return refusal("[source] can change only in the site's file, since a wrong number drops events as repeats");
+  for (const TopicRule& rule : next.topics) {
+    const auto confirms_alike = [&](const TopicRule& other) { return other.confirm.sample() == rule.confirm.sample(); };
+    if (!rule.confirm.empty() && std::ranges::none_of(own.topics, confirms_alike))
+      return refusal("a new `confirm` topic can come only from the site's file, since the agent publishes there");
+  }
+  return Ok{};
+}
+
+Status change_input(InputConfig& input, const fleet::BundleInput& wish, const fleet::Bundle& bundle, bool is_new) {
+  if (wish.time_zone) input.time_zone = *wish.time_zone;
+  if (wish.mapping) {
+    auto mapping = mapping_for(input, bundle, *wish.mapping);
+    TRY(mapping);
+    const bool ships = !fleet::is_mapping_file(*wish.mapping);
+    TRY(check_source(input.mapping, *mapping, ships, is_new));
+    input.mapping = std::move(*mapping);
+    input.mapping_source = ships ? *wish.mapping : fleet::short_hash(bundle.files.at(*wish.mapping));
+  }
+  if (wish.time_zone && !(input.mapping.time.zone = TimeZone::load(*wish.time_zone)))
+    return refusal("the site knows no time zone {}", *wish.time_zone);
+  if (wish.filters) {
+    if (input.kind != "mqtt") return refusal("only the kind \"mqtt\" has filters");
+    for (const std::string& filter : *wish.filters)
+      if (!valid_filter(filter)) return refusal("filters: expected MQTT topic filters, not '{}'", filter);
+    input.filters = without_covered(*wish.filters);
+  }
+  const auto objected = objections(input, {});
+  if (!objected.empty()) return refusal("{}: expected {}", objected.front().key, objected.front().expected);
+  return Ok{};
+}
+
+// That is also what renaming comes to.
+Status check_no_doubles(const InputConfig& added, const std::vector<InputConfig>& others) {
+  for (const InputConfig& other : others) {
+    if (other.name == added.name || !share_a_server(added, other)) continue;
+    for (const std::string& theirs : filters_of(other))
+      for (const std::string& filter : filters_of(added))
+        if (filters_meet(filter, theirs))
+          return refusal("input {} reads {} there already, so events would come twice; an input keeps its name",
+                         other.name, theirs);
+  }
+  return Ok{};
+}
+
+class Planner {
+ public:
+  Planner(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle)
+      : own_(own), running_(running), bundle_(bundle), plan_(own_plan(own)) {}
+
+  Result<Plan> make(const fleet::BundleSettings& settings) {
+    const auto place = [](const fleet::BundleInput& wish) {
+      return fmt::format("{}: input {}", wish.where, wish.name);
+    };
+    for (const fleet::BundleInput& wish : settings.inputs) TRY(placed(plan_input(wish), place(wish)));
+    for (const fleet::BundleInput& wish : settings.inputs) TRY(placed(check_input(wish.name), place(wish)));
+    for (const fleet::BundleStream& wish : settings.streams)
+      TRY(placed(plan_stream(wish), fmt::format("{}: stream {}", wish.where, wish.topic)));
+    return std::move(plan_);
+  }
+
+ private:
+  Status plan_input(const fleet::BundleInput& wish) {
+    const auto own = std::ranges::find(plan_.inputs, wish.name, &InputConfig::name);
+    if (own != plan_.inputs.end()) {
+      TRY(check_place(wish, *own));
+      return change_input(*own, wish, bundle_, false);
+    }
+    if (plan_.inputs.size() >= planned_inputs_max) return refusal("a site has at most {} inputs", planned_inputs_max);
+    auto added = new_subscriber(own_, wish);
+    TRY(added);
+    const auto before = std::ranges::find(running_.inputs, wish.name, &InputConfig::name);
+    if (before != running_.inputs.end() && !share_a_server(*added, *before))
+      return refusal("it reads {}:{}, where messages may wait; give the new one another name", before->host,
+                     before->port);
+    return change_input(plan_.inputs.emplace_back(std::move(*added)), wish, bundle_, true);
+  }
+
+  Status check_input(const std::string& name) const {
+    const InputConfig& input = *std::ranges::find(plan_.inputs, name, &InputConfig::name);
+    if (const std::string stream = impossible_stream(input.mapping, own_.site); !stream.empty())
+      return refusal("its mapping makes '{}' at this site, which is no name for a topic", stream);
+    if (std::ranges::count(own_.inputs, name, &InputConfig::name) > 0) return Ok{};
+    TRY(check_no_doubles(input, plan_.inputs));
+    return check_no_doubles(input, running_.inputs);  // they stay for the trial
+  }
+
+  Status plan_stream(const fleet::BundleStream& wish) {
+    StreamSettings& stream = plan_.streams.try_emplace(wish.topic, own_.core.defaults).first->second;
+    const StreamSettings own = stream;
+    if (wish.linger) stream.linger = *wish.linger == Duration{0} ? until_answered : *wish.linger;
+    stream.priority = static_cast<std::int32_t>(wish.priority.value_or(stream.priority));
+    stream.age_max = wish.age.value_or(stream.age_max);
+    stream.bytes_max = wish.bytes.value_or(stream.bytes_max);
+    if (wish.when_full)
+      stream.when_full = *wish.when_full == "block"         ? WhenFull::block
+                         : *wish.when_full == "drop-newest" ? WhenFull::drop_newest
+                                                            : WhenFull::drop_oldest;
+    const bool drops = stream.when_full != WhenFull::block;
+    if (stream.age_max < own.age_max ||
+        (drops && (own.when_full == WhenFull::block || stream.bytes_max < own.bytes_max)))
+      return refusal("it would drop events that the site's file keeps; only that file can allow this");
+    const std::int64_t least = std::max(stream_bytes_min, std::int64_t{2} * own_.core.event_bytes_max);
+    if (stream.bytes_max < std::min(least, own.bytes_max))
+      return refusal("bytes: expected at least {}, so that large events fit", least);
+    return Ok{};
+  }
+
+  const AgentConfig& own_;
+  const Plan& running_;
+  const fleet::Bundle& bundle_;
+  Plan plan_;
+};
+
+}  // namespace
+
+Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundle, const std::string& name) {
+  auto mapping = read_bundle_mapping(bundle, name, bundle.name);
+  TRY(mapping);
+  for (const std::string& secret : input.mapping.secrets)
+    if (!listed(mapping->secrets, secret)) mapping->secrets.push_back(secret);
+  if (!input.time_zone.empty()) mapping->time.zone = TimeZone::load(input.time_zone);
+  return mapping;
+}
+
+Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle) {
+  const auto settings = fleet::read_bundle(bundle, bundle.name);
+  TRY(settings);
+  return Planner(own, running, bundle).make(*settings);
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,103 @@
+#include "edge-agent/manage/shown_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/fleet/bundle.h"
+#include "common/text/strings.h"
+#include "common/uplink/names.h"
+
+namespace edgelog::agent {
+namespace {
+
+using config::write_text;
+
+constexpr std::string_view mask = "********";
+
+std::string address_of(const std::string& host, std::uint16_t port) {
+  return write_text(host.find(':') == std::string::npos ? fmt::format("{}:{}", host, port)
+                                                        : fmt::format("[{}]:{}", host, port));
+}
+
+std::string shown_input(const InputConfig& input, const std::string& ordered_mapping) {
+  std::string out = fmt::format("\n[[input]]\nname = {}\nkind = \"{}\"\n", write_text(input.name), input.kind);
+  const std::string& mapping = ordered_mapping.empty() ? input.mapping_source : ordered_mapping;
+  const bool is_local_file = ordered_mapping.empty() && input.mapping_is_file;
+  out +=
+      fmt::format(is_local_file ? fmt::runtime("# mapping = {}, a file at the site\n") : fmt::runtime("mapping = {}\n"),
+                  write_text(mapping));
+  if (input.kind == "mqtt") out += fmt::format("host = {}\nport = {}\n", write_text(input.host), input.port);
+  if (input.kind == "mqtt-proxy")
+    out += fmt::format("listen = {}\nserver = {}\n", address_of(input.listen.host, input.listen.port),
+                       address_of(input.host, input.port));
+  if (input.kind == "http") out += fmt::format("listen = {}\n", address_of(input.http.host, input.http.port));
+  if (!input.filters.empty()) out += fmt::format("filters = {}\n", config::write_texts(input.filters));
+  if (!input.time_zone.empty()) out += fmt::format("time_zone = {}\n", write_text(input.time_zone));
+  if (!input.path.empty()) out += fmt::format("# path = {}\n", write_text(input.path));
+  if (!input.user.empty()) out += fmt::format("# user = {}\n", write_text(input.user));
+  if (!input.password.empty()) out += fmt::format("# password = \"{}\"\n", mask);
+  if (!input.http.login.token.empty()) out += fmt::format("# token = \"{}\"\n", mask);
+  if (input.server_tls.on || input.listen_tls.on || !input.http.certificate_file.empty()) out += "# with TLS\n";
+  return out;
+}
+
+std::string shown_stream(const std::string& topic, const StreamSettings& stream) {
+  const char* const when_full = stream.when_full == WhenFull::block         ? "block"
+                                : stream.when_full == WhenFull::drop_newest ? "drop-newest"
+                                                                            : "drop-oldest";
+  return fmt::format(
+      "\n[stream.{}]\nlinger = \"{}\"\nbytes = \"{}\"\nage = \"{}\"\npriority = {}\nwhen_full = \"{}\"\n",
+      write_text(topic), config::write_duration(std::max(stream.linger, Duration{0})),
+      config::write_bytes(config::ByteSize{stream.bytes_max}), config::write_duration(stream.age_max), stream.priority,
+      when_full);
+}
+
+std::string shown_line(std::string_view line) {
+  const std::string_view key = line.substr(0, line.find(" = "));
+  const std::size_t login_end = line.rfind('@');
+  if (line.ends_with(" = \"\"")) return std::string(line);
+  if (key.ends_with("password") || key.ends_with("token")) return fmt::format("{} = \"{}\"", key, mask);
+  if (key == "proxy" && login_end != line.npos) return fmt::format("{} = \"{}{}", key, mask, line.substr(login_end));
+  return std::string(line);
+}
+
+std::string proxy_password(std::string_view url) {
+  url = url.substr(0, url.find('@') == url.npos ? 0 : url.rfind('@'));
+  if (const std::size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
+  text::take_until(url, ':');
+  return std::string(url);
+}
+
+}  // namespace
+
+std::string shown_settings(const AgentConfig& own, const Plan& running, const fleet::Order* order,
+                           std::string_view printed) {
+  std::string out = order == nullptr
+                        ? fmt::format("# {} runs its own file.\n", own.id)
+                        : fmt::format("# {} runs the bundle {}, by order {} from {}.\n", own.id,
+                                      write_text(order->bundle.name), order->serial, write_text(order->author));
+  std::map<std::string, std::string> ordered;
+  if (order != nullptr)
+    if (const auto settings = fleet::read_bundle(order->bundle, ""))
+      for (const fleet::BundleInput& input : settings->inputs) ordered[input.name] = input.mapping.value_or("");
+  for (const InputConfig& input : running.inputs) out += shown_input(input, ordered[input.name]);
+  for (const auto& [topic, stream] : running.streams)
+    if (uplink::valid_event_topic(topic)) out += shown_stream(topic, stream);
+  out += "\n# Only the site's own file can change these:\n";
+  for (const std::string& line : text::split(printed, '\n'))
+    if (!line.starts_with('#')) out += fmt::format("# {}\n", shown_line(line));
+  return out;
+}
+
+std::string without_secrets(std::string text, const AgentConfig& own) {
+  std::vector<std::string> secrets{own.uplink_password, proxy_password(own.uplink_proxy)};
+  for (const InputConfig& input : own.inputs) secrets.insert(secrets.end(), {input.password, input.http.login.token});
+  std::ranges::sort(secrets, std::greater{}, [](const std::string& secret) { return secret.size(); });
+  for (const std::string& secret : secrets)
+    for (std::size_t at = 0; !secret.empty() && (at = text.find(secret, at)) != std::string::npos; at += mask.size())
+      text.replace(at, secret.size(), mask);
+  return text;
+}
+
+}  // namespace edgelog::agent

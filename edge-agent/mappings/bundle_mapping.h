@@ -1,0 +1,32 @@
+#pragma once
+// A mapping as a bundle names it: one that ships, or a file of the bundle, and never a file of this machine. The
+// server and the site check it alike.
+#include <fmt/core.h>
+
+#include <string>
+
+#include "common/fleet/bundle.h"
+#include "edge-agent/agent/mapping_file.h"
+#include "edge-agent/mappings/shipped.h"
+
+namespace edgelog::agent {
+
+// `folder` is for messages.
+inline Result<Mapping> read_bundle_mapping(const fleet::Bundle& bundle, const std::string& name,
+                                           const std::string& folder) {
+  std::string names;
+  for (const ShippedMapping& shipped : shipped_mappings()) {
+    names.append(shipped.name).append(", ");
+    if (shipped.name != name) continue;
+    const auto document = config::Document::from_text(shipped.text, name + ".toml");
+    TRY(document);
+    return read_mapping(*document);
+  }
+  if (!fleet::is_mapping_file(name))
+    return Error{Code::invalid, fmt::format("no mapping \"{}\" ships; expected {}or a .toml file", name, names)};
+  const auto document = fleet::open_mapping_file(bundle, name, folder);
+  TRY(document);
+  return read_mapping(*document);
+}
+
+}  // namespace edgelog::agent

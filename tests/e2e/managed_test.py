@@ -1,0 +1,207 @@
+#!/usr/bin/env python3
+"""Orders and questions with real processes: what they do at a site, and what they cannot do there."""
+import base64
+import json
+import subprocess
+import sys
+import time
+import urllib.request
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
+from managed_world import ManagedWorld, Traffic, add_log_flag, mapping
+from procs import metrics, ready
+
+OWN = '[[input]]\nname = "site"\nmapping = "own.toml"\n'
+RENAMES = mapping(event='value = { number = { field = "count" } }')
+
+
+class Trials(ManagedWorld):
+    def test_applying_and_reverting_under_traffic_loses_and_doubles_nothing(self):
+        site = self.site('a1', self.subscriber(more='filters = ["events/doors/+"]')).start()
+        self.until(site.ready, 'the input has subscribed')
+        device = self.device()
+        strict = mapping(event='value = { count = { field = "count", kind = "number" } }')
+
+        def send(number):  # equal neighbours must not pass for copies
+            for _ in range(2):
+                self.publish(device, 'events/doors/front', {'count': number}, qos=0)
+
+        with Traffic(send, 0.005) as traffic:
+            self.await_events('doors', 1)
+            self.write_fleet([site], OWN + 'filters = ["events/#"]\n', own=strict)
+            rollout = self.begin_apply(trial='1h')
+            self.until(lambda: site.last_order().get('state') == 'trial', 'the trial has begun')
+            self.publish(self.device(), 'events/doors/back', {'count': 'many'})
+            self.assertIn('reverted: input site: mapping refuses events/doors/back', self.end_apply(rollout, 1))
+            self.write_fleet([site], OWN + 'filters = ["events/+/+"]\n', own=RENAMES)
+            self.assertIn('1 applied', self.apply(0))
+            self.publish(self.device(), 'events/lifts/left', {'count': 1})
+            self.assertEqual(self.await_events('lifts', 1), [('a1/left', {'number': 1})])
+        events = self.await_events('doors', 2 * traffic.sent + 1)
+        self.assertIn(('a1/back', {'count': 'many'}), events)
+        numbers = [value.get('count', value.get('number')) for key, value in events if key == 'a1/front']
+        self.assertEqual(numbers, [number for number in range(1, traffic.sent + 1) for _ in range(2)])
+        self.assert_nothing_lost()
+        self.assertEqual(site.log().count('input site: connected'), 1)
+
+    def test_an_input_comes_and_goes_and_http_follows_its_mapping(self):
+        port = self.next_port()
+        web = f'[[input]]\nname = "web"\nkind = "http"\nlisten = "127.0.0.1:{port}"\n'
+        site = self.site('a1', self.subscriber() + web).start()
+        added = '[[input]]\nname = "lifts"\nport = "${hub}"\nmapping = "lifts.toml"\n'
+        self.write_fleet([site], added + OWN.replace('site', 'web'), own=RENAMES, lifts=mapping('lift/{device}'))
+        self.apply(0)
+        device = self.device()
+        self.publish(device, 'lift/left', {'floor': 3})
+        self.assertEqual(self.await_events('doors', 1), [('a1/left', {'floor': 3})])
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        opener.open(f'http://127.0.0.1:{port}/events/doors/gate', b'{"count": 7}', 60).close()
+        self.assertEqual(self.await_events('doors', 2)[1], ('a1/gate', {'number': 7}))
+        self.write_fleet([site], '')
+        self.apply(0)
+        self.assertNotIn('input="lifts"', ''.join(metrics(f'http://{site.admin}')))
+        self.publish(device, 'lift/left', {'floor': 4})
+        self.publish(device, 'events/doors/front', {'count': 1})
+        self.assertEqual(self.await_events('doors', 3)[2:], [('a1/front', {'count': 1})])
+        self.assert_nothing_lost()
+
+
+class Stops(ManagedWorld):
+    def test_every_start_runs_the_last_good_order(self):
+        site = self.site('a1').start()
+        self.write_fleet([site], OWN, own=RENAMES)
+        self.apply(0)
+        good = site.report()['running']
+        self.write_fleet([site], OWN, own=mapping())
+        rollout = self.begin_apply(trial='1h')
+        for attempt in (1, 2, 3):
+            self.until(lambda attempt=attempt: site.log().count('on trial for 1h') == attempt, f'attempt {attempt} has begun')
+            site.process.kill()
+            site.process.start()
+        self.assertIn('reverted: the agent stopped in each of 3 trials', self.end_apply(rollout, 1))
+        self.assertEqual((site.report()['running'], site.report()['twin']), (good, False))
+        self.until(site.ready, 'the input has subscribed')
+        self.publish(self.device(), 'events/doors/front', {'count': 1})
+        self.assertEqual(self.await_events('doors', 1), [('a1/front', {'number': 1})])
+        site.process.stop()
+        (site.data / 'orders/good').write_text('damaged')
+        site.start()
+        self.until(lambda: 'runs its own file' in str(site.report()['problems']), 'the site says why')
+        self.assertNotIn('running', site.report())
+
+    def test_a_renamed_input_gets_the_messages_that_waited_for_it(self):
+        site = self.site('a1', managed=False).start()
+        device = self.device()
+        for number, name in enumerate(('hub', 'third', 'site'), 1):
+            self.until(site.ready, 'the input has subscribed')
+            site.process.stop()
+            self.publish(device, 'events/doors/front', {'count': number})
+            site.configure(self.subscriber(name))
+            site.process.start()
+            self.assertEqual(self.await_events('doors', number)[number - 1:], [('a1/front', {'count': number})])
+
+
+class Transport(ManagedWorld):
+    def of_gateway(self, name):
+        return metrics(self.server.gateway_admin).get(f'edgelog_gateway_{name}_total', 0)
+
+    def restart_gateway(self):
+        self.server.gateway.kill()
+        self.server.gateway.start()
+        self.until(lambda: ready(self.server.gateway_admin), 'the gateway is ready')
+
+    def test_a_new_gateway_asks_only_for_what_the_log_lacks(self):
+        site, unchanged = self.site('a1').start(), self.site('a2', managed=False).start()
+        self.write_fleet([site], OWN, own=RENAMES)
+        self.server.gateway.kill()
+        rollout = self.begin_apply()
+        self.until(lambda: 'order/a1' in dict(self.records('edgelog.sites')), 'the order is in the log')
+        self.restart_gateway()
+        self.assertIn('1 applied', self.end_apply(rollout, 0))
+        self.assertEqual([key for key, _ in self.records('edgelog.sites')].count('report/a2'), 1)
+        self.edgelog('topic', 'delete', 'edgelog.sites', '--yes')
+        self.restart_gateway()
+        self.until(lambda: 'running' in site.report() and unchanged.report(), 'the reports are back')
+        self.write_fleet([site, unchanged], OWN, own=RENAMES)
+        self.assertRegex(self.apply(1), 'a2: skipped: it is not managed(.|\n)*1 skipped, 1 unchanged')
+        self.assertEqual(self.call('edgelog-agent', 'manage', 'on', '--config', unchanged.config).returncode, 0)
+        unchanged.process.stop()
+        unchanged.start()
+        self.assertIn('1 applied, 1 unchanged', self.apply(0))
+
+    def put_order(self, text):
+        script = ('import sys, confluent_kafka as k; p = k.Producer({"bootstrap.servers": sys.argv[1]}); '
+                  'p.produce("edgelog.sites", sys.stdin.read(), "order/a1"); sys.exit(p.flush(60))')
+        subprocess.run([sys.executable, '-c', script, self.log.brokers], input=text, text=True, check=True)
+
+    def test_orders_that_are_not_the_operators_newest_change_nothing(self):
+        def document(agent='a1', serial=None, kind='order'):
+            return json.dumps({'v': 1, 'kind': kind, 'agent': agent, 'serial': serial or time.time_ns() // 10**6 + 60_000,
+                               'trial_ms': 1000, 'bundle': {'name': 'x', 'settings': ''}})
+
+        def signed(text):
+            return self.call('edgelog-enrol', 'sign', *self.signing(), stdin=text + '\n').stdout.removesuffix('\n')
+
+        def signed_by_mosquitto(text):
+            key = next(path for path in sorted(self.server.files.iterdir())
+                       if path.is_file() and b'PRIVATE KEY' in path.read_bytes())
+            signature = subprocess.run(['openssl', 'dgst', '-sha256', '-sign', key], input=f'edgelog signed 1 {text}'.encode(),
+                                       capture_output=True, check=True).stdout
+            return f'edgelog signed 1 {base64.b64encode(signature).decode()}\n{text}'
+
+        site = self.site('a1').start()
+        self.write_fleet([site], OWN, own=mapping())
+        self.apply(0)
+        earlier = dict(self.records('edgelog.sites'))['order/a1']
+        self.write_fleet([site], OWN, own=RENAMES)
+        self.apply(0)
+        before = site.report()
+        unsigned = "the key of this site's CA has not signed it"
+        for number, (text, reason) in enumerate([
+                (signed(document()).replace('"x"', '"y"'), unsigned), (signed_by_mosquitto(document()), unsigned),
+                (document(), unsigned), (signed(document('a2')), 'it is for another site'),
+                (signed(document(kind='question')), 'this version cannot read it'),
+                (earlier, 'this site has had a newer one')], 1):
+            self.put_order(text)
+            self.until(lambda number=number: site.log().count('ignored order') == number, f'order {number} is ignored')
+            self.assertTrue(site.log().rstrip().endswith(reason), site.log())
+        self.assertEqual((site.report()['running'], site.last_order()), (before['running'], before['last']))
+        self.put_order(signed(document()))
+        self.until(lambda: site.report()['running']['bundle'] == 'x', 'the same order, unaltered, is applied')
+
+
+class Looking(ManagedWorld):
+    def test_log_settings_and_a_tried_mapping_hold_no_secret(self):
+        (self.folder / 'token').write_text('token-of-the-cameras\n')
+        web = f'[[input]]\nname = "web"\nkind = "http"\nlisten = "127.0.0.1:{self.next_port()}"\ntoken_file = "token"\n'
+        login = 'user = "agent"\npassword = "password-of-the-hub"\n'
+        uplink = '[uplink]\npassword = "uplink \\"password\\""\n'
+        site = self.site('a1', uplink + self.subscriber('site', 'zigbee2mqtt-2', login) + web).start()
+        self.until(site.ready, 'the input has subscribed')
+        device = self.device()
+        self.publish(device, 'zigbee2mqtt/door/set', {'state': 'UNLOCK', 'code': 'pin-of-a-command'})
+        self.publish(device, 'zigbee2mqtt/door', {'contact': True, 'pin_code': 'pin-of-a-user'})
+        self.until(lambda: site.metric('input_messages_total') == 2, 'both have come')
+        (self.folder / 'raw.toml').write_text(mapping('zigbee2mqtt/{device...}'))
+        tried = self.ask('try', 'a1', '--input', 'site', '--mapping', self.folder / 'raw.toml')
+        self.assertRegex(tried.stdout, r'(?s)zigbee2mqtt/door\n  old .*\n  new  doors a1/door {"contact": ?true}')
+        self.assertIn('1 messages: 1 changed, 0 refused', tried.stderr)
+        logs, settings = self.ask('logs', 'a1'), self.ask('settings', 'a1')
+        self.assertIn('input site: connected', logs.stdout)
+        self.assertIn('mapping = "zigbee2mqtt-2"', settings.stdout)
+        self.assertEqual([done.returncode for done in (tried, logs, settings)], [0, 0, 0])
+        self.assertNotRegex(str(self.records('edgelog.questions') + self.records('edgelog.sites')), '-of-|uplink \\\\*"password')
+        self.write_fleet([site], settings.stdout)  # what it prints is a bundle
+        self.assertIn('1 accepted', self.apply(0, '--dry-run'))
+        self.assertNotIn('order/a1', dict(self.records('edgelog.sites')))
+        self.assertEqual(self.ask('try', 'a1', '--input', 'site', '--mapping', 'json').returncode, 1)
+        self.assertIn('site, web', self.ask('try', 'a1', '--mapping', 'json').stderr)
+        self.assertIn('no agent of this name', self.ask('logs', 'a2').stderr)
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main(add_log_flag))

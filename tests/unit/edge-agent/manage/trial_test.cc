@@ -1,0 +1,84 @@
+#include <gmock/gmock.h>
+
+#include "edge-agent/adapters/inputs/session_notes.h"
+#include "edge-agent/agent/mapping_file.h"
+#include "tests/unit/edge-agent/adapters/driver_bench.h"
+#include "tests/unit/edge-agent/adapters/log_bench.h"
+
+namespace edgelog::agent {
+namespace {
+
+using testing::ElementsAre;
+
+constexpr const char* former_rules = R"([[topic]]
+pattern = "d/{device}/set"
+ignore = true
+[[topic]]
+pattern = "d/{device}"
+[[topic.event]]
+stream = "doors"
+)";
+
+class TrialTest : public testing::Test {
+ protected:
+  void begin(std::vector<std::string> filters = {}) {
+    const auto document = config::Document::from_text(R"(mapping = 1
+name = "tried"
+[[topic]]
+pattern = "d/{device}"
+[[topic.event]]
+stream = "doors"
+value.b = { field = "a", kind = "number" }
+)",
+                                                      "tried.toml");
+    bench.intake->begin_trial(std::make_shared<const Mapping>(*read_mapping(*document)), std::move(filters));
+  }
+  Bench bench{former_rules};
+};
+
+TEST_F(TrialTest, TheFormerMappingStoresWhatTheNewOneFailsOn) {
+  begin();
+  for (const char* payload : {R"({"a":1})", R"({"a":"x"})", R"({"a":3})"}) bench.deliver("d/1", payload);
+  EXPECT_THAT(bench.stored(), ElementsAre(R"(site-a/1 {"b":1})", R"(site-a/1 {"a":"x"})", R"(site-a/1 {"a":3})"));
+  EXPECT_THAT(bench.intake->trial_result().failure, testing::StartsWith("mapping refuses d/1"));
+  bench.intake->end_trial(false);
+  EXPECT_EQ(bench.intake->mapping().name, "test");
+}
+
+TEST_F(TrialTest, WhatTheFormerOneIgnoredOrRefusedIsNoFailure) {
+  begin();
+  bench.deliver("d/1/set", R"({"pin":1234})");
+  EXPECT_THAT(bench.stored(), testing::IsEmpty());
+  bench.deliver("d/1", "{broken");
+  EXPECT_EQ(bench.stored().size(), 1U);
+  EXPECT_EQ(bench.intake->trial_result().failure, "");
+  bench.intake->end_trial(true);
+  bench.deliver("d/1/set", R"({"pin":1234})");  // it was on its way
+  bench.deliver("d/1", R"({"a":1})");
+  EXPECT_THAT(bench.stored(), ElementsAre(R"(site-a/1 {"b":1})"));
+}
+
+TEST_F(TrialTest, FiltersCannotDropATopicInSilence) {
+  begin({"d/1"});
+  bench.deliver("d/2", R"({"a":1})");
+  EXPECT_THAT(bench.stored(), ElementsAre(R"(site-a/2 {"a":1})"));
+  EXPECT_THAT(bench.intake->trial_result().failure, testing::StartsWith("filters leave out d/2"));
+}
+
+TEST(Renaming, AnInputIsKnownAgainByItsPlace) {
+  const Folder folder;
+  const std::string path = folder.path + "/sessions.json";
+  SessionNotes(path).put("a", {"hub:1883", {"a/#"}, {}});
+  SessionNotes(path).put("b", {"hub:1883", {"b/#"}, {}});
+  const auto identify = [&](const std::vector<SessionNotes::Place>& inputs) {
+    return SessionNotes(path).identify(inputs);
+  };
+  EXPECT_THAT(identify({{"y", "hub:1883", {"b/+"}}, {"x", "hub:1883", {"a/#"}}, {"web", "http :80"}}),
+              ElementsAre("b", "a", "web"));
+  EXPECT_THAT(identify({{"a", "hub:1883", {"c/#"}}, {"x", "hub:1883", {"a/#"}}, {"www", "http :80"}}),
+              ElementsAre("a-2", "a", "web"));
+  EXPECT_THAT(identify({{"y", "other:1883", {"b/#"}}}), ElementsAre("b"));
+}
+
+}  // namespace
+}  // namespace edgelog::agent
