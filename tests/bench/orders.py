@@ -25,7 +25,7 @@ import harness
 
 # isort: split
 from mqtt_wire import PUBLISH, packet, short, sized, text
-from procs import Process, find_mosquitto, port_answers, ready, say
+from procs import Process, find_mosquitto, port_answers, programs, ready, say
 
 CALL, REPORT_REQUEST, REPORT, ORDER = 3, 4, 5, 6
 HEARTBEAT = b'\1' + text('0.4.0')
@@ -154,6 +154,7 @@ def main() -> None:
     parser = harness.parser(__doc__)
     parser.add_argument('--sites', type=int, default=11_112, help='the last wave has nine tenths of them (default: 11112)')
     parser.add_argument('--rounds', type=int, default=3)
+    parser.set_defaults(bin=None)  # then they are built
     args = parser.parse_args()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     if most < args.sites + 200:
@@ -162,7 +163,7 @@ def main() -> None:
     started: list[Process] = []
     with tempfile.TemporaryDirectory(prefix='edgelog-bench.') as folder:
         try:
-            measure(args.bin, Path(folder), args.sites, args.rounds, started)
+            measure(programs(args.bin), Path(folder), args.sites, args.rounds, started)
         finally:
             for process in reversed(started):
                 process.stop()

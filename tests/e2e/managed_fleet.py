@@ -13,7 +13,7 @@ import harness
 
 # isort: split
 from managed_world import ManagedWorld, Traffic, add_log_flag, mapping
-from procs import say
+from procs import programs, say
 
 SITES, OFFLINE = 20, 3
 # The devices number their messages, so one that comes again after a kill is known as a repeat.
@@ -24,6 +24,10 @@ BAD = mapping(head=SOURCE, event='value = { count = { field = "count", kind = "b
 
 
 class Fleet(ManagedWorld):
+    @classmethod
+    def setUpClass(cls):
+        cls.bin = programs(cls.args.bin)
+
     def start_sites(self):
         self.spare_port = self.next_port()
         self.spare = self.start_hub('spare', self.spare_port)
@@ -40,7 +44,7 @@ class Fleet(ManagedWorld):
     def an_input_fails_and_recovers(self):
         from alerting import MailServer, start_watch
         with MailServer() as mail:
-            watch = start_watch(self.bin, self.folder, self.log.brokers, mail.notify_table(), alert_after='15s')
+            watch = start_watch(self.bin, self.folder, self.log.brokers, mail.notify_table(), alert_after='5s')
             self.addCleanup(watch.stop)
             self.spare.stop()
             self.assertRegex(''.join(mail.wait_for(1, 300)[0]), '(?s)site-07.*input spare')
@@ -103,6 +107,7 @@ class Fleet(ManagedWorld):
 
 def add_flags(parser):
     add_log_flag(parser)
+    parser.set_defaults(bin=None)  # then they are built
     parser.add_argument('--no-mail', action='store_true', help='leave out the alert, which takes two minutes')
 
 
