@@ -3,7 +3,7 @@ edgelog_library(cli/devices HOT DEPENDS cli_model)
 edgelog_library(cli/alerts DEPENDS cli_devices)
 edgelog_library(cli/kafka DEPENDS cli_devices common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
-edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_cluster common_enrol)
+edgelog_library(cli/backup DEPENDS cli_kafka common_bucket cloud-broker_cluster common_enrol)
 edgelog_library(cli/commands DEPENDS cli_adapters cli_backup connect_lake_requests)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 
