@@ -19,7 +19,7 @@ from sites import agent_config
 
 DOOR_SITE, CHATTY_SITE, READER = 'bench-1', 'chatty', 'greedy'
 READER_RATE, SITE_RATE = 5 << 20, 1 << 20  # bytes a second
-ROUNDS, QUIET_SECONDS, WARM_SECONDS, LOADED_SECONDS = 3, 8, 3, 10
+ROUNDS, QUIET_SECONDS, WARM_SECONDS, LOADED_SECONDS = 3, 7, 3, 10
 BACKLOG_SECONDS = WARM_SECONDS + LOADED_SECONDS + 4  # so that neither of the two runs dry
 DOORS_A_SECOND, NOISE_BYTES = 100, 3000
 
@@ -78,6 +78,8 @@ def one_round(doors: Doors, pipe: IO[bytes], chatty_admin: str) -> dict[str, flo
             loaded = doors.phase(DOORS_A_SECOND * LOADED_SECONDS)
         finally:
             reader.kill()
+    if metrics(chatty_admin)['edgelog_agent_backlog_events'] == 0:
+        say('  the machine is busy: the chatty site ran out of events before this round ended, so its rate is too low')
     wait_until(lambda: metrics(chatty_admin)['edgelog_agent_backlog_events'] == 0, 'the chatty site has sent all', 120)
     return {'quiet_p99_ms': quiet['p99_ms'], 'loaded_p99_ms': loaded['p99_ms'], 'p99_ratio': loaded['p99_ms'] / quiet['p99_ms'],
             'reader_of_quota': (loaded['fetched'] - quiet['fetched']) / READER_RATE,
@@ -99,7 +101,8 @@ def fair(bench: Any) -> None:
         config = agent_config(stack.data / 'chatty.toml', stack, CHATTY_SITE, 2, stack.data / 'chatty', stack.ports.mqtt, '',
                               more='stdin = "json"\n')
         chatty = running.enter_context(subprocess.Popen([bench.bin / 'edgelog-agent', '--config', config],
-                                                        stdin=subprocess.PIPE, stderr=subprocess.DEVNULL))
+                                                        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
+                                                        stderr=subprocess.DEVNULL))
         running.callback(chatty.kill)
         chatty_admin = f'http://127.0.0.1:{stack.ports.agent_admin(2)}'
         wait_until(lambda: ready(bench.agent_admin) and ready(chatty_admin), 'the agents are ready', 60)
