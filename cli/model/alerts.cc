@@ -57,6 +57,10 @@ constexpr Rule warning_rules[] = {
      "If it does not drain, the site's link is too slow for its events."},
     {"order", "New settings failed at {}", "agent", "agents?show=attention",
      "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
+    {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
+     "Its backlog waits at the site. Find the device that sends so much, or raise `site_rates` at the gateways."},
+    {"limit", "Clients refused by a limit of {}", "broker", "",
+     "Correct the client that it names, or raise that setting of the broker."},
     {"clock", "Wrong clock on {}", "agent", "agents?show=clock", "Set up NTP at the site: events get this time."},
     {"under_replicated", "{} under-replicated", "topic", "topics?show=attention",
      "Restart no further broker until the replicas are in sync."},
@@ -98,6 +102,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     const std::string name = fmt::format("node {}", node.id.value());
     if (!node.online) findings.push_back({"node_offline", name, node.address});
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
+    if (!node.limits.empty()) findings.push_back({"limit", name, node.limits});
     examine_disk(node, name, findings);
   }
   for (const Topic& topic : snapshot.topics) {

@@ -92,6 +92,7 @@ void judge(Agent& agent, bool silent) {
     for (const Stream& stream : report.streams)
       agent.state = std::max(agent.state, stream_state(stream, report.seen_ms));
   }
+  if (report.throttled) agent.state = std::max(agent.state, AgentState::throttled);
 }
 
 }  // namespace
@@ -164,6 +165,7 @@ void Fleet::apply(Entry& entry, const std::string& value) {
   const bool new_heartbeat = told.count("seen_ms") > 0 && told.count("seen_ms") != before.seen_ms;
   Report report = new_heartbeat ? parse_heartbeat(reader_, told) : before;
   report.online = told.is_true("online");
+  report.throttled = told.is_true("throttled");
   report.since_ms = entry.report && !before.online && !report.online ? before.since_ms : told.count("since_ms");
   report.pulse_ms = std::clamp<std::int64_t>(told.count("pulse_ms"), 0, 86'400'000);
   report.gateway = told.text("gateway");

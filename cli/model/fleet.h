@@ -24,6 +24,7 @@ struct Stream : Flow {
 // What an agent last reported.
 struct Report : Flow {
   bool online = false;
+  bool throttled = false;  // its gateway holds it to its rate
   std::int64_t since_ms = 0, seen_ms = 0, disk_free_bytes = unknown;
   std::int64_t pulse_ms = 0;  // the longest time between heartbeats that it has promised; 0: it sends one every 10 s
   std::string gateway, software;
@@ -32,8 +33,8 @@ struct Report : Flow {
 };
 
 // In order of urgency. Silent: connected as far as anybody said, but the heartbeat that it promised is late.
-enum class AgentState : std::uint8_t { online, catching_up, offline, silent, blocked, log_full };
-inline constexpr std::string_view agent_state_names[] = {"online", "catching_up", "offline",
+enum class AgentState : std::uint8_t { online, catching_up, throttled, offline, silent, blocked, log_full };
+inline constexpr std::string_view agent_state_names[] = {"online", "catching_up", "throttled", "offline",
                                                          "silent", "blocked",     "log_full"};
 
 struct Agent {

@@ -47,6 +47,16 @@ class Java(Case):
         self.tool(name, *of, '--alter', '--delete-config', 'cleanup.policy')
         self.assertNotIn('cleanup.policy', self.tool(name, *of, '--describe'))
 
+    def test_config_tool_sets_quotas(self):
+        name = 'org.apache.kafka.tools.ConfigCommand'
+        if 'ClassNotFound' in kafka.java(name, '--version').stdout: name = 'kafka.admin.ConfigCommand'
+        of = ['--entity-type', 'users', '--entity-name', self.unique('java-quota'), '--entity-type', 'clients', '--entity-default']
+        self.tool(name, *of, '--alter', '--add-config', 'consumer_byte_rate=2048,producer_byte_rate=1024')
+        self.tool(name, *of, '--alter', '--delete-config', 'consumer_byte_rate')
+        described = self.tool(name, *of, '--describe')
+        self.assertIn('producer_byte_rate=1024', described)
+        self.assertNotIn('consumer_byte_rate', described)
+
     def test_console_producer_and_consumer(self):
         for codec in ('none', 'gzip', 'snappy', 'lz4', 'zstd'):
             topic = self.unique('java-console-' + codec)
