@@ -186,6 +186,10 @@ DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites
 
 void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Event& event, const std::string& topic) {
   if (!event.value) return;
+  // The person of an earlier badge must not seem to have forced the door, so a happening replaces the last one whole.
+  const auto earlier = std::ranges::find(readings, "event", &Reading::name);
+  if (earlier != readings.end() && !Object::parse(reader, *event.value).value("event").raw.empty())
+    std::erase_if(readings, [time_ms = earlier->time_ms](const Reading& one) { return one.time_ms == time_ms; });
   reader.clear(event.value->size(), 1);
   add_object_readings(readings, reader, *event.value, {.topic = topic, .time_ms = event.time_ms});
 }

@@ -88,7 +88,7 @@ function details(data, context) {
     h('h1', {}, d.name),
     h('p', { class: 'lead' }, state(d), meanings[d.state] && `. ${meanings[d.state]}`),
     facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
-      ['Topic', link('topics', data.name)], ['Listed', ago(d.row_ms, data.now_ms)]]),
+      ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),

@@ -14,7 +14,8 @@ export function fieldOf(name) {
 // `text` is the value as the device wrote it, so that no number is rounded.
 export function shown(name, value, text) {
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
-  return typeof value === 'number' ? `${text} ${fieldOf(name).unit}`.trim() : text;
+  const { unit } = fieldOf(name);  // a number without one may be a card's or a serial number
+  return typeof value === 'number' && unit ? `${text.replace(/^-?\d{5,}/, (whole) => BigInt(whole).toLocaleString('en-GB'))} ${unit}` : text;
 }
 
 export const chartable = (value) => typeof value === 'number' || typeof value === 'boolean';

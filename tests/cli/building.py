@@ -7,6 +7,7 @@ from world import now_ms, report, world
 
 MINUTE, HOUR = 60_000, 3_600_000
 ORIGIN = {'edgelog.origin': bytes(16)}  # marks an event as an agent's
+VERSION = '0.4.0'
 MARKUP = '<img src=x onerror=alert(1)>'
 
 
@@ -24,8 +25,8 @@ class Sites:
     def beat(self, online=None):
         with self.lock:
             self.online = self.online if online is None else online
-            world.produce('edgelog.fleet', (report(name, seen=now_ms(), online=self.online, topics=('climate', 'doors'))
-                                            for name in self.names))
+            beats = (report(name, seen=now_ms(), online=self.online, topics=('climate', 'doors')) for name in self.names)
+            world.produce('edgelog.fleet', ({**beat, 'value': beat['value'].replace('0.1.0', VERSION)} for beat in beats))
 
     def beat_on(self):
         while not self.ended.wait(15):
@@ -64,7 +65,15 @@ def doors(site, now):
                     result='granted' if granted else 'denied', person=f'staff-{100 + i * 7 % 23}', method='card', **granted)
 
 
+def tell_health(site, *problems):
+    told = {'version': VERSION, 'site': site, 'host': f'{site}-pi', 'run': '1',
+            'problems': [{'subject': 'input site', 'text': text} for text in problems]}
+    world.topic('edgelog.sites', [{'key': f'report/{site}', 'value': json.dumps({'received_ms': now_ms(), 'report': told})},
+                                  {'key': f'labels/{site}', 'value': json.dumps({'region': 'west'})}])
+
+
 def furnish(site):
     now = now_ms()
+    tell_health(site)
     world.topic('climate', ({**one, 'partition': 0} for one in climate(site, now)))
     world.topic('doors', ({**one, 'partition': 0} for one in doors(site, now)))
