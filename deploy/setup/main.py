@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Makes this machine a secured server: broker, gateway, console, Mosquitto and the enrolment of sites.
+"""Makes this machine a secured server: broker, gateway, console, alerts, Mosquitto and the enrolment of sites.
 
 It creates what is missing and keeps every configuration that exists, so it is safe to run again: after an error, after
 installing edgelog-connect or edgelog-streams, to renew the broker's certificate, or with a name for a server that was
@@ -65,7 +65,7 @@ def check_machine() -> None:
         raise Trouble('This command creates files in /etc and starts services: run it with sudo.')
     if not Path('/run/systemd/system').is_dir():
         raise Trouble('This machine does not run systemd. In containers, use docker-compose.yml.')
-    for name in ('broker', 'gateway', 'console', 'enrol', 'mqtt'):
+    for name in ('broker', 'gateway', 'console', 'watch', 'enrol', 'mqtt'):
         if not Service(name).installed():
             raise Trouble(f'The service edgelog-{name} is missing or masked: install the package edgelog-server.')
 
@@ -128,6 +128,7 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
     say('Starting the gateway and the console')
     server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
+    server.make_watch(place)
     workers.make_workers(place)
 
 
@@ -143,6 +144,8 @@ def report(place: Place) -> None:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
     if machine.read_toml(ETC / 'console.toml').get('events_token_file') == f'{ETC}/console/events.token':
         print(f'  Console       http://{texts.ADMINS["console"]}/; its token: sudo cat {ETC}/console/events.token')
+    if (ETC / 'watch.toml').exists() and not machine.read_toml(ETC / 'watch.toml').get('notify'):
+        print(f'  Alerts        go to nobody yet; name a mail server or a webhook in {ETC}/watch.toml')
     if server.has_own_broker() and 'listeners' not in machine.read_toml(server.BROKER):
         print(f'\nThe broker keeps your configuration, and admits everybody who reaches it. For TLS and logins, add this to the '
               f'end of\n{server.BROKER}, restart the broker, and run this command again:\n')

@@ -69,7 +69,7 @@ def make_directories() -> None:
         ETC.chmod(0o755)
     machine.directory(CA, 'root', 'root', 0o700)
     machine.directory(ETC / 'client', 'root', 'edgelog-admin', 0o750)
-    for name in ('broker', 'gateway', 'console'):
+    for name in ('broker', 'gateway', 'console', 'watch'):
         machine.directory(ETC / name, 'root', Service(name).group(), 0o750)
     machine.directory(ENROL, 'edgelog-enrol', 'edgelog-enrol', 0o700)
     machine.directory(Path('/var/lib/edgelog-mosquitto'), 'edgelog-enrol', 'edgelog-mosquitto', 0o2750)
@@ -239,6 +239,24 @@ def start_console() -> None:
     Service('console').start('' if 'listen' in machine.read_toml(ETC / 'console.toml') else ADMINS['console'])
 
 
+def make_watch(place: Place) -> None:
+    """Its file is private, because the address of a webhook is often a secret."""
+    config, gateway, group = ETC / 'watch.toml', machine.read_toml(GATEWAY), Service('watch').group()
+    if has_our_logins():
+        make_login(place, 'watch')
+        create(config, texts.watch(place.brokers(), ETC / 'watch/kafka.toml'), group)
+    elif 'kafka' not in gateway and 'kafka_config' not in gateway:
+        create(config, texts.watch(gateway['brokers'], None), group)
+    elif not config.exists():
+        say(f'Alerts and devices are not watched: edgelog watch needs a login of its own in {config}.')
+        return
+    start_watch()
+
+
+def start_watch() -> None:
+    Service('watch').start(machine.read_toml(ETC / 'watch.toml').get('admin', ADMINS['watch']))
+
+
 def retire_earlier_mosquitto() -> None:
     if Service('mosquitto').installed():
         Service('mosquitto').retire()  # its old lists would admit sites that are revoked from now on
@@ -253,7 +271,7 @@ def start_site_services() -> None:
 
 def replace_brokers(before: Place, after: Place) -> None:
     """In the lists that are still as setup wrote them."""
-    for name in ('gateway', 'console', 'client', 'connect', 'streams'):
+    for name in ('gateway', 'console', 'watch', 'client', 'connect', 'streams'):
         config = ETC / f'{name}.toml'
         if config.exists() and texts.brokers_line(before) in (text := config.read_text()):
             machine.edit(config, text.replace(texts.brokers_line(before), texts.brokers_line(after)))

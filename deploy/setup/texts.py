@@ -10,7 +10,8 @@ KAFKA_CA = ETC / 'kafka-ca.pem'
 ADMIN_PASSWORD = ETC / 'broker/admin.password'
 CLUSTER_SECRET = ETC / 'broker/cluster.secret'
 KAFKA_PORT, CLUSTER_PORT = 9093, 9094
-ADMINS = {'broker': '127.0.0.1:9292', 'gateway': '127.0.0.1:9392', 'console': '127.0.0.1:8090', 'enrol': '127.0.0.1:9443'}
+ADMINS = {'broker': '127.0.0.1:9292', 'gateway': '127.0.0.1:9392', 'console': '127.0.0.1:8090', 'watch': '127.0.0.1:8091',
+          'enrol': '127.0.0.1:9443'}
 TOPIC_SETTINGS = 'retention', 'partitions', 'replication', 'topics', 'tiered'  # of gateways: any of them may create a topic
 NOTE = '# What differs from the defaults; `{} --print-config` shows all settings. `edgelog setup` keeps your changes.\n'
 
@@ -83,6 +84,19 @@ def console(brokers: list[str], kafka_config: Path | None) -> str:
 brokers = {toml(brokers)}
 {login}token_file = "{ETC}/console/state.token"
 events_token_file = "{ETC}/console/events.token"
+"""
+
+
+def watch(brokers: list[str], kafka_config: Path | None) -> str:
+    login = f'kafka_config = {toml(kafka_config)}\n' if kafka_config else ''
+    return NOTE.format('edgelog watch') + f"""\
+brokers = {toml(brokers)}
+{login}
+# Where alerts go; keep this alike on all servers. After a change: edgelog alert test && systemctl restart edgelog-watch
+# [[notify]]
+# url = "smtps://mail.example.org"
+# to = ["ops@example.org"]
+# password_file = "{ETC}/watch/smtp.password"
 """
 
 

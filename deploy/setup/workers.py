@@ -65,3 +65,6 @@ def make_workers(place: Place) -> None:
     if register(ETC / 'console.toml', addresses):
         Service('console').stop()
         server.start_console()
+    if register(ETC / 'watch.toml', addresses):
+        Service('watch').stop()
+        server.start_watch()

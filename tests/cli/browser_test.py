@@ -14,7 +14,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
 
 # isort: split
-from building import MARKUP, Sites, event, furnish
+from building import MARKUP, Sites, event, furnish, tell_health
 from world import BASE, kafka, main, now_ms, report, until, world, write_text
 
 VIEWS = {  # and a text that shows that it has loaded
@@ -28,8 +28,10 @@ VIEWS = {  # and a text that shows that it has loaded
 BUILDING = {
     'devices': r'rotterdam-hq/archive\s+Silent', 'devices?show=battery': 'Low, 9 %', 'devices/absent': 'not among the devices',
     'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
-    'devices/rotterdam-hq%2Ffront-door': r'Person\s+Direction[^]*denied',
-    'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1'}
+    'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
+    'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
+    'agents?label=region=west': r'utrecht\s+Trouble\s+input site: <img', 'agents/utrecht': r'Trouble\s+input site: <img',
+    '': r'Trouble at 1 agent[^]*1 silent'}
 
 
 class InBrowser(unittest.TestCase):
@@ -53,7 +55,8 @@ class InBrowser(unittest.TestCase):
 class Devices(InBrowser):
     @classmethod
     def setUpClass(cls):
-        cls.enterClassContext(Sites('rotterdam-hq'))
+        cls.enterClassContext(Sites('rotterdam-hq', 'utrecht'))
+        tell_health('utrecht', MARKUP)
         world.topic('climate', partitions=3)
         world.run('topic', 'set', 'climate', '--retention', '7d', '--yes')
         world.topic('doors', partitions=3)

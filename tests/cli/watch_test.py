@@ -8,7 +8,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from building import Sites, event, furnish
+from building import Sites, event, furnish, tell_health
 from world import main, now_ms, until, world, write_text
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
@@ -150,6 +150,20 @@ class Destinations(Case):
             done = alert_test(table)
             self.assertRegex(done.stderr, cause)
             self.assertEqual(done.returncode, 2)
+
+
+class Health(Case):
+    def test_reasons_versions_and_labels_reach_the_commands(self):
+        self.enterContext(Sites('unwell', 'well', 'older'))
+        tell_health('unwell', 'connection refused\x1b[2J')
+        tell_health('well')
+        self.assertIn('Trouble at 1 agent: unwell (input site: connection refused\\x1b[2J)', self.status())
+        self.assertIn('Versions  0.4.0 on 3', self.status())
+        self.assertEqual({row['name']: row['health'] for row in world.rows('agent', 'list')},
+                         {'unwell': 'unwell', 'well': 'ok', 'older': 'unknown'})
+        self.assertEqual(world.run('agent', 'list', '--label', 'region=west', '--names').stdout, 'unwell\nwell\n')
+        self.assertEqual(world.run('agent', 'list', '--label', 'region=west', '--label', 'region=east', '--names').stdout, '')
+        self.assertIn('there are region', world.run('agent', 'list', '--label', 'regoin=west', code=2).stderr)
 
 
 class Devices(Case):

@@ -219,7 +219,8 @@ TEST(DeviceList, PagesAgreeWithTheWholeListAndSearchIgnoresCase) {
 TEST(DeviceList, ValuesAreMergedButHappeningsAreNot) {
   std::vector<Reading> readings;
   json::Reader reader;
-  for (std::int64_t time_ms = 0; const char* value : {R"({"open":false})", R"({"event":"badge","person":"p1"})", R"({"event":"forced"})"})
+  for (std::int64_t time_ms = 0;
+       const char* value : {R"({"open":false})", R"({"event":"badge","person":"p1"})", R"({"event":"forced"})"})
     add_readings(readings, reader, {.time_ms = ++time_ms, .value = value}, "doors");
   EXPECT_EQ(readings_text(readings), "open=false event=forced");
 }

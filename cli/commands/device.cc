@@ -1,0 +1,147 @@
+// edgelog device list, forget.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/device.h"
+#include "cli/devices/device_sheet.h"
+#include "cli/devices/rows.h"
+#include "cli/kafka/follower.h"
+#include "cli/kafka/readings.h"
+#include "cli/kafka/writer.h"
+
+namespace edgelog::cli {
+namespace {
+
+// Only the devices whose keys begin with `prefix`.
+Status read_devices(Call& call, const std::string& prefix, Registry& registry) {
+  TRY(call.cluster().refresh());
+  if (!call.cluster().topic(devices_topic))
+    return Error{Code::not_found,
+                 fmt::format("there is no topic {}, or this login may not see it; `edgelog watch` keeps the list of "
+                             "devices there, so start that",
+                             devices_topic)};
+  json::Reader reader;
+  return Follower(call.cluster(), devices_topic).read_on([&](const EventView& record) {
+    if (record.offset % 10'000 == 0) show_progress("Reading " + plural(std::ssize(registry), "device"));
+    if (!record.key().starts_with(prefix)) return true;
+    if (Device* device = read_device_row(registry, reader, record)) device->written_ms = record.time_ms;
+    return true;
+  });
+}
+
+Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
+  const Device& device = row.device;
+  std::string battery = device.battery_percent >= 0 ? fmt::format("{} %", device.battery_percent) : "";
+  if (device.low_battery()) battery += battery.empty() ? "Low" : ", low";
+  return {row.key(),
+          row.state == DeviceState::ok ? "OK" : label(row.state_name()),
+          duration_text(std::max<std::int64_t>(0, now_ms - device.last_ms)),
+          duration_text(row.silent_after_ms()),
+          battery.empty() ? "-" : battery,
+          readings_text(row.readings)};
+}
+
+// Hands out the rows with their values, which are fetched for some thousands at a time.
+Status visit_devices(Call& call, const Registry& registry, const Snapshot& snapshot, const DeviceListing& listing,
+                     const std::function<void(const DeviceRow&)>& visit) {
+  constexpr std::size_t step = 5000;
+  Status fetched = Ok{};
+  for (std::span rest(listing.entries); !rest.empty(); rest = rest.subspan(std::min(step, rest.size()))) {
+    std::vector<DeviceRow> rows;
+    for (const auto& entry : rest.first(std::min(step, rest.size())))
+      rows.push_back(row_of(registry, snapshot.sites, entry));
+    if (!call.has("names")) {
+      show_progress(fmt::format("Fetching values: {} left", plural(std::ssize(rest), "device")));
+      if (const Status read = fetch_readings(call.cluster(), rows); !read) fetched = read;
+    }
+    for (const DeviceRow& row : rows) visit(row);
+  }
+  if (fetched) return Ok{};
+  return Error{fetched.error().code, "some values are missing: " + fetched.error().what};
+}
+
+Status print_devices(Call& call, const Registry& registry, const Snapshot& snapshot, const DeviceListing& listing) {
+  std::vector<Cells> table{{"DEVICE", "STATE", "LAST EVENT", "SILENT AFTER", "BATTERY", "LATEST VALUES"}};
+  DeviceSheet sheet(local_time_text, call.has("semicolons") ? ';' : ',');
+  const Status visited = visit_devices(call, registry, snapshot, listing, [&](const DeviceRow& row) {
+    if (call.has("csv"))
+      sheet.add(row);
+    else if (call.has("json"))
+      std::ignore = print_json([&](Document& out) { describe(out, row); });
+    else if (call.has("names"))
+      print_line(printable(row.key()));
+    else
+      table.push_back(device_cells(row, snapshot.at_ms));
+  });
+  if (call.has("csv"))
+    sheet.write([](std::string_view line) { print_line(line.substr(0, line.size() - 1)); });
+  else if (!call.has("json") && !call.has("names"))
+    print_table(std::move(table));
+  return visited;
+}
+
+Status device_list(Call& call) {
+  if (int{call.has("csv")} + int{call.has("json")} + int{call.has("names")} > 1)
+    return Error{Code::invalid, "expected only one of --csv, --json and --names"};
+  if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
+  const DeviceQuery query{{call.text("show"), call.text("text"), call.text("sort", "-urgency")}, call.text("site")};
+  Registry registry;
+  if (const auto tried = list(registry, {}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
+  const auto snapshot = call.survey({.fleet = true});
+  if (!snapshot) return snapshot.error();
+  TRY(read_devices(call, query.site.empty() ? "" : query.site + '/', registry));
+  if (!query.site.empty() && !registry.sites().contains(query.site) &&
+      !presence_of(snapshot->agents).contains(query.site))
+    return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", query.site)};
+  TRY(print_devices(call, registry, *snapshot, *list(registry, snapshot->sites, query)));
+  if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
+  return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
+                                     duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
+}
+
+Status device_forget(Call& call) {
+  const std::string& name = call.words[0];
+  TRY(call.connect());
+  Registry registry;
+  TRY(read_devices(call, name, registry));
+  std::vector<std::string> keys;
+  for (const auto& [site, held] : registry.sites())
+    for (const Device& device : held.devices)
+      if (std::string key = site + '/' + device.name; name.ends_with('/') || key == name)
+        keys.push_back(std::move(key));
+  if (keys.empty())
+    return Error{Code::not_found, fmt::format("there is no device \"{}\"; expected SITE/DEVICE as `edgelog device "
+                                              "list` shows it, or SITE/ for all of a site",
+                                              name)};
+  const std::string count = plural(std::ssize(keys), "device");
+  TRY(call.confirmed(fmt::format("This forgets {}. One that sends again is listed again. Events stay.", count)));
+  Writer writer(call.cluster(), devices_topic);
+  for (const std::string& key : keys) TRY(writer.add(PartitionIndex{0}, as_bytes(key), std::nullopt));
+  TRY(writer.flush());
+  return call.done("Forgot " + count, {{"devices", std::ssize(keys)}});
+}
+
+// main() takes these two before the table is asked, unless a flag comes first.
+Status misplaced_watch(Call&) { return Error{Code::invalid, "flags go after the words: edgelog watch --help"}; }
+
+}  // namespace
+
+// clang-format off
+std::vector<Command> device_commands() {
+  return {
+    {"watch", "", "Keep the list of devices, and send alerts by mail or webhook", misplaced_watch, {}, {"--help"}},
+    {"alert test", "", "Send a test message to each destination of alerts", misplaced_watch, {}, {"--help"}},
+    {"device list", "", "List devices with their state, battery and latest values", device_list,
+     {{"show", "all|attention|silent|battery|learning|site_silent|site_away", "which ones; default: the first"},
+      {"sort", "name|urgency|seen|battery", "smallest first; --sort=-FIGURE: largest first"},
+      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in site/device"},
+      {"names", "", "print only the names"}, {"csv", "", "print a spreadsheet with a column for each field"},
+      {"semicolons", "", "with --csv: semicolons and decimal commas"}},
+     {"--site ams-0042", "--show battery --sort battery", "--show silent --csv > silent.csv"}},
+    {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list", device_forget,
+     {{"yes", "", "do not ask"}}, {"ams-0042/old-sensor", "ams-0042/"}},
+  };
+}
+// clang-format on
+
+}  // namespace edgelog::cli
