@@ -1,5 +1,6 @@
 # The whole way of an event in containers: docker compose up --build
 # The console: https://127.0.0.1:8090/, with a self-signed certificate. Its token: docker compose exec console cat events.token
+# Its page Lake has the two commands that query the events with SQL from this machine.
 # Or look with: docker compose exec broker edgelog consume doors --follow
 # The brokers demand TLS and a login. For a client on this machine, at 127.0.0.1:9092 with SCRAM-SHA-512:
 #   docker compose exec broker edgelog user add me --role reader --topics doors --password-file /tmp/me.password
@@ -94,6 +95,7 @@ services:
       - secrets-gateway:/for/gateway
       - secrets-console:/for/console
       - secrets-streams:/for/streams
+      - secrets-connect:/for/connect
       - secrets-overheating:/for/overheating
       - secrets-who-is-in:/for/who-is-in
       - secrets-agent-1:/for/agent-1
@@ -206,7 +208,7 @@ services:
   console:
     <<: *edgelog
     ports: ["127.0.0.1:8090:8090"]
-    command: ["sh", "/opt/edgelog/deploy/compose/console.sh", "/data", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--listen", "0.0.0.0:8090", "--workers", "streams:9500"]
+    command: ["sh", "/opt/edgelog/deploy/compose/console.sh", "/data", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--listen", "0.0.0.0:8090", "--workers", "streams:9500,connect:8083", "--lake-token-file", "/secrets/lake.token"]
     depends_on: {users: {condition: service_completed_successfully}}
     volumes: ["console:/data", "secrets-console:/secrets:ro"]
     healthcheck:
@@ -287,6 +289,20 @@ services:
       timeout: 5s
       retries: 12
 
+  # Keeps the events as tables in its volume, and serves them to DuckDB, Spark and others.
+  connect:
+    <<: *edgelog
+    mem_limit: 512m
+    ports: ["127.0.0.1:8181:8181"]
+    command: ["edgelog-connect", "--config", "/opt/edgelog/deploy/compose/connect.toml", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml"]
+    volumes: ["connect:/data", "secrets-connect:/secrets:ro"]
+    depends_on: {gateway: {condition: service_healthy}}
+    healthcheck:
+      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:8083/readyz"]
+      interval: 5s
+      timeout: 5s
+      retries: 12
+
   # Plain Kafka clients, topic to topic.
   overheating:
     <<: *edgelog
@@ -323,6 +339,7 @@ volumes:
   secrets-gateway:
   secrets-console:
   secrets-streams:
+  secrets-connect:
   secrets-overheating:
   secrets-who-is-in:
   secrets-agent-1:
@@ -332,6 +349,7 @@ volumes:
   secrets-devices-2:
   secrets-devices-3:
   console:
+  connect:
   broker:
   broker-2:
   broker-3:

@@ -123,11 +123,6 @@ void Completeness::take_report(std::string_view agent, std::optional<std::string
     since = WallMillis{told->received_ms};
 }
 
-void Completeness::raise(std::string_view agent, WallMillis until) {
-  if (const auto claim = claims_.find(agent); claim != claims_.end())
-    claim->second.until = std::max(claim->second.until, until);
-}
-
 std::vector<SiteRow> site_rows(const Claims& claims) {
   std::map<std::string, SiteRow> sites;
   const Claims::value_type* slowest_without_site = nullptr;

@@ -47,8 +47,6 @@ class Completeness {
   // Devices queue their events while an input of the agent is down, so its heartbeats count again only a minute after
   // that has ended. Give it the agent's latest record of edgelog.sites before those of edgelog.fleet.
   void take_report(std::string_view agent, std::optional<std::string_view> record);
-  // Takes over what an earlier run has proved for an agent that is still in the fleet.
-  void raise(std::string_view agent, WallMillis until);
   const Claims& claims() const { return claims_; }
 
  private:

@@ -43,15 +43,12 @@ SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, b
   first_line_ = "edgelog-agents 1 " + topics_;
 }
 
-Result<Claims> SitesTable::load(WallMillis now) {
+Result<Claims> SitesTable::load() {
   Claims claims;
   const auto object = store_.get(agent_claims_key, {}, limits_);
   if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();
   std::string_view text = object ? std::string_view(object->bytes) : "";
-  if (text::take_until(text, '\n') != first_line_) {
-    TRY(store({}, {}, now));
-    return claims;
-  }
+  if (text::take_until(text, '\n') != first_line_) return claims;
   while (!text.empty()) {
     std::string_view line = text::take_until(text, '\n');
     const auto until = text::to_number<std::int64_t>(text::take_until(line, ' '));

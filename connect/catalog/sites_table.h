@@ -13,8 +13,8 @@ class SitesTable {
  public:
   SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits);
 
-  // Claims that were made for other topics are void; then it empties the table.
-  Result<Claims> load(WallMillis now);
+  // Claims that were made for other topics are void.
+  Result<Claims> load();
   // `since`: events from before it may be missing, because retention took them before the lake did. 0: none are.
   // Nothing is written if nothing has changed.
   Status store(const Claims& claims, WallMillis since, WallMillis now);

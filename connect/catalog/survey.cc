@@ -70,13 +70,12 @@ class Survey {
   }
   Status run_round();
   std::string json(const std::string& catalog) const;
-  // Why the table of sites stands still although the tables are surveyed.
-  const std::string& trouble() const { return trouble_; }
 
  private:
   bucket::Limits limits() const { return {seconds(30), &stop_}; }
   Status note_claims();
   Status survey_table(SurveyedTable& table);
+  Claims proved_claims();
   Status store_sites();
 
   const lake::Settings& lake_;
@@ -88,9 +87,9 @@ class Survey {
   Round round_;
   bool has_lake_ = false, took_over_ = false;
   std::deque<std::pair<std::int64_t, Claims>> unproved_;  // by the number of their round
+  Claims proved_;
   std::vector<SiteRow> stored_;
   Instant next_store_{};
-  std::string trouble_;
 };
 
 Status Survey::note_claims() {
@@ -100,13 +99,6 @@ Status Survey::note_claims() {
   }));
   TRY(clients_.heartbeats.catch_up(
       stop_, [&](std::string_view key, std::optional<std::string_view> value) { fleet_.take(key, value); }));
-  if (!has_lake_) return Ok{};  // The writer prepares the folder and checks the bucket first.
-  if (!took_over_) {
-    const auto earlier = sites_.load(round_.at);
-    if (!earlier) return earlier.error();
-    for (const auto& [agent, claim] : *earlier) fleet_.raise(agent, claim.until);
-    took_over_ = true;
-  }
   if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();
   unproved_.emplace_back(round_.number, fleet_.claims());
   return Ok{};
@@ -135,18 +127,36 @@ Status Survey::survey_table(SurveyedTable& table) {
   return Ok{};
 }
 
-Status Survey::store_sites() {
+// A site that is missing from the table would pass for complete, so every agent is stored, however little is proved.
+Claims Survey::proved_claims() {
   std::int64_t reached = round_.number;
-  WallMillis since{};
-  for (const SurveyedTable& table : tables_) {
-    reached = std::min(reached, table.currency.reached().number);
-    since = std::max(since, table.missing_at);
+  for (const SurveyedTable& table : tables_) reached = std::min(reached, table.currency.reached().number);
+  for (; !unproved_.empty() && unproved_.front().first <= reached; unproved_.pop_front())
+    for (const auto& [agent, claim] : unproved_.front().second)
+      proved_[agent].until = std::max(proved_[agent].until, claim.until);
+  Claims claims = fleet_.claims();
+  for (auto& [agent, claim] : claims) {
+    const WallMillis proved = proved_[agent].until;
+    if (claim.until > proved) claim.waits_for = "the lake to store its events";
+    claim.until = proved;
   }
-  while (unproved_.size() > 1 && unproved_[1].first <= reached) unproved_.pop_front();
-  if (unproved_.empty() || unproved_.front().first > reached || io::boottime_now() < next_store_) return Ok{};
-  const Status stored = sites_.store(unproved_.front().second, since, io::wall_now());
+  return proved_ = claims;
+}
+
+Status Survey::store_sites() {
+  if (!has_lake_) return Ok{};  // The writer prepares the folder and checks the bucket first.
+  if (!took_over_) {
+    auto earlier = sites_.load();
+    if (!earlier) return earlier.error();
+    proved_ = std::move(*earlier);
+    took_over_ = true;
+  }
+  const Claims claims = proved_claims();
+  if (io::boottime_now() < next_store_) return Ok{};
+  const WallMillis since = std::ranges::max_element(tables_, {}, &SurveyedTable::missing_at)->missing_at;
+  const Status stored = sites_.store(claims, since, io::wall_now());
   if (!stored) return stored.error().code == Code::exists ? Ok{} : stored;  // Another worker was faster.
-  stored_ = site_rows(unproved_.front().second);
+  stored_ = site_rows(claims);
   next_store_ = io::boottime_now() + lake_.commit_every;
   return Ok{};
 }
@@ -154,12 +164,16 @@ Status Survey::store_sites() {
 Status Survey::run_round() {
   round_ = {round_.number + 1, io::wall_now()};
   rd_kafka_poll(clients_.uncommitted.get(), 0);
-  const Status noted = note_claims();
-  for (SurveyedTable& table : tables_) TRY(survey_table(table));
-  const Status stored = store_sites();
-  const Status& failed = noted ? stored : noted;
-  trouble_ = failed ? "" : "complete_until stands still: " + failed.error().what;
-  return Ok{};
+  Status sites = note_claims(), tables = Ok{};
+  for (SurveyedTable& table : tables_)
+    if (const Status surveyed = survey_table(table); !surveyed) tables = surveyed;
+  if (sites) sites = store_sites();
+  TRY(tables);
+  if (sites) return Ok{};
+  if (sites.error().what.find("uthoriz") != std::string::npos)
+    return Error{Code::unsupported,
+                 "for complete_until, this user must read the topics edgelog.fleet and edgelog.sites"};
+  return Error{Code::io, "complete_until stands still: " + sites.error().what};
 }
 
 std::string Survey::json(const std::string& catalog) const {
@@ -188,16 +202,21 @@ Status survey(const lake::Settings& lake, const std::optional<Settings>& catalog
   if (!clients) return clients.error();
   Survey rounds(lake, std::move(*clients), stop);
   const Duration pause = std::clamp(Duration{lake.commit_every.value() / 6}, milliseconds(200), seconds(10));
-  for (Instant worked = io::boottime_now(); !stop; worker::wait_for(pause, stop)) {
+  Status outcome = Ok{};
+  for (Instant worked = io::boottime_now(), next{}; !stop; worker::wait_for(std::min(pause, seconds(1)), stop)) {
     TRY(rounds.usable());
-    const Status surveyed = rounds.run_round();
-    publish(rounds.json(catalog_json(catalog)));
-    const std::string trouble = surveyed ? rounds.trouble() : surveyed.error().what;
-    if (trouble.empty()) worked = io::boottime_now();
+    if (io::boottime_now() >= next) {
+      outcome = rounds.run_round();
+      publish(rounds.json(catalog_json(catalog)));
+      next = io::boottime_now() + (outcome ? pause : std::min(pause, seconds(2)));
+    }
+    // A user with rights to the events alone keeps a lake without the table of sites.
+    const bool fine = outcome || outcome.error().code == Code::unsupported;
+    if (fine) worked = io::boottime_now();
     report.waiting.set(to_millis(io::boottime_now() - worked) / 1000);
-    // The log, and a folder that the writer has yet to prepare, get a moment before this counts as trouble.
-    if (trouble.empty() || io::boottime_now() - worked > seconds(5))
-      report.state(trouble.empty() ? "running" : "waiting", trouble);
+    // A folder that the writer has yet to prepare gets a moment before it counts as trouble.
+    if (fine || io::boottime_now() - worked > seconds(10))
+      report.state(outcome ? "running" : fine ? "standby" : "waiting", outcome ? "" : outcome.error().what);
   }
   return Ok{};
 }

@@ -22,7 +22,7 @@ import logins
 MOUNT = Path('/secrets')  # where each service has its own volume
 SITES = (1, 2, 3)
 BROKER_NAMES = ['localhost', '127.0.0.1', 'broker', 'broker-2', 'broker-3']
-PROGRAMS = ('gateway', 'console', 'streams')
+PROGRAMS = ('gateway', 'console', 'streams', 'connect')
 EXAMPLES = {'overheating': ('climate', 'alarms'), 'who-is-in': ('doors', 'building')}  # input and output
 
 
@@ -62,6 +62,17 @@ def kafka_secrets(store: Path, out: Path, *, secured: bool) -> None:
     give_login(store, broker, 'admin', secured=True)
     for user in (*PROGRAMS, *EXAMPLES):
         give_login(store, out / user, user, secured=secured)
+
+
+def lake_secrets(store: Path, out: Path) -> None:
+    """The catalog has a CA of its own, because analysts should not have to trust the one that signs brokers."""
+    (ca := store / 'lake').mkdir(exist_ok=True)
+    shutil.copy(certificates.make_ca(ca), out / 'connect/catalog-ca.pem')
+    certificates.make_server(ca, ['localhost', '127.0.0.1', 'connect'])
+    for ending in ('pem', 'key'):
+        shutil.copy(ca / f'server.{ending}', out / f'connect/catalog.{ending}')
+    for service in ('connect', 'console'):
+        shutil.copy(secret(ca / 'lake.token'), out / service)
 
 
 def mqtt_secrets(store: Path, out: Path) -> None:
@@ -125,6 +136,7 @@ def main() -> int:
     try:
         if args.step == 'secrets':
             kafka_secrets(args.store, args.out, secured=args.log == args.brokers)
+            lake_secrets(args.store, args.out)
             mqtt_secrets(args.store, args.out)
         elif args.step == 'invitations':
             invite_sites(args.store, args.out)

@@ -2,6 +2,7 @@
 import argparse
 import re
 import secrets
+import time
 from pathlib import Path
 
 import machine
@@ -91,6 +92,22 @@ def give_token_to_console() -> None:
     server.start_console()
 
 
+def await_tables(place: Place, admin: str) -> None:
+    """A worker is ready as soon as it has started, which is before its tables exist and its catalog listens."""
+    own = machine.read_toml(ETC / 'connect.toml')['lake'][name_of(place)]
+    hints = [FOLDER / f'topics/{topic}/metadata/version-hint.text' for topic in own['topics'] if own['url'] == str(FOLDER)]
+    give_up = time.monotonic() + machine.READY_SECONDS
+    while True:
+        ready, reason = machine.readiness(admin) if admin else (True, '')
+        if ready and all(hint.exists() for hint in hints):
+            return
+        if time.monotonic() > give_up:
+            raise Trouble(
+                f'The lake has not started: {reason}\n{Service("connect").log()}Correct that and run this command again.'
+            )
+        time.sleep(0.3)
+
+
 def make_lake(place: Place, topics: list[str]) -> None:
     """Without topics it only renews the certificate of a lake that exists."""
     if not topics:
@@ -106,7 +123,9 @@ def make_lake(place: Place, topics: list[str]) -> None:
     if wanted != config.read_text():
         Service('connect').stop()  # first, so that a worker that runs always has the file's settings
         machine.edit(config, wanted)
-    Service('connect').start(workers.admin_address('connect'))
+    admin = workers.admin_address('connect')
+    Service('connect').start(admin)
+    await_tables(place, admin)
 
 
 def report(place: Place) -> None:

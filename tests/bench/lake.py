@@ -50,7 +50,11 @@ def house_records() -> Iterator[Record]:
         event = {name.strip(): str(cell).strip() for name, cell in row.items()}
         value = event.pop('value')
         typed = {'value': float(value)} if value.replace('.', '', 1).lstrip('-').isdigit() else {'state': value}
-        yield f'nordwijk/{device}', json.dumps(event | typed).encode(), int(datetime.fromisoformat(event['epoch']).timestamp() * 1000)
+        yield (
+            f'nordwijk/{device}',
+            json.dumps(event | typed).encode(),
+            int(datetime.fromisoformat(event['epoch']).timestamp() * 1000),
+        )
 
 
 def generated_records() -> Iterator[Record]:
@@ -61,8 +65,15 @@ def generated_records() -> Iterator[Record]:
 def fill(world: World, topic: str, records: list[Record], copies: int) -> None:
     from confluent_kafka import Producer
     world.create(topic, **{'retention.ms': '-1'})
-    producer = Producer({'bootstrap.servers': world.brokers, 'linger.ms': 50, 'compression.type': 'lz4', 'enable.idempotence': True,
-                         'queue.buffering.max.messages': 1_000_000})
+    producer = Producer(
+        {
+            'bootstrap.servers': world.brokers,
+            'linger.ms': 50,
+            'compression.type': 'lz4',
+            'enable.idempotence': True,
+            'queue.buffering.max.messages': 1_000_000,
+        }
+    )
     for _ in range(copies):
         for key, value, at in records:
             producer.produce(topic, value, key, timestamp=at, headers=[('edgelog.time', b'%d' % at), ('edgelog.clock', b'ok')])
@@ -77,8 +88,14 @@ def snapshots(table: Path) -> list[dict[str, int]]:
         found = json.loads((table / f'metadata/v{version}.metadata.json').read_text()).get('snapshots', [])
     except (OSError, ValueError):
         return []
-    return [{'ms': one['timestamp-ms'], 'rows': int(one['summary']['total-records']), 'bytes': int(one['summary']['total-files-size'])}
-            for one in found]
+    return [
+        {
+            'ms': one['timestamp-ms'],
+            'rows': int(one['summary']['total-records']),
+            'bytes': int(one['summary']['total-files-size']),
+        }
+        for one in found
+    ]
 
 
 def rows_in(table: Path) -> int:
@@ -126,7 +143,9 @@ def round_of_peer(world: World, peer: KafkaConnect, total: int) -> float:
 
 def round_of_lake(world: World, total: int) -> float:
     name = f'round{next(NUMBERS)}'
-    process = world.worker(f'[lake.{name}]\ntopics = ["backlog"]\nurl = "{world.data / name}"\ncommit_every = "1s"\n').start().process
+    process = (
+        world.worker(f'[lake.{name}]\ntopics = ["backlog"]\nurl = "{world.data / name}"\ncommit_every = "1s"\n').start().process
+    )
     rate = steady_rate(process, world.data / name / 'topics/backlog', total, PEER_SECONDS)
     process.stop()
     shutil.rmtree(world.data / name)
@@ -174,11 +193,21 @@ def main() -> int:
             fill(world, 'house', records, 1)
             fill(world, 'backlog', records, args.copies)
             world.create('trickle')
-            defaults = world.worker(f'[lake.defaults]\ntopics = ["house", "backlog", "trickle"]\nurl = "{tables.parent}"\n').start()
+            defaults = world.worker(
+                f'[lake.defaults]\ntopics = ["house", "backlog", "trickle"]\nurl = "{tables.parent}"\n'
+            ).start()
             (trickle := Trickle(world, tables / 'trickle')).start()
             peer.start()
-            warm = [round_of_peer(world, peer, total) for _ in range(4)] if args.quick else warm_up(lambda: round_of_peer(world, peer, total))
-            world.wait(lambda: rows_in(tables / 'backlog') == total and rows_in(tables / 'house') == len(records), 'the default lake', 300)
+            warm = (
+                [round_of_peer(world, peer, total) for _ in range(4)]
+                if args.quick
+                else warm_up(lambda: round_of_peer(world, peer, total))
+            )
+            world.wait(
+                lambda: rows_in(tables / 'backlog') == total and rows_in(tables / 'house') == len(records),
+                'the default lake',
+                300,
+            )
             pairs = [(round_of_lake(world, total), round_of_peer(world, peer, total)) for _ in range(3 if args.quick else 5)]
             world.wait(lambda: len(trickle.delays) >= 40, 'a commit of the trickle', 300)
             trickle.enough.set()

@@ -32,9 +32,21 @@ class Csv(unittest.TestCase):
             {'key': 'lone', 'value': '{"t":null,"site":"x","more":{"a":[1]},"card":90071992547409931}', 'timestamp': NOON + 6000,
              'headers': {'edgelog.time': '5', 'edgelog.clock': 'unset'}}])
         first, second = export('rooms')
-        self.assertEqual(first, {'event_time': '2026-07-01 13:00:00.000', 'arrival_time': '2026-07-01 13:00:05.000', 'site': 'ams',
-                                 'device': 'hall/1', 't': '-3.50', 'name': 'Küche, "alt"', 'open': 'true', 'site_2': '', 'more': '',
-                                 'card': ''})
+        self.assertEqual(
+            first,
+            {
+                'event_time': '2026-07-01 13:00:00.000',
+                'arrival_time': '2026-07-01 13:00:05.000',
+                'site': 'ams',
+                'device': 'hall/1',
+                't': '-3.50',
+                'name': 'Küche, "alt"',
+                'open': 'true',
+                'site_2': '',
+                'more': '',
+                'card': '',
+            },
+        )
         self.assertEqual(list(second.values()), ['2026-07-01 13:00:06.000'] * 2 + ['', 'lone', '', '', '', 'x', '{"a":[1]}',
                                                                                    '90071992547409931'])
         self.assertEqual(export('rooms', '--max', 1, '--semicolons', separator=';')[0]['t'], '-3,50')

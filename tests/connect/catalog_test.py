@@ -27,8 +27,17 @@ NOON = 1_782_907_200_000
 
 def heartbeat(agent, minute, taken=0, acknowledged=0, site='ams'):
     at = NOON + minute * 60_000
-    return agent, {'v': 1, 'agent': agent, 'site': site, 'online': True, 'since_ms': NOON, 'seen_ms': at, 'agent_time_ms': at,
-                   'clock_trusted': True, 'streams': [{'topic': 'doors', 'newest': taken, 'acknowledged': acknowledged, 'state': 'flowing'}]}
+    return agent, {
+        'v': 1,
+        'agent': agent,
+        'site': site,
+        'online': True,
+        'since_ms': NOON,
+        'seen_ms': at,
+        'agent_time_ms': at,
+        'clock_trusted': True,
+        'streams': [{'topic': 'doors', 'newest': taken, 'acknowledged': acknowledged, 'state': 'flowing'}],
+    }
 
 
 class Lake(harness.TestCase):
@@ -47,7 +56,8 @@ class Lake(harness.TestCase):
         self.await_rows(200)
 
     def start_worker(self, topics):
-        return self.world.worker(f'''[lake.all]\ntopics = {json.dumps(topics)}\nurl = "{self.folder}/a lake"\ncommit_every = "200ms"
+        return self.world.worker(f'''[lake.all]\ntopics = {json.dumps(topics)}\nurl = "{self.folder}/a lake"
+commit_every = "200ms"
 [lake.all.catalog]\nlisten = "127.0.0.1:{self.port}"\ntokens_file = "{self.tokens}"\nca_file = "{self.authority}"
 certificate_file = "{self.folder}/server.pem"\nkey_file = "{self.folder}/server.key"\n''').start()
 
@@ -70,10 +80,27 @@ certificate_file = "{self.folder}/server.pem"\nkey_file = "{self.folder}/server.
 
     def fetch(self, location, config, *flags):
         """curl signs, independently of the product. Returns the status and the body."""
-        answer = subprocess.check_output([
-            'curl', '-s', '--noproxy', '*', '--path-as-is', '--cacert', self.authority, '--aws-sigv4', 'aws:amz:us-east-1:s3', '-w', '%{http_code}',
-            '-H', 'x-amz-content-sha256: UNSIGNED-PAYLOAD', '--user', f'{config["s3.access-key-id"]}:{config["s3.secret-access-key"]}',
-            *flags, config['s3.endpoint'] + location.removeprefix('s3:/')])
+        answer = subprocess.check_output(
+            [
+                'curl',
+                '-s',
+                '--noproxy',
+                '*',
+                '--path-as-is',
+                '--cacert',
+                self.authority,
+                '--aws-sigv4',
+                'aws:amz:us-east-1:s3',
+                '-w',
+                '%{http_code}',
+                '-H',
+                'x-amz-content-sha256: UNSIGNED-PAYLOAD',
+                '--user',
+                f'{config["s3.access-key-id"]}:{config["s3.secret-access-key"]}',
+                *flags,
+                config['s3.endpoint'] + location.removeprefix('s3:/'),
+            ]
+        )
         return int(answer[-3:]), answer[:-3]
 
 
@@ -87,7 +114,9 @@ class Catalogs(Lake):
             self.assertEqual(self.ask(f'/v1/namespaces/topics/tables/{table}', CLIMATE)[0], 404, table)
         for method in ('POST', 'DELETE'):
             self.assertEqual(self.ask('/v1/namespaces/topics/tables/doors', ALL, method)[0], 403)
-        self.assertEqual(sorted(row['n'] for row in lake_readers.pyiceberg_rows(self.place('topics.climate', CLIMATE))), list(range(100)))
+        self.assertEqual(
+            sorted(row['n'] for row in lake_readers.pyiceberg_rows(self.place('topics.climate', CLIMATE))), list(range(100))
+        )
 
         table = json.loads(self.ask('/v1/namespaces/topics/tables/climate', CLIMATE)[1])
         root, keys, stored = table['metadata']['location'], table['config'], self.folder / 'a lake/topics/climate'
@@ -102,7 +131,11 @@ class Catalogs(Lake):
         self.assertEqual(self.ask(location.removeprefix('s3:/'))[0], 403)
         hint = 'doors/metadata/version-hint.text'
         borrowed = keys | {'s3.access-key-id': keys['s3.access-key-id'].replace(b'climate'.hex(), b'doors'.hex())}
-        for path, used in ((f'{root}/../{hint}', keys), (root.replace('climate', hint), keys), (root.replace('climate', hint), borrowed)):
+        for path, used in (
+            (f'{root}/../{hint}', keys),
+            (root.replace('climate', hint), keys),
+            (root.replace('climate', hint), borrowed),
+        ):
             self.assertEqual(self.fetch(path, used)[0], 403, path)
 
         self.tokens.write_text(ALL)
@@ -133,7 +166,9 @@ class Catalogs(Lake):
         self.assertNotIn(ALL, page('state'))
         lake, = json.loads(page('events'))['lakes']
         self.assertEqual([(table['name'], table['rows']) for table in lake['tables']], [('climate', 5100), ('doors', 100)])
-        answer = lake_readers.shell_with_duckdb(lake['commands'][1], self.folder / 'analyst', 'SELECT sum(length(noise)) FROM lake.topics.climate;')
+        answer = lake_readers.shell_with_duckdb(
+            lake['commands'][1], self.folder / 'analyst', 'SELECT sum(length(noise)) FROM lake.topics.climate;'
+        )
         self.assertRegex(answer, r'(?s)ams +│ +100 .*rtm +│ +5000 .*10000000')
 
     def test_tokens_do_not_travel_unencrypted(self):
@@ -164,20 +199,22 @@ class Completeness(Lake):
         self.world.expect(self.sites, {'ams': 10, 'rtm': None})
 
         # Another producer's open transaction keeps acknowledged events from the lake.
-        other = Producer({'bootstrap.servers': self.world.brokers, 'transactional.id': 'other', 'transaction.timeout.ms': 600_000})
+        other = Producer(
+            {'bootstrap.servers': self.world.brokers, 'transactional.id': 'other', 'transaction.timeout.ms': 600_000}
+        )
         other.init_transactions(60)
         other.begin_transaction()
         other.produce('doors', '{}', partition=0)
         other.flush(60)
         self.world.produce('doors', [('rtm/d', {'n': n}) for n in range(5)], 0)
-        self.world.produce('edgelog.fleet', [heartbeat('b', 31, 9, 5, 'rtm')])
+        self.world.produce('edgelog.fleet', [heartbeat('b', 31, 9, 5, 'rtm'), heartbeat('c', 31, site='utr')])
         self.await_rounds()
-        self.assertEqual(self.sites(), {'ams': 10, 'rtm': None})
+        self.world.expect(self.sites, {'ams': 10, 'rtm': None, 'utr': None})
         other.abort_transaction(60)
-        self.world.expect(self.sites, {'ams': 10, 'rtm': 20})
+        self.world.expect(self.sites, {'ams': 10, 'rtm': 20, 'utr': 30})
         self.assertEqual(len(lake_readers.pyiceberg_rows(self.place('topics.doors'))), 105)
 
-        self.world.produce('edgelog.fleet', [('a', None)])
+        self.world.produce('edgelog.fleet', [('a', None), ('c', None)])
         self.world.expect(self.sites, {'rtm': 20})
 
     def test_claims_outlast_a_restart_but_not_a_new_topic(self):
@@ -187,7 +224,9 @@ class Completeness(Lake):
         self.world.expect(self.sites, {'ams': 10})
         self.await_rounds()
         self.worker.process.stop()
-        self.assertEqual(self.call('edgelog', 'topic', 'delete', 'edgelog.fleet', '--yes', '--brokers', self.world.brokers).returncode, 0)
+        self.assertEqual(
+            self.call('edgelog', 'topic', 'delete', 'edgelog.fleet', '--yes', '--brokers', self.world.brokers).returncode, 0
+        )
         self.world.create('edgelog.fleet')  # as compaction leaves it
         self.world.forget_producer()
         for number, topics, expected in ((1, ['doors', 'climate'], 10), (2, ['climate', 'doors', 'lifts'], None)):

@@ -62,10 +62,14 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         self.world.wait(lambda: get(self.url + '/ping')[0] == 204, 'InfluxDB answers again')
         worker.start()
         again = self.sink('doors', name='again').start()  # Another group sends everything once more.
-        self.world.wait(lambda: again.metric('records_total', 'again') == 12000 and worker.state('charts') == 'running', 'both are done')
+        self.world.wait(
+            lambda: again.metric('records_total', 'again') == 12000 and worker.state('charts') == 'running', 'both are done'
+        )
         points = self.query('SELECT * FROM doors')
         self.assertEqual(sorted(point['n'] for point in points), list(range(12000)))
-        self.assertEqual({(point['time'] // 1_000_000, point['site'], point['device']) for point in points}, {(NOON, 'ams', 'front')})
+        self.assertEqual(
+            {(point['time'] // 1_000_000, point['site'], point['device']) for point in points}, {(NOON, 'ams', 'front')}
+        )
 
     def test_awkward_names_and_changing_types_read_back(self):
         self.query('CREATE DATABASE building')
@@ -79,11 +83,34 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         worker = self.sink('rooms').start()
         self.world.wait(lambda: worker.metric('records_total', 'charts') == 4, 'the points')
         points = self.query(f'SELECT * FROM rooms WHERE time >= {NOON}ms')
-        self.assertEqual([{name: value for name, value in point.items() if name not in ('time', 'partition')} for point in points], [
-            {'site': 'a b,c=d', 'device': 'e%5C', 't': 21, 'note': text, 'x y,z=': 1, 'q%22%0A': 2, 'time_field': 3, 'site_field': 's',
-             'field_id': 4, 'field': 5},
-            {'device': 'lone', 't_text': 'unavailable', 'known_number': 7, 'card': '9007199254740993', 'more': '{"a":[1]}', 'd': 1, 'd_6': 2},
-            {'no_fields': True}, {'site': 'a', 'device': 'b', 't': -25}])
+        self.assertEqual(
+            [{name: value for name, value in point.items() if name not in ('time', 'partition')} for point in points],
+            [
+                {
+                    'site': 'a b,c=d',
+                    'device': 'e%5C',
+                    't': 21,
+                    'note': text,
+                    'x y,z=': 1,
+                    'q%22%0A': 2,
+                    'time_field': 3,
+                    'site_field': 's',
+                    'field_id': 4,
+                    'field': 5,
+                },
+                {
+                    'device': 'lone',
+                    't_text': 'unavailable',
+                    'known_number': 7,
+                    'card': '9007199254740993',
+                    'more': '{"a":[1]}',
+                    'd': 1,
+                    'd_6': 2,
+                },
+                {'no_fields': True},
+                {'site': 'a', 'device': 'b', 't': -25},
+            ],
+        )
         self.assertEqual([key[:4] for key, _ in self.world.dead_letters('charts')], ['a/b', 'a/xx'])
 
     def test_a_wrong_url_gives_no_record_up(self):
@@ -111,7 +138,9 @@ class Victoria(WithLog):
 
         def stored():
             get(self.url + '/internal/force_flush')
-            lines = get(self.url + '/api/v1/export?start=1699999999&match[]=' + urllib.parse.quote('{device="hall"}'))[1].splitlines()
+            lines = get(self.url + '/api/v1/export?start=1699999999&match[]=' + urllib.parse.quote('{device="hall"}'))[
+                1
+            ].splitlines()
             return {one['metric']['__name__']: sorted(one['values']) for one in map(json.loads, lines)}
         self.world.expect(stored, {'rooms_t': [21.5, 22.5], 'rooms_no_fields': [1]})
 

@@ -7,11 +7,14 @@ after one broker was killed. A client without a login is refused, and no service
 volume of a release with one broker continues, and stays open. With --profile kafka the log is the three nodes of
 Apache Kafka, by their own settings, and one of them is killed. Exit code 77 where the programs are not built."""
 import argparse
+import http.client
+import json
 import os
 import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -27,9 +30,9 @@ SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
 ONCE = {'secrets', 'users', 'invitations'}  # they end when their work is done
-SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'overheating', 'who-is-in',
+SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'connect', 'overheating', 'who-is-in',
             *(f'{what}-{k}' for what in ('site', 'agent', 'devices') for k in (1, 2, 3))}
-DURABLE = {'console': '/data', **{name: '/data' for name in BROKERS}, **{name: '/var/lib/kafka/data' for name in APACHE},
+DURABLE = {**{name: '/data' for name in ('console', 'connect', *BROKERS)}, **{name: '/var/lib/kafka/data' for name in APACHE},
            **{f'agent-{k}': '/data' for k in (1, 2, 3)}, **{f'site-{k}': '/site' for k in (1, 2, 3)}}
 
 
@@ -265,6 +268,15 @@ class Running:
         consumer.close()
         return {place: (first[place], end[place]) for place in first}
 
+    def lake_tables(self):
+        """What the catalog lists for the token that the console shows."""
+        volumes = self.folder / 'volumes'
+        catalog = http.client.HTTPSConnection('127.0.0.1', self.loopback.port('connect', 8181), timeout=SECONDS,
+                                              context=ssl.create_default_context(cafile=volumes / 'secrets-connect/catalog-ca.pem'))
+        token = (volumes / 'secrets-console/lake.token').read_text().strip()
+        catalog.request('GET', '/v1/namespaces/topics/tables', headers={'Authorization': f'Bearer {token}'})
+        return [table['name'] for table in json.load(catalog.getresponse()).get('identifiers', [])]
+
     def is_open(self, seconds):
         from confluent_kafka import KafkaException
         consumer = self.kafka(login=False)
@@ -391,6 +403,7 @@ def main():
             try:
                 running.start_all()
                 now = running.wait_for_events({place: end for place, (_, end) in before.items()})
+                wait_until(lambda running=running: running.lake_tables() == ['climate', 'doors'], 'the lake', SECONDS)
                 bad += running.over_their_limits() if measured else []
                 bad += [f'agent-{k} is not enrolled' for k in (1, 2, 3)
                         if not Path(folder, f'volumes/agent-{k}/agent/enrolment/enrolled.toml').exists()]

@@ -48,7 +48,11 @@ def generated_house(path, count):
         file.write('loc\tlevel\tname\tepoch\tcapability\tattribute\tvalue\tunit\n')
         for number in range(count):
             attribute = draw.choice(['motion', 'temperature', 'battery'])
-            value = draw.choice(['active', 'inactive']) if attribute == 'motion' or draw.random() < 0.01 else round(draw.uniform(0, 99), 1)
+            value = (
+                draw.choice(['active', 'inactive'])
+                if attribute == 'motion' or draw.random() < 0.01
+                else round(draw.uniform(0, 99), 1)
+            )
             epoch = (start + timedelta(minutes=7 * number)).strftime('%Y-%m-%dT%H:%M:%SZ')
             file.write(f'küche\tground\tSensor {draw.randrange(30)}\t{epoch}\tsensor\t{attribute}\t{value}\t°C\n')
     return [path]
@@ -75,7 +79,12 @@ def as_recorded(row):
     values = [row[name] for name in ('value', 'value_text', 'value_number') if row.get(name) is not None]
     value, = values or json.loads(row['misfits']).values()
     at = row['event_time']
-    return *(row[name] for name in TEXTS), comparable(value), row['device'], datetime.fromisoformat(at) if isinstance(at, str) else at
+    return (
+        *(row[name] for name in TEXTS),
+        comparable(value),
+        row['device'],
+        datetime.fromisoformat(at) if isinstance(at, str) else at,
+    )
 
 
 class Pipeline(contextlib.ExitStack):
@@ -115,16 +124,24 @@ class Pipeline(contextlib.ExitStack):
                      f'[lake.{name}.catalog]\nlisten = "127.0.0.1:{self.port(k, name)}"\ntokens_file = "{self.folder}/tokens"\n'
                      f'certificate_file = "{self.folder}/server.pem"\nkey_file = "{self.folder}/server.key"\n')
         (config := self.folder / f'worker{k}.toml').write_text(text)
-        worker = Process(f'worker{k}', [self.args.bin / 'edgelog-connect', '--config', config], self.stack.logs / f'worker{k}.log')
+        worker = Process(
+            f'worker{k}', [self.args.bin / 'edgelog-connect', '--config', config], self.stack.logs / f'worker{k}.log'
+        )
         self.callback(worker.kill)
         return worker.start()
 
     def places(self, table):
         path = table.replace('.', '/', 1)
-        return {'the folder': Folder(self.folder / 'lake' / path),
-                'the bucket': Bucket(f's3://{self.store.bucket}/lake/{path}', self.store.endpoint, self.store.access_key, self.store.secret_key),
-                **{f"the {name}'s catalog": Catalog(f'https://127.0.0.1:{self.port(k, name)}', TOKEN, table, self.authority)
-                   for k, name in enumerate(('folder', 'bucket'))}}
+        return {
+            'the folder': Folder(self.folder / 'lake' / path),
+            'the bucket': Bucket(
+                f's3://{self.store.bucket}/lake/{path}', self.store.endpoint, self.store.access_key, self.store.secret_key
+            ),
+            **{
+                f"the {name}'s catalog": Catalog(f'https://127.0.0.1:{self.port(k, name)}', TOKEN, table, self.authority)
+                for k, name in enumerate(('folder', 'bucket'))
+            },
+        }
 
     def rows_stored(self, k):
         """By lake, as worker k sees them."""
@@ -168,8 +185,18 @@ class Pipeline(contextlib.ExitStack):
         late.link.cut()
         seconds = 12 if self.args.short else 70
         for site in self.sites:
-            site.play('nordwijk', '--part', f'{site.k}/3', '--rate', str(total // 3 // seconds), '--rows', str(total), '--resend', '1s',
-                      *(part for file in files for part in ('--input', file)))
+            site.play(
+                'nordwijk',
+                '--part',
+                f'{site.k}/3',
+                '--rate',
+                str(total // 3 // seconds),
+                '--rows',
+                str(total),
+                '--resend',
+                '1s',
+                *(part for file in files for part in ('--input', file)),
+            )
         wait_until(lambda: any(self.rows_stored(0)), 'the first rows', 120, self.workers)
         turns = itertools.count()
         while any(site.devices.running() for site in self.sites) or sum(self.disturbed.values()) < 2:
@@ -189,8 +216,25 @@ class Pipeline(contextlib.ExitStack):
     def call_sites(self):
         """Asks for heartbeats as a gateway does. A quiet site would send its next one in 15 minutes."""
         for agent in SITES:
-            subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.stack.ports.mqtt), '-u', 'gateway', '-t', f'edgelog/1/ack/{agent}',
-                            '-P', Path(self.stack.passwords['gateway']).read_text().strip(), '-m', '\x03'], check=True, timeout=60)
+            subprocess.run(
+                [
+                    'mosquitto_pub',
+                    '-h',
+                    '127.0.0.1',
+                    '-p',
+                    str(self.stack.ports.mqtt),
+                    '-u',
+                    'gateway',
+                    '-t',
+                    f'edgelog/1/ack/{agent}',
+                    '-P',
+                    Path(self.stack.passwords['gateway']).read_text().strip(),
+                    '-m',
+                    '\x03',
+                ],
+                check=True,
+                timeout=60,
+            )
 
     def await_complete(self, played):
         say('waiting until both sites are complete, which takes a minute and a heartbeat')
@@ -215,10 +259,14 @@ def read_everywhere(pipeline, expected):
     good, everything = True, 'SELECT * FROM {table}'
     for name in pipeline.places('topics.any'):
         tables = [pipeline.places(f'topics.{topic}')[name] for topic in TOPICS]
-        good &= compare('DuckDB', name, (row for table in tables for row in lake_readers.duckdb_rows(table, everything)), expected)
+        good &= compare(
+            'DuckDB', name, (row for table in tables for row in lake_readers.duckdb_rows(table, everything)), expected
+        )
         good &= compare('PyIceberg', name, (row for table in tables for row in lake_readers.pyiceberg_rows(table)), expected)
         if pipeline.args.full:
-            good &= compare('Spark', name, itertools.chain(*lake_readers.spark_rows(*((table, everything) for table in tables))), expected)
+            good &= compare(
+                'Spark', name, itertools.chain(*lake_readers.spark_rows(*((table, everything) for table in tables))), expected
+            )
     return good
 
 
@@ -234,14 +282,17 @@ def main():
     args.bin = programs(args.bin)
     raise_when_stopped()
     with tempfile.TemporaryDirectory(prefix='edgelog-lake.') as folder, Pipeline(args, Path(folder)) as pipeline:
-        files = sorted((harness.SHARED_DATA / 'nordwijk').glob('smartthings.*.tsv.gz')) or generated_house(Path(folder, 'house.tsv.gz'), 100_000)
+        files = sorted((harness.SHARED_DATA / 'nordwijk').glob('smartthings.*.tsv.gz')) or generated_house(
+            Path(folder, 'house.tsv.gz'), 100_000
+        )
         expected = recorded_rows(files, 9000 if args.short else 0)
         pipeline.start()
         played = pipeline.play(files, expected.total())
         if not args.short:
             pipeline.await_complete(played)
         early = [claim for claim in pipeline.claims if claim[2] != pipeline.count_before(*claim[:2])]
-        say(f'workers: {dict(pipeline.disturbed)}; {len(pipeline.claims)} values of complete_until, {len(early)} too early {early or ""}')
+        say(f'workers: {dict(pipeline.disturbed)}')
+        say(f'{len(pipeline.claims)} values of complete_until, {len(early)} too early {early or ""}')
         good = read_everywhere(pipeline, expected) and not early
     say('ok' if good else 'FAILED')
     return 0 if good else 1

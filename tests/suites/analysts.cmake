@@ -10,3 +10,4 @@ edgelog_script(e2e.lake LABEL e2e TIMEOUT 900 THROUGH ${PYTHON3} tests/support/b
 edgelog_script(e2e.lake.full LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/e2e/lake.py --bin ${CMAKE_BINARY_DIR}/bin --full)
 edgelog_script(e2e.lake.apache_kafka LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/lake.py --bin ${CMAKE_BINARY_DIR}/bin --short --log apache-kafka)
+edgelog_script(deploy.setup.lake LABEL e2e COMMAND ${PYTHON3} tests/deploy/setup_lake_test.py --bin ${CMAKE_BINARY_DIR}/bin)

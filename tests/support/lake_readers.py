@@ -76,7 +76,9 @@ def python_packages() -> Path:
             pip = [f'{tools}/bin/pip', 'install', '--disable-pip-version-check', '--target']
             packages.run('the readers', *pip, str(folder), *wanted)
             # Only the signed files are used, so no code of the packager is run or imported.
-            packages.run('the extensions of DuckDB', *pip, str(folder / 'extensions'), '--no-deps', '--only-binary=:all:', *extensions)
+            packages.run(
+                'the extensions of DuckDB', *pip, str(folder / 'extensions'), '--no-deps', '--only-binary=:all:', *extensions
+            )
     return Path(packages.made(f'lake-readers-{PYICEBERG}-{DUCKDB}-{sys.implementation.cache_tag}', install))
 
 
@@ -160,8 +162,9 @@ def shell_with_duckdb(command: str, home: Path, typed: str = '') -> str:
         session.execute(duckdb_preamble().replace('LOAD ', 'INSTALL '))
     folder = python_packages()
     environment = {'HOME': str(home), 'PATH': f'{folder}/duckdb_cli:/usr/bin:/bin', 'AWS_EC2_METADATA_DISABLED': 'true'}
-    done = subprocess.run(['sh', '-c', command], input=typed, cwd=home, env=environment, capture_output=True, text=True, timeout=300,
-                          check=False)
+    done = subprocess.run(
+        ['sh', '-c', command], input=typed, cwd=home, env=environment, capture_output=True, text=True, timeout=300, check=False
+    )
     return done.stdout + done.stderr
 
 
@@ -193,7 +196,7 @@ def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], st
         own = {'type': 'hadoop', 'warehouse': str(place.path.parent)}
         table = f'{name}.`{place.path.name}`'
     elif isinstance(place, Bucket):
-        # Without a catalog Spark needs Hadoop's S3 file system. A catalog in memory, in which the table is registered, needs none.
+        # Without a catalog Spark needs Hadoop's S3 file system. Registered in a catalog in memory, a table needs none.
         own = {'catalog-impl': 'org.apache.iceberg.inmemory.InMemoryCatalog', 'io-impl': 'org.apache.iceberg.aws.s3.S3FileIO',
                **bucket_properties(place)}
         table = f'{name}.registered.events'
@@ -203,8 +206,24 @@ def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], st
     settings = {f'spark.sql.catalog.{name}.{key}': value for key, value in own.items()}
     settings[f'spark.sql.catalog.{name}'] = 'org.apache.iceberg.spark.SparkCatalog'
     if isinstance(place, Catalog) and place.ca_file:
-        subprocess.run(['keytool', '-importcert', '-noprompt', '-alias', name, '-file', place.ca_file, '-keystore', work / 'trust.p12',
-                        '-storepass', 'public'], check=True, capture_output=True, timeout=120)
+        subprocess.run(
+            [
+                'keytool',
+                '-importcert',
+                '-noprompt',
+                '-alias',
+                name,
+                '-file',
+                place.ca_file,
+                '-keystore',
+                work / 'trust.p12',
+                '-storepass',
+                'public',
+            ],
+            check=True,
+            capture_output=True,
+            timeout=120,
+        )
         settings |= {'javax.net.ssl.trustStore': str(work / 'trust.p12'), 'javax.net.ssl.trustStorePassword': 'public'}
     return settings, table
 
@@ -227,13 +246,32 @@ def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
             arguments += [f'{number}.jsonl', query.replace('{table}', table)]
         opened = [f'--add-opens=java.base/{package}=ALL-UNNAMED'
                   for package in ('java.lang', 'java.lang.invoke', 'java.nio', 'java.util', 'sun.nio.ch', 'sun.util.calendar')]
-        done = subprocess.run(['java', '-Xmx2g', '-XX:TieredStopAtLevel=1', *opened, *(f'-D{key}={value}' for key, value in settings.items()),
-                               '-cp', f'{spark_jars()}/*', str(Path(__file__).with_name('SparkQuery.java')), *arguments],
-                              cwd=work, env=os.environ | {'SPARK_LOCAL_IP': '127.0.0.1', 'SPARK_LOCAL_HOSTNAME': 'localhost'},
-                              capture_output=True, text=True, timeout=900, check=False)
+        done = subprocess.run(
+            [
+                'java',
+                '-Xmx2g',
+                '-XX:TieredStopAtLevel=1',
+                *opened,
+                *(f'-D{key}={value}' for key, value in settings.items()),
+                '-cp',
+                f'{spark_jars()}/*',
+                str(Path(__file__).with_name('SparkQuery.java')),
+                *arguments,
+            ],
+            cwd=work,
+            env=os.environ | {'SPARK_LOCAL_IP': '127.0.0.1', 'SPARK_LOCAL_HOSTNAME': 'localhost'},
+            capture_output=True,
+            text=True,
+            timeout=900,
+            check=False,
+        )
         if done.returncode:
-            raise RuntimeError('Spark failed:\n' + '\n'.join(line for line in done.stderr.splitlines() if not line.startswith('\tat'))[-3000:])
-        return [[json.loads(line) for line in (work / f'{number}.jsonl').read_text().splitlines()] for number in range(len(questions))]
+            raise RuntimeError(
+                'Spark failed:\n' + '\n'.join(line for line in done.stderr.splitlines() if not line.startswith('\tat'))[-3000:]
+            )
+        return [
+            [json.loads(line) for line in (work / f'{number}.jsonl').read_text().splitlines()] for number in range(len(questions))
+        ]
 
 
 if __name__ == '__main__':

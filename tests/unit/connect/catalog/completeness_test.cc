@@ -65,7 +65,7 @@ TEST_F(Sites, NothingAdvancesWhileTheHeartbeatIsInDoubt) {
 TEST_F(Sites, ASiteWaitsUntilAMinuteAfterItsInputWorksAgain) {
   const auto report = [&](std::int64_t minute, std::vector<fleet::Remark> problems) {
     const std::string json =
-        fleet::encode(fleet::Report{.version = "0.4.0", .site = "ams", .problems = std::move(problems)});
+        fleet::encode(fleet::Report{.version = "0.4.0", .site = "ams", .run = "1", .problems = std::move(problems)});
     sites.take_report("a", fleet::encode_report_record(json, start_ms + minute * minute_ms, false));
   };
   report(0, {});
