@@ -68,8 +68,9 @@ def doors(site, now):
 def tell_health(site, *problems):
     told = {'version': VERSION, 'site': site, 'host': f'{site}-pi', 'run': '1',
             'problems': [{'subject': 'input site', 'text': text} for text in problems]}
-    world.topic('edgelog.sites', [{'key': f'report/{site}', 'value': json.dumps({'v': 1, 'received_ms': now_ms(), 'report': told})},
-                                  {'key': f'labels/{site}', 'value': json.dumps({'v': 1, 'labels': {'region': 'west'}})}])
+    values = {'report': {'received_ms': now_ms(), 'report': told}, 'labels': {'labels': {'region': 'west'}}}
+    world.topic('edgelog.sites', [{'key': f'{kind}/{site}', 'value': json.dumps({'v': 1, **value})}
+                                  for kind, value in values.items()])
 
 
 def furnish(site):

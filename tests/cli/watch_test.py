@@ -23,7 +23,8 @@ class Case(unittest.TestCase):
     def setUp(self):
         """A new destination would be told the alerts that another test has left open."""
         if 'edgelog.alerts' in world.run('topic', 'list', '--show', 'all', '--names').stdout:
-            world.produce('edgelog.alerts', ({'key': key} for key in {row['key'] for row in world.rows('consume', 'edgelog.alerts')}))
+            keys = {row['key'] for row in world.rows('consume', 'edgelog.alerts')}
+            world.produce('edgelog.alerts', ({'key': key} for key in keys))
 
     def watch(self, settings='', **more):
         watch = start_watch(world.bin, world.folder, world.log.brokers, settings, **{'alert_after': '1s', **more})
@@ -91,7 +92,8 @@ class Failures(Case):
         sites.beat(online=False)
         until(lambda: titles(hook), 'the alert arrives')
         self.assertEqual(metrics(standby.url)['edgelog_watch_messages_total'], 0)
-        until(lambda: f'"id":{hook.posts[-1]["id"].split("-")[1]}}}' in world.run('consume', 'edgelog.alerts').stdout, 'it is marked')
+        mark = f'"id":{hook.posts[-1]["id"].removeprefix("alerts-")}}}'
+        until(lambda: mark in world.run('consume', 'edgelog.alerts').stdout, 'it is marked')
         active.kill()
         sites.beat(online=True)
         until(lambda: len(titles(hook)) > 1, 'the resolve arrives')

@@ -44,7 +44,7 @@ class MailServer:
     def __exit__(self, *_):
         self.controller.stop()
 
-    async def handle_DATA(self, _server, _session, envelope):  # noqa: N802
+    async def handle_DATA(self, _server, _session, envelope):
         self.envelopes.append(envelope)
         self.mails.append(email.message_from_bytes(envelope.content, policy=email.policy.default))
         return '250 OK'
