@@ -20,7 +20,7 @@ RUN apt-get update \
  && useradd --system --uid 900 --home-dir /data edgelog \
  && install -d -o edgelog -g edgelog /data /secrets /site /for
 # A new volume gets the owner of its mount point. docker-compose.yml hands out secrets through these.
-RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console streams connect overheating who-is-in \
+RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console watch streams connect overheating who-is-in \
       agent-1 agent-2 agent-3 site-1 site-2 site-3 devices-1 devices-2 devices-3
 COPY --from=build /src/build/package/bin/ /usr/local/bin/
 COPY deploy/ /opt/edgelog/deploy/

@@ -94,6 +94,7 @@ services:
       - secrets-broker:/for/broker
       - secrets-gateway:/for/gateway
       - secrets-console:/for/console
+      - secrets-watch:/for/watch
       - secrets-streams:/for/streams
       - secrets-connect:/for/connect
       - secrets-overheating:/for/overheating
@@ -217,6 +218,18 @@ services:
       timeout: 5s
       retries: 5
 
+  # Lists the devices. For alerts by mail or webhook, mount a file with [[notify]] tables over watch.toml.
+  watch:
+    <<: *edgelog
+    command: ["edgelog", "watch", "--config", "/opt/edgelog/deploy/compose/watch.toml", "--brokers", *log , "--kafka-config", "/secrets/kafka.toml", "--workers", "streams:9500,connect:8083", "--admin", "127.0.0.1:8091"]
+    depends_on: {users: {condition: service_completed_successfully}}
+    volumes: ["secrets-watch:/secrets:ro"]
+    healthcheck:
+      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:8091/readyz"]
+      interval: 5s
+      timeout: 5s
+      retries: 12
+
   # Three sites: each a Mosquitto, an agent in front of it, and devices that connect to the agent. Those of the first
   # keep an event until the agent confirms it, the others until MQTT acknowledges it.
   site-1:
@@ -338,6 +351,7 @@ volumes:
   secrets-broker:
   secrets-gateway:
   secrets-console:
+  secrets-watch:
   secrets-streams:
   secrets-connect:
   secrets-overheating:

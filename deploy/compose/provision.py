@@ -22,7 +22,7 @@ import logins
 MOUNT = Path('/secrets')  # where each service has its own volume
 SITES = (1, 2, 3)
 BROKER_NAMES = ['localhost', '127.0.0.1', 'broker', 'broker-2', 'broker-3']
-PROGRAMS = ('gateway', 'console', 'streams', 'connect')
+PROGRAMS = ('gateway', 'console', 'watch', 'streams', 'connect')
 EXAMPLES = {'overheating': ('climate', 'alarms'), 'who-is-in': ('doors', 'building')}  # input and output
 
 

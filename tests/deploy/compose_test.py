@@ -30,7 +30,7 @@ SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
 ONCE = {'secrets', 'users', 'invitations'}  # they end when their work is done
-SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'streams', 'connect', 'overheating', 'who-is-in',
+SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'watch', 'streams', 'connect', 'overheating', 'who-is-in',
             *(f'{what}-{k}' for what in ('site', 'agent', 'devices') for k in (1, 2, 3))}
 DURABLE = {**{name: '/data' for name in ('console', 'connect', *BROKERS)}, **{name: '/var/lib/kafka/data' for name in APACHE},
            **{f'agent-{k}': '/data' for k in (1, 2, 3)}, **{f'site-{k}': '/site' for k in (1, 2, 3)}}
