@@ -112,7 +112,9 @@ class Access(unittest.TestCase):
         tokens = ['', 'wrong', *((world.folder / f'{right}.token').read_text().strip() for right in ('state', 'events'))]
         state, events = [401, 401, 200, 200], [401, 401, 403, 200]
         for path, expected in (('/', [200] * 4), ('/metrics', state), ('/api/v1/topics/climate/settings', state),
-                               ('/api/v1/topics/climate/messages', events), ('/api/v1/topics/climate/series', events)):
+                               ('/api/v1/topics/climate/messages', events), ('/api/v1/topics/climate/series', events),
+                               ('/api/v1/topics/climate/csv', events), ('/api/v1/devices', events),
+                               ('/api/v1/devices/csv', events)):
             self.assertEqual([status_of(secure, path, Authorization=f'Bearer {token}') for token in tokens], expected, path)
         self.assertEqual(console.stop(), 0)
 
