@@ -12,7 +12,7 @@ function currency(row, lake, now) {
 
 const tables = (lake, now) => table({ caption: `Tables of ${lake.name}`, rows: lake.tables, key: (row) => row.name,
   columns: [
-    { name: 'Table', narrow: 'main', cell: (row) => ['topics.', link('topics', row.name)] },
+    { name: 'Table', narrow: 'main', cell: (row) => link('topics', row.name) },
     { name: 'Current as of', narrow: 'side', cell: (row) => currency(row, lake, now) },
     { name: 'Rows', num: true, cell: (row) => count(row.rows) },
     { name: 'Waiting in the log', num: true, cell: (row) => count(row.waiting) },
@@ -34,7 +34,7 @@ function start(lake, data) {
       h('code', {}, `[lake.${lake.name}.catalog]`), ' to the settings of edgelog-connect.'));
   }
   return h('section', { class: 'commands' }, h('h2', {}, 'First query'),
-    h('p', {}, 'Run these two commands on your own computer. ', data.shows_token
+    h('p', { class: 'lead' }, 'Run these two commands on your own computer. ', data.shows_token
       ? 'The second holds a token that reads the tables, so treat it like a password.'
       : 'Replace YOUR-TOKEN with a token from the operator.'),
     lake.commands.map((line) => h('code', {}, line)));

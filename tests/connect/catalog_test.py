@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import ssl
 import subprocess
 import sys
@@ -51,7 +52,7 @@ class Lake(harness.TestCase):
         self.port = free_port()
         for topic in ('climate', 'doors'):
             self.world.create(topic, 2)
-            self.world.produce(topic, [(f'ams/d{n % 3}', {'n': n}) for n in range(100)])
+            self.world.produce(topic, [(f'ams/d{n % 3}', {'n': n, 'temperature_c': 21.5}) for n in range(100)])
         self.worker = self.start_worker(['climate', 'doors'])
         self.await_rows(200)
 
@@ -170,6 +171,21 @@ class Catalogs(Lake):
             lake['commands'][1], self.folder / 'analyst', 'SELECT sum(length(noise)) FROM lake.topics.climate;'
         )
         self.assertRegex(answer, r'(?s)ams +│ +100 .*rtm +│ +5000 .*10000000')
+
+        self.world.create('edgelog.fleet')
+        self.world.produce('edgelog.fleet', [heartbeat('slow-agent', 11, 5, 0)])
+        queries = ''.join(re.findall(r'```sql\n(.*?)```', (harness.ROOT / 'docs/lake.md').read_text(), re.S))
+        self.world.wait(lambda: 'slow-agent' in page('state'), 'the site')
+        answer = lake_readers.shell_with_duckdb(lake['commands'][1], self.folder / 'analyst', queries)
+        self.assertRegex(answer, r'(?s)celsius.*21\.5.*slow-agent +│ its backlog')
+
+    def test_without_serving_files_it_gives_out_no_keys(self):
+        self.worker.process.stop()
+        self.worker.file.write_text(self.worker.file.read_text().replace('tokens_file', 'serve_files = false\ntokens_file'))
+        self.worker.start()
+        self.await_rows(200)
+        table = json.loads(self.ask('/v1/namespaces/topics/tables/doors')[1])
+        self.assertEqual((table['config'], table['metadata']['location']), ({}, f'file://{self.folder}/a lake/topics/doors'))
 
     def test_tokens_do_not_travel_unencrypted(self):
         worker = self.world.worker(f'[lake.a]\ntopics = ["a"]\nurl = "{self.folder}/a"\n'

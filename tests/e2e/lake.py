@@ -185,18 +185,8 @@ class Pipeline(contextlib.ExitStack):
         late.link.cut()
         seconds = 12 if self.args.short else 70
         for site in self.sites:
-            site.play(
-                'nordwijk',
-                '--part',
-                f'{site.k}/3',
-                '--rate',
-                str(total // 3 // seconds),
-                '--rows',
-                str(total),
-                '--resend',
-                '1s',
-                *(part for file in files for part in ('--input', file)),
-            )
+            site.play('nordwijk', '--part', f'{site.k}/3', '--rate', str(total // 3 // seconds), '--rows', str(total),
+                      '--resend', '1s', *(part for file in files for part in ('--input', file)))
         wait_until(lambda: any(self.rows_stored(0)), 'the first rows', 120, self.workers)
         turns = itertools.count()
         while any(site.devices.running() for site in self.sites) or sum(self.disturbed.values()) < 2:
@@ -259,14 +249,12 @@ def read_everywhere(pipeline, expected):
     good, everything = True, 'SELECT * FROM {table}'
     for name in pipeline.places('topics.any'):
         tables = [pipeline.places(f'topics.{topic}')[name] for topic in TOPICS]
-        good &= compare(
-            'DuckDB', name, (row for table in tables for row in lake_readers.duckdb_rows(table, everything)), expected
-        )
-        good &= compare('PyIceberg', name, (row for table in tables for row in lake_readers.pyiceberg_rows(table)), expected)
+        answers = {'DuckDB': (lake_readers.duckdb_rows(table, everything) for table in tables),
+                   'PyIceberg': map(lake_readers.pyiceberg_rows, tables)}
         if pipeline.args.full:
-            good &= compare(
-                'Spark', name, itertools.chain(*lake_readers.spark_rows(*((table, everything) for table in tables))), expected
-            )
+            answers['Spark'] = lake_readers.spark_rows(*((table, everything) for table in tables))
+        for reader, rows in answers.items():
+            good &= compare(reader, name, itertools.chain.from_iterable(rows), expected)
     return good
 
 

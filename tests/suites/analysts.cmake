@@ -11,3 +11,4 @@ edgelog_script(e2e.lake.full LABEL full TIMEOUT 3600 COMMAND ${PYTHON3} tests/e2
 edgelog_script(e2e.lake.apache_kafka LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/lake.py --bin ${CMAKE_BINARY_DIR}/bin --short --log apache-kafka)
 edgelog_script(deploy.setup.lake LABEL e2e COMMAND ${PYTHON3} tests/deploy/setup_lake_test.py --bin ${CMAKE_BINARY_DIR}/bin)
+edgelog_script(cli.browser.lake LABEL full COMMAND ${PYTHON3} tests/cli/lake_browser_test.py --bin ${CMAKE_BINARY_DIR}/bin)

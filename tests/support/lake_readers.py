@@ -32,6 +32,7 @@ PYICEBERG = '0.12.0'
 DUCKDB = '1.5.5'
 SPARK = '4.1.4'
 ICEBERG = '1.12.0'
+SQLITE_JDBC = '3.50.3.0'
 REGION = 'us-east-1'
 # DuckDB normally downloads these at first use, and neither Debian nor conda-forge has iceberg or avro. The copies on
 # PyPI are packaged by a third party, but DuckDB loads an extension only if it carries the signature of DuckDB's makers.
@@ -94,10 +95,13 @@ def from_maven(name: str, *coordinates: str) -> Path:
     return Path(packages.made(name, install)) / 'lib'
 
 
-def spark_jars() -> Path:
-    return from_maven(f'spark-{SPARK}-iceberg-{ICEBERG}', f'org.apache.spark:spark-sql_2.13:{SPARK}',
-                      f'org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:{ICEBERG}',
-                      f'org.apache.iceberg:iceberg-aws-bundle:{ICEBERG}')
+def spark_jars() -> str:
+    """Returns the class path."""
+    spark = from_maven(f'spark-{SPARK}-iceberg-{ICEBERG}', f'org.apache.spark:spark-sql_2.13:{SPARK}',
+                       f'org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:{ICEBERG}',
+                       f'org.apache.iceberg:iceberg-aws-bundle:{ICEBERG}')
+    sqlite = from_maven(f'sqlite-jdbc-{SQLITE_JDBC}', f'org.xerial:sqlite-jdbc:{SQLITE_JDBC}')
+    return f'{spark}/*:{sqlite}/*'
 
 
 def require(spark: bool = False) -> None:
@@ -196,9 +200,9 @@ def spark_place(place: Place, name: str, work: Path) -> tuple[dict[str, str], st
         own = {'type': 'hadoop', 'warehouse': str(place.path.parent)}
         table = f'{name}.`{place.path.name}`'
     elif isinstance(place, Bucket):
-        # Without a catalog Spark needs Hadoop's S3 file system. Registered in a catalog in memory, a table needs none.
-        own = {'catalog-impl': 'org.apache.iceberg.inmemory.InMemoryCatalog', 'io-impl': 'org.apache.iceberg.aws.s3.S3FileIO',
-               **bucket_properties(place)}
+        # By its path, Spark would need Hadoop's S3 file system. So the table is registered in a catalog in SQLite.
+        own = {'type': 'jdbc', 'uri': f'jdbc:sqlite:{work}/{name}.db', 'warehouse': place.url,
+               'io-impl': 'org.apache.iceberg.aws.s3.S3FileIO', **bucket_properties(place)}
         table = f'{name}.registered.events'
     else:
         own = {'type': 'rest', 'uri': place.uri, 'token': place.token}
@@ -246,32 +250,15 @@ def spark_rows(*questions: tuple[Place, str]) -> list[list[Row]]:
             arguments += [f'{number}.jsonl', query.replace('{table}', table)]
         opened = [f'--add-opens=java.base/{package}=ALL-UNNAMED'
                   for package in ('java.lang', 'java.lang.invoke', 'java.nio', 'java.util', 'sun.nio.ch', 'sun.util.calendar')]
-        done = subprocess.run(
-            [
-                'java',
-                '-Xmx2g',
-                '-XX:TieredStopAtLevel=1',
-                *opened,
-                *(f'-D{key}={value}' for key, value in settings.items()),
-                '-cp',
-                f'{spark_jars()}/*',
-                str(Path(__file__).with_name('SparkQuery.java')),
-                *arguments,
-            ],
-            cwd=work,
-            env=os.environ | {'SPARK_LOCAL_IP': '127.0.0.1', 'SPARK_LOCAL_HOSTNAME': 'localhost'},
-            capture_output=True,
-            text=True,
-            timeout=900,
-            check=False,
-        )
+        command = ['java', '-Xmx2g', '-XX:TieredStopAtLevel=1', *opened, *(f'-D{key}={value}' for key, value in settings.items()),
+                   '-cp', spark_jars(), str(Path(__file__).with_name('SparkQuery.java')), *arguments]
+        environment = os.environ | {'SPARK_LOCAL_IP': '127.0.0.1', 'SPARK_LOCAL_HOSTNAME': 'localhost'}
+        done = subprocess.run(command, cwd=work, env=environment, capture_output=True, text=True, timeout=900, check=False)
         if done.returncode:
-            raise RuntimeError(
-                'Spark failed:\n' + '\n'.join(line for line in done.stderr.splitlines() if not line.startswith('\tat'))[-3000:]
-            )
-        return [
-            [json.loads(line) for line in (work / f'{number}.jsonl').read_text().splitlines()] for number in range(len(questions))
-        ]
+            said = '\n'.join(line for line in done.stderr.splitlines() if not line.lstrip().startswith('at '))
+            raise RuntimeError(f'Spark failed:\n{said[-3000:]}')
+        answers = ((work / f'{number}.jsonl').read_text() for number in range(len(questions)))
+        return [[json.loads(line) for line in answer.split('\n') if line] for answer in answers]
 
 
 if __name__ == '__main__':
