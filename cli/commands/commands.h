@@ -65,6 +65,7 @@ Status user_remove(Call& call);
 Status quota_list(Call& call);
 Status quota_set(Call& call);
 Status quota_remove(Call& call);
+Status lake_erase(Call& call);
 Status consume(Call& call);
 Status produce(Call& call);
 Status backup_command(Call& call);

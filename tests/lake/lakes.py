@@ -1,0 +1,80 @@
+"""What the tests of the lake's writer share: a broker, workers, and the table as PyIceberg and DuckDB read it."""
+import json
+import subprocess
+import sys
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'connect'))
+import harness
+import lake_readers
+
+# isort: split
+from world import Worker, World
+
+Record = dict[str, Any]  # the arguments of the Python client's produce()
+
+
+class LakeTest(harness.TestCase):
+    """Each test has a broker of its own, and a lake named `test` in the folder `self.lake`."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        lake_readers.require()
+        self.world = self.enterContext(World(str(self.bin)))
+        self.lake = self.folder / 'lake'
+
+    def worker(self, *topics: str, more: str = '', store: str = '') -> Worker:
+        store = store or f'url = "{self.lake}"\n'
+        every = '' if 'commit_every' in more else 'commit_every = "100ms"\n'
+        return self.world.worker(f'[lake.test]\ntopics = {json.dumps(topics)}\n{store}{every}{more}\n').start()
+
+    def send(self, topic: str, records: Iterable[Record]) -> None:
+        from confluent_kafka import Producer
+        producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': True, 'log_level': 2})
+        producer.list_topics(topic, 30)
+        failures: list[object] = []
+        for record in records:
+            producer.produce(topic, on_delivery=lambda error, _: error and failures.append(error), **record)
+        self.assertEqual((producer.flush(120), failures), (0, []))
+
+    def place(self, topic: str) -> lake_readers.Folder:
+        return lake_readers.Folder(self.lake / 'topics' / topic)
+
+    def metadata(self, topic: str) -> dict[str, Any]:
+        """The newest version, or nothing. This is much cheaper than a reader."""
+        folder = self.place(topic).path / 'metadata'
+        try:
+            return dict(json.loads((folder / f'v{(folder / "version-hint.text").read_text()}.metadata.json').read_text()))
+        except FileNotFoundError:
+            return {}
+
+    def total(self, topic: str, what: str = 'records') -> int:
+        snapshots = self.metadata(topic).get('snapshots')
+        return int(snapshots[-1]['summary'][f'total-{what}']) if snapshots else -1
+
+    def await_rows(self, topic: str, count: int) -> None:
+        running = [worker.process for worker in self.world.workers if worker.process.running()]
+        harness.wait_until(lambda: self.total(topic) == count, f'{count} rows in {topic}', 90, running)
+
+    def rows(self, topic: str, **scan: Any) -> list[dict[str, Any]]:
+        rows = lake_readers.pyiceberg_table(self.place(topic)).scan(**scan).to_arrow().to_pylist()
+        return sorted(rows, key=lambda row: (row['kafka_partition'], row['kafka_offset']))
+
+    def values(self, topic: str, column: str = 'n') -> list[Any]:
+        return sorted(row[column] for row in self.rows(topic))
+
+    def await_state(self, worker: Worker, state: str, reason: str = '') -> str:
+        def reached() -> bool:
+            return worker.state('test') == state and reason in worker.reason('test')
+        self.world.wait(reached, f'the state {state}: {reason}', 90)
+        return worker.reason('test')
+
+    def edgelog(self, *words: object, stdin: str = '') -> subprocess.CompletedProcess[str]:
+        return self.call('edgelog', *words, '--brokers', self.world.brokers, stdin=stdin)
+
+
+def numbered(numbers: Iterable[int], **more: Any) -> list[Record]:
+    return [{'key': f'site{n % 3}/device{n % 7}', 'value': json.dumps({'n': n}), **more} for n in numbers]

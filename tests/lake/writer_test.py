@@ -1,0 +1,229 @@
+#!/usr/bin/env python3
+"""The lake's writer as an operator meets it: workers that die, topics and stores that change, and erasing."""
+import json
+import shutil
+import signal
+import sys
+
+from lakes import LakeTest, harness, lake_readers, numbered
+
+# isort: split
+import buckets
+
+
+class Copying(LakeTest):
+    def test_new_topics_partitions_and_transactions(self):
+        from confluent_kafka import Producer
+        self.world.create('climate')
+        worker = self.worker('climate', 'doors')
+        self.await_state(worker, 'running', 'topic doors does not exist')
+        self.assertEqual(self.rows('climate'), [])
+        producer = Producer({'bootstrap.servers': self.world.brokers, 'transactional.id': 'test', 'log_level': 2})
+        producer.init_transactions(30)
+        for n, end in enumerate([producer.abort_transaction, producer.commit_transaction]):
+            producer.begin_transaction()
+            producer.produce('climate', json.dumps({'n': n}))
+            producer.flush(30)
+            end(30)
+        self.send('climate', [{'headers': {'edgelog.fence': 'x'}}])
+        self.world.wait(lambda: json.loads(self.metadata('climate')['properties']['edgelog.positions'])['0'][0] == 5, 'the fence')
+        self.assertEqual(self.values('climate'), [1])
+        self.world.create('doors', 2)
+        self.assertEqual(self.edgelog('topic', 'set', 'climate', '--partitions', 2, '--yes').returncode, 0)
+        self.send('doors', numbered(range(50)))
+        self.send('climate', numbered([2], partition=1))
+        self.await_rows('doors', 50)
+        self.await_rows('climate', 2)
+        self.world.expect(lambda: worker.metric('records_total', 'test'), 52)
+        self.assertIn('2 of 2 tables exist, with 52 rows', worker.check()[1])
+
+    def test_a_frozen_and_a_killed_worker_repeat_nothing(self):
+        self.world.create('climate', 3)
+        workers = [self.worker('climate'), self.worker('climate')]
+        self.world.wait(lambda: sorted(w.state('test') for w in workers) == ['running', 'standby'], 'one writer')
+        first, second = sorted(workers, key=lambda worker: worker.state('test'))
+        self.send('climate', numbered(range(1000)))
+        first.process.signal(signal.SIGSTOP)
+        self.send('climate', numbered(range(1000, 2000)))
+        self.await_rows('climate', 2000)
+        first.process.signal(signal.SIGCONT)
+        self.send('climate', numbered(range(2000, 3000)))
+        second.process.kill()
+        self.send('climate', numbered(range(3000, 4000)))
+        self.await_rows('climate', 4000)
+        self.assertEqual(self.values('climate'), list(range(4000)))
+
+    def test_a_recreated_topic_waits_for_a_person(self):
+        self.world.create('doors')
+        worker = self.worker('doors')
+        self.send('doors', numbered(range(5)))
+        self.await_rows('doors', 5)
+        worker.process.signal(signal.SIGSTOP)
+        self.assertEqual(self.edgelog('topic', 'delete', 'doors', '--yes').returncode, 0)
+        self.world.create('doors')
+        self.send('doors', numbered(range(100, 120)))
+        worker.process.signal(signal.SIGCONT)
+        reason = self.await_state(worker, 'stopped', 'was the topic deleted')
+        self.assertEqual(self.values('doors'), list(range(5)))
+        worker.process.stop()
+        setting = reason[reason.index('start_over'):reason.index(']') + 1]
+        worker = self.worker('doors', more=setting)
+        self.await_rows('doors', 25)
+        worker.process.stop()
+        self.worker('doors', more=setting)
+        self.send('doors', numbered([120]))
+        self.await_rows('doors', 26)
+        self.assertEqual(self.values('doors'), [*range(5), *range(100, 121)])
+
+    def test_a_restored_log_is_followed_after_the_take_over(self):
+        self.world.create('doors')
+        worker = self.worker('doors')
+        self.send('doors', numbered(range(10)))
+        backup = self.folder / 'backup'
+        self.assertEqual(self.edgelog('backup', backup).returncode, 0)
+        self.send('doors', numbered(range(10, 15)))
+        self.await_rows('doors', 15)
+        worker.process.stop()
+        self.world.broker.stop()
+        shutil.rmtree(self.world.data / 'broker')
+        restored = self.call('edgelog', 'restore', backup, '--data', self.world.data / 'broker')
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.world.start_broker()
+        self.send('doors', numbered(range(100, 120)))
+        version = self.metadata('doors')['properties']['edgelog.version']
+        (self.world.data / 'paused').touch()
+        self.await_state(worker.start(), 'waiting', '--take-over')
+        self.assertEqual(self.metadata('doors')['properties']['edgelog.version'], version)
+        (self.world.data / 'paused').unlink()
+        self.await_rows('doors', 35)
+        self.assertEqual(self.values('doors'), [*range(15), *range(100, 120)])
+
+    def test_a_lost_folder_is_not_taken_for_an_empty_lake(self):
+        self.world.create('doors')
+        worker = self.worker('doors')
+        self.send('doors', numbered(range(5)))
+        self.await_rows('doors', 5)
+        self.world.wait(lambda: '"committed":5' in self.edgelog('group', 'describe', 'connect-test.lake', '--json').stdout, 'the lag')
+        worker.process.stop()
+        moved = self.lake.rename(self.folder / 'moved with spaces')
+        self.send('doors', numbered([5]))
+        self.await_state(worker.start(), 'waiting', 'mount the folder')
+        self.assertFalse(self.lake.exists())
+        worker.process.stop()
+        self.lake = moved
+        self.worker('doors')
+        self.await_rows('doors', 6)
+        self.assertEqual(self.values('doors'), list(range(6)))
+        self.assertEqual(lake_readers.duckdb_rows(self.place('doors'), 'SELECT sum(n) AS n FROM {table}'), [{'n': 15}])
+
+
+class Erasing(LakeTest):
+    def decoded(self):
+        """Every file below the lake, as text."""
+        import pyarrow.parquet
+        parts = []
+        for path in self.lake.rglob('*'):
+            if path.suffix == '.parquet':
+                file = pyarrow.parquet.ParquetFile(path)
+                parts += [repr(file.read().to_pylist()), repr(file.metadata.to_dict()),
+                          repr([column.dictionary.to_pylist() for column in self.dictionaries(path)])]
+            elif path.is_file():
+                parts.append(path.read_bytes().decode('latin-1'))
+        return '\n'.join(parts)
+
+    def dictionaries(self, path):
+        import pyarrow.parquet
+        texts = [field.name for field in pyarrow.parquet.read_schema(path) if str(field.type) in ('string', 'binary')]
+        return [chunk for column in pyarrow.parquet.ParquetFile(path, read_dictionary=texts).read(texts) for chunk in column.chunks]
+
+    def erase(self, *words):
+        done = self.edgelog('lake', 'erase', 'doors', *words, '--yes')
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def test_no_file_decodes_to_the_value(self):
+        badge = '47110815471'
+        self.world.create('doors', 2, **{'retention.ms': '86400000'})
+        self.assertIn('no lake keeps the topic doors', self.edgelog('lake', 'erase', 'doors', '--where', 'badge=1', '--yes').stderr)
+        worker = self.worker('doors')
+        named = ['{"badge":B}', '{"badge":B.0}', '{"badge":"B"}', '{"Badge":B}', '{"who":{"badge":"B"}}', '{"badge":[1,B]}',
+                 '{"badge":B,"badge":1}', 'card B denied', '{"who":[{"badge":"\\u0034' + badge[1:] + '"}]}']
+        for month, value in enumerate(named * 2):
+            self.send('doors', [{'key': 'ams/door', 'value': value.replace('B', badge).replace(badge + 'adge', 'Badge'),
+                                 'headers': {'edgelog.clock': 'ok', 'edgelog.time': str(1_700_000_000_000 + month % 2 * 3_000_000_000)}},
+                                *numbered([month])])
+            self.await_rows('doors', 2 * month + 2)
+        self.send('doors', [{'key': f'ams/{badge}'}, {'key': 'ams/door', 'value': f'{{"n":18,"note":"lost card {badge}"}}'}])
+        self.await_rows('doors', 38)
+        self.assertIn(badge, self.decoded())
+        refused = self.edgelog('lake', 'erase', 'doors', '--where', f'badge={badge}')
+        self.assertEqual((refused.returncode != 0, self.total('doors')), (True, 38))
+
+        said = self.erase('--where', f'badge={badge}')
+        self.assertIn('Erased 19 rows of doors from the lake test.', said)
+        self.assertIn('still in the column note of 1 row', said)
+        self.assertIn("passes the topic's retention by 20", said)
+        self.assertEqual(self.values('doors'), list(range(19)))
+        self.assertEqual(json.loads(self.erase('--where', f'badge={badge}', '--anywhere', '--json'))['rows'], 1)
+        self.assertEqual(self.values('doors'), list(range(18)))
+        self.assertNotIn(badge, self.decoded())
+        self.assertNotIn(badge, repr(self.world.read('edgelog.connect.erasures')))
+
+        # The badge goes to somebody else, and the table is rebuilt from the log.
+        worker.process.stop()
+        self.send('doors', [{'value': f'{{"n":99,"badge":{badge}}}'}])
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        self.await_rows('doors', 19)
+        self.assertEqual(self.values('doors'), [*range(18), 99])
+
+    def test_a_stopped_lake_obeys_later_and_the_command_says_so(self):
+        self.world.create('doors')
+        worker = self.worker('doors', more='commit_every = "1h"')
+        self.await_state(worker, 'running')
+        self.send('doors', numbered(range(30)))
+        self.assertIn('Erased 10 rows', self.erase('--where', 'site=site1'))
+        worker.process.stop()
+        late = self.edgelog('lake', 'erase', 'doors', '--where', 'n=3', '--yes', '--wait', '1s')
+        self.assertEqual(late.returncode, 1)
+        self.assertIn('the lake test has not finished', late.stderr)
+        worker.start()
+        self.await_rows('doors', 19)
+        self.assertEqual(self.values('doors'), [n for n in range(30) if n % 3 != 1 and n != 3])
+
+
+class Buckets(LakeTest):
+    def test_lost_answers_wrong_keys_and_a_missing_bucket(self):
+        store = self.enterContext(buckets.SeaweedFS(self.folder / 's3'))
+        relay = self.enterContext(buckets.Relay(store))
+        self.world.create('doors', 2)
+        self.send('doors', numbered(range(100)))
+        wrong = self.folder / 'wrong'
+        wrong.write_text(f'aws_access_key_id = {store.access_key}\naws_secret_access_key = wrong\n')
+        for settings, remedy in [(store.toml('lake').replace(str(store.credentials_file), str(wrong)), 'key'),
+                                 (store.toml('lake').replace('s3://edgelog', 's3://absent'), 'bucket')]:
+            worker = self.worker('doors', store=settings)
+            print(self.await_state(worker, 'waiting', remedy))
+            self.assertNotEqual(worker.check()[0], 0)
+            worker.process.stop()
+        worker = self.worker('doors', store=relay.toml('lake'))
+        self.await_state(worker, 'running')
+        relay.fail_share = 0.05
+        for step in range(1, 15):
+            self.send('doors', numbered(range(step * 100, step * 100 + 100)))
+        self.world.wait(lambda: 'retrying in' in worker.process.tail(1000), 'a fault')
+        relay.fail_share = 0
+        self.world.wait(lambda: (worker.state('test'), worker.metric('lag_records', 'test')) == ('running', 0), 'the end', 180)
+        self.assertIn('Erased 1 row', self.edgelog('lake', 'erase', 'doors', '--where', 'n=0', '--yes').stdout)
+        place = lake_readers.Bucket('s3://edgelog/lake/topics/doors', store.endpoint, store.access_key, store.secret_key)
+        self.assertEqual(sorted(lake_readers.pyiceberg_table(place).scan().to_arrow()['n'].to_pylist()), list(range(1, 1500)))
+
+    def test_a_store_that_ignores_conditions_is_refused(self):
+        store = self.enterContext(buckets.Garage(self.folder / 's3'))
+        self.world.create('doors')
+        print(self.await_state(self.worker('doors', store=store.toml('lake')), 'waiting', 'condition'))
+        self.assertEqual(store.objects('lake/topics'), {})
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())

@@ -1,0 +1,178 @@
+// From a record to its row, through a Parquet file, and out of it again by a request to erase.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "common/base/prng.h"
+#include "connect/lake/parquet/writer.h"
+#include "connect/lake/requests/exact_numbers.h"
+#include "tests/unit/connect/lake/tables/memory_bucket.h"
+
+namespace edgelog::lake {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+// Each row as "column=value ...", from the column `first` on.
+Texts shown(const Columns& columns, const Rows& rows, std::size_t first) {
+  Texts lines(rows.count);
+  for (std::size_t column = first; column < rows.columns.size(); ++column) {
+    const Cells& cells = rows.columns[column];
+    const Type type = columns[column].type;
+    for (std::size_t i = 0; i < cells.rows.size(); ++i) {
+      const std::int64_t value = cells.values[i];
+      std::string& line = lines[cells.rows[i]];
+      line += fmt::format("{}{}={}", line.empty() ? "" : " ", columns[column].name,
+                          holds_bytes(type)      ? std::string(cells.text(value))
+                          : type == Type::number ? fmt::format("{}", std::bit_cast<double>(value))
+                                                 : std::to_string(value));
+    }
+  }
+  return lines;
+}
+
+struct Sheet {
+  explicit Sheet(const Texts& values, const std::map<std::string, Type>& declared = {})
+      : schema(fixed_columns(), declared) {
+    for (const std::string& value : values)
+      maker.add({0, static_cast<std::int64_t>(rows.count), 1, "ams/7", value}, schema, rows);
+  }
+  Texts fields() const { return shown(schema.columns(), rows, fixed::misfits); }
+
+  Schema schema;
+  RowMaker maker;
+  Rows rows;
+};
+
+TEST(LakeColumns, ASecondTypeGetsASiblingAndTheRestAreMisfits) {
+  const Sheet sheet({R"({"t":21})", R"({"t":"unavailable","site":"x"})", R"({"t":[1],"T":2,"id":9007199254740993})",
+                     R"({"u":1,"u":2,"t_text":true,"v":null})", "21"});
+  EXPECT_THAT(sheet.fields(), testing::ElementsAre("t=21", "t_text=unavailable site_text=x",
+                                                   R"(misfits={"T":2,"id":9007199254740993} t_json=[1])",
+                                                   R"(misfits={"u":1} u=2 t_text_boolean=1)", "raw=21"));
+}
+
+TEST(LakeColumns, ADeclaredTypeHasTheFieldsOwnName) {
+  const Sheet sheet(
+      {R"({"badge":"none","code":7.0})", R"({"badge":9007199254740993})", R"({"badge":2.5})", R"({"badge":3.0})"},
+      {{"badge", Type::integer}, {"code", Type::text}});
+  EXPECT_THAT(sheet.fields(), testing::ElementsAre("badge_text=none code=7.0", "badge=9007199254740993",
+                                                   "badge_number=2.5", "badge=3"));
+  EXPECT_THAT(Schema(sheet.schema.columns(), {{"code", Type::integer}}).undeclared(), testing::ElementsAre("code"));
+}
+
+TEST(LakeColumns, FieldsBeyondTheLimitAreMisfits) {
+  Texts values;
+  for (std::size_t n = 0; n <= field_columns_max; ++n) values.push_back(fmt::format(R"({{"f{}":1}})", n));
+  const Texts rows = Sheet(values).fields();
+  EXPECT_EQ(rows[499], "f499=1");
+  EXPECT_EQ(rows[500], R"(misfits={"f500":1})");
+}
+
+TEST(LakeColumns, OnlyATrustedDeviceTimeBecomesTheEventsTime) {
+  const auto times = [](const Event& event) {
+    Sheet sheet({});
+    sheet.maker.add(event, sheet.schema, sheet.rows);
+    const std::string row = shown(sheet.schema.columns(), sheet.rows, 0)[0];
+    return row.substr(0, row.find("kafka_partition"));
+  };
+  EXPECT_EQ(times({0, 0, 9, {}, {}, "ok", "5"}), "event_time=5000 arrival_time=9000 edgelog_clock=ok ");
+  EXPECT_EQ(times({0, 0, 9, {}, {}, "unset", "5", "7"}), "event_time=7000 arrival_time=7000 edgelog_clock=unset ");
+  EXPECT_EQ(times({0, 0, 9, {}, {}, "ok", "9000000000000000000"}),
+            "event_time=9000 arrival_time=9000 edgelog_clock=unreadable ");
+  EXPECT_EQ(times({0, 0, INT64_MAX, {}, {}}), "");
+}
+
+TEST(LakeColumns, ADoubleLosesNoDigit) {
+  for (const char* kept :
+       {"0.1", "21.100000000000001", "9007199254740992", "1e22", "5e-324", "1.5000000000000000000000", "0e5"})
+    EXPECT_TRUE(exact_double(kept)) << kept;
+  for (const char* lost :
+       {"9007199254740993", "12345678901234567000", "1e999", "1e-999", "0.12345678901234567890123", "1.23456e-323"})
+    EXPECT_FALSE(exact_double(lost)) << lost;
+}
+
+Texts left_after(const Texts& values, const std::string& field, const std::string& value, bool anywhere = false) {
+  Sheet sheet(values);
+  Eraser({{"01", "t", field, "salt", digests_of("salt", value), anywhere}}, Eraser::Reach::all_rows)
+      .erase(sheet.schema.columns(), sheet.rows);
+  Texts left;
+  for (const std::int64_t offset : sheet.rows.cells(fixed::offset).values)
+    left.push_back(values[static_cast<std::size_t>(offset)]);
+  return left;
+}
+
+TEST(LakeEraser, TakesThePersonsRowsAndNoOthers) {
+  const Texts others{R"({"badge":77})",
+                     R"({"badge":0.7})",
+                     R"({"door":7})",
+                     R"({"a":{"badge":1},"b":7})",
+                     R"({"a":[{"badge":1},7]})",
+                     R"({"badge_id":7})",
+                     "{}"};
+  Texts all{R"({"badge":7})", R"({"BADGE":"7"})", R"({"badge":7e0})", R"({"a":{"b":{"badge":[7]}}})",
+            R"([{"badge":"\u0037"}])"};
+  all.insert(all.end(), others.begin(), others.end());
+  EXPECT_EQ(left_after(all, "badge", "7"), others);
+  EXPECT_EQ(left_after(all, "device", "7"), Texts{});
+  EXPECT_EQ(left_after({R"({"who":{"id":"Zoë B"}})", R"({"id":"Zoë B"})"}, "who.id", "Zoë B"),
+            Texts{R"({"id":"Zoë B"})"});
+  EXPECT_EQ(left_after({R"({"a":"to a@b.nl, soon"})", R"({"a":"ba@b.nl"})"}, "mail", "a@b.nl", true),
+            Texts{R"({"a":"ba@b.nl"})"});
+}
+
+Rows random_rows(Prng& chance, const Columns& columns, std::size_t count) {
+  Rows rows;
+  for (std::size_t column = 0; column < columns.size(); ++column) {
+    const std::uint64_t present = chance.below(4), range = std::uint64_t{1} << chance.below(64);
+    std::int64_t value = 0;
+    for (rows.count = 0; rows.count < count; rows.end_row()) {
+      if (chance.chance(1, 1 + rows.count / 100 % 2 * 30))
+        value = static_cast<std::int64_t>(chance.below(range) * 2 - range);
+      if (column > 0 && !chance.chance(present, 3)) continue;
+      switch (columns[column].type) {
+        case Type::text: rows.set_text(column, std::to_string(value)); break;
+        case Type::number: rows.set_number(column, static_cast<double>(value) / 8); break;
+        default: rows.set_integer(column, columns[column].type == Type::boolean ? value / 2 & 1 : value);
+      }
+    }
+  }
+  return rows;
+}
+
+const Columns each_type{
+    {"a", Type::integer}, {"b", Type::time}, {"c", Type::number}, {"d", Type::text}, {"e", Type::boolean}};
+
+std::string file_of(const Rows& rows) {
+  parquet::Writer writer(each_type, parquet::used_columns(rows, {0, rows.count}));
+  writer.add(rows, {0, rows.count / 3});
+  writer.add(rows, {rows.count / 3, rows.count});
+  return writer.finish();
+}
+
+TEST(LakeParquet, ReadsWhatItWrote) {
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    Prng chance(seed);
+    const Rows rows = random_rows(chance, each_type, seed == 0 ? 200'000 : 1 + chance.below(600));
+    Rows back;
+    ASSERT_TRUE(append_file(file_of(rows), each_type, back)) << seed;
+    ASSERT_TRUE(shown(each_type, back, 0) == shown(each_type, rows, 0)) << seed;
+  }
+}
+
+TEST(LakeParquet, NoFlippedBitChangesAValue) {
+  for (std::uint64_t seed = 0; seed < 3; ++seed) {
+    Prng chance(seed);
+    const Rows rows = random_rows(chance, each_type, 40);
+    const std::string file = file_of(rows);
+    for (std::size_t bit = 0; bit < 8 * file.size(); ++bit) {
+      std::string damaged = file;
+      damaged[bit / 8] = static_cast<char>(damaged[bit / 8] ^ (1 << bit % 8));
+      Rows back;
+      if (!append_file(damaged, each_type, back)) continue;
+      ASSERT_EQ(shown(each_type, back, 0), shown(each_type, rows, 0)) << "seed " << seed << ", bit " << bit;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace edgelog::lake
