@@ -7,10 +7,11 @@
 Both read a backlog of copies of the recorded house with one task, and commit each second to a folder. A round's rate
 runs between two snapshots of the table, so neither start is measured. The peer fetches 5,000 records a poll, and
 neither sorts nor partitions its table. Memory, size and the delay until a row is visible come from another
-edgelog-connect, with default settings. Needs a JRE and Maven."""
+edgelog-connect, with default settings. A year of commits is simulated last. Needs a JRE and Maven."""
 import itertools
 import json
 import shutil
+import subprocess
 import sys
 import threading
 import time
@@ -173,6 +174,17 @@ def judge(what: str, figure: str, goal: str, met: bool) -> None:
     say(f'{what}: {figure}; goal {goal}: {"met" if met else "MISSED"}')
 
 
+def simulated_year(bin_dir: Path) -> None:
+    """The unit test prints its figures. It commits each hour here, and each minute in the test lake.year."""
+    test = bin_dir.parent / 'tests/test_connect_lake_tables'
+    if not test.exists():
+        say(f'simulated year: not run, because {test} is not built; ./run test builds it')
+        return
+    done = subprocess.run([test, '--gtest_filter=*AYear*'], capture_output=True, text=True, check=False)
+    figures = [line for line in done.stdout.splitlines() if 'commit' in line and not line.startswith('[')]
+    judge('simulated year', '; '.join(figures), 'fewer than 200 files and steady costs', bool(figures) and not done.returncode)
+
+
 def main() -> int:
     parser = harness.parser(__doc__)
     parser.set_defaults(bin=None)
@@ -222,6 +234,7 @@ def main() -> int:
     judge('memory', f'{memory:.0f} MB against {peer_memory:.0f} MB', '200 MB', memory <= 200)
     judge('visible after', f'at most {delay:.0f} s', '70 s', delay <= 70)
     judge('size', f'{size:.1f} bytes an event', '15', size <= 15)
+    simulated_year(world.bin)
     json_line({'records_per_s': round(ours.median), 'peer_records_per_s': round(theirs.median), 'ratio': round(ratio.median, 2),
                'peak_mb': round(memory), 'peer_peak_mb': round(peer_memory), 'visible_s': round(delay),
                'bytes_per_event': round(size, 1), 'warm_rounds': len(warm), 'recorded': recorded})

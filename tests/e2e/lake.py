@@ -280,7 +280,8 @@ def main():
             pipeline.await_complete(played)
         early = [claim for claim in pipeline.claims if claim[2] != pipeline.count_before(*claim[:2])]
         say(f'workers: {dict(pipeline.disturbed)}')
-        say(f'{len(pipeline.claims)} values of complete_until, {len(early)} too early {early or ""}')
+        if not args.short:
+            say(f'{len(pipeline.claims)} values of complete_until, {len(early)} too early {early or ""}')
         good = read_everywhere(pipeline, expected) and not early
     say('ok' if good else 'FAILED')
     return 0 if good else 1
