@@ -87,15 +87,13 @@ void Coordinator::expire_consumers(At at, Group& group, Effects& effects) {
   evict_consumers(at, group, expired, effects);
 }
 
-// The log never holds a member in the joining epoch: the driver gives it to those from before a restore.
 void Coordinator::resume_consumers(At at, Group& group) {
   ConsumerGroup& consumers = group.consumers;
   bool restored = false;
   for (const auto& [id, member] : consumers.members) {
-    const bool gone = member.ownership.epoch == joining_epoch;
-    restored = restored || gone;
+    restored = restored || member.ownership.epoch == joining_epoch;  // see fenced()
     ConsumerSession& session = consumers.sessions[id];
-    session.expires_at = gone ? at.now : at.now + settings_.consumer_session_timeout;
+    session.expires_at = at.now + settings_.consumer_session_timeout;
     watch_consumers(group, session.expires_at);
   }
   if (restored && consumers.epoch < INT32_MAX / 2) consumers.epoch += restore_epoch_leap;

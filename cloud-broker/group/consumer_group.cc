@@ -1,6 +1,7 @@
 #include "cloud-broker/group/consumer_group.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cloud-broker/group/assignors.h"
 
@@ -28,6 +29,11 @@ std::size_t subscription_bytes(const std::string& member_id, const Subscription&
                     subscription.rack.value_or("").size();
   for (const std::string& topic : subscription.topics) sum += sizeof(std::string) + topic.size();
   return sum;
+}
+
+Ownership fenced(Ownership ownership) {
+  ownership.revoking.merge(ownership.assigned);
+  return {joining_epoch, joining_epoch, {}, std::move(ownership.revoking)};
 }
 
 std::string_view choose_assignor(const std::vector<const Subscription*>& subscriptions) {
@@ -143,7 +149,7 @@ ErrorCode ConsumerGroup::check_commit(const CommitRequest& request) const {
   const auto still_owned = [&](const CommitPartition& each) {
     return granted_by(ownership, {each.offset.topic_id, each.partition}, who.generation);
   };
-  if (who.generation == ownership.epoch ||
+  if ((who.generation == ownership.epoch && ownership.epoch != joining_epoch) ||
       (who.generation < ownership.epoch && std::ranges::all_of(request.partitions, still_owned)))
     return ErrorCode::none;
   return in_transaction ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;

@@ -29,6 +29,10 @@ struct ConsumerSession {
 std::size_t subscription_bytes(const std::string& member_id, const Subscription& subscription);
 inline constexpr std::size_t assigned_partition_bytes = 128;
 
+// For a member from before a restore: it has to join again, and nobody else gets its partitions before it has or its
+// session ends. The log itself never holds a member in the joining epoch.
+Ownership fenced(Ownership ownership);
+
 // The assignor that most of these name, and of equals the first by name.
 std::string_view choose_assignor(const std::vector<const Subscription*>& subscriptions);
 

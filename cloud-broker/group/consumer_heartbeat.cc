@@ -47,7 +47,7 @@ std::optional<ConsumerResponse> identify(const ConsumerGroup& group, const Consu
     const Known holder = group.find_instance(*request.instance_id);
     if (holder != nullptr && !joins)
       return ConsumerResponse{ErrorCode::fenced_instance_id, "Another member has this instance id now."};
-    if (holder != nullptr && (holder->second.ownership.epoch != pausing_epoch || known != nullptr))
+    if (holder != nullptr && (holder->second.ownership.epoch > joining_epoch || known != nullptr))
       return ConsumerResponse{ErrorCode::unreleased_instance_id,
                               "Another member has this instance id, until it leaves or its session ends."};
     if (holder != nullptr || !joins) known = holder;

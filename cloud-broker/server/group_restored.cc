@@ -18,7 +18,7 @@ void GroupService::note_restored(Shard& shard, group::Record& record) const {
   // Members that kept running have positions in the log that was lost. Without their membership they join again and
   // fetch the offsets.
   if (auto* const consumer = std::get_if<group::ConsumerRecord<group::Ownership>>(&record); consumer && consumer->value)
-    consumer->value = group::Ownership{};
+    consumer->value = group::fenced(std::move(*consumer->value));
   auto* const classic = std::get_if<group::GroupRecord>(&record);
   if (classic == nullptr) return;
   auto& snapshot = classic->value;

@@ -143,6 +143,27 @@ TEST_F(Consumers, ASilentOrPausedMemberLosesItsPartitionsWhenItsSessionEnds) {
   EXPECT_EQ(coordinator->timers(), 1U);  // that of the offsets
 }
 
+TEST_F(Consumers, AfterARestoreMembersJoinAgainAndKeepTheirPartitionsButNoEpochOfBeforeCommits) {
+  two.instance_id = "host";
+  settle_both();
+  for (Record& record : log)
+    if (auto* const part = std::get_if<ConsumerRecord<Ownership>>(&record)) part->value = fenced(*part->value);
+  restart();
+  EXPECT_EQ(send(one).error, ErrorCode::fenced_member_epoch);
+  EXPECT_EQ(commit({"one", {}, joining_epoch}, 5), ErrorCode::stale_member_epoch);
+  const std::int32_t before = one.epoch;
+  one = consumer("one");
+  EXPECT_EQ(follow(one), 2U);
+  ConsumerRequest heir = consumer("heir");
+  heir.instance_id = "host";
+  EXPECT_EQ(follow(heir), 2U);
+  const CommittedOffset offset{.topic_id = one.owned->begin()->topic};
+  for (const std::int32_t epoch : {before, before + 100, one.epoch}) {
+    const CommitRequest request{group, {"one", {}, epoch}, {{"t", one.owned->begin()->index, offset}}};
+    EXPECT_EQ(consumers().check_commit(request) == ErrorCode::none, epoch == one.epoch);
+  }
+}
+
 TEST_F(Consumers, AMemberSurvivesSeveralLostResponses) {
   settle_both();
   for (const char* const name : {"x", "y", "z"}) {
