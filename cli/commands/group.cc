@@ -85,12 +85,20 @@ Status group_describe(Call& call) {
   print_line(printable(fmt::format("{}: {}; lag {}, {}", group.name, group_state_text(group),
                                    plural(group.lag, "event"), duration_text(group.lag_ms))));
   if (group.expired > 0) print_line(fmt::format("Retention deleted {}.", plural(group.expired, "unread event")));
+  if (group.type == "consumer")
+    print_line(
+        printable(fmt::format("Its members use group.protocol=consumer, with the assignor {}.", group.assignor)));
   std::map<std::string, std::string> members;
   for (const Member& member : group.members) members[member.id] = member.client + " on " + member.host;
+  const auto reader_of = [&](const Position& position) {
+    if (position.next_member.empty()) return members[position.member];
+    return fmt::format("{}, moving to {}", position.member.empty() ? "none" : members[position.member],
+                       members[position.next_member]);
+  };
   std::vector<Cells> table{{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME LAG", "MEMBER"}};
   for (const Position& p : group.positions)
     table.push_back({p.topic, count_text(p.partition.value()), count_text(p.committed), count_text(p.end),
-                     count_text(p.lag), duration_text(p.lag_ms), members[p.member]});
+                     count_text(p.lag), duration_text(p.lag_ms), reader_of(p)});
   print_table(std::move(table));
   return Ok{};
 }

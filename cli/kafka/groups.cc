@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "common/wire/consumer_group_describe.h"
 #include "common/wire/delete_groups.h"
 #include "common/wire/describe_groups.h"
 #include "common/wire/find_coordinator.h"
@@ -47,17 +48,57 @@ std::string state_of(std::string_view kafka_state) {
   return kafka_state.empty() || kafka_state == "Dead" ? "unknown" : "rebalancing";
 }
 
+std::string address_of(const std::string& client_host) {
+  return client_host.substr(client_host.starts_with('/') ? 1 : 0);
+}
+
+void take_consumer(const wire::ConsumerGroupDescribeResponse::Member& told, Group& group, Positions& positions) {
+  Member& member = group.members.emplace_back();
+  member = {told.member_id, told.client_id, address_of(told.client_host)};
+  for (const auto& topic : told.target_assignment.topic_partitions)
+    for (const PartitionIndex partition : topic.partitions)
+      positions[{topic.topic_name, partition}].next_member = member.id;
+  for (const auto& topic : told.assignment.topic_partitions)
+    for (const PartitionIndex partition : topic.partitions) {
+      Position& position = positions[{topic.topic_name, partition}];
+      position.member = member.id;
+      if (position.next_member == member.id) position.next_member.clear();
+      ++member.partitions;
+    }
+}
+
+// A group of the consumer protocol (KIP-848), if there is one of that name.
+Status read_consumers(Cluster& cluster, NodeId coordinator, Group& group, Positions& positions) {
+  const auto response =
+      cluster.ask<wire::ConsumerGroupDescribeResponse>(coordinator, wire::ConsumerGroupDescribeRequest{{group.name}});
+  if (!response) return response.error().code == Code::unsupported ? Status(Ok{}) : response.error();
+  for (const auto& told : response->groups) {
+    // Without the right to describe all its topics, its members stay hidden and its other offsets are still shown.
+    if (told.error_code == wire::ErrorCode::group_id_not_found ||
+        told.error_code == wire::ErrorCode::topic_authorization_failed ||
+        told.error_code == wire::ErrorCode::unsupported_version)
+      continue;
+    TRY(check(told.error_code, "group " + group.name, told.error_message));
+    group.state = state_of(told.group_state);
+    group.type = "consumer";
+    group.assignor = told.assignor_name;
+    for (const auto& member : told.members) take_consumer(member, group, positions);
+  }
+  return Ok{};
+}
+
 Status read_members(Cluster& cluster, NodeId coordinator, Group& group, Positions& positions) {
   const auto response =
       cluster.ask<wire::DescribeGroupsResponse>(coordinator, wire::DescribeGroupsRequest{{group.name}});
   if (!response) return response.error();
   for (const auto& told : response->groups) {
     TRY(check(told.error_code, "group " + group.name));
-    // Apache Kafka calls a group of the newer protocol (KIP-848) dead here; ListGroups has its true state.
-    if (told.group_state != "Dead") group.state = state_of(told.group_state);
+    // This request calls every group dead that is not a classic one.
+    if (told.group_state == "Dead") return read_consumers(cluster, coordinator, group, positions);
+    group.state = state_of(told.group_state);
+    group.assignor = told.protocol_data;
     for (const auto& member : told.members) {
-      const std::string host = member.client_host.substr(member.client_host.starts_with('/') ? 1 : 0);
-      group.members.push_back({member.member_id, member.client_id, host});
+      group.members.push_back({member.member_id, member.client_id, address_of(member.client_host)});
       if (told.protocol_type == "consumer") take_assignment(member.member_assignment, group.members.back(), positions);
     }
   }
@@ -142,6 +183,7 @@ Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
     if (!listed) continue;
     for (const auto& row : listed->groups) {
       Group& group = by_name[row.group_id] = {row.group_id, state_of(row.group_state)};
+      if (!row.group_type.empty()) group.type = row.group_type;
       if (row.group_type == "share") continue;  // has no offsets
       if (const Status described = describe_group(cluster, node, group); !described) status = described;
     }

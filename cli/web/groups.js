@@ -35,11 +35,12 @@ const partitions = (rows) => table({ caption: 'Partitions', rows, key: (p) => `$
   { name: 'Time lag', num: true, cell: (p) => duration(p.lag_ms) },
   { name: 'Committed offset', num: true, cell: (p) => count(p.committed) },
   { name: 'End offset', num: true, cell: (p) => count(p.end) },
-  { name: 'Member', narrow: 'wide', cell: (p) => p.member }] });
+  { name: 'Member', narrow: 'wide', cell: (p) => (p.next_member ? `${p.member || 'None'}, moving to ${p.next_member}` : p.member) }] });
 
 const details = (g, { redraw }) => h('div', {},
   heading('groups', 'Consumer groups', g.name),
   h('p', { class: 'lead' }, state(g)),
+  h('p', {}, g.assignor ? `Protocol: ${g.type}. Assignor: ${g.assignor}.` : `Protocol: ${g.type}.`),
   h('div', { class: 'charts' },
     historyChart('Lag in events', g.history, (p) => p.lag, (n) => plural(n, 'event'), redraw),
     historyChart('Time lag in minutes', g.history, (p) => p.lag_ms / 60_000, (minutes) => duration(minutes * 60_000), redraw)),
