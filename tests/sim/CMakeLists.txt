@@ -15,7 +15,7 @@ if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`.
-foreach(kind edge broker cluster transactions restore)
+foreach(kind edge broker cluster transactions groups restore)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..30 --jobs 1)
   add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 31..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)

@@ -34,9 +34,12 @@ enum class Check : unsigned char {
   aborted,
   atomic,
   stable,
-  ended
+  ended,
+  one_owner,
+  fenced,
+  kept
 };
-inline constexpr std::array<std::string_view, 19> check_names{"committed prefixes are equal",
+inline constexpr std::array<std::string_view, 22> check_names{"committed prefixes are equal",
                                                               "an epoch has one leader",
                                                               "a new leader has all that was committed",
                                                               "no data is damaged without cause",
@@ -54,7 +57,10 @@ inline constexpr std::array<std::string_view, 19> check_names{"committed prefixe
                                                               "aborted records are never read",
                                                               "transactions are atomic",
                                                               "last stable offsets never go back",
-                                                              "no transaction stays open"};
+                                                              "no transaction stays open",
+                                                              "no partition has two owners",
+                                                              "a former owner cannot commit",
+                                                              "a live member stays in its group"};
 
 class Checker {
  public:

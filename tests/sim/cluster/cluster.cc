@@ -6,18 +6,23 @@ namespace edgelog::sim::cluster {
 
 namespace {
 
-Kind cluster_kind(bool transactional) {
-  // The checks of transactions come last.
-  const std::size_t checks = transactional ? check_names.size() : static_cast<std::size_t>(Check::aborted);
+// `add_clients` brings the clients that the checks from `first` to before `end` are about.
+Kind cluster_kind(const char* name, void (World::*add_clients)(), Check first, Check end) {
+  const auto relevant = [first, end](const auto& all) {
+    std::vector kept(all.begin(), all.begin() + static_cast<int>(Check::aborted));
+    kept.insert(kept.end(), all.begin() + static_cast<int>(first), all.begin() + static_cast<int>(end));
+    return kept;
+  };
   Kind out;
-  out.name = transactional ? "transactions" : "cluster";
+  out.name = name;
   out.fault_names.assign(fault_names.begin(), fault_names.end());
-  out.check_names.assign(check_names.begin(), check_names.begin() + checks);
-  out.run = [transactional, checks](std::uint64_t seed, Trace& trace) {
+  const auto names = relevant(check_names);
+  out.check_names.assign(names.begin(), names.end());
+  out.run = [add_clients, relevant](std::uint64_t seed, Trace& trace) {
     World world(seed, trace);
-    if (transactional) world.add_transactions();
+    if (add_clients != nullptr) (world.*add_clients)();
     SeedResult result = world.run();
-    result.checks.resize(checks);
+    result.checks = relevant(result.checks);
     return result;
   };
   return out;
@@ -25,7 +30,12 @@ Kind cluster_kind(bool transactional) {
 
 }  // namespace
 
-Kind kind() { return cluster_kind(false); }
-Kind transactions_kind() { return cluster_kind(true); }
+Kind kind() { return cluster_kind("cluster", nullptr, Check::aborted, Check::aborted); }
+Kind transactions_kind() {
+  return cluster_kind("transactions", &World::add_transactions, Check::aborted, Check::one_owner);
+}
+Kind groups_kind() {
+  return cluster_kind("groups", &World::add_consumers, Check::one_owner, Check{check_names.size()});
+}
 
 }  // namespace edgelog::sim::cluster

@@ -1,4 +1,4 @@
-// Groups that commit offsets and ask for them.
+// Groups that commit offsets and ask for them, and the group of the consumer protocol.
 #include <algorithm>
 
 #include "tests/sim/cluster/world.h"
@@ -6,6 +6,20 @@
 namespace edgelog::sim::cluster {
 
 using wire::ErrorCode;
+
+void World::add_consumers() {
+  consumers_.emplace(
+      ClientWorld{events_, net_, random_, checker_, [this](const std::string& text) { say("{}", text); }, {}, {}},
+      topics_, old_disk_);
+}
+
+void World::settle_consumers() {
+  consumers_->calm();
+  pass(seconds(6));  // a session, so that the dead are gone
+  checker_.expect(pass_until(seconds(30), [this] { return consumers_->read_all(events_topic, events_partitions); }),
+                  Check::progress, [] { return "the consumers leave a partition unread"; });
+  consumers_->stop();
+}
 
 void World::commit(Committer& committer) {
   events_.after(between(5, 100), [this, &committer] { commit(committer); });

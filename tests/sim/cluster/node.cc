@@ -124,6 +124,7 @@ shard::BrokerSettings Node::broker_settings() {
   settings.advertised_host = std::to_string(machine_);
   settings.advertised_port = kafka_port;
   settings.auto_create_topics = false;
+  settings.groups.consumer_session_timeout = seconds(6);
   settings.controller.offsets_partitions = 2;
   settings.controller.producer_id_block = 3;
   for (int each = 0; each < net_.size() && !single; ++each) settings.controller.nodes.emplace_back(each + 1);

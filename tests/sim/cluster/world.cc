@@ -98,6 +98,7 @@ void World::two_of_three() {
   };
   checker_.expect(pass_until(seconds(20), committed), Check::progress, [] { return "no offset can be committed"; });
   if (transactions_) end_transactions();
+  if (consumers_) settle_consumers();
   ending_ = true;
   if (replicas_ < 3) dead.start();  // its partitions need it
   checker_.expect(pass_until(seconds(20), [this] { return drained(); }), Check::progress,

@@ -12,6 +12,7 @@
 #include "common/wire/all.h"
 #include "tests/sim/cluster/caller.h"
 #include "tests/sim/cluster/checker.h"
+#include "tests/sim/cluster/consumer_group.h"
 #include "tests/sim/cluster/transaction_clients.h"
 #include "tests/sim/kind.h"
 
@@ -111,6 +112,7 @@ class World {
  public:
   World(std::uint64_t seed, Trace& trace);
   void add_transactions();  // before run()
+  void add_consumers();     // likewise
   SeedResult run();
 
  private:
@@ -220,6 +222,7 @@ class World {
   void commit(Committer& committer);
   void find_coordinator(Committer& committer);
   void read_offset(Committer& committer);
+  void settle_consumers();
 
   Prng random_;
   Trace& trace_;
@@ -231,6 +234,7 @@ class World {
   std::vector<std::unique_ptr<Producer>> producers_;
   std::vector<std::unique_ptr<Committer>> committers_;
   std::optional<TransactionClients> transactions_;
+  std::optional<ConsumerGroup> consumers_;
   std::unique_ptr<Caller> admin_, mover_;
   std::map<std::string, Uuid> topics_;                        // those that clients know to exist
   std::map<std::string, std::optional<std::string>> latest_;  // the last value of each key; none: deleted
