@@ -6,7 +6,8 @@
   ./run bench cluster --part stalls
 
 The parts are `loads`, described below; `transactions` and `stalls`, which also run alone with more options (./run bench
-stalls --help); and `idle`, the processor time of idle brokers with 9,000 partitions.
+stalls --help); `idle`, the processor time of idle brokers with 9,000 partitions; and `groups`, in which one of 100 consumers
+joins or leaves (tests/bench/groups.py).
 
 ours          edgelog-broker, which syncs on a majority before it answers
 kafka         Apache Kafka 4.3.0, three replicas, acks=all, min.insync.replicas=2; it does not sync
@@ -42,6 +43,7 @@ from statistics import median
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
+import groups  # noqa: E402
 import idle_cluster  # noqa: E402
 import kafka  # noqa: E402
 import stalls  # noqa: E402
@@ -53,7 +55,7 @@ from procs import Stopped, Trouble, json_line, programs, raise_when_stopped, say
 from rounds import Figure, warm_up  # noqa: E402
 
 LOGS = {'ours': Ours, 'kafka': Apache, 'kafka-synced': ApacheSynced, 'nats': Nats, 'nats-synced': NatsSynced}
-PARTS = ('loads', 'transactions', 'stalls', 'idle')
+PARTS = ('loads', 'transactions', 'stalls', 'idle', 'groups')
 LOADS = {
     '1 KiB, 1 partition': Load(1, 1024, 150_000),
     '1 KiB, 100 partitions': Load(100, 1024, 150_000),
@@ -87,6 +89,8 @@ class Bench:
             return int(transactions.main([*flags, '--dir', str(self.directory), *only]))
         elif part == 'stalls' and 'ours' in logs:
             return stalls.main([*flags, '--dir', str(self.directory), '--rounds', str(self.args.rounds)])
+        elif part == 'groups' and (only := {name: LOGS[name] for name in logs if name in groups.LOGS}):
+            return groups.compare(only, self.args, self.directory)
         elif part == 'idle' and 'ours' in logs:
             json_line(idle_cluster.measure(self.args.bin))
         else:
@@ -184,7 +188,7 @@ def main(words: list[str]) -> int:
     parser.add_argument('--part', choices=PARTS, action='append', help='may be repeated (default: all)')
     parser.add_argument('--only', choices=LOGS, action='append', help='this log; may be repeated')
     parser.add_argument('--load', action='append', metavar='TEXT', help='only loads whose name has it, as "1 KiB"')
-    parser.add_argument('--rounds', type=int, help='of loads and stalls (default: 3, with --quick 1)')
+    parser.add_argument('--rounds', type=int, help='of loads, stalls and groups (default: 3, with --quick 1)')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
     args.rounds = args.rounds or (1 if args.quick else 3)
