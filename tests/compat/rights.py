@@ -111,6 +111,10 @@ def group_requests(topics, group):
     yield 'SyncGroup', 4, {'group': group, 'member': 'nobody', 'generation': 1}
     yield 'LeaveGroup', 2, {'group': group, 'member': 'nobody'}
     yield 'JoinGroup', 7, {'group': group, 'member': 'nobody', 'type': 'consumer', 'protocols': [{'name': 'range'}]}
+    nobody = {'group': f'{group}-consumers', 'member': 'nobody', 'epoch': 1}
+    yield 'ConsumerGroupHeartbeat', 1, {**nobody, 'topics': topics[:1]}
+    yield 'ConsumerGroupHeartbeat with a foreign topic', 1, {**nobody, 'topics': topics}
+    yield 'ConsumerGroupDescribe', 1, {'groups': [f'{group}-consumers', 'foreign', 'absent'], 'operations': True}
     yield 'OffsetDelete', 0, {'group': group, 'topics': [{'name': name, 'partitions': [{'index': 0}]} for name in topics]}
 
 
@@ -149,7 +153,8 @@ def cluster_requests(user):
 
 
 def prepare(admin, name):
-    """A topic, a group with offsets and a transactional id of this name: the topic's id and the producer."""
+    """Makes a topic, a group with offsets, a consumer group with a member, and a transactional id. Returns the topic's id
+    and the producer."""
     made = settled(admin, 'CreateTopics', 7, topics=[{'name': name, 'partitions': 1, 'replication': 1}])
     offsets = [{'name': topic, 'partitions': [{'index': 0}]} for topic in {name, 'foreign'}]
     while errors(settled(admin, 'ListOffsets', 7, topics=[{'name': name, 'partitions': [{'timestamp': -1}]}])) & {3}:
@@ -159,6 +164,9 @@ def prepare(admin, name):
     committed = settled(admin, 'OffsetCommit', 8, group=name, topics=offsets)
     producer = settled(admin, 'InitProducerId', 4, transactional_id=name, timeout_ms=60_000)
     assert errors([made, committed, producer]) <= {0, None}, (made, committed, producer)
+    join = {'group': f'{name}-consumers', 'member': 'one', 'epoch': 0, 'rebalance_ms': 60_000, 'topics': [name], 'owned': []}
+    while not settled(admin, 'ConsumerGroupHeartbeat', 1, **join)['assignment']['topics']:
+        time.sleep(0.05)
     return bytes.fromhex(made['topics'][0]['id']), {
         'transactional_id': name, 'producer_id': producer['producer_id'], 'epoch': producer['epoch']}
 

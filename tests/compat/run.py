@@ -6,6 +6,7 @@ the same expectations; then kill -9, and all of it again on the same data.
     run.py --bin build/dev/bin --target both        and Apache Kafka 4.3.0 (from Maven Central, kept in .cache)
     run.py --bin build/dev/bin --nodes 3            clients of a cluster whose brokers are killed; --full: more of them
     run.py ... --transactions [--nodes 3] [--full]  transactional clients while brokers are killed
+    run.py ... --consumers [--full]                 clients with group.protocol=consumer; --full: franz-go and Java too
     run.py ... -k groups                            only tests whose name has "groups" in it
     run.py --target apache --record                 write tests/compat/expected anew from what Apache Kafka answers
 
@@ -109,6 +110,18 @@ def run_transactions(args, totals):
         target.clean()
 
 
+def run_consumers(args, totals):
+    import suite_consumers
+    for kind in suite_consumers.suites(args.full, args.target):
+        target = targets.Apache() if kind.on_apache else targets.Cluster(args.bin)
+        try:
+            target.start()
+            run_round(target, 'consumers', [kind], args, totals)
+        finally:
+            if totals['failed'] and not kind.on_apache: print('---- logs of the brokers\n' + target.tail(), flush=True)
+            target.clean()
+
+
 def run_round(target, round_name, classes, args, totals):
     label = f'{target.name}/{round_name.replace(" ", "-")}'
     result = Result(label)
@@ -156,15 +169,17 @@ def main():
     parser.add_argument('-k', action='append', help='only tests with this in their name; may be repeated')
     parser.add_argument('--nodes', type=int, choices=[1, 3], default=1, help='3: a cluster whose brokers are killed while clients work')
     parser.add_argument('--transactions', action='store_true', help='transactional clients while brokers are killed')
-    parser.add_argument('--full', action='store_true', help='with --nodes 3 or --transactions: longer, and all clients')
+    parser.add_argument('--consumers', action='store_true', help='clients of the consumer protocol (KIP-848) on three brokers')
+    parser.add_argument('--full', action='store_true', help='with --nodes 3, --transactions or --consumers: longer, and all clients')
     args = parser.parse_args()
     if args.record and args.target != 'apache': parser.error('--record is for --target apache')
     suite_raw.RECORD = args.record
     totals = {'passed': 0, 'failed': 0, 'skipped': 0}
     if args.transactions: run_transactions(args, totals)
+    elif args.consumers: run_consumers(args, totals)
     elif args.nodes == 3: run_cluster(args, totals)
     elif args.target != 'edgelog': run_target(targets.Apache, 'apache', args, totals)
-    if args.nodes == 1 and args.target != 'apache' and not args.transactions:
+    if args.nodes == 1 and args.target != 'apache' and not args.transactions and not args.consumers:
         run_target(lambda: targets.Edgelog(args.bin), 'edgelog', args, totals)
     print('{passed} passed, {failed} failed, {skipped} skipped'.format(**totals))
     sys.exit(1 if totals['failed'] or not totals['passed'] and not totals['skipped'] else 0)

@@ -1,5 +1,6 @@
 // franz write|read BROKERS TOPIC COUNT PER_SECOND: as kafkajs.js, with franz-go.
 // franz copy BROKERS INPUT OUTPUT: copies exactly once, and aborts every fourth transaction on purpose.
+// With GROUP_PROTOCOL=consumer its group uses KIP-848.
 package main
 
 import (
@@ -126,6 +127,9 @@ func main() {
 	if os.Args[1] != "write" {
 		options = append(options, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.SessionTimeout(10*time.Second),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if os.Getenv("GROUP_PROTOCOL") == "consumer" {
+		options = append(options, kgo.ServerSideBalancer())
 	}
 	if os.Args[1] == "copy" {
 		copyRecords(options, os.Args[4])

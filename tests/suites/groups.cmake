@@ -1,0 +1,5 @@
+set(consumers ${CMAKE_SOURCE_DIR}/tests/alone.sh ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --consumers)
+edgelog_script(compat.consumers LABEL compat TIMEOUT 600 COMMAND ${consumers})
+edgelog_script(compat.consumers.all LABEL full TIMEOUT 3600 COMMAND ${consumers} --full --target both)
+edgelog_script(e2e.consumer_groups LABEL full TIMEOUT 1800
+  COMMAND ${PYTHON3} tests/e2e/consumer_groups.py --bin ${CMAKE_BINARY_DIR}/bin)
