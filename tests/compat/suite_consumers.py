@@ -86,8 +86,12 @@ class Commands(ConsumerCase):
         newcomer = {'group': self.topic, 'member': 'newcomer', 'rebalance_ms': 60_000}
         with Connection(coordinator, client='newcomer') as client:
             reader.reader.send_signal(signal.SIGSTOP)
-            retried(lambda: client.call('ConsumerGroupHeartbeat', 1, epoch=0, topics=[self.topic], owned=[], **newcomer))
-            shown = self.edgelog('group', 'describe', self.topic).stdout
+
+            def moving():  # Apache Kafka may assign some heartbeats later
+                retried(lambda: client.call('ConsumerGroupHeartbeat', 1, epoch=0, topics=[self.topic], owned=[], **newcomer))
+                text = self.edgelog('group', 'describe', self.topic).stdout
+                return 'moving' in text and text
+            shown = self.until(moving, 'a move')
             self.assertIn('group.protocol=consumer, with the assignor uniform', shown)
             self.assertEqual(shown.count('rdkafka on 127.0.0.1, moving to newcomer on 127.0.0.1'), 1, shown)
             client.call('ConsumerGroupHeartbeat', 1, epoch=-1, **newcomer)
