@@ -44,7 +44,7 @@ class Consumption {
   std::vector<Range> ranges_;  // not printed yet
   std::int64_t printed_ = 0, scanned_ = 0;
   json::Reader reader_;
-  std::optional<EventSheet> sheet_;  // with --csv
+  std::unique_ptr<EventSheet> sheet_;  // with --csv
   csv::Writer rows_;
 };
 
@@ -105,7 +105,8 @@ Status Consumption::learn_columns(const Search& search, const std::vector<Range>
 
 // The events are read twice, first for their columns, so that none has to be kept in memory.
 Status Consumption::begin_sheet() {
-  sheet_.emplace(EventSheet::Options{local_time_text, call_.has("headers"), call_.has("follow")});
+  sheet_ =
+      std::make_unique<EventSheet>(EventSheet::Options{local_time_text, call_.has("headers"), call_.has("follow")});
   TRY(learn_columns(search_, ranges_, max_));
   if (call_.has("follow")) {
     constexpr std::int64_t recent_offsets = 10'000;  // they show the columns of the events to come

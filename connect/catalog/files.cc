@@ -21,8 +21,10 @@ std::optional<bucket::Range> range_within(std::string_view header, std::uint64_t
   const std::string_view before = text::take_until(header, '-');
   const auto first = text::to_number<std::uint64_t>(before), last = text::to_number<std::uint64_t>(header);
   if (size == 0 || (!first && !before.empty()) || (!last && !header.empty())) return std::nullopt;
-  if (!first)
-    return last > 0U ? std::optional(bucket::Range{size - std::min(*last, size), std::min(*last, size)}) : std::nullopt;
+  if (!first) {
+    const std::uint64_t tail = std::min(last.value_or(0), size);
+    return tail > 0 ? std::optional(bucket::Range{size - tail, tail}) : std::nullopt;
+  }
   if (*first >= size || (last && *last < *first)) return std::nullopt;
   return bucket::Range{*first, std::min(last.value_or(size), size - 1) - *first + 1};
 }
