@@ -40,6 +40,7 @@ class Granting {
   void gateway();
   void sink();
   void source();
+  void lake();
   void streams();
   void console();
   void watch();
@@ -98,6 +99,16 @@ void Granting::source() {
   allow({describe}, Resource::group, {"edgelog-connect"});
 }
 
+// It reads the sites' reports to know how complete its tables are. A sink lacks these rights, since whoever writes to
+// the topic of erasures can erase from every lake.
+void Granting::lake() {
+  allow({read}, Resource::topic, required("topics"));
+  allow({read}, Resource::topic, {std::string(uplink::fleet_topic), std::string(fleet::sites_topic)});
+  allow({read, write}, Resource::topic, {"edgelog.connect.erasures"});
+  allow({read}, Resource::group, given("groups", {"connect-*"}));
+  allow({describe}, Resource::group, {"edgelog-connect"});
+}
+
 void Granting::streams() {
   allow({read, describe_configs}, Resource::topic, required("topics"));
   allow({read, write, create, describe_configs}, Resource::topic, required("outputs"));
@@ -140,7 +151,8 @@ Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
       {"gateway", &Granting::gateway}, {"sink", &Granting::sink},       {"source", &Granting::source},
       {"streams", &Granting::streams}, {"console", &Granting::console}, {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin},     {"watch", &Granting::watch}};
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},     {"watch", &Granting::watch},
+      {"lake", &Granting::lake}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();

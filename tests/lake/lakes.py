@@ -1,4 +1,5 @@
 """What the tests of the lake's writer share: a broker, workers, and the table as PyIceberg and DuckDB read it."""
+
 import json
 import subprocess
 import sys
@@ -33,6 +34,7 @@ class LakeTest(harness.TestCase):
 
     def send(self, topic: str, records: Iterable[Record]) -> None:
         from confluent_kafka import Producer
+
         producer = Producer({'bootstrap.servers': self.world.brokers, 'enable.idempotence': True, 'log_level': 2})
         producer.list_topics(topic, 30)
         failures: list[object] = []
@@ -69,6 +71,7 @@ class LakeTest(harness.TestCase):
     def await_state(self, worker: Worker, state: str, reason: str = '') -> str:
         def reached() -> bool:
             return worker.state('test') == state and reason in worker.reason('test')
+
         self.world.wait(reached, f'the state {state}: {reason}', 90)
         return worker.reason('test')
 

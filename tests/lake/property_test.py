@@ -5,6 +5,7 @@
 
 The test does not know which column takes a value. It rebuilds each record from its row and the columns' descriptions.
 """
+
 import base64
 import datetime
 import json
@@ -15,13 +16,75 @@ from decimal import Decimal
 
 from lakes import LakeTest, harness, lake_readers
 
-NAMES = ['a', 'A', 'b', 'b_text', 'b_number', 'B_JSON', 'site', 'Site', 'device', 'raw', 'misfits', 'event_time', 'kafka_offset',
-         'event_time_month', '_file', '_pos', '__filename', '', ' ', 'a.b', 'a b', 'a"b', "a'b", 'a`b', 'a\\b', 'a\nb', 'a\0b', 'select',
-         '1st', '温度', 'É', 'é', 'İ', 'i̇', 'ΟΔΟΣ', 'οδος', '🚪', 'x' * 128, 'y' * 129, 'temperature_c', 'The field a', '%s{}']
+NAMES = [
+    'a',
+    'A',
+    'b',
+    'b_text',
+    'b_number',
+    'B_JSON',
+    'site',
+    'Site',
+    'device',
+    'raw',
+    'misfits',
+    'event_time',
+    'kafka_offset',
+    'event_time_month',
+    '_file',
+    '_pos',
+    '__filename',
+    '',
+    ' ',
+    'a.b',
+    'a b',
+    'a"b',
+    "a'b",
+    'a`b',
+    'a\\b',
+    'a\nb',
+    'a\0b',
+    'select',
+    '1st',
+    '温度',
+    'É',
+    'é',
+    'İ',
+    'i̇',
+    'ΟΔΟΣ',
+    'οδος',
+    '🚪',
+    'x' * 128,
+    'y' * 129,
+    'temperature_c',
+    'The field a',
+    '%s{}',
+]
 TEXTS = ['', 'unavailable', '21', 'null', '{}', 'Küche', '\0', '"\\', '\n', '🚪' * 40, 'z' * 3000]
-NUMBERS = ['0', '-0', '-0.0', '21', '21.0', '0.1', '1e3', '1E-3', '9007199254740992', '9007199254740993', '9223372036854775807',
-           '-9223372036854775808', '9223372036854775808', '1e308', '1e999', '1e-999', '5e-324', '0.30000000000000004',
-           '0.1234567890123456789012345', '12345678901234567000', '100000000000000000000', '1.50000000000000000000']
+NUMBERS = [
+    '0',
+    '-0',
+    '-0.0',
+    '21',
+    '21.0',
+    '0.1',
+    '1e3',
+    '1E-3',
+    '9007199254740992',
+    '9007199254740993',
+    '9223372036854775807',
+    '-9223372036854775808',
+    '9223372036854775808',
+    '1e308',
+    '1e999',
+    '1e-999',
+    '5e-324',
+    '0.30000000000000004',
+    '0.1234567890123456789012345',
+    '12345678901234567000',
+    '100000000000000000000',
+    '1.50000000000000000000',
+]
 NOT_OBJECTS = [b'', b'21', b'[1,2]', b'"text"', b'{"a":', b'{"a":1}x', b'{"a":"\xff"}', b'\0\xff\xfe', b'{"a":01}', b'[' * 600]
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 NOW_MS = 1_790_000_000_000
@@ -32,8 +95,8 @@ def random_value(chance, depth=0):
     if kind < 2:
         return chance.choice(NUMBERS)
     if kind < 4:
-        any_double = struct.unpack('<d', struct.pack('<Q', chance.randrange(0x7ff << 52)))[0]
-        return repr(chance.choice([chance.randrange(-50, 50) / 4, any_double, chance.randrange(-2 ** 63, 2 ** 63)]))
+        any_double = struct.unpack('<d', struct.pack('<Q', chance.randrange(0x7FF << 52)))[0]
+        return repr(chance.choice([chance.randrange(-50, 50) / 4, any_double, chance.randrange(-(2**63), 2**63)]))
     if kind < 6:
         return json.dumps(chance.choice([*TEXTS, f'text {chance.random()}']), ensure_ascii=chance.random() < 0.5)
     if kind < 8:
@@ -42,17 +105,21 @@ def random_value(chance, depth=0):
 
 
 def random_object(chance, names, depth=0):
-    members = (f'{json.dumps(chance.choice(names), ensure_ascii=chance.random() < 0.5)}: {random_value(chance, depth)}'
-               for _ in range(chance.randrange(7)))
+    members = (
+        f'{json.dumps(chance.choice(names), ensure_ascii=chance.random() < 0.5)}: {random_value(chance, depth)}'
+        for _ in range(chance.randrange(7))
+    )
     return '{' + ','.join(members) + '}'
 
 
 def random_record(chance, names):
     value = chance.choices([random_object(chance, names).encode(), chance.choice(NOT_OBJECTS), None], [30, 2, 1])[0]
     key = chance.choice([None, b'', b'plain', b'/', b'\xff/x', b'ams/a/b', 'köln/tür'.encode(), b's' * 80 + b'/d', b'ams/door'])
-    clock, device_ms = chance.choice([(None, None), ('ok', NOW_MS - 5), ('ok', NOW_MS - 40 * 86_400_000), ('ok', -1), ('unset', 7)])
+    clock, device_ms = chance.choice(
+        [(None, None), ('ok', NOW_MS - 5), ('ok', NOW_MS - 40 * 86_400_000), ('ok', -1), ('unset', 7)]
+    )
     headers = {'edgelog.clock': clock, 'edgelog.time': str(device_ms)} if clock else {}
-    return {'key': key, 'value': value, 'headers': headers, 'partition': 0, 'timestamp': NOW_MS + chance.randrange(10 ** 6)}
+    return {'key': key, 'value': value, 'headers': headers, 'partition': 0, 'timestamp': NOW_MS + chance.randrange(10**6)}
 
 
 def canonical(value):
@@ -92,9 +159,15 @@ class RandomRecords(LakeTest):
         at = EPOCH + datetime.timedelta(milliseconds=record['timestamp'])
         trusted = record['headers'].get('edgelog.clock') == 'ok'
         happened = EPOCH + datetime.timedelta(milliseconds=int(record['headers']['edgelog.time'])) if trusted else at
-        self.assertEqual((row['event_time'], row['arrival_time'], row['edgelog_clock'], row['kafka_tombstone']),
-                         (happened, at, record['headers'].get('edgelog.clock'), record['value'] is None))
-        key = None if row['device'] is None else '/'.join(part for part in (row['site'], row['device']) if part is not None).encode()
+        self.assertEqual(
+            (row['event_time'], row['arrival_time'], row['edgelog_clock'], row['kafka_tombstone']),
+            (happened, at, record['headers'].get('edgelog.clock'), record['value'] is None),
+        )
+        key = (
+            None
+            if row['device'] is None
+            else '/'.join(part for part in (row['site'], row['device']) if part is not None).encode()
+        )
         if encoded := dict(members_of(row['misfits'] or '{}')).get('kafka_key_base64'):
             key = base64.b64decode(encoded)
         self.assertEqual(key, record['key'])
@@ -117,10 +190,15 @@ class RandomRecords(LakeTest):
             self.check_row(row, record, docs)
         # Bounds that are too narrow would hide rows from a query with a condition.
         since = EPOCH + datetime.timedelta(milliseconds=NOW_MS + 500_000)
-        chosen = self.rows(topic, row_filter=f"site = 'ams' AND event_time >= '{since.isoformat()}'",
-                           selected_fields=('kafka_partition', 'kafka_offset'))
-        self.assertEqual([row['kafka_offset'] for row in chosen],
-                         [row['kafka_offset'] for row in rows if row['site'] == 'ams' and row['event_time'] >= since])
+        chosen = self.rows(
+            topic,
+            row_filter=f"site = 'ams' AND event_time >= '{since.isoformat()}'",
+            selected_fields=('kafka_partition', 'kafka_offset'),
+        )
+        self.assertEqual(
+            [row['kafka_offset'] for row in chosen],
+            [row['kafka_offset'] for row in rows if row['site'] == 'ams' and row['event_time'] >= since],
+        )
         return rows
 
     def test_every_value_reads_back(self):
@@ -153,7 +231,7 @@ class RandomRecords(LakeTest):
         return {snapshot['summary']['operation'] for snapshot in self.metadata(topic)['snapshots']}
 
     def check_with_spark(self, topic, rows):
-        answer, = lake_readers.spark_rows((self.place(topic), 'SELECT * FROM {table} ORDER BY kafka_offset'))
+        (answer,) = lake_readers.spark_rows((self.place(topic), 'SELECT * FROM {table} ORDER BY kafka_offset'))
         plain = [name for name in rows[0] if name not in ('event_time', 'arrival_time', 'raw')]
         self.assertEqual([[row[name] for name in plain] for row in answer], [[row[name] for name in plain] for row in rows])
 

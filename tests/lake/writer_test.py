@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The lake's writer as an operator meets it: workers that die, topics and stores that change, and erasing."""
+
 import json
 import shutil
 import signal
@@ -14,6 +15,7 @@ import buckets
 class Copying(LakeTest):
     def test_new_topics_partitions_and_transactions(self):
         from confluent_kafka import Producer
+
         self.world.create('climate')
         worker = self.worker('climate', 'doors')
         self.await_state(worker, 'running', 'topic doors does not exist')
@@ -66,7 +68,7 @@ class Copying(LakeTest):
         reason = self.await_state(worker, 'stopped', 'was the topic deleted')
         self.assertEqual(self.values('doors'), list(range(5)))
         worker.process.stop()
-        setting = reason[reason.index('start_over'):reason.index(']') + 1]
+        setting = reason[reason.index('start_over') : reason.index(']') + 1]
         worker = self.worker('doors', more=setting)
         self.await_rows('doors', 25)
         worker.process.stop()
@@ -103,7 +105,9 @@ class Copying(LakeTest):
         worker = self.worker('doors')
         self.send('doors', numbered(range(5)))
         self.await_rows('doors', 5)
-        self.world.wait(lambda: '"committed":5' in self.edgelog('group', 'describe', 'connect-test.lake', '--json').stdout, 'the lag')
+        self.world.wait(
+            lambda: '"committed":5' in self.edgelog('group', 'describe', 'connect-test.lake', '--json').stdout, 'the lag'
+        )
         worker.process.stop()
         moved = self.lake.rename(self.folder / 'moved with spaces')
         self.send('doors', numbered([5]))
@@ -121,20 +125,27 @@ class Erasing(LakeTest):
     def decoded(self):
         """Every file below the lake, as text."""
         import pyarrow.parquet
+
         parts = []
         for path in self.lake.rglob('*'):
             if path.suffix == '.parquet':
                 file = pyarrow.parquet.ParquetFile(path)
-                parts += [repr(file.read().to_pylist()), repr(file.metadata.to_dict()),
-                          repr([column.dictionary.to_pylist() for column in self.dictionaries(path)])]
+                parts += [
+                    repr(file.read().to_pylist()),
+                    repr(file.metadata.to_dict()),
+                    repr([column.dictionary.to_pylist() for column in self.dictionaries(path)]),
+                ]
             elif path.is_file():
                 parts.append(path.read_bytes().decode('latin-1'))
         return '\n'.join(parts)
 
     def dictionaries(self, path):
         import pyarrow.parquet
+
         texts = [field.name for field in pyarrow.parquet.read_schema(path) if str(field.type) in ('string', 'binary')]
-        return [chunk for column in pyarrow.parquet.ParquetFile(path, read_dictionary=texts).read(texts) for chunk in column.chunks]
+        return [
+            chunk for column in pyarrow.parquet.ParquetFile(path, read_dictionary=texts).read(texts) for chunk in column.chunks
+        ]
 
     def erase(self, *words):
         done = self.edgelog('lake', 'erase', 'doors', *words, '--yes')
@@ -144,14 +155,33 @@ class Erasing(LakeTest):
     def test_no_file_decodes_to_the_value(self):
         badge = '47110815471'
         self.world.create('doors', 2, **{'retention.ms': '86400000'})
-        self.assertIn('no lake keeps the topic doors', self.edgelog('lake', 'erase', 'doors', '--where', 'badge=1', '--yes').stderr)
+        self.assertIn(
+            'no lake keeps the topic doors', self.edgelog('lake', 'erase', 'doors', '--where', 'badge=1', '--yes').stderr
+        )
         worker = self.worker('doors')
-        named = ['{"badge":B}', '{"badge":B.0}', '{"badge":"B"}', '{"Badge":B}', '{"who":{"badge":"B"}}', '{"badge":[1,B]}',
-                 '{"badge":B,"badge":1}', 'card B denied', '{"who":[{"badge":"\\u0034' + badge[1:] + '"}]}']
+        named = [
+            '{"badge":B}',
+            '{"badge":B.0}',
+            '{"badge":"B"}',
+            '{"Badge":B}',
+            '{"who":{"badge":"B"}}',
+            '{"badge":[1,B]}',
+            '{"badge":B,"badge":1}',
+            'card B denied',
+            '{"who":[{"badge":"\\u0034' + badge[1:] + '"}]}',
+        ]
         for month, value in enumerate(named * 2):
-            self.send('doors', [{'key': 'ams/door', 'value': value.replace('B', badge).replace(badge + 'adge', 'Badge'),
-                                 'headers': {'edgelog.clock': 'ok', 'edgelog.time': str(1_700_000_000_000 + month % 2 * 3_000_000_000)}},
-                                *numbered([month])])
+            self.send(
+                'doors',
+                [
+                    {
+                        'key': 'ams/door',
+                        'value': value.replace('B', badge).replace(badge + 'adge', 'Badge'),
+                        'headers': {'edgelog.clock': 'ok', 'edgelog.time': str(1_700_000_000_000 + month % 2 * 3_000_000_000)},
+                    },
+                    *numbered([month]),
+                ],
+            )
             self.await_rows('doors', 2 * month + 2)
         self.send('doors', [{'key': f'ams/{badge}'}, {'key': 'ams/door', 'value': f'{{"n":18,"note":"lost card {badge}"}}'}])
         self.await_rows('doors', 38)
@@ -200,10 +230,12 @@ class Buckets(LakeTest):
         self.send('doors', numbered(range(100)))
         wrong = self.folder / 'wrong'
         wrong.write_text(f'aws_access_key_id = {store.access_key}\naws_secret_access_key = wrong\n')
-        for settings, remedy in [(store.toml('lake').replace(str(store.credentials_file), str(wrong)), 'key'),
-                                 (store.toml('lake').replace('s3://edgelog', 's3://absent'), 'bucket')]:
+        for settings, remedy in [
+            (store.toml('lake').replace(str(store.credentials_file), str(wrong)), 'check the keys'),
+            (store.toml('lake').replace('s3://edgelog', 's3://absent'), 'create the bucket'),
+        ]:
             worker = self.worker('doors', store=settings)
-            print(self.await_state(worker, 'waiting', remedy))
+            self.await_state(worker, 'waiting', remedy)
             self.assertNotEqual(worker.check()[0], 0)
             worker.process.stop()
         worker = self.worker('doors', store=relay.toml('lake'))
@@ -221,7 +253,7 @@ class Buckets(LakeTest):
     def test_a_store_that_ignores_conditions_is_refused(self):
         store = self.enterContext(buckets.Garage(self.folder / 's3'))
         self.world.create('doors')
-        print(self.await_state(self.worker('doors', store=store.toml('lake')), 'waiting', 'condition'))
+        self.await_state(self.worker('doors', store=store.toml('lake')), 'waiting', 'use a folder, or a store that honours')
         self.assertEqual(store.objects('lake/topics'), {})
 
 

@@ -141,7 +141,7 @@ Result<Footer> read_footer(std::string_view tail, const Columns& columns) {
     group.offset = std::exchange(offset, offset + group.bytes);
     rows_left -= static_cast<std::int64_t>(group.rows);
   }
-  if (!from.expect(rows_left == 0 && !footer.used.empty())) return damaged("footer");
+  if (!from.expect(rows_left == 0 && !footer.used.empty() && !footer.groups.empty())) return damaged("footer");
   return footer;
 }
 

@@ -2,6 +2,8 @@
 
 #include <zstd.h>
 
+#include <algorithm>
+
 #include "common/base/assert.h"
 #include "connect/lake/parquet/encodings.h"
 #include "connect/lake/parquet/thrift.h"
@@ -67,8 +69,13 @@ Writer::Writer(const Columns& columns, std::vector<std::size_t> used, std::size_
 Writer::~Writer() = default;
 
 void Writer::add(const Rows& rows, Span span) {
-  for (std::size_t from = span.from; from < span.to; from += group_rows_max)
-    add_group(rows, {from, std::min(from + group_rows_max, span.to)});
+  // Encoding and reading hold several copies of a group's texts, so rows with long texts make shorter groups.
+  constexpr std::size_t group_text_bytes = 4 << 20;
+  std::size_t text_bytes = 1;
+  for (const Cells& cells : rows.columns) text_bytes += cells.texts.bytes();
+  const auto step = std::clamp<std::size_t>(rows.count * group_text_bytes / text_bytes, 1, group_rows_max);
+  for (std::size_t from = span.from; from < span.to; from += step)
+    add_group(rows, {from, std::min(from + step, span.to)});
 }
 
 void Writer::add_group(const Rows& rows, Span span) {

@@ -20,7 +20,7 @@ Result<bool> Inbox::catch_up() {
   }
   if (!ends && ends.error().what.find("uthoriz") != std::string::npos)
     return Error{Code::io, fmt::format("a lake must read and write the topic {}, which has the requests to erase; give "
-                                       "this user its rights again with `edgelog user add USER --role sink`",
+                                       "this user the right with `edgelog user add USER --role lake`",
                                        erasures_topic)};
   if (!ends) return ends.error();
   SideReader::Spans spans;

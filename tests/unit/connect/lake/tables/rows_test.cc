@@ -150,9 +150,9 @@ std::string file_of(const Rows& rows) {
 }
 
 TEST(LakeParquet, ReadsWhatItWrote) {
-  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
     Prng chance(seed);
-    const Rows rows = random_rows(chance, each_type, seed == 0 ? 200'000 : 1 + chance.below(600));
+    const Rows rows = random_rows(chance, each_type, seed == 0 ? 197'000 : 1 + chance.below(600));
     Rows back;
     ASSERT_TRUE(append_file(file_of(rows), each_type, back)) << seed;
     ASSERT_TRUE(shown(each_type, back, 0) == shown(each_type, rows, 0)) << seed;

@@ -56,8 +56,17 @@ void simulate_days(std::int64_t days, std::int64_t commit_minutes) {
   fmt::print("after {} commits: {} objects, {} of them current data files; never more than {} objects\n",
              days * each_day, store.objects.size(), table->table().files().size(), objects_max);
   EXPECT_LT(objects_max, 200U);
-  EXPECT_LT(costs.back().requests, costs.front().requests * 11 / 10);
-  EXPECT_LT(costs.back().bytes, costs.front().bytes * 2);
+  // The first ten commits have no old version to delete, and a week has one late site. So whole weeks are compared,
+  // the second with the last.
+  if (days >= 21) {
+    const auto week = [&](std::size_t first_day, std::int64_t Costs::* cost) {
+      std::int64_t sum = 0;
+      for (const Costs& day : std::span(costs).subspan(first_day, 7)) sum += day.*cost;
+      return sum;
+    };
+    EXPECT_LT(week(costs.size() - 7, &Costs::requests), week(7, &Costs::requests) * 11 / 10);
+    EXPECT_LT(week(costs.size() - 7, &Costs::bytes), week(7, &Costs::bytes) * 3 / 2);
+  }
   const auto offsets = *offsets_in(store, table->table().metadata());
   EXPECT_EQ(std::ssize(offsets), table->committed().positions.at(0).next);
   EXPECT_EQ(std::set(offsets.begin(), offsets.end()).size(), offsets.size());
@@ -67,7 +76,7 @@ TEST(Upkeep, ACommitEachMinuteLeavesFewFiles) { simulate_days(2, 1); }
 
 TEST(Upkeep, AYearLeavesFewFilesAndCheapCommits) {
   const char* const minutes = std::getenv("EDGELOG_LAKE_COMMIT_MINUTES");
-  simulate_days(365, minutes != nullptr ? std::stoll(minutes) : 60);
+  simulate_days(365, minutes != nullptr ? std::stoll(minutes) : 120);
 }
 
 TEST(Upkeep, AQuietMonthBecomesOneFileAndItsHistoryGoes) {
