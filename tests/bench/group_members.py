@@ -10,6 +10,7 @@ from collections.abc import Callable
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 WRITE_INTERVAL = 0.25
+BACKLOG_MAX = 8  # unacknowledged records for each partition
 PATIENCE = 120
 
 
@@ -33,7 +34,8 @@ class Group:
         return member
 
     def turn(self) -> None:
-        if time.monotonic() >= self.write_at:
+        # Brokers that are still cold fall behind, and would fill the producer's queue.
+        if time.monotonic() >= self.write_at and len(self.producer) < BACKLOG_MAX * self.partitions:
             self.write_at = time.monotonic() + WRITE_INTERVAL
             for partition in range(self.partitions):
                 self.producer.produce(self.topic, b'x', partition=partition)
