@@ -30,6 +30,7 @@ void AgentNode::hear_answers(const uplink::Answers& answers) {
 void AgentNode::note_look(const uplink::LookAnswer& look) {
   if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::replaced)) return;
   if (look.expectation == static_cast<std::int8_t>(uplink::Expectation::found)) checked_topics_.insert(look.topic);
+  if (recovered_topics_.contains(look.topic)) return;  // the look of a recovery settles only the first lane
   for (const uplink::Sighting& sighting : look.sightings)
     if (const auto id = inherited_ids_.find(sighting.producer_id); sighting.is_fence && id != inherited_ids_.end())
       id->second = true;

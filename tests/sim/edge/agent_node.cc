@@ -63,6 +63,7 @@ void AgentNode::start() {
   Persisted rows = store_.read();
   rows.lost = lost_;
   checked_topics_.clear();
+  recovered_topics_.clear();
   inherited_ids_.clear();
   for (const OriginRow& origin : rows.origins) inherited_ids_[origin.producer] = false;
   driver_ = std::make_unique<Driver>(

@@ -134,6 +134,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   std::uint64_t last_ticket_ = 0, messages_ = 0;
   std::map<ProducerId, bool> inherited_ids_;  // from earlier openings; true: a look has shown its fence
   std::set<std::string> checked_topics_;      // their latest look found the acknowledged batch, under another epoch
+  std::set<std::string> recovered_topics_;    // it has fenced there in this run
   bool listens_ = false;                      // to the broadcast
   Instant armed_ = never;
   Duration skew_{0};

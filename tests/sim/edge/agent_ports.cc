@@ -245,6 +245,7 @@ void AgentNode::publish_batch(const std::string& topic, PartitionIndex partition
   const auto header = record::parse_header(bytes);
   if (!header) return base_.fail(name_ + " publishes what is no batch");
   if (header->producer_epoch == uplink::fence_epoch) {
+    recovered_topics_.insert(topic);
     checker_.fencing(index_, topic, header->producer_id);
     base_.say("{}: {} fences {:08x}", name_, topic, short_id(header->producer_id));
     auto content = std::make_shared<Content>();

@@ -111,6 +111,7 @@ Plan draw_plan(Prng& random, Prng& forger) {
   }
   plan.idles = forger.chance(40, 100) && !plan.released_gateway[0] && !plan.released_gateway[1];
   if (forger.chance(50, 100)) plan.deletion_linger = seconds(forger.between(1, 30));
+  if (forger.chance(15, 100)) plan.site_rate = forger.between(300, 1000);
   return plan;
 }
 

@@ -45,6 +45,7 @@ struct Plan {
   bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
   Duration deletion_linger{0};
+  std::int64_t site_rate = 0;  // bytes a second that gateways allow a site; 0: the default, which none reaches
   Duration pace = seconds(2);  // mean time between a device's messages
 };
 Plan draw_plan(Prng& random, Prng& forger);

@@ -15,7 +15,9 @@ GatewayNode::GatewayNode(Base& base, const Plan& plan, Cloud& cloud, LogModel& l
 }
 
 void GatewayNode::start() {
-  core_ = std::make_unique<gateway::Core>(gateway::CoreConfig{}, base_.random.next());
+  gateway::CoreConfig config;
+  if (plan_.site_rate > 0) config.site_rates.usual = {.per_second = plan_.site_rate, .burst = 0};
+  core_ = std::make_unique<gateway::Core>(config, base_.random.next());
   ++life_;
   ++session_;
   awake_at_ = base_.now;
