@@ -46,7 +46,7 @@ METHOD = f"""How the months were projected:
          The metered site's linger is shortened alike. Doors and motion go at once. Pings that events save still count.
   lone:  door events two seconds apart: on the link, the median of the second after each, less an idle second; on the
          disk, the mean of the process's write_bytes, which leaves out the file system's journal. Without a journal it
-         includes metadata, which other writers on the same disk raise. The agent's WAL grows for the first 120 events."""
+         includes metadata, which other writers on the same disk raise."""
 
 
 def enter_own_network():

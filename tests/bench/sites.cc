@@ -35,7 +35,7 @@ namespace {
 
 constexpr std::string_view event_topic = "events";
 constexpr std::int64_t slots_per_second = 500;
-constexpr Duration keep_alive = seconds(120), overdue_after = seconds(5);  // as the agent has them
+constexpr Duration keep_alive = seconds(150), overdue_after = seconds(5);  // as the agent has them
 constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_patience = seconds(600);
 
 struct Tally {
