@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/commands/device.h"
 #include "cli/kafka/roles.h"
 
 namespace edgelog::cli {
@@ -20,6 +21,13 @@ std::vector<Flag> list_flags(std::string_view filters, std::string_view figures)
           {"names", "", "print only the names"}};
 }
 
+std::vector<Flag> agent_list_flags() {
+  std::vector<Flag> flags =
+      list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost");
+  flags.push_back({"label", "NAME=VALUE", "only those with this label from sites.csv; may be repeated"});
+  return flags;
+}
+
 Status misplaced_console(Call&) { return Error{Code::invalid, "flags go after the word: edgelog console --help"}; }
 
 // clang-format off
@@ -35,8 +43,7 @@ std::vector<Command> fleet_commands() {
       {"lake", "TOPIC,...", "keep these topics as tables for SQL"}},
      {"log.example.org"}, {"edgelog-setup"}},
     {"agent list", "", "List the sites with their backlog, problems first", agent_list,
-     list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost"),
-     {"--show backlog --sort=-backlog", "--show offline --names"}},
+     agent_list_flags(), {"--show backlog --sort=-backlog", "--show offline --names", "--label region=north"}},
     {"agent describe", "AGENT", "Show a site's streams and losses", agent_describe, {}, {"ams-0042"}},
     {"agent forget", "AGENT", "Remove a closed site from the fleet", agent_forget, {yes_flag}, {"ams-0042"}},
     {"agent invite", "NAME", "Print the code with which a new site enrols", nullptr,
@@ -180,8 +187,8 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family :
-         {fleet_commands(), log_commands(), broker_commands(), user_commands(), quota_commands(), backup_commands()})
+    for (const auto& family : {fleet_commands(), device_commands(), log_commands(), broker_commands(), user_commands(),
+                               quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     all.push_back({"completion",
                    "bash|zsh|fish",
