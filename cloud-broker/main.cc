@@ -15,6 +15,7 @@
 #include "cloud-broker/adapters/listener_watch.h"
 #include "cloud-broker/adapters/metrics.h"
 #include "cloud-broker/adapters/remote.h"
+#include "cloud-broker/adapters/remote_check.h"
 #include "cloud-broker/adapters/shard_loop.h"
 #include "cloud-broker/adapters/stall_watch.h"
 #include "cloud-broker/adapters/threaded_bucket.h"
@@ -387,7 +388,11 @@ int main(int argc, char** argv) {
   });
   std::vector<const char*> arguments(argv, argv + argc);
   const auto recovery = broker::take_recovery(arguments);
-  if (const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data())) return *code;
+  if (const auto code = settings.start(static_cast<int>(arguments.size()), arguments.data())) {
+    const Status works = settings.checked() ? broker::check_remote(config.remote.bucket, config.data) : Ok{};
+    if (!works) std::fprintf(stderr, "remote: %s\n", works.error().what.c_str());
+    return works ? *code : config::exit_bad_config;
+  }
   if (recovery) {
     const Status done = broker::recover(*recovery, config.data, NodeId{static_cast<std::int32_t>(config.node)});
     return done ? 0 : fail(config.data.c_str(), done.error());

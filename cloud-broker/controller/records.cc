@@ -18,7 +18,8 @@ enum class Kind : std::uint8_t {
   acl = 5,
   broker = 6,
   tier = 7,
-  quota = 9
+  quota = 9,
+  generation = 10
 };
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
@@ -203,6 +204,7 @@ bool is_tier_record(Bytes key) { return key.size() >= 2 && static_cast<Kind>(key
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
   const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
   if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};
+  if (kind == Kind::generation) return AccessRecord{};  // likewise read elsewhere: cloud-broker/tier/generation.h
   if (kind == Kind::tier) return decode_tier(key, value);
   KeyMessage parsed;
   if (!parse(key, parsed)) return std::nullopt;

@@ -77,7 +77,8 @@ void BackupService::read(const Context& context, const wire::BackupRequest& requ
   if (partition->settings().cleanup_compact && partition->log().compacting_through() > request.to)
     return refuse(ErrorCode::offset_out_of_range, "a broker has compacted it during the backup; run the backup again");
   response.start = partition->log_start();
-  const Offset from = std::max(request.from, response.start);
+  response.segment = partition->local_start();  // What lies before it stays in the bucket.
+  const Offset from = std::max(request.from, response.segment);
   if (from >= request.to) return world_.replies.send(context, response);
 
   Context kept = context;

@@ -94,7 +94,10 @@ void TierService::State::tick() {
 
 TierService::TierService(World& world, InternalLog& log, Replication* cluster, tier::Bucket* bucket, std::uint64_t seed,
                          std::function<void()> turn_soon)
-    : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {}
+    : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {
+  const Duration interval = std::min(seconds(60), world.settings.tier.upload_interval);
+  if (bucket != nullptr) state_->backups.emplace(world, log, *this, interval, seed + 1);
+}
 
 TierService::~TierService() = default;
 
@@ -106,6 +109,7 @@ void TierService::end_of_turn(At at) {
   const Offset applied = state.applied;
   state.follow_metadata();
   state.bucket.end_of_turn();
+  if (state.backups) state.backups->end_of_turn(at);
   const bool ticks = state.tick_at <= at.now;
   if (ticks) {
     state.tick_at = at.now + std::min(seconds(1), Duration{state.world.settings.tier.upload_interval.value() / 4});
@@ -127,12 +131,18 @@ bool TierService::in_use() const {
 
 Instant TierService::deadline() const {
   if (state_->stopped || !in_use()) return never;
-  return state_->uploads.has_news() ? std::min(state_->tick_at, state_->uploads_at) : state_->tick_at;
+  const Instant next = std::min(state_->tick_at, state_->backups ? state_->backups->deadline() : never);
+  return state_->uploads.has_news() ? std::min(next, state_->uploads_at) : next;
 }
 
 void TierService::stop() {
   state_->stopped = true;
   state_->bucket.stop();
+  if (state_->backups) state_->backups->stop();
+}
+
+void TierService::take_over(MetadataLog::Done done) {
+  state_->backups ? state_->backups->take_over(std::move(done)) : done(wire::ErrorCode::none, {});
 }
 
 void TierService::uploaded(const PartitionId& partition, const Tier& next) {

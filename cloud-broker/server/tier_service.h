@@ -51,6 +51,8 @@ class TierService {
   void halt(std::string why);
 
   // ---- For operators.
+  // On the controller: this cluster was restored, and is no rehearsal.
+  void take_over(MetadataLog::Done done);
   const std::vector<std::string>& notes() const;
   std::string state_text() const;    // common/wire/operator_configs.h, tier_state
   std::string trouble_text() const;  // and tier_trouble_state

@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 
+#include "cloud-broker/server/bucket_backups.h"
 #include "cloud-broker/server/tier_folders.h"
 #include "cloud-broker/server/tier_service.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
@@ -47,6 +48,7 @@ struct TierService::State {
   tier::Scrub scrub{environment, uploads};
   tier::Sweeper sweeper{environment};
   tier::ColdReads cold_reads;
+  std::optional<BucketBackups> backups;  // if there is a bucket
 
   std::string generation;  // empty: the cluster's id
   bool awaits_backups = false;

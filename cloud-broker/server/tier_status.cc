@@ -68,6 +68,7 @@ void TierService::State::survey() {
         waiting_text(all.pending_ms),
         worst.second.trouble.empty() ? bucket.name() + " takes them too slowly" : worst.second.trouble));
   add_tier_notes(notes, {halted, folders.obstacle(), trims.trouble(), sweeper.trouble()});
+  if (backups) add_tier_notes(notes, backups->notes());
   add_tier_notes(notes, cold_reads.troubles());
   add_tier_notes(notes, scrub.troubles());
 }

@@ -20,8 +20,9 @@ inline constexpr std::string_view tier_trouble_state = "edgelog.state.tier.troub
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";
-inline constexpr std::string_view remove_action = "edgelog.action.remove";    // these brokers
-inline constexpr std::string_view readmit_action = "edgelog.action.readmit";  // likewise
-inline constexpr std::string_view expire_action = "edgelog.action.expire";    // with the value `overdue`
+inline constexpr std::string_view remove_action = "edgelog.action.remove";        // these brokers
+inline constexpr std::string_view readmit_action = "edgelog.action.readmit";      // likewise
+inline constexpr std::string_view take_over_action = "edgelog.action.take.over";  // with the value `bucket`
+inline constexpr std::string_view expire_action = "edgelog.action.expire";        // with the value `overdue`
 
 }  // namespace edgelog::wire

@@ -74,6 +74,8 @@ void perform_action(World& world, const Context& context, const wire::Incrementa
     return world.removals->remove(nodes, request.validate_only, context.at.wall, std::move(done));
   if (action.name == wire::readmit_action && !nodes.empty())
     return world.removals->readmit(nodes, request.validate_only, context.at.wall, std::move(done));
+  if (action.name == wire::take_over_action && value == "bucket")
+    return request.validate_only ? done(ErrorCode::none, {}) : world.tier->take_over(std::move(done));
   if (action.name != wire::expire_action || value != "overdue")
     return done(ErrorCode::invalid_config, "Unknown action, or a wrong value for it: " + action.name);
   if (!request.validate_only && world.settings.count_skipped_time) {
