@@ -15,7 +15,7 @@ if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`.
-foreach(kind edge broker cluster transactions groups restore)
+foreach(kind edge broker cluster transactions tiered groups restore)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..30 --jobs 1)
   add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 31..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)
@@ -34,7 +34,7 @@ set_tests_properties(unit.edge-agent.scenarios PROPERTIES LABELS unit)
 
 file(GLOB cluster_scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/scenarios/*.cc)
 add_executable(test_cluster_scenarios)
-edgelog_compile(test_cluster_scenarios tests ${cluster_scenario_sources} cluster/net.cc cluster/node.cc)
+edgelog_compile(test_cluster_scenarios tests ${cluster_scenario_sources} cluster/net.cc cluster/node.cc cluster/sim_bucket.cc)
 target_link_libraries(test_cluster_scenarios PRIVATE edgelog_flags cloud-broker_server_handlers cloud-broker_cluster tests_support GTest::gtest_main)
 set_target_properties(test_cluster_scenarios PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME unit.cloud-broker.cluster.scenarios COMMAND test_cluster_scenarios)

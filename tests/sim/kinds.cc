@@ -7,9 +7,9 @@ namespace edgelog::sim {
 
 // Every simulator, by name.
 const std::vector<Kind>& kinds() {
-  static const std::vector<Kind> all{edge::kind(),           broker::kind(),
-                                     cluster::kind(),        cluster::transactions_kind(),
-                                     cluster::groups_kind(), cluster::restore_kind()};
+  static const std::vector<Kind> all{
+      edge::kind(),           broker::kind(),         cluster::kind(),        cluster::transactions_kind(),
+      cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind()};
   return all;
 }
 

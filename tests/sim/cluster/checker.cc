@@ -26,11 +26,12 @@ void Checker::observe(Node& node) {
       continue;
     }
     look_at_leader(node, *partition);
-    Offset& seen = node.seen.try_emplace(partition->id(), partition->log_start()).first->second;
-    if (partition->committed() < seen) seen = partition->log_start();  // the copy was deleted, and comes again
-    seen = std::max(seen, partition->log_start());                     // others have shown what is deleted
+    Offset& seen = node.seen.try_emplace(partition->id(), partition->local_start()).first->second;
+    if (partition->committed() < seen) seen = partition->local_start();  // the copy was deleted, and comes again
+    seen = std::max(seen, partition->local_start());                     // others have shown what is not here
     // Each replica compacts by itself, so from then on their batches differ.
     Log& log = logs_[partition->id()];
+    if (partition->settings().tiered) log.retention_ms = partition->settings().retention_ms;
     log.compacted = log.compacted || (partition->settings().cleanup_compact && partition->segment_count() > 1);
     if (log.compacted) {
       seen = partition->committed();
@@ -61,9 +62,9 @@ void Checker::take(const Node& node, const PartitionId& partition, Bytes run) {
   Log& log = logs_[partition];
   while (const auto bytes = record::next_batch(run)) {
     const auto header = record::parse_header(*bytes);
-    const Batch batch{header->next_offset(),  header->leader_epoch,  header->crc,
-                      header->producer_id,    header->base_sequence, header->last_sequence(),
-                      header->transactional()};
+    const Batch batch{header->next_offset(),   header->leader_epoch,  header->crc,
+                      header->producer_id,     header->base_sequence, header->last_sequence(),
+                      header->transactional(), header->max_timestamp};
     const auto where = [&] {
       return fmt::format("broker {}, {} at {}, epoch {}", node.id().value(), name_of(partition),
                          header->base_offset.value(), header->leader_epoch.value());
@@ -130,6 +131,19 @@ void Checker::acknowledged(const PartitionId& partition, Offset base, std::uint3
 void Checker::deleted(const PartitionId& partition, Offset start) {
   Log& log = logs_[partition];
   log.start = std::max(log.start, start);
+}
+
+void Checker::deleting(const PartitionId& partition, Offset start) {
+  Log& log = logs_[partition];
+  log.deletable = std::max(log.deletable, start);
+}
+
+const Checker::Batch* Checker::batch_holding(const PartitionId& partition, Offset offset) const {
+  const auto log = logs_.find(partition);
+  if (log == logs_.end()) return nullptr;
+  const auto after = log->second.batches.upper_bound(offset);
+  const bool holds = after != log->second.batches.begin() && std::prev(after)->second.next > offset;
+  return holds ? &std::prev(after)->second : nullptr;
 }
 
 void Checker::judge_acknowledged() {

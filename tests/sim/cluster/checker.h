@@ -35,11 +35,17 @@ enum class Check : unsigned char {
   atomic,
   stable,
   ended,
+  tiered_first,
+  covered,
+  cold,
+  log_start,
+  named,
+  caught_up,
   one_owner,
   fenced,
   kept
 };
-inline constexpr std::array<std::string_view, 22> check_names{"committed prefixes are equal",
+inline constexpr std::array<std::string_view, 28> check_names{"committed prefixes are equal",
                                                               "an epoch has one leader",
                                                               "a new leader has all that was committed",
                                                               "no data is damaged without cause",
@@ -58,12 +64,28 @@ inline constexpr std::array<std::string_view, 22> check_names{"committed prefixe
                                                               "transactions are atomic",
                                                               "last stable offsets never go back",
                                                               "no transaction stays open",
+                                                              "T1 records are stable, then tiered, then trimmed",
+                                                              "T2 objects cover the history once",
+                                                              "T3 cold reads are what was committed",
+                                                              "T4 only retention and deletions move log start",
+                                                              "T5 what is named exists",
+                                                              "T6 uploads catch up and orphans go",
                                                               "no partition has two owners",
                                                               "a former owner cannot commit",
                                                               "a live member stays in its group"};
 
 class Checker {
  public:
+  struct Batch {
+    Offset next;
+    LeaderEpoch epoch;
+    std::uint32_t crc = 0;
+    ProducerId producer;
+    Sequence first, last;
+    bool transactional = false;
+    std::int64_t max_timestamp = -1;
+  };
+
   void observe(Node& node);
   std::function<void(Node&)> elected;  // told of each leader once
   // Up to where some replica took it for committed.
@@ -72,6 +94,11 @@ class Checker {
   void acknowledged(const PartitionId& partition, Offset base, std::uint32_t crc);
   // A client was told that the records before `start` are deleted.
   void deleted(const PartitionId& partition, Offset start);
+  // A client asks for that. And how far any has asked, and the topic's retention.ms.
+  void deleting(const PartitionId& partition, Offset start);
+  Offset deletable(const PartitionId& partition) { return logs_[partition].deletable; }
+  std::int64_t retention_ms(const PartitionId& partition) { return logs_[partition].retention_ms; }
+  const Batch* batch_holding(const PartitionId& partition, Offset offset) const;  // null: none is committed there
   // The partition as producers see it: their sequences without a hole or a repeat.
   void judge_order();
   void judge_acknowledged();
@@ -93,17 +120,10 @@ class Checker {
   std::uint64_t batches() const;
 
  private:
-  struct Batch {
-    Offset next;
-    LeaderEpoch epoch;
-    std::uint32_t crc = 0;
-    ProducerId producer;
-    Sequence first, last;
-    bool transactional = false;
-  };
   struct Log {
     std::map<Offset, Batch> batches;  // by base
-    Offset start{0}, end{0};
+    Offset start{0}, end{0}, deletable{0};
+    std::int64_t retention_ms = -1;
     bool compacted = false;
   };
   struct Elected {

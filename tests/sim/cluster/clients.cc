@@ -48,8 +48,12 @@ void World::administer() {
   if (!topics_.contains(events_topic)) {
     // What is deleted leaves the disk with its segment.
     const auto segment_bytes = std::to_string(chance(1, 3) ? 1'000'000'000 : random_.between(25'000, 50'000));
-    return make_topic(events_topic, events_partitions, {{"segment.bytes", segment_bytes}});
+    std::vector<Config> configs = tiering_ ? tiering_->topic_configs() : std::vector<Config>{};
+    configs.push_back({"segment.bytes", segment_bytes});
+    if (tiering_ && chance(1, 3)) configs.push_back({"retention.ms", std::to_string(random_.between(4'000, 20'000))});
+    return make_topic(events_topic, events_partitions, std::move(configs));
   }
+  if (tiering_) tiering_->read(topics_.at(events_topic));
   if (!topics_.contains(latest_topic)) return make_latest();
   if (!ending_ && !transactions_ && chance(1, 8)) ++wanted_topics_;
   const std::string next = fmt::format("topic{}", wanted_topics_);

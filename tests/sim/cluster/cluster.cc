@@ -32,7 +32,12 @@ Kind cluster_kind(const char* name, void (World::*add_clients)(), Check first, C
 
 Kind kind() { return cluster_kind("cluster", nullptr, Check::aborted, Check::aborted); }
 Kind transactions_kind() {
-  return cluster_kind("transactions", &World::add_transactions, Check::aborted, Check::one_owner);
+  return cluster_kind("transactions", &World::add_transactions, Check::aborted, Check::tiered_first);
+}
+Kind tiered_kind() {
+  Kind out = cluster_kind("tiered", &World::add_tiering, Check::aborted, Check::one_owner);
+  out.fault_names.insert(out.fault_names.end(), bucket_fault_names.begin(), bucket_fault_names.end());
+  return out;
 }
 Kind groups_kind() {
   return cluster_kind("groups", &World::add_consumers, Check::one_owner, Check{check_names.size()});

@@ -12,6 +12,8 @@ void World::delete_records() {
   const PartitionIndex index{static_cast<std::int32_t>(random_.below(events_partitions))};
   const Offset committed = checker_.committed({topic->second, index});
   const Offset to = chance(1, 2) ? committed : Offset{random_.between(0, committed.value())};
+  if (tiering_ && (index.value() == 0 || !chance(1, 4))) return;  // or little history would be left
+  checker_.deleting({topic->second, index}, to);
   wire::DeleteRecordsRequest request;
   request.topics.push_back({events_topic, {{index, to}}});
   mover_->call<wire::DeleteRecordsResponse>(

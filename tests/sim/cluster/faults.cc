@@ -171,6 +171,7 @@ void World::elected(Node& node) {
 void World::calm() {
   say("no more faults");
   faulty_ = false;
+  if (tiering_) tiering_->calm();
   end_succession();
   net_.bytes_per_second = 0;
   net_.heal();

@@ -75,7 +75,7 @@ void World::read_offset(Committer& committer) {
         }
         const auto& told = response->topics.at(0).partitions.at(0);
         if (told.error_code != ErrorCode::none) return;
-        checker_.expect(told.committed_offset.value() >= least, Check::offsets, [&] {
+        checker_.expect(events_deleted_ || (told.committed_offset.value() >= least), Check::offsets, [&] {
           return fmt::format("{}: {} was committed, now it is {}", committer.group, least,
                              told.committed_offset.value());
         });

@@ -130,6 +130,7 @@ shard::BrokerSettings Node::broker_settings() {
   for (int each = 0; each < net_.size() && !single; ++each) settings.controller.nodes.emplace_back(each + 1);
   settings.controller.reachable = [this](NodeId node) { return cluster_->member(node).has_value(); };
   settings.count_skipped_time = [this] { clock_->count_except({}); };
+  settings.tier = tier_settings;
   return settings;
 }
 
@@ -156,9 +157,11 @@ void Node::start() {
   store.free_bytes_min = reserve_bytes;
   store.checkpoint_idle = milliseconds(500);
   store.maintenance_interval = seconds(1);
-  store.compaction_step_bytes = 200;  // so that faults come within a pass
+  store.compaction_step_bytes = 200;         // so that faults come within a pass
+  if (bucket) store.aborted_ranges_max = 2;  // so that uploads and reads search the log for the others
   shard::ShardPorts ports{*reserve_, clients_, [this] { turn_soon(); },
                           [this](const Error& error) { refused("goes on", error); }, single ? nullptr : cluster_.get()};
+  ports.bucket = bucket.get();
   auto made =
       shard::Shard::start(std::move(ports), broker_settings(), store, shard::handler_table(), random_.next(), at());
   if (dying_) return;  // while it started

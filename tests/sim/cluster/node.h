@@ -88,10 +88,12 @@ class Node {
   edgelog::broker::Shard& shard() { return *shard_; }
   edgelog::broker::cluster::Cluster& cluster() { return *cluster_; }
   NodeWeather weather;
-  std::optional<std::string> advertised;              // instead of its own address
-  std::string cluster_id = "simulated-cluster-0000";  // as derived from its settings
-  bool single = false;                                // it starts without `cluster`
-  bool restored = false;                              // its next start is the first one after a restore
+  std::optional<std::string> advertised;                  // instead of its own address
+  std::string cluster_id = "simulated-cluster-0000";      // as derived from its settings
+  bool single = false;                                    // it starts without `cluster`
+  bool restored = false;                                  // its next start is the first one after a restore
+  std::unique_ptr<edgelog::broker::tier::Bucket> bucket;  // none: it has no [remote]
+  edgelog::broker::tier::Settings tier_settings;
   // Up to where the checker has seen what this process takes for committed.
   std::map<PartitionId, Offset> seen;
 

@@ -6,11 +6,15 @@ namespace edgelog::sim::cluster {
 
 using wire::ErrorCode;
 
-TransactionClients::TransactionClients(ClientWorld world) : world_(std::move(world)) { create_topics(); }
+TransactionClients::TransactionClients(ClientWorld world, Configs tiering)
+    : world_(std::move(world)), tiering_(std::move(tiering)) {
+  create_topics();
+}
 
 void TransactionClients::create_topics() {
   wire::CreateTopicsRequest request;
-  request.topics.push_back({ledger_places[0].topic, 2, 3, {}, {{"segment.bytes", "4000"}}});
+  request.topics.push_back({ledger_places[0].topic, 2, 3, {}, tiering_});
+  request.topics.back().configs.push_back({"segment.bytes", tiering_.empty() ? "4000" : "600"});
   request.topics.push_back({ledger_places[compacted_place].topic, 1, 3, {}, {}});
   request.topics.back().configs = {{"cleanup.policy", "compact"},
                                    {"segment.bytes", std::to_string(world_.random.between(200, 1'000))},
@@ -37,6 +41,11 @@ void TransactionClients::find_topics() {
 void TransactionClients::consume(std::size_t place) {
   Consumer& consumer = consumers_[place];
   if (place == compacted_place && !stopped_ && world_.random.chance(1, 10)) consumer.next = Offset{0};
+  // What it read from a disk it must read from the bucket, too.
+  if (place == 0 && !tiering_.empty() && !stopped_ && world_.random.chance(1, 15)) {
+    consumer.next = Offset{0};
+    consumer.visible.clear();
+  }
   wire::FetchRequest request;
   request.isolation_level = 1;
   request.max_bytes = 1 << 20;
@@ -71,6 +80,7 @@ void TransactionClients::trim() {
   const LedgerPlace& place = ledger_places[trimmed_place];
   // The checker reads a log only between turns, so the consumer of a busy broker can be ahead of it.
   const Offset checked = world_.checker.committed({topics_.at(place.topic), place.index});
+  world_.checker.deleting({topics_.at(place.topic), place.index}, std::min(consumer.next, checked));
   wire::DeleteRecordsRequest request;
   request.topics.push_back({place.topic, {{place.index, std::min(consumer.next, checked)}}});
   caller_.call<wire::DeleteRecordsResponse>(consumer.leader, request, 2, patience, [](const auto*) {});

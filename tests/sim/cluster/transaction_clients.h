@@ -4,6 +4,7 @@
 #include <span>
 #include <vector>
 
+#include "common/wire/create_topics.h"
 #include "tests/sim/cluster/transactor.h"
 
 namespace edgelog::sim::cluster {
@@ -12,7 +13,10 @@ class TransactionClients {
  public:
   using Nodes = std::span<const std::unique_ptr<Node>>;
 
-  explicit TransactionClients(ClientWorld world);
+  using Configs = std::vector<wire::CreateTopicsRequest::Topic::Config>;
+
+  // `tiering`: settings that move the uncompacted topic to the bucket.
+  explicit TransactionClients(ClientWorld world, Configs tiering = {});
   std::uint64_t commits() const;
   void stop();
   // Empty once no replica has an open transaction and the consumers have read everything.
@@ -35,6 +39,7 @@ class TransactionClients {
   edgelog::broker::Partition* replica(Node& node, std::size_t place) const;
 
   ClientWorld world_;
+  const Configs tiering_;
   Ledger ledger_{world_.checker};
   Caller caller_{world_.events, world_.net, world_.random};
   std::map<std::string, Uuid> topics_;

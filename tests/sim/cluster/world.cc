@@ -20,6 +20,7 @@ World::World(std::uint64_t seed, Trace& trace)
         std::make_unique<Node>(i, events_, net_, random_,
                                Node::Told{[this](Node& node) {
                                             checker_.observe(node);
+                                            if (tiering_) tiering_->checker().observe(node);
                                             watch_skips(node);
                                           },
                                           [this](Node& node) { restart_later(node); },
@@ -106,11 +107,16 @@ void World::two_of_three() {
   if (replicas_ == 3) dead.start();
 }
 
-void World::add_transactions() {
-  transactions_.emplace(ClientWorld{events_, net_, random_, checker_,
-                                    [this](const std::string& text) { say("{}", text); },
-                                    [this] { return events_.now() < std::max(quiet_until_, silent_until_); },
-                                    [this](ProducerId producer) { repeat_markers(producer); }});
+void World::add_transactions() { transactions_.emplace(client_world()); }
+
+ClientWorld World::client_world() {
+  return {events_,
+          net_,
+          random_,
+          checker_,
+          [this](const std::string& text) { say("{}", text); },
+          [this] { return events_.now() < std::max(quiet_until_, silent_until_); },
+          [this](ProducerId producer) { repeat_markers(producer); }};
 }
 
 void World::repeat_markers(ProducerId producer) {
@@ -185,8 +191,9 @@ SeedResult World::run() {
   calm();
   if (checker_.failure.empty()) two_of_three();
   if (checker_.failure.empty()) all_three();
-  if (checker_.failure.empty() && weather(Fault::full_disk) && chance(1, 2)) fill_and_free();
-  if (checker_.failure.empty() && nodes_.size() > brokers) shrink();
+  if (checker_.failure.empty() && tiering_) end_tiering();
+  if (checker_.failure.empty() && !tiering_ && weather(Fault::full_disk) && chance(1, 2)) fill_and_free();
+  if (checker_.failure.empty() && !tiering_ && nodes_.size() > brokers) shrink();
   if (!checker_.failure.empty()) say("failed: {}", checker_.failure);
   if (!checker_.failure.empty()) explain();
   say("{} messages, {} batches", net_.messages, checker_.batches());
@@ -194,6 +201,7 @@ SeedResult World::run() {
   out.failure = checker_.failure;
   out.simulated = events_.now() - Instant{1'000'000'000};
   out.faults.assign(faults_.begin(), faults_.end());
+  if (tiering_) out.faults.insert(out.faults.end(), tiering_->bucket().faults.begin(), tiering_->bucket().faults.end());
   out.checks.assign(checker_.checks.begin(), checker_.checks.end());
   return out;
 }

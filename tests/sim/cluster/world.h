@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/caller.h"
 #include "tests/sim/cluster/checker.h"
 #include "tests/sim/cluster/consumer_group.h"
+#include "tests/sim/cluster/tiering.h"
 #include "tests/sim/cluster/transaction_clients.h"
 #include "tests/sim/kind.h"
 
@@ -113,6 +114,7 @@ class World {
   World(std::uint64_t seed, Trace& trace);
   void add_transactions();  // before run()
   void add_consumers();     // likewise
+  void add_tiering();       // likewise; it has transactions too
   SeedResult run();
 
  private:
@@ -164,7 +166,9 @@ class World {
   void two_of_three();
   void end_transactions();
   void all_three();
-  void explain();  // where each replica stands
+  ClientWorld client_world();
+  void end_tiering();  // tiering.cc
+  void explain();      // where each replica stands
 
   // clients.cc
   void make_clients();
@@ -235,6 +239,7 @@ class World {
   std::vector<std::unique_ptr<Committer>> committers_;
   std::optional<TransactionClients> transactions_;
   std::optional<ConsumerGroup> consumers_;
+  std::optional<Tiering> tiering_;
   std::unique_ptr<Caller> admin_, mover_;
   std::map<std::string, Uuid> topics_;                        // those that clients know to exist
   std::map<std::string, std::optional<std::string>> latest_;  // the last value of each key; none: deleted
@@ -250,6 +255,7 @@ class World {
   int flipping_ = 0;                                // the machine whose disk damages what it holds
   int resting_ = -1;                                // the machine that is not started again
   bool old_disk_ = false;                           // was put back
+  bool events_deleted_ = false;                     // at the very end, and with it the offsets of groups
   bool faulty_ = true, administering_ = false, ending_ = false, settled_ = false;
   std::array<bool, fault_names.size()> weather_{};
   std::array<std::uint64_t, fault_names.size()> faults_{};

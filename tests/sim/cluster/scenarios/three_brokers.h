@@ -5,12 +5,13 @@
 #include "common/wire/alter_partition_reassignments.h"
 #include "common/wire/create_topics.h"
 #include "tests/sim/cluster/caller.h"
+#include "tests/sim/cluster/sim_bucket.h"
 
 namespace edgelog::sim::cluster {
 
 class ThreeBrokers {
  public:
-  enum class Start : unsigned char { together, first_alone };
+  enum class Start : unsigned char { together, first_alone, with_bucket };
   explicit ThreeBrokers(int size = brokers, Start start = Start::together)
       : net_(events_, random_, size), nodes_(static_cast<std::size_t>(size)) {
     net_.start(outside);
@@ -19,14 +20,18 @@ class ThreeBrokers {
     for (int each = 0; each < size; ++each)
       nodes_[static_cast<std::size_t>(each)] = std::make_unique<Node>(each, events_, net_, random_, told);
     at(0).single = start == Start::first_alone;
-    for (auto& node : nodes_)
-      if (start == Start::together || node->single) node->start();
+    for (auto& node : nodes_) {
+      if (start == Start::with_bucket) give_bucket(*node);
+      if (start != Start::first_alone || node->single) node->start();
+    }
     client_ = std::make_unique<Caller>(events_, net_, random_);
     pass(seconds(2));
   }
 
   Node& at(int number) { return *nodes_[static_cast<std::size_t>(number)]; }
   Net& net() { return net_; }
+  SimBucket& bucket() { return bucket_; }
+  SimBucket& other_bucket() { return other_bucket_; }
   void pass(Duration time) {
     const Instant until = events_.now() + time;
     while (events_.step(until)) {
@@ -57,13 +62,15 @@ class ThreeBrokers {
   }
   // A connection from before a power cut would fail the next call.
   void reconnect() { retired_.push_back(std::exchange(client_, std::make_unique<Caller>(events_, net_, random_))); }
-  // Throws, and so fails the test, where the broker does not answer.
+  // Throws, and so fails the test, where the broker does not answer. `look` sees the bytes that it points into.
   template <class Response, class Request>
-  Response call(const Node& node, const Request& request, wire::Version version) {
+  Response call(const Node& node, const Request& request, wire::Version version,
+                const std::function<void(const Response&)>& look = {}) {
     std::optional<Response> answer;
     bool over = false;
     client_->call<Response>(node.machine(), request, version, seconds(20), [&](const Response* response) {
       if (response != nullptr) answer = *response;
+      if (response != nullptr && look) look(*response);
       over = true;
     });
     while (!over) pass(microseconds(100));
@@ -77,9 +84,20 @@ class ThreeBrokers {
   }
 
  private:
+  void give_bucket(Node& node) {
+    node.bucket = bucket_.port(node.machine());
+    node.tier_settings = {.upload_interval = seconds(2),
+                          .block_bytes = 20'000,
+                          .object_bytes = 60'000,
+                          .page_entries = 2,
+                          .retry_pause_max = seconds(1),
+                          .scrub_period = seconds(30)};
+  }
+
   Prng random_{1};
   Events events_;
   Net net_;
+  SimBucket bucket_{events_, net_, random_}, other_bucket_{events_, net_, random_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::unique_ptr<Caller> client_;
   std::vector<std::unique_ptr<Caller>> retired_;  // the network may still call them
