@@ -10,6 +10,7 @@
 #include "cli/kafka/writer.h"
 #include "cli/model/format.h"
 #include "common/config/quantity.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -24,8 +25,7 @@ class Rollout {
       : options_(options), sender_(sender), asker_(asker), log_(sender.log), tally_(options.json) {}
 
   Result<int> run(const std::vector<PlannedSite>& sites) {
-    if (std::ranges::none_of(sites, [this](const PlannedSite& site) { return is_chosen(site); }))
-      return Error{Code::invalid, "--label: no site in sites.csv has that; nothing was sent"};
+    TRY(check_choice(sites));
     TRY(sender_.signer.sign({}));  // a missing sudo shows before anything is written
     TRY(log_.read_on());
     TRY(log_.refresh_online());
@@ -37,6 +37,20 @@ class Rollout {
 
  private:
   bool is_chosen(const PlannedSite& site) const { return std::ranges::includes(site.row.labels, options_.only); }
+
+  // "North" beside "north" is a slip, and that site must not be left out in silence.
+  Status check_choice(const std::vector<PlannedSite>& sites) const {
+    for (const PlannedSite& site : sites)
+      for (const auto& [name, value] : options_.only) {
+        const auto own = site.row.labels.find(name);
+        if (own == site.row.labels.end() || own->second == value) continue;
+        if (text::lower_case(own->second) == text::lower_case(value))
+          return Error{Code::invalid, fmt::format(R"({}: {} is "{}", but --label has "{}"; spell them alike)",
+                                                  site.row.place, name, own->second, value)};
+      }
+    if (std::ranges::any_of(sites, [this](const PlannedSite& site) { return is_chosen(site); })) return Ok{};
+    return Error{Code::invalid, "--label: no site in sites.csv has that; nothing was sent"};
+  }
 
   Status write_labels(const std::vector<PlannedSite>& sites) {
     Writer writer(sender_.cluster, std::string(fleet::sites_topic));

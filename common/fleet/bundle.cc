@@ -6,7 +6,7 @@
 #include <array>
 
 #include "common/text/numbers.h"
-#include "common/text/utf8.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::fleet {
@@ -58,7 +58,7 @@ class BundleReader {
     for (std::size_t open = text.find("${"); open != text.npos; open = text.find("${")) {
       const std::size_t close = text.find('}', open);
       if (close == text.npos) break;
-      const std::string column(text.substr(open + 2, close - open - 2));
+      const std::string column = text::lower_case(text.substr(open + 2, close - open - 2));
       const auto value = bundle_.values.find(column);
       settings_.columns.insert(column);
       if (value == bundle_.values.end())

@@ -131,7 +131,11 @@ class Transport(ManagedWorld):
         self.assertEqual(self.call('edgelog-agent', 'manage', 'on', '--config', unchanged.config).returncode, 0)
         unchanged.process.stop()
         unchanged.start()
-        self.assertIn('1 applied, 1 unchanged', self.apply(0))
+        (self.fleet / 'sites.csv').write_text('agent;bundle;region\na1;b;north\na2;b;South\n')
+        self.assertIn('in all: 1 unchanged', self.apply(0, '--label', 'region=north'))
+        self.assertIn('sites.csv:3: region is "South"', self.apply(2, '--label', 'region=south'))
+        self.assertIn('in all: 1 applied', self.apply(0, '--label', 'region=South', '--label', 'bundle=b'))
+        self.assertEqual(self.edgelog('agent', 'list', '--names', '--label', 'region=South').stdout, 'a2\n')
 
     def put_order(self, text):
         script = ('import sys, confluent_kafka as k; p = k.Producer({"bootstrap.servers": sys.argv[1]}); '

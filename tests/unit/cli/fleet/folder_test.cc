@@ -16,7 +16,7 @@ class FolderTest : public testing::Test {
   FolderTest() {
     EXPECT_NE(mkdtemp(path.data()), nullptr);
     std::filesystem::create_directory(path + "/b");
-    write("b/bundle.toml", "[[input]]\nname = 'site'\nhost = '${hub}'\nmapping = 'json'\n");
+    write("b/bundle.toml", "[[input]]\nname = 'site'\nhost = '${Hub}'\nmapping = 'json'\n");
     write("sites.csv", "agent,bundle,hub\na1,b,10.0.0.1\n");
   }
   ~FolderTest() override { std::filesystem::remove_all(path); }
@@ -54,7 +54,7 @@ TEST_F(FolderTest, OnlyWhatABundleUsesChangesItsDigest) {
   EXPECT_EQ(sites[0].digest, sites[1].digest);
   EXPECT_NE(sites[0].digest, sites[2].digest);
   EXPECT_EQ(sites[3].bundle, nullptr);
-  write("b/bundle.toml", "\xef\xbb\xbf[[input]]\r\nname = 'site'\r\nhost = '${hub}'\r\nmapping = 'json'\r\n");
+  write("b/bundle.toml", "\xef\xbb\xbf[[input]]\r\nname = 'site'\r\nhost = '${Hub}'\r\nmapping = 'json'\r\n");
   EXPECT_EQ(read_fleet_folder(path)->front().digest, sites[0].digest);
 }
 
