@@ -4,7 +4,8 @@ edgelog_library(cli/alerts DEPENDS cli_devices)
 edgelog_library(cli/kafka DEPENDS cli_devices common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
 edgelog_library(cli/backup DEPENDS cli_kafka common_bucket cloud-broker_cluster common_enrol)
-edgelog_library(cli/commands DEPENDS cli_adapters cli_backup connect_lake_requests)
+edgelog_library(cli/fleet DEPENDS cli_adapters common_csv common_enrol common_fleet edge-agent_agent edge-agent_mappings)
+edgelog_library(cli/commands DEPENDS cli_fleet cli_adapters cli_backup connect_lake_requests)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 
 # The page's files as one source file: see web_assets() in console/console.h.

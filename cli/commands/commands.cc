@@ -190,6 +190,8 @@ const std::vector<Command>& commands() {
     for (const auto& family : {fleet_commands(), device_commands(), log_commands(), broker_commands(), user_commands(),
                                quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
+    const std::vector<Command> manage = manage_commands();
+    all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());
     all.push_back({"completion",
                    "bash|zsh|fish",
                    "Print the script for shell completion",

@@ -31,6 +31,7 @@ struct Command {
 };
 
 const std::vector<Command>& commands();
+std::vector<Command> manage_commands();  // a part of it
 // The command whose name `words` begin with, or null. Takes the name off them.
 const Command* take_command(std::vector<std::string>& words);
 

@@ -1,0 +1,114 @@
+// The commands that manage sites from the server; cli/fleet does the work.
+#include <fmt/core.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/fleet/rollout.h"
+#include "common/config/quantity.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+
+namespace edgelog::cli {
+namespace {
+
+Result<Duration> duration_flag(const Call& call, const std::string& flag, const std::string& fallback) {
+  const auto value = config::parse_duration(call.text(flag, fallback));
+  if (value && *value >= seconds(1) && *value <= seconds(86'400)) return *value;
+  return Error{Code::invalid, fmt::format("--{}: expected 1s to 1d, got \"{}\"", flag, call.text(flag))};
+}
+
+Result<fleet::Labels> chosen_labels(const Call& call) {
+  fleet::Labels labels;
+  for (const auto& [flag, given] : call.flags) {
+    if (flag != "label") continue;
+    std::string_view value = given;
+    const std::string name = text::lower_case(text::trim(text::take_until(value, '=')));
+    if (name.empty() || value.empty() || !labels.emplace(name, value).second)
+      return Error{Code::invalid, fmt::format("--label: expected NAME=VALUE, once for each name, got \"{}\"", given)};
+  }
+  return labels;
+}
+
+Status ask_site(Call& call, fleet::Question question) {
+  const auto patience = duration_flag(call, "wait", "30s");
+  TRY(patience);
+  TRY(call.connect());
+  SiteLog log(call.cluster());
+  const Signer signer(call.text("dir"));
+  question.agent = call.words[0];
+  const auto answer = Asker{call.cluster(), log, signer, *patience}.ask(std::move(question));
+  TRY(answer);
+  call.exit_code = answer->ok ? 0 : 1;
+  if (call.has("json"))
+    return print_json([&](Document& out) {
+      out.put("name", call.words[0]);
+      out.put("ok", answer->ok);
+      out.put("message", answer->verdict);
+      out.put("text", answer->text);
+    });
+  for (std::string_view rest = answer->text; !rest.empty();) print_line(printable(text::take_until(rest, '\n')));
+  TRY(flush_output());
+  for (const std::string& line : text::split(answer->verdict, '\n')) tell(printable(line));
+  return Ok{};
+}
+
+Status agent_logs(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::logs)}); }
+
+Status agent_settings(Call& call) { return ask_site(call, {.agent = {}, .what = std::string(fleet::ask::settings)}); }
+
+Status agent_try(Call& call) {
+  if (!call.has("mapping")) return Error{Code::invalid, "--mapping is required: a file, or the name of one that ships"};
+  fleet::Question question{.agent = {}, .what = std::string(fleet::ask::try_mapping), .input = call.text("input")};
+  auto bundle = bundle_of_mapping(call.text("mapping"), question.mapping);
+  TRY(bundle);
+  question.bundle = std::move(*bundle);
+  return ask_site(call, std::move(question));
+}
+
+Status fleet_apply(Call& call) {
+  const bool dry_run = call.has("dry-run");
+  const auto trial = duration_flag(call, "trial", "5m"),
+             patience = duration_flag(call, "wait", dry_run ? "30s" : "10m");
+  const auto labels = chosen_labels(call);
+  TRY(trial);
+  TRY(patience);
+  TRY(labels);
+  const auto sites = read_fleet_folder(call.words[0]);
+  TRY(sites);
+  TRY(call.connect());
+  SiteLog log(call.cluster());
+  const Signer signer(call.text("dir"));
+  const auto code =
+      roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json")},
+               {call.cluster(), log, signer, *trial, *patience}, {call.cluster(), log, signer, *patience});
+  TRY(code);
+  call.exit_code = *code;
+  return Ok{};
+}
+
+}  // namespace
+
+// clang-format off
+std::vector<Command> manage_commands() {
+  constexpr Flag authority_flag{"dir", "DIR", "the folder of edgelog-enrol, whose CA signs"};
+  constexpr Flag answer_flag{"wait", "DURATION", "how long to wait for the site; default: 30s"};
+  return {
+    {"agent logs", "AGENT", "Print a managed site's recent log", agent_logs, {answer_flag, authority_flag}, {"ams-0042"}},
+    {"agent settings", "AGENT", "Print a managed site's settings as a bundle, without secrets", agent_settings,
+     {answer_flag, authority_flag}, {"ams-0042 > fleet/offices/bundle.toml"}},
+    {"agent try", "AGENT", "Try a mapping on a managed site's last messages", agent_try,
+     {{"mapping", "FILE", "a file, or the name of one that ships; required"},
+      {"input", "NAME", "needed if the site has several"}, answer_flag, authority_flag},
+     {"ams-0042 --input site --mapping new.toml"}},
+    {"fleet apply", "FOLDER", "Roll bundles out in waves; exit code 3 if only offline sites are left", fleet_apply,
+     {{"label", "NAME=VALUE", "only the sites with this in sites.csv; may be repeated"},
+      {"dry-run", "", "only have the online sites check their bundles"},
+      {"trial", "DURATION", "how long a site tries its order while connected; default: 5m"},
+      {"wait", "DURATION", "how long after that a silent site has failed; default: 10m"},
+      {"allow-idle", "", "go on although no site has mapped a message with a bundle"}, authority_flag},
+     {"fleet/ --dry-run", "fleet/ --label region=north"}},
+  };
+}
+// clang-format on
+
+}  // namespace edgelog::cli
