@@ -30,6 +30,12 @@ void note_latest(Device& device, const Latest& latest, bool newest) {
   device.latest.insert(newest || device.latest.empty() ? device.latest.end() : device.latest.end() - 1, latest);
 }
 
+// After a restart, events since the last saved place come again. The time tells them from those of a replaced topic.
+bool was_counted(const Device& device, const EventView& event, std::uint32_t source) {
+  const auto covers = [&](const Latest& latest) { return latest.source == source && latest.offset >= event.offset; };
+  return event.time_ms <= device.last_ms && std::ranges::any_of(device.latest, covers);
+}
+
 // A restart forgets the quiet time since the last row, so a row is renewed before that amounts to much.
 bool worth_renewing(std::int64_t unwritten_ms, const Rhythm& rhythm) {
   return unwritten_ms > std::max<std::int64_t>(3'600'000, rhythm.limit_ms() / 8);
@@ -92,8 +98,9 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   const std::string_view site_name = registry_.site_of(event.key());
   Site* site = registry_.site(site_name);
   if (!site) return;
-  hear(*site, event);
   Device* device = registry_.device(*site, event.key().substr(site_name.size() + 1));
+  if (device && was_counted(*device, event, source)) return;
+  hear(*site, event);
   site->overfull = site->overfull || !device;
   if (!device) return;
 

@@ -3,7 +3,7 @@ import json
 import math
 import threading
 
-from world import now_ms, report, world
+from world import now_ms, report, until, world
 
 MINUTE, HOUR = 60_000, 3_600_000
 ORIGIN = {'edgelog.origin': bytes(16)}  # marks an event as an agent's
@@ -74,7 +74,10 @@ def tell_health(site, *problems):
 
 
 def furnish(site):
+    """Needs a running `edgelog watch`. History shows a device to be silent only if its topic is read before newer ones."""
     now = now_ms()
     tell_health(site)
     world.topic('climate', ({**one, 'partition': 0} for one in climate(site, now)))
+    until(lambda: 'edgelog.devices' in world.run('topic', 'list', '--show', 'all', '--names').stdout, 'watch has started')
+    until(lambda: f'{site}/archive' in world.run('device', 'list', '--show', 'silent', '--names').stdout, 'the archive is silent')
     world.topic('doors', ({**one, 'partition': 0} for one in doors(site, now)))

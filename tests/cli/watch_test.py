@@ -176,10 +176,13 @@ class Devices(Case):
 
     def test_a_building_from_its_first_events_to_a_forgotten_device(self):
         hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
+        first = self.watch()  # without the webhook, whose only digest of the day must not come too early
         furnish('ams')
+        until(lambda: '1 silent, 1 with a low battery' in self.status(), 'the counts are written')
+        first.stop()
+        watch = self.watch(hook.notify_table())
         world.topic('averages', [{'key': 'ams/derived', 'value': '{}'}])
         world.produce('doors', [event('ams/=1+1', now_ms(), person='@cmd', count=-3)])
-        watch = self.watch(hook.notify_table())
         until(lambda: self.states().get('ams/archive') == 'silent' and len(self.states()) == 10, 'all devices are listed')
         self.assertEqual((self.states()['ams/lobby'], self.states()['ams/=1+1']), ('ok', 'learning'))
         self.assertRegex(world.run('device', 'list', '--show', 'battery').stdout,

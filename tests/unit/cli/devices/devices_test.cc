@@ -228,17 +228,16 @@ TEST(DeviceList, ValuesAreMergedButHappeningsAreNot) {
 TEST(DeviceSheet, EachFieldHasAColumnAndNoTextIsAFormula) {
   DeviceSheet sheet([](std::int64_t) { return "then"; }, ',');
   json::Reader reader;
-  for (const char* value : {R"({"c":-3.50})", R"({"extra":{"=x":"@SUM(1)"},"site":true
-})"}) {
+  for (const char* value : {R"({"c":-3.50})", R"json({"extra":{"=x":"@SUM(1)"},"site":true})json"}) {
     DeviceRow row{.site = "ams", .device = {.name = "=hall", .last_ms = 1}};
-add_readings(row.readings, reader, {.value = value}, "climate");
-sheet.add(row);
-}
-std::string text;
-sheet.write([&](std::string_view line) { text += line; });
-EXPECT_EQ(text.substr(3),
-          "site,device,status,last_event,silent_after_s,battery_percent,battery_low,c,extra.=x,value.site\r\n"
-          "ams,'=hall,ok,then,,,,-3.50,,\r\nams,'=hall,ok,then,,,,,'@SUM(1),true\r\n");
+    add_readings(row.readings, reader, {.value = value}, "climate");
+    sheet.add(row);
+  }
+  std::string text;
+  sheet.write([&](std::string_view line) { text += line; });
+  EXPECT_EQ(text.substr(3),
+            "site,device,status,last_event,silent_after_s,battery_percent,battery_low,c,extra.=x,value.site\r\n"
+            "ams,'=hall,ok,then,,,,-3.50,,\r\nams,'=hall,ok,then,,,,,'@SUM(1),true\r\n");
 }
 
 }  // namespace
