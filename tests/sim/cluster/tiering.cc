@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/tiering.h"
 
+#include "cloud-broker/server/tier_service.h"
 #include "tests/sim/cluster/world.h"
 
 namespace edgelog::sim::cluster {
@@ -129,7 +130,13 @@ void World::add_tiering() {
 
 void World::end_tiering() {
   TierChecker& tiers = tiering_->checker();
-  const auto unfinished = [&] { return tiers.unfinished(nodes_); };
+  const auto unfinished = [&] {
+    // An old disk makes the epochs leap as a restore does. The cluster then keeps its old objects until it is told.
+    for (const auto& node : nodes_)
+      if (old_disk_ && node->running() && node->shard().tier().trouble_text().find("--take-over") != std::string::npos)
+        node->shard().tier().take_over([](wire::ErrorCode, const std::string&) {});
+    return tiers.unfinished(nodes_);
+  };
   checker_.expect(pass_until(seconds(60), [&] { return tiering_->has_read_all(); }), Check::caught_up,
                   [] { return "the history cannot be read"; });
   checker_.expect(pass_until(seconds(60), [&] { return unfinished().empty(); }), Check::caught_up, unfinished);
