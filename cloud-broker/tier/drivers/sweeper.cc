@@ -43,6 +43,12 @@ void Sweeper::plan() {
     enqueue(data_prefix(baseline_->generation));
     for (const std::string& generation : baseline_->inherited) enqueue(data_prefix(generation));
   }
+  // Records that a partition gives up may lie in its folders of earlier generations.
+  const auto enqueue_inherited = [this](const std::string& folder) {
+    const std::size_t begin = folder.find('/');
+    for (const std::string& generation : baseline_->inherited)
+      enqueue(generation + folder.substr(begin, folder.rfind('-') + 1 - begin));
+  };
   std::map<std::string, Swept> earlier = std::exchange(swept_, {});
   for (const auto& [partition, tier] : baseline_->tiers) {
     const auto known = earlier.extract(tier.folder);
@@ -53,8 +59,12 @@ void Sweeper::plan() {
     if (!everything && (tier.version == swept.tier.version || !(lost_records || rested))) continue;
     swept = {tier, now};
     enqueue(tier.folder);
+    if (lost_records && !everything) enqueue_inherited(tier.folder);
   }
-  for (const auto& [closed, swept] : earlier) enqueue(closed);
+  for (const auto& [closed, swept] : earlier) {
+    enqueue(closed);
+    enqueue_inherited(closed);
+  }
   for (const std::string& folder : std::exchange(again_, {})) enqueue(folder);
 }
 
