@@ -144,6 +144,7 @@ Status Cut::copy_partition(const PartitionId& id, ArchiveWriter& archive, const 
     const auto read = ask(leader, {Step::read, number_, id.topic, id.index, from, whole.end}, name_of(id));
     if (!read) return read.error();
     if (read->start > from) from = whole.start = std::min(read->start, whole.end);  // retention was faster
+    if (read->batches.empty() && read->segment >= whole.end) from = whole.end;      // the rest is in the bucket
     if (from >= whole.end) return Ok{};
     if (end_of(read->batches) <= from)
       return Error{Code::io, fmt::format("{}: the broker has nothing from offset {} to {}; run the backup again",

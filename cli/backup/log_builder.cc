@@ -71,13 +71,27 @@ Status LogBuilder::open(const Path& empty_directory) {
 Result<broker::Partition*> LogBuilder::partition(const broker::PartitionId& id) {
   if (broker::Partition* const known = store_->find(id)) return known;
   segment_ = Offset{-1};
+  begun_ = false;
   return store_->create(id, unbounded_segments());
 }
 
-Status LogBuilder::begin_at(broker::Partition& partition, Offset base) {
+Status LogBuilder::begin_at(broker::Partition& partition, Offset base, Offset start) {
   if (partition.end() == base) return Ok{};
-  TRY(await([&](std::function<void()> done) { store_->restart(partition.id(), base, std::move(done)); }));
+  TRY(await([&](std::function<void()> done) { store_->restart(partition.id(), base, std::move(done), start); }));
   return partition.end() == base ? Status(Ok{}) : refused(partition, *store_);
+}
+
+Status LogBuilder::begin_behind(const broker::PartitionId& id, Offset start, Offset base,
+                                std::span<const broker::disklog::EpochStart> epochs, Bytes producers) {
+  const auto found = partition(id);
+  if (!found) return found.error();
+  broker::Partition& to = **found;
+  begun_ = true;
+  TRY(begin_at(to, base, start));
+  for (const broker::disklog::EpochStart& each : epochs)
+    if (each.start < base && each.epoch > to.position().epoch) to.add_marker({each.epoch, each.start, {node_}});
+  if (!producers.empty()) TRY(to.take_producers(producers, true));
+  return Ok{};
 }
 
 Status LogBuilder::add(const Batches& frame) {
@@ -88,7 +102,7 @@ Status LogBuilder::add(const Batches& frame) {
   if (!first && frame.segment != segment_) TRY(to.log().roll(frame.append_ms));
   segment_ = frame.segment;
   // The original's segment may begin before its first batch, where compaction has left nothing.
-  if (first) TRY(begin_at(to, frame.segment));
+  if (first && !begun_) TRY(begin_at(to, frame.segment));
   Bytes rest = frame.batches;
   while (const auto batch = record::next_batch(rest)) {
     const auto header = record::parse_header(*batch);
@@ -123,6 +137,7 @@ Result<Inventory> LogBuilder::finish(const std::optional<Inventory>& replaced) {
     if (!topic.replicas.empty())
       TRY(append_metadata(
           broker::TopicRecord{name, broker::TopicRecord::Value{topic.id, topic.partitions, topic.config}}));
+  for (broker::EncodedMetadata& record : last_records_) TRY(add_metadata(std::move(record)));
   for (broker::Partition* const each : store_->all())
     if (each->id().topic == wire::transaction_topic_id) TRY(fence_producers(*each));
   const std::int64_t age_ms = std::max<std::int64_t>(0, io::wall_now().value() - heading_.at.value());
@@ -152,7 +167,7 @@ Status LogBuilder::lead_all(const Inventory& inventory, LeaderEpoch epoch) {
     for (std::int32_t index = 0; index < topic.partitions; ++index) TRY(partition({topic.id, PartitionIndex{index}}));
   for (broker::Partition* const each : store_->all()) {
     // Replicas that copy this log later are given the producers as of its start or later.
-    if (each->log_start() > Offset{0}) TRY(each->log().write_ending());
+    if (each->local_start() > Offset{0}) TRY(each->log().write_ending());
     each->note_vote(epoch, node_);
     each->begin_epoch(epoch, {node_});
   }
@@ -186,9 +201,15 @@ Status LogBuilder::fence_producers(broker::Partition& coordinator_log) {
 }
 
 Status LogBuilder::append_metadata(const broker::MetadataRecord& record) {
-  broker::EncodedMetadata encoded = broker::encode(record);
-  const broker::LogRecord logged{std::move(encoded.key), std::move(encoded.value)};
-  broker::Partition& metadata = *store_->find({broker::metadata_topic_id, PartitionIndex{0}});
+  return add_metadata(broker::encode(record));
+}
+
+Status LogBuilder::add_metadata(broker::EncodedMetadata record) {
+  const broker::LogRecord logged{std::move(record.key), std::move(record.value)};
+  const auto found = partition({broker::metadata_topic_id, PartitionIndex{0}});
+  if (!found) return found.error();
+  broker::Partition& metadata = **found;
+  if (metadata.epochs().empty()) metadata.begin_epoch(std::max(heading_.epoch, LeaderEpoch{0}), {node_});
   if (broker::InternalLog().append(metadata, {&logged, 1}, heading_.at).error != 0) return refused(metadata, *store_);
   return Ok{};
 }

@@ -18,12 +18,19 @@ class LogBuilder {
   Status open(const Path& empty_directory);
   Status add(const Batches& frame);
   Status add(const PartitionEnd& frame);
+  // Begins a partition at `base`. Its records from `start` up to there are in the bucket, and have these epochs.
+  Status begin_behind(const broker::PartitionId& id, Offset start, Offset base,
+                      std::span<const broker::disklog::EpochStart> epochs, Bytes producers);
+  // For a backup that has the metadata as records instead of batches.
+  Status add_metadata(broker::EncodedMetadata record);
+  // finish() appends this record after all that the backup has.
+  void add_last(broker::EncodedMetadata record) { last_records_.push_back(std::move(record)); }
   // Makes the directory durable. Its epochs and producer ids continue above those of `replaced`, if that is known.
   Result<Inventory> finish(const std::optional<Inventory>& replaced);
 
  private:
   Result<broker::Partition*> partition(const broker::PartitionId& id);
-  Status begin_at(broker::Partition& partition, Offset base);
+  Status begin_at(broker::Partition& partition, Offset base, Offset start = Offset{INT64_MAX});
   Status append_metadata(const broker::MetadataRecord& record);
   Status fence_producers(broker::Partition& coordinator_log);
   Status lead_all(const Inventory& inventory, LeaderEpoch epoch);
@@ -38,6 +45,8 @@ class LogBuilder {
   std::unique_ptr<broker::Store> store_;
   std::optional<Error> failure_;
   Offset segment_{-1};  // of the latest frame of the partition under way
+  bool begun_ = false;  // that partition
+  std::vector<broker::EncodedMetadata> last_records_;
   std::size_t unflushed_ = 0;
 };
 

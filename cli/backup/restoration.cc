@@ -46,6 +46,7 @@ Result<enrol::Descriptor> lock_out_brokers(const Path& data) {
 
 Status Restoration::check() {
   if (!options_.file.empty()) TRY(read_file());
+  TRY(find_bucket());
   TRY(find_place());
   for (const Path& folder : folders()) {
     const auto names = content_of(folder);
@@ -57,7 +58,7 @@ Status Restoration::check() {
     if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_of_log) && !has_staging(folder))
       return Error{Code::invalid, folder.string() + " is neither empty nor a broker's data directory"};
   }
-  return options_.file.empty() ? Ok{} : check_room();
+  return options_.joins() ? Ok{} : check_room();
 }
 
 Status Restoration::read_file() {
@@ -68,10 +69,32 @@ Status Restoration::read_file() {
   return read_archive(options_.file, [this](const Frame& frame, std::int64_t position) -> Status {
     progress_("Checking", position, file_bytes_);
     if (const auto* const heading = std::get_if<Heading>(&frame)) heading_ = *heading;
+    if (const auto* const batches = std::get_if<Batches>(&frame)) return outline_.add(*batches);
+    if (const auto* const end = std::get_if<PartitionEnd>(&frame)) outline_.add(*end);
     const auto* const file = std::get_if<ServerFile>(&frame);
     const Status added = file ? files_.add(*file) : Ok{};
     return added ? added : Error{Code::corrupt, options_.file + ": " + added.error().what};
   });
+}
+
+Status Restoration::find_bucket() {
+  if (!options_.from_bucket() && outline_.generation.name.empty()) return Ok{};
+  auto remote = remote_settings(options_.remote, options_.root, files_);
+  if (!remote) return remote.error();
+  remote_ = std::move(*remote);
+  const auto wanted = options_.without_history ? std::nullopt : std::optional(remote_.settings);
+  auto found = options_.from_bucket() ? BucketRestore::from_bucket(remote_.settings, options_.generation)
+                                      : BucketRestore::behind_file(wanted, std::move(outline_), heading_);
+  if (!found && options_.from_bucket()) return found.error();
+  if (!found)
+    return Error{found.error().code,
+                 fmt::format("the history of this backup's tiered topics is in a bucket: {}. Name it with --url and "
+                             "its flags, or give the history up with --without-history",
+                             found.error().what)};
+  bucket_ = std::move(*found);
+  heading_ = bucket_->heading();
+  file_bytes_ += bucket_->local_bytes();
+  return Ok{};
 }
 
 Status Restoration::find_place() {
@@ -86,7 +109,7 @@ Status Restoration::find_place() {
   }
   const auto& place = restores_settings() && saved ? saved : present;
   if (options_.data.empty()) options_.data = options_.root / Path(place ? place->data : usual_data).relative_path();
-  if (options_.file.empty() && place && !place->in_cluster)
+  if (options_.joins() && place && !place->in_cluster)
     return Error{Code::invalid, "--join is for the other servers of a cluster, and this broker has no `cluster`"};
   if (!options_.node && place) options_.node = place->node;
   if (!options_.node) options_.node = node_of_log(options_.data);
@@ -108,13 +131,16 @@ Status Restoration::check_room() const {
 
 Result<std::vector<std::string>> Restoration::carry_out() {
   TRY(lock_out_brokers(options_.data));
-  if (!options_.file.empty()) replaced_ = inventory_of_log(options_.data);  // takes the lock itself
+  if (!options_.joins()) replaced_ = inventory_of_log(options_.data);  // takes the lock itself
   const auto lock = lock_out_brokers(options_.data);
   if (!lock) return lock.error();
   if (const Status staged = stage(); !staged) {
     for (const Path& folder : folders()) abandon_staging(folder);
     std::ignore = hand_to_owner(options_.data);
-    return Error{staged.error().code, staged.error().what + ". Nothing was replaced"};
+    const char* const halted = uses_bucket() && options_.take_over
+                                   ? ", but a cluster that still uses the bucket may have stopped uploading"
+                                   : "";
+    return Error{staged.error().code, staged.error().what + ". Nothing was replaced" + halted};
   }
   if (const Status swapped = swap_in(); !swapped)
     return Error{Code::io, swapped.error().what + ". The restore is incomplete: run it again"};
@@ -128,7 +154,7 @@ Status Restoration::stage() {
   if (const passwd* const user = is_new && options_.data == usual_data ? ::getpwnam("edgelog-broker") : nullptr)
     if (::chown(options_.data.c_str(), user->pw_uid, user->pw_gid) != 0)
       return enrol::system_error("chown", options_.data);
-  if (options_.file.empty()) return Ok{};
+  if (options_.joins()) return Ok{};
   TRY(build_log(*staging));
   if (restores_settings()) {
     report_.push_back(revocation_line(files_.merge_register(options_.root)));
@@ -142,20 +168,34 @@ Status Restoration::stage() {
   return Ok{};
 }
 
-Status Restoration::build_log(const Path& staging) {
-  LogBuilder builder(heading_, *options_.node);
-  TRY(builder.open(staging));
-  TRY(read_archive(options_.file, [&](const Frame& frame, std::int64_t position) -> Status {
+Status Restoration::replay_file(LogBuilder& builder) {
+  const auto add = [&](const auto& frame) { return bucket_ ? bucket_->add(builder, frame) : builder.add(frame); };
+  return read_archive(options_.file, [&](const Frame& frame, std::int64_t position) -> Status {
     progress_("Restoring", position, file_bytes_);
     if (const auto* const heading = std::get_if<Heading>(&frame); heading && heading->at != heading_.at)
       return Error{Code::corrupt, options_.file + " was replaced after it was checked"};
-    if (const auto* const batches = std::get_if<Batches>(&frame)) return builder.add(*batches);
-    if (const auto* const end = std::get_if<PartitionEnd>(&frame)) return builder.add(*end);
+    if (const auto* const batches = std::get_if<Batches>(&frame)) return add(*batches);
+    if (const auto* const end = std::get_if<PartitionEnd>(&frame)) return add(*end);
     return Ok{};
-  }));
+  });
+}
+
+Status Restoration::build_log(const Path& staging) {
+  if (bucket_) {
+    TRY(bucket_->prepare(options_.take_over));
+    heading_ = bucket_->heading();
+  }
+  LogBuilder builder(heading_, *options_.node);
+  TRY(builder.open(staging));
+  if (options_.from_bucket())
+    TRY(bucket_->build(builder, [this](std::int64_t bytes) { progress_("Restoring", bytes, file_bytes_); }));
+  else
+    TRY(replay_file(builder));
+  if (bucket_) bucket_->finish(builder);
   const auto restored = builder.finish(replaced_);
   if (!restored) return restored.error();
-  for (const auto& lines : {partition_lines(*restored, replaced_), user_lines(*restored, replaced_)})
+  for (const auto& lines : {partition_lines(*restored, replaced_),
+                            bucket_ ? bucket_->report() : std::vector<std::string>(), user_lines(*restored, replaced_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return Ok{};
 }

@@ -6,17 +6,26 @@
 #include <string>
 #include <vector>
 
+#include "cli/backup/bucket_restore.h"
 #include "cli/backup/inventory.h"
+#include "cli/backup/remote_settings.h"
 #include "cli/backup/server_files.h"
 
 namespace edgelog::backup {
 
 struct RestoreOptions {
-  std::string file;  // empty: only set the log aside, so that this broker copies a restored one
+  std::string file;
   Path root;
   Path data;  // empty: as in broker.toml
   std::optional<NodeId> node;
   bool take_over = false;
+  RemoteFlags remote = {};       // Without a file, its "url" names the bucket to restore from.
+  std::string generation = {};   // In that bucket.
+  bool without_history = false;  // A file's tiered topics do without the bucket.
+
+  bool from_bucket() const { return file.empty() && remote.contains("url"); }
+  // It only sets the log aside, so that this broker copies a restored one.
+  bool joins() const { return file.empty() && !from_bucket(); }
 };
 
 class Restoration {
@@ -29,6 +38,7 @@ class Restoration {
   // After check(): the folders whose content would be replaced.
   const std::vector<std::string>& occupied() const { return occupied_; }
   const Heading& heading() const { return heading_; }
+  bool uses_bucket() const { return bucket_ && !options_.without_history; }
   bool restores_settings() const { return !files_.folders().empty(); }
 
   // No broker may run on the data directory. Returns what went back, in sentences.
@@ -36,7 +46,9 @@ class Restoration {
 
  private:
   Status read_file();
+  Status find_bucket();
   Status find_place();
+  Status replay_file(LogBuilder& builder);
   Status check_room() const;
   Status stage();
   Status build_log(const Path& staging);
@@ -47,6 +59,9 @@ class Restoration {
   const Progress progress_;
   Heading heading_;
   ServerFiles files_;
+  Outline outline_;
+  RemoteSettings remote_;
+  std::unique_ptr<BucketRestore> bucket_;  // Null unless the cluster had tiered topics.
   std::int64_t file_bytes_ = 0;
   std::vector<std::string> occupied_, report_;
   std::optional<Inventory> replaced_;

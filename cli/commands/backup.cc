@@ -7,6 +7,7 @@
 #include "cli/backup/services.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/kafka/brokers.h"
 #include "common/base/log.h"
 #include "common/enrol/files.h"
 #include "common/worker/pause.h"
@@ -72,25 +73,66 @@ Status write_backup(Call& call, const backup::Path& root, backup::ArchiveWriter&
                    {{"bytes", archive.bytes()}, {"partitions", partitions}, {"time_ms", heading->at.value()}});
 }
 
-Status take_over(const Call& call, const backup::Path& root) {
+// Only brokers with a bucket have anything to take over, and others need not run.
+bool may_have_bucket(const Call& call, const backup::Path& root) {
+  if (call.has("brokers") || call.has("kafka-config")) return true;
+  if (!enrol::file_exists(root / backup::broker_settings))
+    return std::getenv("EDGELOG_BROKERS") != nullptr || std::getenv("EDGELOG_KAFKA_CONFIG") != nullptr;
+  const auto remote = backup::remote_settings({}, root, {});
+  return remote && !remote->settings.url.empty();
+}
+
+Status take_over(Call& call, const backup::Path& root) {
+  std::string of_bucket;
+  if (may_have_bucket(call, root)) {
+    TRY(call.connect());
+    TRY(take_over_bucket(call.cluster()));
+    of_bucket = " Any history in a bucket now belongs to this cluster.";
+  }
   const backup::Path pause = root / backup::settings_folder / worker::pause_file;
   if (::unlink(pause.c_str()) != 0)
-    return errno == ENOENT ? call.done("Nothing is paused on this server.") : enrol::system_error("remove", pause);
+    return errno == ENOENT ? call.done("Nothing is paused on this server." + of_bucket)
+                           : enrol::system_error("remove", pause);
   TRY(backup::sync_folder(pause.parent_path()));
-  return call.done("This server has taken over: its connectors and queries start within a few seconds.");
+  return call.done("This server has taken over: its connectors and queries start within a few seconds." + of_bucket);
+}
+
+// A source that is a folder or a URL is a bucket.
+Status read_source(const Call& call, backup::RestoreOptions& options) {
+  for (std::string flag : {"url", "endpoint", "region", "credentials-file", "ca-file"}) {
+    if (!call.has(flag)) continue;
+    const std::string value = call.text(flag);
+    std::ranges::replace(flag, '-', '_');
+    options.remote[flag] = value;
+  }
+  std::error_code ignored;
+  if (options.file.find("://") != std::string::npos || std::filesystem::is_directory(options.file, ignored))
+    options.remote["url"] = std::exchange(options.file, {});
+  options.generation = call.text("generation");
+  options.without_history = call.has("without-history");
+  if (call.words.empty() && !options.remote.empty())
+    return Error{Code::invalid, "restore expects a file or a bucket before that bucket's flags"};
+  if (call.has("generation") && !options.from_bucket())
+    return Error{Code::invalid, "--generation is for a restore from a bucket"};
+  if (options.without_history && options.file.empty())
+    return Error{Code::invalid, "--without-history is for a restore from a file"};
+  return Ok{};
 }
 
 Result<backup::RestoreOptions> restore_options(const Call& call) {
   if (call.words.empty() ? call.has("join") == call.has("take-over") : call.has("join"))
-    return Error{Code::invalid, "restore expects FILE, or --take-over, or --join; see edgelog restore --help"};
+    return Error{Code::invalid,
+                 "restore expects a file or a bucket, or --take-over, or --join; see edgelog restore --help"};
   const auto root = folder_flag(call, "root", "/"), data = folder_flag(call, "data", "");
   if (!root) return root.error();
   if (!data) return data.error();
   std::int64_t node = -1;
   TRY(call.number("node", node, {0, 1'000'000}));
-  return backup::RestoreOptions{call.words.empty() ? "" : call.words[0], *root, *data,
-                                node < 0 ? std::nullopt : std::optional(NodeId{static_cast<std::int32_t>(node)}),
-                                call.has("take-over")};
+  backup::RestoreOptions options{call.words.empty() ? "" : call.words[0], *root, *data,
+                                 node < 0 ? std::nullopt : std::optional(NodeId{static_cast<std::int32_t>(node)}),
+                                 call.has("take-over")};
+  TRY(read_source(call, options));
+  return options;
 }
 
 std::vector<std::string> next_steps(const backup::RestoreOptions& options, const backup::Restoration& restoration,
@@ -100,13 +142,17 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
     lines.emplace_back(restoration.restores_settings() && options.root == "/"
                            ? "Next: sudo edgelog setup HOST, with the name of the old server."
                            : "Next: start the broker.");
-  if (options.file.empty()) return lines;
+  if (options.joins()) return lines;
+  if (options.from_bucket())
+    lines.emplace_back("The broker needs this bucket under [remote]. Settings, CAs and sites' keys are not in it.");
   if (restoration.heading().nodes.size() > 1)
     lines.emplace_back("This broker now holds everything. On each other server: sudo edgelog restore --join");
   lines.emplace_back("Sites report the events that were lost: edgelog losses. Restart your own Kafka clients.");
   if (restoration.restores_settings() && !options.take_over)
     lines.emplace_back(
         "Connectors and queries are PAUSED. Unless this is a rehearsal: sudo edgelog restore --take-over");
+  else if (restoration.uses_bucket() && !options.take_over)
+    lines.emplace_back("Earlier objects are only read. Unless this is a rehearsal: sudo edgelog restore --take-over");
   return lines;
 }
 
@@ -132,8 +178,8 @@ Status restore_command(Call& call) {
   log::start("edgelog", log::Level::error);  // the store tells of each step
   backup::Restoration restoration(*options, ByteProgress());
   TRY(restoration.check());
-  const std::string purpose = options->file.empty() ? "a copy from the restored server"
-                                                    : "the backup of " + moment_text(restoration.heading().at);
+  const std::string purpose =
+      options->joins() ? "a copy from the restored server" : "the backup of " + moment_text(restoration.heading().at);
   if (!restoration.occupied().empty() && !call.has("yes"))
     TRY(confirm(fmt::format("This replaces {} by {}.", joined(restoration.occupied()), purpose), "restore"));
 
@@ -143,7 +189,7 @@ Status restore_command(Call& call) {
   auto lines = restoration.carry_out();
   if (!lines && !services->empty()) tell("These services stay stopped: " + joined(*services));
   if (!lines) return lines.error();
-  lines->insert(lines->begin(), options->file.empty()
+  lines->insert(lines->begin(), options->joins()
                                     ? "This broker is empty, and copies the restored one."
                                     : "The log went back to " + moment_text(restoration.heading().at) + ".");
   const Status started = backup::start_services(*services);

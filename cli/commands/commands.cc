@@ -162,12 +162,18 @@ std::vector<Command> backup_commands() {
   return {
     {"backup", "FILE", "Save the log, settings, CAs and sites in one file, without an outage", backup_command,
      {root_flag}, {"/backup/edgelog.backup"}},
-    {"restore", "[FILE]", "Take this server back to a backup", restore_command,
-     {{"take-over", "", "this is no rehearsal: let connectors and queries run; also later, without FILE"},
+    {"restore", "[FILE|BUCKET]", "Take this server back to a backup file, or to what its bucket holds", restore_command,
+     {{"take-over", "", "this is no rehearsal: run connectors and queries, and own the bucket; also later, alone"},
       {"join", "", "on a cluster's other servers, without FILE: set the log aside and copy the restored one"},
       root_flag, {"data", "DIR", "the broker's data directory; default: as in broker.toml"},
-      {"node", "N", "the broker's id; default: as in broker.toml"}, yes_flag},
-     {"/backup/edgelog.backup", "--take-over", "--join", "edgelog.backup --root /tmp/rehearsal"}},
+      {"node", "N", "the broker's id; default: as in broker.toml"},
+      {"endpoint", "URL", "of the S3 server; this and the next three default to [remote] in broker.toml"},
+      {"region", "NAME", "of the bucket"}, {"credentials-file", "FILE", "with the bucket's keys"},
+      {"ca-file", "FILE", "the CA of the S3 server's certificate"},
+      {"generation", "NAME", "which cluster to restore, if the bucket holds several"},
+      {"url", "BUCKET", "where the history of FILE's tiered topics is; default: as in broker.toml"},
+      {"without-history", "", "restore FILE although that history is gone"}, yes_flag},
+     {"/backup/edgelog.backup", "s3://acme/log --take-over", "--take-over", "--join", "edgelog.backup --root /tmp/rehearsal"}},
   };
 }
 // clang-format on

@@ -68,6 +68,18 @@ void add_memberships(const std::map<NodeId, std::string>& all, std::vector<Node>
   }
 }
 
+void add_tier_sizes(std::string_view list, std::vector<Topic>& topics) {
+  for (const auto& [name, figures] : listed_pairs(list)) {
+    Topic* const topic = find_named(topics, name);
+    const std::vector<std::string> words = text::split(figures, ':');
+    if (topic == nullptr || words.size() < 4) continue;
+    add_known(topic->tier.bytes, state_number(words[0]));
+    add_known(topic->tier.stored_bytes, state_number(words[1]));
+    add_known(topic->tier.pending_bytes, state_number(words[2]));
+    topic->tier.pending_ms = std::max(topic->tier.pending_ms, 1000 * state_number(words[3]));
+  }
+}
+
 Status perform_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only = false) {
   wire::IncrementalAlterConfigsRequest request;
   request.resources.push_back({broker_resource_type, "", {{std::string(name), 0, value}}});
@@ -94,7 +106,8 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
   for (Node& node : nodes) {
     if (!node.online) continue;
     auto states = ask_states(cluster, node.id,
-                             {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state, wire::limits_state});
+                             {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state, wire::limits_state,
+                              wire::tier_state, wire::tier_trouble_state});
     if (!states) {
       status = states.error();
       continue;
@@ -104,6 +117,8 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
       node.disk_full_in_ms = 1000 * left;
     for (const auto& [name, events] : listed_pairs(states->find(wire::overdue_state)->second))
       if (Topic* const topic = find_named(topics, name)) add_known(topic->overdue, state_number(events));
+    add_tier_sizes(states->find(wire::tier_state)->second, topics);
+    node.bucket_trouble = text::split(states->find(wire::tier_trouble_state)->second, '\n');
     if (members.empty() || node.id == cluster.controller())
       members = parse_memberships(states->find(wire::brokers_state)->second);
   }
@@ -124,6 +139,11 @@ Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool v
 
 Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes) {
   return perform_action(cluster, wire::readmit_action, nodes_text(nodes));
+}
+
+Status take_over_bucket(Cluster& cluster) {
+  const Status done = perform_action(cluster, wire::take_over_action, "bucket");
+  return !done && done.error().code == Code::unsupported ? Ok{} : done;
 }
 
 Status count_skipped_time(Cluster& cluster) { return perform_action(cluster, wire::expire_action, "overdue"); }

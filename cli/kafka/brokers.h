@@ -16,5 +16,7 @@ Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool v
 Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes);
 // Makes the brokers count long stops, restores and jumps of the clock towards retention.
 Status count_skipped_time(Cluster& cluster);
+// Lets a restored cluster delete what its predecessors left in the bucket. Other logs have nothing to take over.
+Status take_over_bucket(Cluster& cluster);
 
 }  // namespace edgelog::cli

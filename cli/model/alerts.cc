@@ -66,6 +66,8 @@ constexpr Rule warning_rules[] = {
      "Restart no further broker until the replicas are in sync."},
     {"disk", "Disk almost full on {}", "broker", "topics?sort=-bytes",
      "Add space, or shorten the retention with `edgelog topic set`."},
+    {"bucket", "The bucket needs attention", "", "topics",
+     "Remove the cause that it names. Records stay on the brokers' disks until they are uploaded."},
     {"overdue", "Events past their retention in {}", "topic", "topics",
      "A long stop, a restore or a jump of the clock did not count. `edgelog topic expire` erases them."},
     {"leaving", "{} being removed", "broker", "",
@@ -104,6 +106,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     if (!node.limits.empty()) findings.push_back({"limit", name, node.limits});
     examine_disk(node, name, findings);
+    for (const std::string& trouble : node.bucket_trouble) findings.push_back({"bucket", name, trouble});
   }
   for (const Topic& topic : snapshot.topics) {
     if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});

@@ -150,6 +150,10 @@ void describe(Document& out, const Topic& topic) {
   out.put_rate("events_per_s", topic.events_per_s);
   out.put("cleanup", topic.cleanup);
   out.put("retention_ms", topic.retention_ms);
+  out.put("tiered_bytes", topic.tier.bytes);
+  out.put("tiered_stored_bytes", topic.tier.stored_bytes);
+  out.put("not_uploaded_bytes", topic.tier.pending_bytes);
+  out.put("not_uploaded_ms", topic.tier.pending_ms);
   out.put_texts("groups", topic.groups);
 }
 

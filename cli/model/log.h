@@ -33,9 +33,10 @@ struct Node {
   bool online = false;
   std::int64_t leaders = 0, replicas = 0, in_sync = 0;
   std::int64_t log_bytes = unknown, disk_free_bytes = unknown;
-  std::int64_t disk_full_in_ms = unknown;  // 0: it is full. Also unknown if that takes more than a year
-  std::string membership = {};             // member or leaving; empty: the log does not tell
-  std::string limits = {};                 // those that have refused clients lately, in words
+  std::int64_t disk_full_in_ms = unknown;        // 0: it is full. Also unknown if that takes more than a year
+  std::string membership = {};                   // member or leaving; empty: the log does not tell
+  std::string limits = {};                       // those that have refused clients lately, in words
+  std::vector<std::string> bucket_trouble = {};  // sentences with cause and remedy
 };
 
 struct Partition {
@@ -50,6 +51,12 @@ struct Partition {
   bool under_replicated() const { return in_sync.size() < replicas.size(); }
 };
 
+// Of a tiered topic. All are unknown for any other.
+struct TierSizes {
+  std::int64_t bytes = unknown, stored_bytes = unknown;        // of its batches in the bucket, and what they take there
+  std::int64_t pending_bytes = unknown, pending_ms = unknown;  // what is not uploaded yet, and the age of the oldest
+};
+
 struct Topic {
   std::string name;
   Uuid id{};
@@ -59,6 +66,7 @@ struct Topic {
   double events_per_s = unknown;
   std::vector<std::string> groups;
   std::int64_t overdue = 0;  // events past their retention, which stay because a stop or a restore did not count
+  TierSizes tier = {};
 
   bool internal() const { return name.starts_with("__") || name.starts_with("edgelog."); }
   std::int64_t replicas() const { return partitions.empty() ? 0 : std::ssize(partitions[0].replicas); }

@@ -12,6 +12,10 @@ function replicas(t) {
   return t.under_replicated ? status('warning', `${count(t.under_replicated)} under-replicated`) : count(t.replicas);
 }
 
+const bucket = (t) => (t.tiered_bytes === null ? [] : [
+  ['In the bucket', `${size(t.tiered_bytes)}, stored as ${size(t.tiered_stored_bytes)}`],
+  ['Not uploaded', t.not_uploaded_bytes ? `${size(t.not_uploaded_bytes)}, for ${duration(t.not_uploaded_ms)}` : 'Nothing']]);
+
 const filters = { events: 'Topics', attention: 'Problems', all: 'Include internal' };
 const columns = [
   { id: 'name', name: 'Topic', sort: true, narrow: 'main', cell: (t) => link('topics', t.name) },
@@ -79,7 +83,8 @@ function details(t, context) {
   const tab = ([id, [name]]) => h('a', { href: `${path}?tab=${id}`, 'aria-current': id === selected && 'page' }, name);
   return h('div', {},
     heading('topics', 'Topics', t.name),
-    facts([['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ['Events', count(t.events)], ['Retention', retention(t)],
+    facts([['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ...bucket(t),
+      ['Events', count(t.events)], ['Retention', retention(t)],
       ['Partitions', count(t.partitions)], ['Replicas', replicas(t)], ['Consumers', consumers(t)]]),
     h('nav', { class: 'tabs', 'aria-label': 'Topic' }, [...tabs].map(tab)),
     h('div', { 'data-key': selected }, tabs.get(selected)[1].render(t, context)));

@@ -27,7 +27,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import buckets
 import harness
 
-sys.path.insert(0, str(harness.ROOT / 'tests/compat'))
+sys.path.append(str(harness.ROOT / 'tests/compat'))
 from brokers import Brokers
 from clusters import NODES, Load, Ours, memory_mb
 from procs import Trouble, has_librdkafka, json_line, metrics, programs, say, wait_until

@@ -23,6 +23,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
@@ -34,7 +35,7 @@ from harness import wait_until
 import restore
 from brokers import Brokers
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from procs import Stack, get, metrics, ready, say
+from procs import Stack, get, metrics, ready, say, write_text
 
 sys.path.append(str(harness.ROOT / 'tests/compat'))
 import kafka
@@ -44,8 +45,8 @@ TIERED = 'remote.storage.enable=true', 'retention.ms=-1'
 SHORT_TAIL = 'local.retention.bytes=1', 'segment.bytes=1048576'
 
 
-def remote_flags(settings, prefix='--remote-'):
-    return [f'{prefix}{key.replace("_", "-")}={value}' for key, value in settings.items()]
+def remote_flags(settings):
+    return [f'--remote-{key.replace("_", "-")}={value}' for key, value in settings.items()]
 
 
 def keys_in(brokers, topic):
@@ -197,6 +198,7 @@ class LostDisks(restore.Pipeline):
             while seen.total() < count and time.monotonic() < deadline:
                 if (message := consumer.poll(1)) and not message.error() and message.value():
                     seen[message.key().decode().partition('/')[0], int(json.loads(message.value())['n'])] += 1
+            self.committed_at = time.time()
             consumer.commit(asynchronous=False)
             return seen
 
@@ -210,8 +212,11 @@ class LostDisks(restore.Pipeline):
 
     def rehearsal_report(self):
         shutil.rmtree(self.folder / 'trial', ignore_errors=True)
-        return self.call('edgelog', 'restore', self.remote['url'], '--root', self.folder / 'trial',
-                         *remote_flags(self.remote, '--')[1:]).stdout
+        return self.call('edgelog', 'restore', self.remote['url'], '--root', self.root_with_settings('trial')).stdout
+
+    def root_with_settings(self, name):
+        write_text(self.folder / name / 'etc/edgelog/broker.toml', '[remote]\n' + self.relay.toml('log'))
+        return self.folder / name
 
     def test_consumers_continue_and_sites_name_what_was_lost(self):
         self.edgelog('topic', 'create', 'scratch')
@@ -221,8 +226,9 @@ class LostDisks(restore.Pipeline):
 
         def is_all_in_the_bucket():
             report = self.rehearsal_report()
+            copied = re.findall(r'__consumer_offsets-\d: after (\S+),', report)
             return sum(map(int, re.findall(r'doors-\d: after .* offset (\d+)', report))) >= uploaded.total() \
-                and '__consumer_offsets' in report
+                and any(datetime.fromisoformat(at).timestamp() >= self.committed_at - 0.001 for at in copied)
         wait_until(is_all_in_the_bucket, 'a backup names the events and the offsets', PATIENCE)
         self.relay.dead, dead_ms = 'drop', int(time.time() * 1000)
         self.send_batches(4)
@@ -232,8 +238,8 @@ class LostDisks(restore.Pipeline):
         self.relay.dead, self.relay.fail_share = None, 0.1
         rounds = metrics(self.stack.admins()[0])['edgelog_gateway_look_rounds_total']
 
-        report = self.edgelog('restore', self.remote['url'], *remote_flags(self.remote, '--')[1:], '--take-over', '--root',
-                              self.folder / 'root', '--data', self.cluster.directory(0), '--generation', self.first_generation())
+        report = self.edgelog('restore', self.remote['url'], '--take-over', '--root', self.root_with_settings('root'),
+                              '--data', self.cluster.directory(0))
         self.assertRegex(report, r'(?s)all events of these partitions.*scratch-0')
         self.cluster.start(PATIENCE)
         self.send_batches(2)
@@ -243,9 +249,6 @@ class LostDisks(restore.Pipeline):
         self.assertEqual(before + self.consume(stored.total() - before.total()), stored)
         say(f'  the looks of the sites took {rounds:.0f} rounds\n{report}')
 
-    def first_generation(self):
-        [name] = {key.split('/')[1] for key in self.relay.server.objects('log/') if key.endswith('.backup')}
-        return name
 
 
 class Restores(Base):
@@ -311,12 +314,14 @@ class Restores(Base):
         rehearsal.stop()
 
         self.write(self.original, range(300, 400))
+        self.assertRegex(self.edgelog('topic', 'describe', 'history'), r'IN BUCKET.*\n.* MiB')
         self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(400)]})
         self.await_backup_of(400)
         self.restore('heir', self.bucket)
         heir = self.launch('heir')
         self.edgelog('restore', '--take-over', '--root', self.folder / 'root', brokers=heir.address)
         self.await_note(self.original, 'a restored cluster has taken over')
+        self.assertIn('has taken over', self.call('edgelog', 'status', '--brokers', self.bootstrap).stdout)
         self.assertEqual(keys_in(heir.address, 'history'), {0: [*range(400)]})
         self.edgelog('topic', 'delete', 'history', '--yes', brokers=heir.address)
         self.edgelog('topic', 'delete', 'states', '--yes', brokers=heir.address)
@@ -327,7 +332,7 @@ class Restores(Base):
         self.await_backup_of(300)
         self.await_trimmed('original')
         self.write(self.original, range(300, 310))
-        (self.folder / 'root').mkdir()
+        write_text(self.folder / 'root/etc/edgelog/broker.toml', f'[remote]\nurl = "{self.bucket}"\n')
         self.edgelog('backup', self.folder / 'file', '--root', self.folder / 'root')
         self.assertLess((self.folder / 'file').stat().st_size, 4 << 20)
         manifests = set(self.bucket.glob('*/data/*/*.manifest'))
@@ -337,15 +342,17 @@ class Restores(Base):
         for path in manifests:  # as the sweep does
             path.unlink(missing_ok=True)
 
-        refused = self.call('edgelog', 'restore', self.folder / 'file', '--root', self.folder / 'x')
-        self.assertIn('--without-history', refused.stderr)
-        self.assertIn('history-0: offsets 0 to ', self.restore('short', self.folder / 'file', '--without-history'))
-        self.assertNotIn('Lost', self.restore('whole', self.folder / 'file', '--url', self.bucket, '--take-over'))
+        shutil.rmtree(self.folder / 'root')
+        self.assertNotIn('Lost', self.restore('whole', self.folder / 'file', '--take-over'))
         whole = self.launch('whole')
         self.write(whole, range(1000, 1200))
         self.await_backup_of(510)
         self.await_trimmed('whole')
         self.assertEqual(keys_in(whole.address, 'history'), {0: [*range(310), *range(1000, 1200)]})
+
+        refused = self.call('edgelog', 'restore', self.folder / 'file', '--root', self.folder / 'x', '--url', '/gone')
+        self.assertIn('give the history up', refused.stderr)
+        self.assertIn('history-0: offsets 0 to ', self.restore('short', self.folder / 'file', '--without-history', '--yes'))
 
     def test_a_copied_directory_begins_a_generation_of_its_own(self):
         self.write(self.original, range(100))
