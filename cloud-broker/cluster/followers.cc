@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t response_bytes_max = 4 << 20;
 constexpr std::size_t partition_bytes_min = 1 << 20;    // of one partition, where several have data
 constexpr std::size_t unacknowledged_max = 8 << 20;     // of a partition: the follower may not keep it any more
-constexpr std::size_t items_max = 1'000;                // of one response
+constexpr std::size_t fetch_items_max = 1'000;          // of one response
 constexpr Duration park_max = milliseconds(500);        // a request with nothing to be told
 constexpr Duration watermark_delay = milliseconds(10);  // data usually comes sooner, and takes it along
 
@@ -187,7 +187,7 @@ void Followers::answer(Session& session, WallMillis wall) {
   std::size_t bytes = 0;
   const std::size_t share =
       std::max(partition_bytes_min, response_bytes_max / std::max<std::size_t>(1, session.queue.size()));
-  while (!session.queue.empty() && bytes < response_bytes_max && response.items.size() < items_max) {
+  while (!session.queue.empty() && bytes < response_bytes_max && response.items.size() < fetch_items_max) {
     const PartitionId id = session.queue.front();
     session.queue.pop_front();
     Follower& follower = session.followers.at(id);

@@ -12,7 +12,7 @@ constexpr Duration lag_max = seconds(5);          // without catching up; Kafka'
 constexpr Duration first_fetch_max = seconds(1);  // after an election
 constexpr Duration leaderless_max = seconds(3);
 constexpr Duration report_lifetime = seconds(2);
-constexpr std::size_t items_max = 100'000;
+constexpr std::size_t health_items_max = 100'000;
 
 std::int64_t bytes_after(Partition& partition, Offset from) {
   return static_cast<std::int64_t>(partition.log().bytes_from(from));
@@ -97,7 +97,7 @@ void Health::publish(Instant now, Survey& survey) {
   const bool news = !lags.items.empty() || !out_of_sync_.empty();
   out_of_sync_.clear();
   for (const auto& item : lags.items) ++out_of_sync_[item.follower];
-  if (lags.items.size() > items_max) lags.items.resize(items_max);
+  if (lags.items.size() > health_items_max) lags.items.resize(health_items_max);
   reported(now, replicas_.self(), lags);
   for (const auto& [node, peer] : peers_.all()) {
     lags.bytes = survey.bytes[node];

@@ -7,7 +7,7 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr Duration answer_timeout = seconds(2);
+constexpr Duration peer_answer_timeout = seconds(2);
 }  // namespace
 
 Peers::Peers(const Self& self, Links& links, Timer& timer, std::uint64_t seed, Events events)
@@ -113,13 +113,13 @@ Instant Peers::deadline() const {
 
 void Peers::report(NodeId to, const LagRequest& lags) {
   if (!heard(to)) return;
-  at(to).control->call<LagRequest, LagResponse>(lags, timer_.now() + answer_timeout, [](const LagResponse*) {});
+  at(to).control->call<LagRequest, LagResponse>(lags, timer_.now() + peer_answer_timeout, [](const LagResponse*) {});
 }
 
 void Peers::send(NodeId to, const VotesRequest& votes) {
   const auto found = peers_.find(to);
   if (found == peers_.end() || !found->second.heard) return;
-  found->second.control->call<VotesRequest, VotesResponse>(votes, timer_.now() + answer_timeout,
+  found->second.control->call<VotesRequest, VotesResponse>(votes, timer_.now() + peer_answer_timeout,
                                                            [](const VotesResponse*) {});
 }
 

@@ -9,7 +9,7 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::size_t items_max = 10'000;  // of one message
+constexpr std::size_t raft_items_max = 10'000;  // of one message
 constexpr std::size_t early_max = 10'000;
 
 std::optional<raft::Position> saved_floor(const Partition& partition) {
@@ -266,9 +266,9 @@ void Replicas::perform(Replica& replica, const raft::Effects& effects, Instant d
 
 void Replicas::send(std::map<NodeId, VotesRequest> messages) {
   for (auto& [to, all] : messages) {
-    for (std::size_t from = 0; from < all.items.size(); from += items_max) {
+    for (std::size_t from = 0; from < all.items.size(); from += raft_items_max) {
       const auto begin = all.items.begin() + static_cast<std::ptrdiff_t>(from);
-      const std::size_t count = std::min(items_max, all.items.size() - from);
+      const std::size_t count = std::min(raft_items_max, all.items.size() - from);
       events_.send(to, {{begin, begin + static_cast<std::ptrdiff_t>(count)}});
     }
   }

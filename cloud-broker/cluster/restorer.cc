@@ -8,7 +8,7 @@ namespace edgelog::broker::cluster {
 namespace {
 constexpr std::size_t page_ids = 10'000;  // 630 KB
 constexpr std::size_t asking_max = 64;
-constexpr Duration answer_timeout = seconds(5);
+constexpr Duration restore_answer_timeout = seconds(5);
 constexpr Duration refused_pause = seconds(1);
 constexpr std::size_t observers_per_ms = 100;  // of the pause between two scans
 constexpr ProducerId before_all{INT64_MIN};
@@ -89,7 +89,7 @@ void Restorer::ask(const PartitionId& id, const Replica& replica, Copy& copy) {
   if (asking_ >= asking_max || !leader.ready()) return;
   copy.asking = true;
   ++asking_;
-  leader.call<ProducersRequest, ProducersResponse>({id, copy.epoch, copy.after}, timer_.now() + answer_timeout,
+  leader.call<ProducersRequest, ProducersResponse>({id, copy.epoch, copy.after}, timer_.now() + restore_answer_timeout,
                                                    [this, alive = std::weak_ptr<bool>(alive_), id, epoch = copy.epoch,
                                                     after = copy.after](const ProducersResponse* response) {
                                                      if (!alive.expired()) take(id, epoch, after, response);

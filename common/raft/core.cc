@@ -254,10 +254,10 @@ void Core::receive(Instant now, NodeId from, const Message& message, Effects& ou
       // The successor is likely to win: give it the time.
       if (heard_.contains(message.successor)) std::get<Follower>(role_).stand_at = now + election_timeout();
       return;
-    case Kind::asks: return answer(from, message, out);
-    case Kind::lacks:
-    case Kind::tells:
-    case Kind::vouches: return learn(now, from, message, out);
+    case Kind::observer_query: return answer(from, message, out);
+    case Kind::observer_position:
+    case Kind::epoch_reply:
+    case Kind::leader_position: return learn(now, from, message, out);
   }
 }
 

@@ -41,17 +41,17 @@ struct Vote {
 
 // The values are sent between brokers. 7 and 11 belong to the owner.
 enum class Kind : std::uint8_t {
-  pre_vote,     // would you vote for me in this epoch?
-  vote,         // vote for me
-  pre_granted,  // yes, I would
-  granted,      // you have my vote
-  refused,      // no; `epoch` is the answering replica's own
-  leads,        // I lead in this epoch
-  resigns,      // I stop leading; `successor` shall stand at once
-  asks = 8,     // of an observer: what do you know?
-  tells,        // `epoch` is mine
-  vouches,      // the same of a leader whose marker is committed: `position` is all that it has
-  lacks = 12,   // I observe too; `position` is what I have left
+  pre_vote,                // The sender asks whether it would get a vote in this epoch.
+  vote,                    // The sender asks for a vote.
+  pre_granted,             // The sender would give its vote.
+  granted,                 // The sender gives its vote.
+  refused,                 // The sender refuses either request, and `epoch` is its own.
+  leads,                   // The sender leads in this epoch.
+  resigns,                 // The sender stops leading, and `successor` should stand at once.
+  observer_query = 8,      // An observer asks what the receiver knows.
+  epoch_reply,             // The answer of a replica that can only report its `epoch`.
+  leader_position,         // The answer of a leader whose marker is committed. `position` is the end of its log.
+  observer_position = 12,  // The answer of another observer. `position` is what it has left.
 };
 
 struct Message {
@@ -59,8 +59,8 @@ struct Message {
   LeaderEpoch epoch{-1};
   Position position;                // of the sender's log
   NodeId successor{-1};             // of `resigns`
-  std::uint64_t nonce = 0;          // of `asks` and its answers
-  std::vector<NodeId> voters = {};  // of claim(), and of the answers to `asks`
+  std::uint64_t nonce = 0;          // of `observer_query` and its answers
+  std::vector<NodeId> voters = {};  // of claim(), and of the answers to `observer_query`
   bool operator==(const Message&) const = default;
 };
 
@@ -87,7 +87,7 @@ struct Settings {
   Duration resign_after = seconds(3);  // a leader without a majority
 };
 
-// What the disk tells at a start.
+// The state that a replica reads from its disk when it starts.
 struct Saved {
   Vote vote;
   Position log;      // all of it durable
@@ -131,7 +131,7 @@ struct Leader {
   Instant resign_at = never;
   std::map<NodeId, Offset> acknowledged;  // in this epoch, by whoever follows
 };
-// Besides being a follower.
+// Extra state of a follower that is copying lost data.
 struct Observer {
   struct Told {
     LeaderEpoch epoch{-1};
@@ -165,7 +165,7 @@ class Core {
   void appended(const Position& log);
   // The last marker in the log is another one, and names these: after a marker was appended or truncated.
   void set_voters(Instant now, std::vector<NodeId> voters);
-  // It is durable up to here.
+  // The log is durable up to here.
   void flushed(const Position& log, Effects& out);
   // For a leader: the durable position that a follower reported with its fetch.
   void fetched(NodeId from, const Position& log, Effects& out);
@@ -203,10 +203,10 @@ class Core {
   // For a confirmed leader: stands in the next epoch, whose marker shall name these. They differ by one node. Does
   // nothing elsewhere.
   void change_voters(Instant now, std::vector<NodeId> voters, Effects& out);
-  // It stands for that, and is likely to lead again in a moment: nobody needs another leader.
+  // True while it stands for such a change. It is likely to lead again in a moment, so no client needs another leader.
   bool changes_voters() const;
 
-  // Of a leader: the voter that has most, of those that answer; -1: nobody.
+  // For a leader: returns the reachable voter with the longest log, or -1.
   NodeId successor() const;
   // Gives up leadership in favour of another voter, which stands at once. Does nothing where this replica does not
   // lead.
@@ -225,13 +225,13 @@ class Core {
   bool votes(NodeId node) const;
   // It leads, or has all that its leader has committed.
   bool caught_up() const;
-  // What a leader says to those who do not vote and want to know.
+  // The message with which a leader announces itself to replicas that do not vote.
   Message claim() const { return {Kind::leads, epoch_, log_, NodeId{-1}, 0, voters_}; }
   // Of a leader: whether this follower has acknowledged in the leader's epoch, and up to where.
   std::optional<Offset> acknowledged(NodeId follower) const;
   // Of a leader: what all voters and copies have on disk, as far as they said so in its epoch.
   Offset kept_by_all() const;
-  // These are to have a copy, though they may not vote yet.
+  // Names the nodes that must hold a copy, although they may not vote yet.
   void set_copies(std::vector<NodeId> copies) { copies_ = std::move(copies); }
   const std::vector<NodeId>& copies() const { return copies_; }
 

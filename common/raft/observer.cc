@@ -12,17 +12,18 @@ void Core::ask(Instant now, Effects& out) {
   const bool done = (rebuilds() || goal()) && leader();
   observer_->ask_at = done ? never : now + settings_.election_timeout;
   if (done) return;
-  Message question = message(Kind::asks, epoch_);
+  Message question = message(Kind::observer_query, epoch_);
   question.nonce = observer_->nonce;
   for (const NodeId peer : heard_) out.messages.push_back({peer, question});
 }
 
 void Core::answer(NodeId from, const Message& question, Effects& out) const {
-  if (observes()) out.messages.push_back({from, {Kind::lacks, epoch_, flushed_, NodeId{-1}, question.nonce, voters_}});
+  if (observes())
+    out.messages.push_back({from, {Kind::observer_position, epoch_, flushed_, NodeId{-1}, question.nonce, voters_}});
   if (lost_data()) return;
   // The one who asks may be the only follower that can confirm this leader.
   if (leads() && !confirmed()) out.messages.push_back({from, claim()});
-  Message answer = message(confirmed() ? Kind::vouches : Kind::tells, epoch_);
+  Message answer = message(confirmed() ? Kind::leader_position : Kind::epoch_reply, epoch_);
   answer.nonce = question.nonce;
   if (!confirmed()) answer.position = flushed_;
   if (!observes()) answer.voters = voters_;
@@ -31,14 +32,14 @@ void Core::answer(NodeId from, const Message& question, Effects& out) const {
 
 void Core::learn(Instant now, NodeId from, const Message& answer, Effects& out) {
   if (!observer_ || answer.nonce != observer_->nonce) return;
-  const bool lacks = answer.kind == Kind::lacks;
+  const bool lacks = answer.kind == Kind::observer_position;
   if (lacks || !answer.voters.empty())
     observer_->holdings[from] = {answer.epoch, answer.position, answer.voters, lacks};
   if (lacks) return;
   auto& told = observer_->told[from];
   if (answer.epoch < told.epoch) return;  // overtaken on its way
   told.epoch = answer.epoch;
-  told.end = answer.kind == Kind::vouches ? std::optional(answer.position.end) : std::nullopt;
+  told.end = answer.kind == Kind::leader_position ? std::optional(answer.position.end) : std::nullopt;
   told.voters = answer.voters;
   // Somebody knew of a later epoch, and forgot it in a crash: the leader must go there.
   if (answer.epoch < epoch_ && told.end) return refuse(from, out);

@@ -10,7 +10,7 @@
 namespace edgelog::connect {
 namespace {
 
-constexpr Duration turn = milliseconds(200);
+constexpr Duration webhook_turn = milliseconds(200);
 constexpr std::size_t bytes_at_once = 1 << 20;
 
 // Header values are visible ASCII; everything else of a key, and "%", is written as in a URL.
@@ -48,7 +48,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   if (generation_ != reader_.generation()) {
     if (clock_() < retry_ || reader_.assigned().empty()) {
       records_.clear();
-      reader_.poll(1, 1, turn, records_);
+      reader_.poll(1, 1, webhook_turn, records_);
       return health_.idle(topics_.front());
     }
     const std::uint64_t generation = reader_.generation();
@@ -56,7 +56,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     generation_ = generation;
   }
   records_.clear();
-  reader_.poll(records_at_once(), bytes_at_once, turn, records_);
+  reader_.poll(records_at_once(), bytes_at_once, webhook_turn, records_);
   if (generation_ != reader_.generation()) return;
   // After an outage the log may be a restored one, whose group has other offsets.
   if (outages_ != reader_.outages()) {

@@ -27,7 +27,7 @@ constexpr Duration guess_lifetime = seconds(3600);
 constexpr std::size_t publish_overhead_max = 400;
 
 io::MqttOptions as_agent(io::MqttOptions options, const std::string& agent, const Duration& spread) {
-  if (options.tls.on) options.crowd = [&spread] { return uplink::reconnect_spread(spread); };
+  if (options.tls.on) options.reconnect_spread = [&spread] { return uplink::reconnect_spread(spread); };
   options.client_id = agent;
   if (options.user.empty()) options.user = agent;
   options.will = io::MqttWill{uplink::state_topic(agent), "offline", true};

@@ -67,7 +67,7 @@ void ServerLink::connect() {
   options.tls.server_name = server_.name.host;
   client_retries_ = ring_.size() == 1 && !awaits_turn_;
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
-  options.out_of_turn = awaits_turn_;
+  options.skipped_spread = awaits_turn_;
   options.relayed = true;
   if (!options.proxy.serves(server_.name.host))
     options.proxy = {};  // its exceptions name hosts, and not their addresses
@@ -144,8 +144,9 @@ Duration ServerLink::next_pause() {
   const std::size_t doublings = failures_ % count == 0 ? std::min<std::size_t>(failures_ / count, 16) : 0;
   const std::int64_t most = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
   const bool crowded = failures_ == 1 || (doublings > 0 && server_failed_);
-  const std::int64_t crowd = options_.crowd && crowded ? options_.crowd().value() : 0;
-  return Duration{chance_.between(most / 2, most) + chance_.between(failures_ == 1 ? 0 : crowd / 2, crowd)};
+  const std::int64_t reconnect_spread = options_.reconnect_spread && crowded ? options_.reconnect_spread().value() : 0;
+  return Duration{chance_.between(most / 2, most) +
+                  chance_.between(failures_ == 1 ? 0 : reconnect_spread / 2, reconnect_spread)};
 }
 
 Result<std::uint64_t> ServerLink::publish(const std::string& topic, Bytes payload, bool retain,

@@ -5,7 +5,7 @@
 
 namespace edgelog::enrol {
 
-Result<std::vector<std::string>> Peer::addresses(Home& home) {
+Result<std::vector<std::string>> Peer::addresses(ServerFolder& home) {
   std::vector<std::string> found;
   TRY(home.locked([&](const Register& known) {
     for (const Server& server : known.servers())

@@ -3,15 +3,15 @@
 #include <string>
 #include <vector>
 
-#include "enrol/adapters/home.h"
+#include "enrol/adapters/server_folder.h"
 
 namespace edgelog::enrol {
 
 class Peer {
  public:
-  Peer(Home& home, std::string address) : home_(home), address_(std::move(address)) {}
+  Peer(ServerFolder& home, std::string address) : home_(home), address_(std::move(address)) {}
   // All servers in the register except this one.
-  static Result<std::vector<std::string>> addresses(Home& home);
+  static Result<std::vector<std::string>> addresses(ServerFolder& home);
 
   // Introduces this server, and learns the facts that the peer has added since the last call.
   Status pull();
@@ -19,7 +19,7 @@ class Peer {
   Status tell(const std::vector<Fact>& facts) const;
 
  private:
-  Home& home_;
+  ServerFolder& home_;
   std::string address_, run_;
   std::int64_t next_ = 0;
 };

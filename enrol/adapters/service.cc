@@ -12,8 +12,8 @@
 #include "common/http/admin.h"
 #include "common/io/loop.h"
 #include "common/io/process.h"
-#include "enrol/adapters/desk.h"
 #include "enrol/adapters/peer.h"
+#include "enrol/adapters/request_handler.h"
 #include "enrol/adapters/running_mosquitto.h"
 
 namespace edgelog::enrol {
@@ -25,7 +25,7 @@ constexpr std::size_t service_threads = 64, service_connections_max = 4096, requ
 // Created, run and destroyed by the main thread; answer() runs on the HTTP threads.
 class RunningService {
  public:
-  RunningService(Home& home, const ServiceOptions& options) : home_(home), desk_(home, options.lifetime) {
+  RunningService(ServerFolder& home, const ServiceOptions& options) : home_(home), handler_(home, options.lifetime) {
     readiness_.set("mosquitto", "it has not been asked yet");
     metrics_.add("edgelog_enrol_access_applied", "1 if Mosquitto has confirmed all access rules and revocations.",
                  applied_);
@@ -57,7 +57,7 @@ class RunningService {
   }
 
  private:
-  using Handler = Result<Form> (Desk::*)(const Form&);
+  using Handler = Result<Form> (RequestHandler::*)(const Form&);
   struct Link {
     Peer peer;
     std::string trouble = {};
@@ -74,10 +74,10 @@ class RunningService {
     const auto route = [&](const std::string& path, Handler handler, const http::Login& login) {
       https.post(path, [this, handler](const http::Request& request) { return answer(request, handler); }, login);
     };
-    route("/v1/enrol", &Desk::enrol, {});
-    route("/v1/renew", &Desk::renew, {});
-    route("/v1/join", &Desk::join, {});
-    route("/v1/sync", &Desk::sync, {.token = home_.server_token()});
+    route("/v1/enrol", &RequestHandler::enrol, {});
+    route("/v1/renew", &RequestHandler::renew, {});
+    route("/v1/join", &RequestHandler::join, {});
+    route("/v1/sync", &RequestHandler::sync, {.token = home_.server_token()});
     Status listening = https.start(host.empty() ? "::" : host, port);
     if (!listening && host.empty()) listening = https.start("0.0.0.0", port);  // no IPv6
     return listening;
@@ -85,7 +85,7 @@ class RunningService {
 
   http::Answer answer(const http::Request& request, Handler handler) {
     constexpr const char* type = "application/x-www-form-urlencoded";
-    const auto result = (desk_.*handler)(Form::parse(request.body));
+    const auto result = (handler_.*handler)(Form::parse(request.body));
     if (result) return {200, type, result->encode()};
     const Error& error = result.error();
     const std::lock_guard lock(refusals_mutex_);
@@ -151,8 +151,8 @@ class RunningService {
       LOG(warning, "{}: {}; retrying", subject, now);
   }
 
-  Home& home_;
-  Desk desk_;
+  ServerFolder& home_;
+  RequestHandler handler_;
   std::map<std::string, Link> links_;
   std::string files_trouble_, edits_trouble_, mosquitto_trouble_;
   std::uint16_t site_port_ = 0, tried_site_port_ = 0;  // that the register gives to sites
@@ -172,7 +172,7 @@ Status run_service(const std::string& folder, const ServiceOptions& options) {
   io::raise_open_files_limit();
   const io::Signals stop{SIGINT, SIGTERM};
   for (;;) {
-    const auto home = Home::open(folder);
+    const auto home = ServerFolder::open(folder);
     if (!home) return home.error();
     RunningService service(**home, options);
     // A port that is busy now may be free later, so this is a failure and no refusal.

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "common/config/quantity.h"
-#include "enrol/adapters/home.h"
+#include "enrol/adapters/server_folder.h"
 
 namespace edgelog::enrol {
 

@@ -154,9 +154,9 @@ Result<Duration> Arguments::duration(const std::string& flag) const {
   return Error{Code::invalid, fmt::format("--{}: expected a duration from 1s to 3650d, got \"{}\"", flag, text(flag))};
 }
 
-Result<std::unique_ptr<Home>> Arguments::open_home() const {
+Result<std::unique_ptr<ServerFolder>> Arguments::open_home() const {
   TRY(become_owner_of(text("dir")));
-  return Home::open(text("dir"));
+  return ServerFolder::open(text("dir"));
 }
 
 int run_command_line(int argc, const char* const* argv) {

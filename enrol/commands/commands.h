@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "enrol/adapters/home.h"
+#include "enrol/adapters/server_folder.h"
 
 namespace edgelog::enrol {
 
@@ -19,7 +19,7 @@ struct Arguments {
   std::string text(const std::string& flag) const;
   Result<Duration> duration(const std::string& flag) const;
   // Gives up root first.
-  Result<std::unique_ptr<Home>> open_home() const;
+  Result<std::unique_ptr<ServerFolder>> open_home() const;
 };
 
 // Returns the exit code.
@@ -36,6 +36,6 @@ Status sign_command(const Arguments& arguments);
 
 // Tells the other servers now, and prints which were reached. Fails unless all were; `meanwhile` says what the rest
 // do until they have copied the facts.
-Status tell_servers(Home& home, const std::vector<Fact>& facts, const std::string& meanwhile);
+Status tell_servers(ServerFolder& home, const std::vector<Fact>& facts, const std::string& meanwhile);
 
 }  // namespace edgelog::enrol

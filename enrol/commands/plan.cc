@@ -41,7 +41,7 @@ Result<std::vector<std::string>> read_hosts(const Arguments& arguments, const st
 }
 
 // 0 if the register does not name this server.
-std::uint16_t announced_mqtt_port(Home& home) {
+std::uint16_t announced_mqtt_port(ServerFolder& home) {
   std::uint16_t port = 0;
   std::ignore = home.locked([&](const Register& known) {  // settling reports a register that cannot be read
     for (const Server& server : known.servers())
@@ -63,7 +63,7 @@ Error port_taken(std::string_view flag, std::uint16_t port) {
   return {Code::invalid, fmt::format("--{}: port {} is in use for something else; choose another", flag, port)};
 }
 
-Status check_service_port(const Home& earlier, std::uint16_t port) {
+Status check_service_port(const ServerFolder& earlier, std::uint16_t port) {
   if (port == earlier.ports()[0]) return Ok{};
   if (is_listening({"", earlier.ports()[0]})) return must_stop("port", "edgelog-enrol");
   if (is_listening({"", port})) return port_taken("port", port);
@@ -127,7 +127,7 @@ Result<Plan> read_plan(const Arguments& arguments, const std::string& host, cons
             .mosquitto_folder = std::filesystem::absolute(arguments.text("mosquitto-dir"), ignored),
             .host = hosts->front(),
             .hosts = *hosts};
-  if (const auto earlier = Home::open(plan.folder)) {
+  if (const auto earlier = ServerFolder::open(plan.folder)) {
     if (!arguments.has("port")) service->port = (*earlier)->ports()[0];
     if (!arguments.has("mosquitto-dir")) plan.mosquitto_folder = (*earlier)->mosquitto_folder();
     plan.mqtt_port = announced_mqtt_port(**earlier);

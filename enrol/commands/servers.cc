@@ -9,9 +9,9 @@
 #include "common/io/loop.h"
 #include "common/text/host.h"
 #include "common/text/strings.h"
-#include "enrol/adapters/desk.h"
 #include "enrol/adapters/import.h"
 #include "enrol/adapters/peer.h"
+#include "enrol/adapters/request_handler.h"
 #include "enrol/adapters/running_mosquitto.h"
 #include "enrol/commands/commands.h"
 #include "enrol/commands/plan.h"
@@ -36,12 +36,12 @@ Status make_folders(const Plan& plan) {
   return make_folder(plan.folder);
 }
 
-Result<std::unique_ptr<Home>> settle_server(const Plan& plan, const Origin& origin) {
+Result<std::unique_ptr<ServerFolder>> settle_server(const Plan& plan, const Origin& origin) {
   if (!plan.new_conf.empty()) TRY(replace_file(plan.mosquitto_folder + "/mosquitto.conf", plan.new_conf, 0640));
-  const auto earlier = Home::open(plan.folder);
+  const auto earlier = ServerFolder::open(plan.folder);
   const std::string old_address = earlier ? (*earlier)->address() : plan.address;
-  TRY(Home::settle(plan.folder, plan.address, plan.mosquitto_folder));
-  auto home = Home::open(plan.folder);
+  TRY(ServerFolder::settle(plan.folder, plan.address, plan.mosquitto_folder));
+  auto home = ServerFolder::open(plan.folder);
   if (!home) return home.error();
   const Status done = (*home)->locked([&](const Register& known) -> Status {
     std::set<std::string> hosts(plan.hosts.begin(), plan.hosts.end());
@@ -161,7 +161,7 @@ Status invite_server_command(const Arguments& arguments) {
 Status forget_server_command(const Arguments& arguments) {
   const auto opened = arguments.open_home();
   if (!opened) return opened.error();
-  Home& home = **opened;
+  ServerFolder& home = **opened;
   const auto others = Peer::addresses(home);
   TRY(others);
   const std::string& host = arguments.words[0];
@@ -181,7 +181,7 @@ Status forget_server_command(const Arguments& arguments) {
   return tell_servers(home, {fact}, "names " + address + " to sites");
 }
 
-Status tell_servers(Home& home, const std::vector<Fact>& facts, const std::string& meanwhile) {
+Status tell_servers(ServerFolder& home, const std::vector<Fact>& facts, const std::string& meanwhile) {
   const auto addresses = Peer::addresses(home);
   TRY(addresses);
   std::vector<std::string> missed;

@@ -45,7 +45,7 @@ Status invite_command(const Arguments& arguments) {
   TRY(now);
   const auto opened = arguments.open_home();
   if (!opened) return opened.error();
-  Home& home = **opened;
+  ServerFolder& home = **opened;
   std::vector<std::string> codes;
   const Status done = home.locked([&](const Register& known) -> Status {
     std::vector<Fact> facts;
@@ -70,7 +70,7 @@ Status revoke_command(const Arguments& arguments) {
   TRY(check_site_name(name));
   const auto opened = arguments.open_home();
   if (!opened) return opened.error();
-  Home& home = **opened;
+  ServerFolder& home = **opened;
   Fact fact;
   const Status done = home.locked([&](const Register& known) -> Status {
     if (!known.sites().contains(name) && !arguments.has("force"))

@@ -132,7 +132,7 @@ class Site {
 
   io::MqttOptions with_crowd(io::MqttOptions options) {
     options.pong_timeout = options.keep_alive = keep_alive;
-    options.crowd = [this] { return uplink::reconnect_spread(spread_); };
+    options.reconnect_spread = [this] { return uplink::reconnect_spread(spread_); };
     return options;
   }
 

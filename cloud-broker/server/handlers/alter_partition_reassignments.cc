@@ -16,11 +16,11 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::AlterPartitionReassignmentsRequest;
-using Response = wire::AlterPartitionReassignmentsResponse;
+using ReassignRequest = wire::AlterPartitionReassignmentsRequest;
+using ReassignResponse = wire::AlterPartitionReassignmentsResponse;
 
-Refusal judge(const World& world, const Request& request, const std::string& name,
-              const Request::Topic::Partition& wanted, std::optional<TopicRecord::Value>& topic) {
+Refusal judge(const World& world, const ReassignRequest& request, const std::string& name,
+              const ReassignRequest::Topic::Partition& wanted, std::optional<TopicRecord::Value>& topic) {
   if (!topic) return {ErrorCode::unknown_topic_or_partition, "Unable to find a topic named " + name + "."};
   const PartitionIndex index = wanted.partition_index;
   if (index.value() < 0 || index.value() >= topic->partitions)
@@ -30,7 +30,7 @@ Refusal judge(const World& world, const Request& request, const std::string& nam
   return reassign(*topic, {index, wanted.replicas, request.allow_replication_factor_change, led}, brokers_of(world));
 }
 
-std::size_t count_partitions(const Request& request) {
+std::size_t count_partitions(const ReassignRequest& request) {
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
   return count;
@@ -38,9 +38,9 @@ std::size_t count_partitions(const Request& request) {
 
 }  // namespace
 
-void handle_alter_partition_reassignments(World& world, const Context& context, const Request& request) {
-  const auto collected = collect<Response>(world, context);
-  Response& response = collected->response;
+void handle_alter_partition_reassignments(World& world, const Context& context, const ReassignRequest& request) {
+  const auto collected = collect<ReassignResponse>(world, context);
+  ReassignResponse& response = collected->response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;
   if (count_partitions(request) > response_partitions_max) {
     response.error_code = ErrorCode::invalid_request;
@@ -51,7 +51,7 @@ void handle_alter_partition_reassignments(World& world, const Context& context, 
     const Topic* const topic = world.controller.find(wanted.name);
     std::optional<TopicRecord::Value> next;
     if (topic != nullptr) next = *topic;
-    Response::Topic& answer = response.responses.emplace_back();
+    ReassignResponse::Topic& answer = response.responses.emplace_back();
     answer.name = wanted.name;
     for (const auto& partition : wanted.partitions) {
       Refusal refusal = judge(world, request, wanted.name, partition, next);

@@ -13,9 +13,9 @@ namespace edgelog::broker {
 
 namespace {
 
-using Response = wire::DescribeLogDirsResponse;
+using LogDirsResponse = wire::DescribeLogDirsResponse;
 
-void add(const World& world, const Topic& topic, PartitionIndex index, Response::Result::Topic& out) {
+void add(const World& world, const Topic& topic, PartitionIndex index, LogDirsResponse::Result::Topic& out) {
   const Partition* const partition = world.find(topic, index);
   if (partition == nullptr) return;
   const std::int64_t lag = partition->committed().value() - partition->end().value();
@@ -26,16 +26,16 @@ void add(const World& world, const Topic& topic, PartitionIndex index, Response:
 }  // namespace
 
 void handle_describe_log_dirs(World& world, const Context& context, const wire::DescribeLogDirsRequest& request) {
-  Response response;
-  Response::Result& here = response.results.emplace_back();
+  LogDirsResponse response;
+  LogDirsResponse::Result& here = response.results.emplace_back();
   here.log_dir = world.settings.data_directory;
   here.usable_bytes = world.store.metrics().free_bytes.value();
-  const auto finish = [&](Response::Result::Topic&& topic) {
+  const auto finish = [&](LogDirsResponse::Result::Topic&& topic) {
     if (!topic.partitions.empty()) here.topics.push_back(std::move(topic));
   };
   if (!request.topics) {
     for (const auto& [name, topic] : world.controller.topics()) {
-      Response::Result::Topic out{name, {}};
+      LogDirsResponse::Result::Topic out{name, {}};
       for (std::int32_t index = 0; index < topic.partitions; ++index) add(world, topic, PartitionIndex{index}, out);
       finish(std::move(out));
     }
@@ -51,7 +51,7 @@ void handle_describe_log_dirs(World& world, const Context& context, const wire::
     }
     const Topic* const topic = world.controller.find(wanted.topic);
     if (topic == nullptr) continue;
-    Response::Result::Topic out{wanted.topic, {}};
+    LogDirsResponse::Result::Topic out{wanted.topic, {}};
     for (const PartitionIndex index : wanted.partitions) add(world, *topic, index, out);
     finish(std::move(out));
   }

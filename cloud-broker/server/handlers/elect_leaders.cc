@@ -16,8 +16,8 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::ElectLeadersRequest;
-using Response = wire::ElectLeadersResponse;
+using ElectionRequest = wire::ElectLeadersRequest;
+using ElectionResponse = wire::ElectLeadersResponse;
 constexpr std::int8_t preferred_election = 0;
 constexpr Duration patience_max = seconds(60);
 
@@ -36,10 +36,10 @@ std::pair<ErrorCode, const char*> refusal(const World& world, const Topic& topic
   return {ErrorCode::none, ""};
 }
 
-std::vector<Request::Topic> all_partitions(const World& world) {
-  std::vector<Request::Topic> all;
+std::vector<ElectionRequest::Topic> all_partitions(const World& world) {
+  std::vector<ElectionRequest::Topic> all;
   for (const auto& [name, topic] : world.controller.topics()) {
-    auto& each = all.emplace_back(Request::Topic{name, {}});
+    auto& each = all.emplace_back(ElectionRequest::Topic{name, {}});
     for (std::int32_t index = 0; index < topic.partitions; ++index) each.partitions.emplace_back(index);
   }
   return all;
@@ -48,11 +48,11 @@ std::vector<Request::Topic> all_partitions(const World& world) {
 }  // namespace
 
 void handle_elect_leaders(World& world, const Context& context, const wire::ElectLeadersRequest& request) {
-  Response response;
+  ElectionResponse response;
   std::vector<Elections::Awaited> awaited;
   const bool all = !request.topic_partitions;  // those that need nothing are left out then
   for (const auto& wanted : all ? all_partitions(world) : *request.topic_partitions) {
-    Response::Topic answers{wanted.topic, {}};
+    ElectionResponse::Topic answers{wanted.topic, {}};
     const Topic* const topic = world.controller.find(wanted.topic);
     for (const PartitionIndex index : wanted.partitions) {
       const bool known = topic != nullptr && index.value() >= 0 && index.value() < topic->partitions;

@@ -14,10 +14,10 @@ namespace edgelog::broker {
 namespace {
 
 using wire::ErrorCode;
-using Request = wire::ListPartitionReassignmentsRequest;
-using Response = wire::ListPartitionReassignmentsResponse;
+using ListMovesRequest = wire::ListPartitionReassignmentsRequest;
+using ListMovesResponse = wire::ListPartitionReassignmentsResponse;
 
-void describe(const Topic& topic, PartitionIndex index, Response::Topic& out) {
+void describe(const Topic& topic, PartitionIndex index, ListMovesResponse::Topic& out) {
   const auto found = topic.moves.find(index);
   if (found == topic.moves.end()) return;
   const TopicRecord::Move& move = found->second;
@@ -28,16 +28,16 @@ void describe(const Topic& topic, PartitionIndex index, Response::Topic& out) {
 
 }  // namespace
 
-void handle_list_partition_reassignments(World& world, const Context& context, const Request& request) {
-  const auto collected = collect<Response>(world, context);
-  Response& response = collected->response;
+void handle_list_partition_reassignments(World& world, const Context& context, const ListMovesRequest& request) {
+  const auto collected = collect<ListMovesResponse>(world, context);
+  ListMovesResponse& response = collected->response;
   const auto add = [&](const Topic& topic, const auto& indexes) {
-    Response::Topic out{topic.name, {}};
+    ListMovesResponse::Topic out{topic.name, {}};
     for (const PartitionIndex index : indexes) describe(topic, index, out);
     if (!out.partitions.empty()) response.topics.push_back(std::move(out));
   };
   std::size_t count = 0;
-  for (const auto& wanted : request.topics.value_or(std::vector<Request::Topic>{})) {
+  for (const auto& wanted : request.topics.value_or(std::vector<ListMovesRequest::Topic>{})) {
     count += wanted.partition_indexes.size();
     if (count > response_partitions_max) {
       response = {};

@@ -397,8 +397,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void on_alarm() {
     if (phase == Phase::idle) return attempt();
     if (phase == Phase::ready) return ask_again();
-    const bool out_of_turn = phase != Phase::probing && boottime_now() >= give_up_at;
-    broken(not_connected(options, out_of_turn ? slow_handshake : no_answer));
+    const bool skipped_spread = phase != Phase::probing && boottime_now() >= give_up_at;
+    broken(not_connected(options, skipped_spread ? slow_handshake : no_answer));
   }
 
   Duration patience() const { return options.relayed ? ready_timeout : connect_timeout; }

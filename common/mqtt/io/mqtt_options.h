@@ -32,9 +32,9 @@ struct MqttOptions {
   std::size_t in_flight_max = 20;        // QoS 1 messages not yet PUBACKed; never above the server's Receive Maximum
   // How long the server needs to let all its clients in. After a failure of the server, attempts are spread over that
   // time, on top of the backoff.
-  std::function<Duration()> crowd = {};
-  bool out_of_turn = false;  // the first attempt follows a failure, and has not waited for the crowd
-  Proxy proxy = {};          // of Paho's client, only with `relayed`
+  std::function<Duration()> reconnect_spread = {};
+  bool skipped_spread = false;  // the first attempt follows a failure, and has not waited for its turn
+  Proxy proxy = {};             // of Paho's client, only with `relayed`
   // Paho's bytes pass through a LoopbackRelay. That is needed for `proxy`, for a `host` other than tls.server_name, and
   // to tell a failure of the path from one of the server.
   bool relayed = false;

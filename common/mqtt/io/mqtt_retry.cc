@@ -44,8 +44,10 @@ std::string MqttRetry::failed(const std::string& found) {
 // If the server's own network was down, all clients come without a turn. Those that leave early spare it the costly
 // half of a handshake that would end too late anyway.
 Instant MqttRetry::give_up_at(Instant now) const {
-  const bool out_of_turn = (failures_ > 0 || options_.out_of_turn) && !server_failed_;
-  return out_of_turn && options_.crowd && options_.crowd() > large_crowd ? now + patience_out_of_turn : never;
+  const bool skipped_spread = (failures_ > 0 || options_.skipped_spread) && !server_failed_;
+  return skipped_spread && options_.reconnect_spread && options_.reconnect_spread() > large_crowd
+             ? now + patience_out_of_turn
+             : never;
 }
 
 Instant MqttRetry::over(Instant now, Culprit culprit) {
@@ -58,8 +60,9 @@ Instant MqttRetry::over(Instant now, Culprit culprit) {
   }
   const auto doublings = std::min<std::uint32_t>(failures_++, 16);
   const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
-  const std::int64_t crowd = options_.crowd && server_failed_ ? options_.crowd().value() : 0;
-  const std::int64_t turn = chance_.between(first_turn ? 0 : crowd / 2, crowd);
+  const std::int64_t reconnect_spread =
+      options_.reconnect_spread && server_failed_ ? options_.reconnect_spread().value() : 0;
+  const std::int64_t turn = chance_.between(first_turn ? 0 : reconnect_spread / 2, reconnect_spread);
   return now + nanoseconds(chance_.between(ceiling / 2, ceiling) + turn);
 }
 

@@ -17,7 +17,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t chunk_bytes = 64 << 10;
+constexpr std::size_t stdin_chunk_bytes = 64 << 10;
 constexpr std::size_t ahead_max = 2;
 
 // Answers that nobody reads are dropped; they never block the agent. A pipe that polls writable takes a whole line
@@ -64,7 +64,7 @@ void StdinInput::Reader::run(io::Loop& loop, const std::shared_ptr<Reader>& self
       if (stopping) return;
       ++ahead;
     }
-    std::string bytes(chunk_bytes, '\0');
+    std::string bytes(stdin_chunk_bytes, '\0');
     const ssize_t got = read_some(bytes);
     if (got < 0) LOG(error, "reading stdin failed: {}", std::strerror(errno));
     end = got <= 0;

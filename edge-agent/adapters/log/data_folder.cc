@@ -13,7 +13,7 @@
 namespace edgelog::agent {
 namespace {
 
-Error failed(std::string_view what, const std::string& path) {
+Error folder_error(std::string_view what, const std::string& path) {
   return Error{Code::io, fmt::format("{} {}: {}", what, path, std::strerror(errno))};
 }
 
@@ -40,14 +40,14 @@ Result<DataFolder> DataFolder::open(const std::string& path) {
   std::filesystem::create_directories(whole.parent_path(), error);
   if (error) return Error{Code::io, fmt::format("create {}: {}", path, error.message())};
   // For the agent's user only. One that is there is as whoever made it wants it.
-  if (mkdir(whole.c_str(), S_IRWXU) != 0 && errno != EEXIST) return failed("create", path);
+  if (mkdir(whole.c_str(), S_IRWXU) != 0 && errno != EEXIST) return folder_error("create", path);
   const std::string file = path + "/lock";
   const int lock = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock < 0) return failed("open", file);
+  if (lock < 0) return folder_error("open", file);
   DataFolder folder(lock, std::move(holders));
   if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
     if (errno == EWOULDBLOCK) return Error{Code::locked, fmt::format("{}: another agent runs on this folder", path)};
-    return failed("flock", file);
+    return folder_error("flock", file);
   }
   return folder;
 }
@@ -57,7 +57,7 @@ Status DataFolder::sync_names() const {
     const int folder = ::open(holder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0) continue;  // not ours to read, so not ours to have made anything in
     const int result = fsync(folder);
-    const Error error = failed("fsync", holder);
+    const Error error = folder_error("fsync", holder);
     close(folder);
     if (result != 0) return error;
   }

@@ -71,7 +71,7 @@ ssize_t full_if_over_quota(ssize_t written) {
 
 sqlite3_syscall_ptr system_write = nullptr, system_pwrite = nullptr, system_pwrite64 = nullptr;
 
-ssize_t write_file(int file, const void* bytes, std::size_t count) {
+ssize_t write_database_file(int file, const void* bytes, std::size_t count) {
   return full_if_over_quota(reinterpret_cast<decltype(&::write)>(system_write)(file, bytes, count));
 }
 template <sqlite3_syscall_ptr& system>
@@ -94,7 +94,7 @@ void go_before(const char* name, Call* ours, sqlite3_syscall_ptr& system) {
 void configure_sqlite() {
   // Refused (SQLITE_MISUSE) once SQLite has begun, which is harmless.
   sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-  go_before("write", write_file, system_write);
+  go_before("write", write_database_file, system_write);
   go_before("pwrite", write_file_at<system_pwrite>, system_pwrite);
   go_before("pwrite64", write_file_at<system_pwrite64>, system_pwrite64);
 }

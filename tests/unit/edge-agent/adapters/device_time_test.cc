@@ -7,10 +7,10 @@ namespace edgelog::agent {
 namespace {
 
 constexpr WallMillis earliest{1'420'070'400'000};  // 2015
-constexpr WallMillis now{1'893'456'000'000};       // 2030
+constexpr WallMillis arrival{1'893'456'000'000};   // 2030
 
 DeviceTime read(std::string_view text, TimeFormat format = TimeFormat::any) {
-  return read_device_time(text, format, earliest, now);
+  return read_device_time(text, format, earliest, arrival);
 }
 std::int64_t ms(std::string_view text, TimeFormat format = TimeFormat::any) {
   const DeviceTime time = read(text, format);

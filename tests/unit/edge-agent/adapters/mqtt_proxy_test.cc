@@ -38,7 +38,7 @@ struct SlowLog : EventLog {
   std::deque<std::pair<CommitWork, std::function<void(CommitDone)>>> waiting;
 };
 
-struct NoUplink : Uplink {
+struct AbsentUplink : Uplink {
   bool connected() const override { return false; }
   Result<std::uint64_t> publish(const std::string&, Bytes, std::optional<std::int32_t>, bool) override {
     return Error{Code::closed, "none"};
@@ -143,7 +143,7 @@ struct MqttProxyTest : ::testing::Test {
 
   io::Loop loop;
   SlowLog log;
-  NoUplink uplink;
+  AbsentUplink uplink;
   Moment now{Instant{1'000'000'000}, WallMillis{1'700'000'000'000}};
   Driver driver{config(), {}, 1, false, "test", {log, uplink, [this] { return now; }, [](Instant) {}}};
   JsonParser parser{64 << 10};

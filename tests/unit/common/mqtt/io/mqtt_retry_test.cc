@@ -8,7 +8,7 @@ namespace edgelog::io {
 namespace {
 
 TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) {
-  const MqttOptions options{.crowd = [] { return seconds(60); }};
+  const MqttOptions options{.reconnect_spread = [] { return seconds(60); }};
   MqttRetry retry(options);
   const Instant began{0}, lost = began + seconds(100);
   int early = 0;
@@ -23,7 +23,7 @@ TEST(MqttRetry, ACrowdSpreadsItsFirstAttemptsEvenlyAndWaitsLongerAfterAFailure) 
 }
 
 TEST(MqttRetry, OnlyAFailureOfTheServerMakesItWaitForTheCrowd) {
-  const MqttOptions options{.crowd = [] { return seconds(60); }};
+  const MqttOptions options{.reconnect_spread = [] { return seconds(60); }};
   MqttRetry retry(options);
   const Instant began{0}, lost = began + seconds(100);
   for (int session = 0; session < 100; ++session) {

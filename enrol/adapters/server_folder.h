@@ -15,10 +15,10 @@ namespace edgelog::enrol {
 inline constexpr const char* shared_files[] = {"ca.key", "ca.pem",           "acl",
                                                "passwd", "gateway.password", "monitor.password"};
 
-class Home {
+class ServerFolder {
  public:
   // Code::not_found: the server is not set up.
-  static Result<std::unique_ptr<Home>> open(const std::string& folder);
+  static Result<std::unique_ptr<ServerFolder>> open(const std::string& folder);
   // Completes a folder that has the shared files and a register.
   static Status settle(const std::string& folder, const std::string& address, const std::string& mosquitto_folder);
   // Whether settle() has changed anything since this object was opened.
@@ -47,7 +47,7 @@ class Home {
   Status learn(const std::vector<Fact>& facts);
 
  private:
-  Home(std::string folder, const Form& own, Authority authority, const std::string& key_text);
+  ServerFolder(std::string folder, const Form& own, Authority authority, const std::string& key_text);
   Result<std::string> server_certificate(const Register& known) const;
   Result<std::string> supervisor_login() const;
   Status review_entries(const std::string& name) const;

@@ -1,4 +1,4 @@
-#include "enrol/adapters/desk.h"
+#include "enrol/adapters/request_handler.h"
 
 #include <fmt/format.h>
 
@@ -16,11 +16,13 @@ namespace {
 
 constexpr std::size_t facts_per_answer = 4000;
 
-std::string bundle_path(const Home& home, std::string_view secret) { return home.path("joins/" + serial_of(secret)); }
+std::string bundle_path(const ServerFolder& home, std::string_view secret) {
+  return home.path("joins/" + serial_of(secret));
+}
 
 }  // namespace
 
-Form Desk::welcome(const Certificate& certificate, const std::vector<Server>& servers) const {
+Form RequestHandler::welcome(const Certificate& certificate, const std::vector<Server>& servers) const {
   const Duration again = std::min(seconds(86'400), Duration{lifetime_.value() / 3});
   Form answer{{"certificate", certificate.pem()},
               {"ca", home_.authority().certificate().pem()},
@@ -32,7 +34,7 @@ Form Desk::welcome(const Certificate& certificate, const std::vector<Server>& se
   return answer;
 }
 
-Result<Form> Desk::enrol(const Form& request) {
+Result<Form> RequestHandler::enrol(const Form& request) {
   const auto key = Key::from_public_pem(request.text("key"));
   if (!key || !key->is_p256())
     return Error{Code::invalid, "key: expected a public key on the curve P-256, in PEM format"};
@@ -61,7 +63,7 @@ Result<Form> Desk::enrol(const Form& request) {
 }
 
 // Needs no proof of the private key: the new certificate is for the same key, and useless without it.
-Result<Form> Desk::renew(const Form& request) {
+Result<Form> RequestHandler::renew(const Form& request) {
   const Authority& authority = home_.authority();
   const auto old = Certificate::from_pem(request.text("certificate"));
   if (!old || !old->is_signed_by(authority.key()) || !old->is_for_clients())
@@ -83,7 +85,7 @@ Result<Form> Desk::renew(const Form& request) {
 }
 
 // The first claim is stored, so that only the same machine can ask again after a lost answer.
-Result<Form> Desk::join(const Form& request) {
+Result<Form> RequestHandler::join(const Form& request) {
   const std::string path = bundle_path(home_, request.text("secret")), claim = text::hex(sha256(request.text("claim")));
   Form answer;
   const Status done = home_.locked([&](const Register&) -> Status {
@@ -110,7 +112,7 @@ Result<Form> Desk::join(const Form& request) {
   return answer;
 }
 
-Result<Form> Desk::sync(const Form& request) {
+Result<Form> RequestHandler::sync(const Form& request) {
   const std::vector<Fact> told = request.texts("fact");
   Form answer{{"run", run_}};
   const Status done = home_.locked([&](const Register& known) -> Status {
@@ -131,7 +133,7 @@ Result<Form> Desk::sync(const Form& request) {
   return answer;
 }
 
-Result<Invitation> invite_server(const Home& home, const std::string& bundle, Duration valid) {
+Result<Invitation> invite_server(const ServerFolder& home, const std::string& bundle, Duration valid) {
   const auto now = trusted_now();
   TRY(now);
   auto invitation = Invitation::make(Guest::server, home.service_at(home.address()));
@@ -141,7 +143,7 @@ Result<Invitation> invite_server(const Home& home, const std::string& bundle, Du
   return invitation;
 }
 
-Status drop_expired_bundles(const Home& home) {
+Status drop_expired_bundles(const ServerFolder& home) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(home.path("joins"), error), end; file != end; file.increment(error)) {
     const auto text = read_file(file->path());

@@ -1,4 +1,4 @@
-#include "enrol/adapters/home.h"
+#include "enrol/adapters/server_folder.h"
 
 #include <fmt/format.h>
 
@@ -69,7 +69,7 @@ Result<WallMillis> trusted_now() {
   return Error{Code::io, fmt::format("the server's clock says {}: set it first", minute_text(now))};
 }
 
-Home::Home(std::string folder, const Form& own, Authority authority, const std::string& key_text)
+ServerFolder::ServerFolder(std::string folder, const Form& own, Authority authority, const std::string& key_text)
     : folder_(std::move(folder)),
       settings_(own.encode()),
       address_(own.text("address")),
@@ -80,7 +80,7 @@ Home::Home(std::string folder, const Form& own, Authority authority, const std::
       server_token_(text::hex(sha256("edgelog server token\n" + key_text))),
       register_(path("register")) {}
 
-Result<std::unique_ptr<Home>> Home::open(const std::string& folder) {
+Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& folder) {
   const auto own = read_file(folder + "/server");
   if (!own && own.error().code == Code::not_found)
     return Error{Code::not_found, fmt::format("{}: this server is not set up: run `edgelog setup HOST`, or "
@@ -93,10 +93,11 @@ Result<std::unique_ptr<Home>> Home::open(const std::string& folder) {
   auto authority = Authority::from_pem(*key, *certificate);
   if (!authority) return Error{Code::invalid, fmt::format("{}: {}", folder, authority.error().what)};
   const Form fields = Form::parse(own->substr(0, own->find('\n')));
-  return std::unique_ptr<Home>(new Home(folder, fields, std::move(*authority), *key));
+  return std::unique_ptr<ServerFolder>(new ServerFolder(folder, fields, std::move(*authority), *key));
 }
 
-Status Home::settle(const std::string& folder, const std::string& address, const std::string& mosquitto_folder) {
+Status ServerFolder::settle(const std::string& folder, const std::string& address,
+                            const std::string& mosquitto_folder) {
   if (!file_exists(folder + "/service.pem")) TRY(make_service_certificate(folder));
   Form settings{{"address", address}, {"mosquitto", mosquitto_folder}};
   std::vector<std::uint16_t> earlier = service_ports(read_settings(folder));
@@ -106,10 +107,10 @@ Status Home::settle(const std::string& folder, const std::string& address, const
   return replace_file(folder + "/server", settings.encode() + "\n");
 }
 
-bool Home::is_outdated() const { return read_settings(folder_).encode() != settings_; }
+bool ServerFolder::is_outdated() const { return read_settings(folder_).encode() != settings_; }
 
 // The hash is made from the password each time, so that the two cannot differ after one folder is restored.
-Result<std::string> Home::supervisor_login() const {
+Result<std::string> ServerFolder::supervisor_login() const {
   const std::string path = mosquitto_folder_ + "/supervisor.password";
   if (text_or_nothing(path).empty()) TRY(replace_file(path, text::hex(random_bytes(16)) + "\n", for_mosquitto));
   const auto password = config::read_secret(path);
@@ -118,7 +119,7 @@ Result<std::string> Home::supervisor_login() const {
 }
 
 // A revocation must not wait for the operator to correct a line. The last resort is for a mistake from before 0.4.
-Result<std::string> Home::shared_file(const std::string& name) const {
+Result<std::string> ServerFolder::shared_file(const std::string& name) const {
   if (name != "acl" && name != "passwd") return read_file(path(name));
   for (const std::string& source : {path(name), path(name + ".good")})
     if (auto entries = checked_source(name, source)) return entries;
@@ -128,13 +129,13 @@ Result<std::string> Home::shared_file(const std::string& name) const {
   return usable_passwords(*passwords);
 }
 
-Status Home::review_entries(const std::string& name) const {
+Status ServerFolder::review_entries(const std::string& name) const {
   const auto entries = checked_source(name, path(name));
   TRY(entries);
   return text_or_nothing(path(name + ".good")) == *entries ? Ok{} : replace_file(path(name + ".good"), *entries);
 }
 
-Status Home::review_conf() const {
+Status ServerFolder::review_conf() const {
   const std::string good = fmt::format("{}/{}", mosquitto_folder_, good_conf_file);
   const auto conf = read_file(mosquitto_folder_ + "/mosquitto.conf");
   TRY(conf);
@@ -143,7 +144,7 @@ Status Home::review_conf() const {
   return replace_file(good, *conf, for_mosquitto);
 }
 
-std::vector<std::string> Home::review_edits() const {
+std::vector<std::string> ServerFolder::review_edits() const {
   std::vector<std::string> mistakes;
   for (const Status& review : {review_entries("acl"), review_entries("passwd"), review_conf()})
     if (!review) mistakes.push_back(review.error().what + "; the last good version of that file stays in use");
@@ -151,7 +152,7 @@ std::vector<std::string> Home::review_edits() const {
 }
 
 // Every server's certificate has the names of all, so that one name may lead to any of them.
-Result<std::string> Home::server_certificate(const Register& known) const {
+Result<std::string> ServerFolder::server_certificate(const Register& known) const {
   std::set<std::string> hosts{"localhost", "127.0.0.1", "::1"};
   for (const std::string& host : known.hosts()) hosts.insert(canonical_host(host).value_or("localhost"));
   const std::string key_path = mosquitto_folder_ + "/server.key";
@@ -175,7 +176,7 @@ Result<std::string> Home::server_certificate(const Register& known) const {
       .pem();
 }
 
-Status Home::publish(const Register& known) const {
+Status ServerFolder::publish(const Register& known) const {
   const auto rules = shared_file("acl"), passwords = shared_file("passwd");
   const auto supervisor = supervisor_login(), certificate = server_certificate(known);
   for (const auto* each : {&rules, &passwords, &supervisor, &certificate}) TRY(*each);
@@ -198,7 +199,7 @@ Status Home::publish(const Register& known) const {
   return replace_if_changed(mosquitto_folder_ + "/version", fmt::format("{}\n{}", version, losses(known)));
 }
 
-Status Home::learn(const std::vector<Fact>& facts) {
+Status ServerFolder::learn(const std::vector<Fact>& facts) {
   return locked([&](const Register& known) -> Status {
     TRY(append(facts));
     return publish(known);
