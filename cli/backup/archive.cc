@@ -9,7 +9,7 @@
 #include <fstream>
 
 #include "cli/backup/folders.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/record/crc32c.h"
 
 namespace edgelog::backup {
@@ -44,7 +44,7 @@ class ArchiveReader {
   explicit ArchiveReader(const std::string& path) : path_(path), in_(path, std::ios::binary) {}
 
   Status read(const VisitFrame& visit) {
-    if (!in_) return enrol::system_error("open", path_);
+    if (!in_) return io::system_error("open", path_);
     TRY(read_first_line());
     for (bool first = true;; first = false) {
       const auto frame = next();
@@ -60,7 +60,7 @@ class ArchiveReader {
  private:
   Status read_first_line() {
     const std::string line = read_bytes(in_, first_line.size());
-    if (in_.bad()) return enrol::system_error("read", path_);
+    if (in_.bad()) return io::system_error("read", path_);
     position_ = std::ssize(line);
     if (line == first_line) return Ok{};
     if (line.empty()) return Error{Code::corrupt, path_ + " is empty"};
@@ -91,7 +91,7 @@ class ArchiveReader {
   }
 
   Error truncated() const {
-    if (in_.bad()) return enrol::system_error("read", path_);
+    if (in_.bad()) return io::system_error("read", path_);
     return {Code::corrupt, path_ + " is truncated: its end is missing. Copy it again, or take another backup"};
   }
   Error damaged() const {
@@ -124,8 +124,8 @@ ArchiveWriter::~ArchiveWriter() {
 Status ArchiveWriter::begin() {
   if (!may_replace(path_))
     return Error{Code::exists, path_ + " exists and is not an earlier backup; name another file, or remove it"};
-  enrol::Descriptor file(::open(partial_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
-  if (!file) return enrol::system_error("create", partial_);
+  io::OwnedDescriptor file(::open(partial_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
+  if (!file) return io::system_error("create", partial_);
   if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) return Error{Code::locked, "another backup is writing " + partial_};
   // What an interrupted backup left is used again, unless somebody else could read it.
   struct stat about{};
@@ -135,9 +135,9 @@ Status ArchiveWriter::begin() {
                                    " would not be private, and a backup holds keys and passwords. Remove that "
                                    "file, or choose a file system with owners and modes"};
   file_ = std::move(file);
-  if (::ftruncate(file_.get(), 0) != 0) return enrol::system_error("write", partial_);
+  if (::ftruncate(file_.get(), 0) != 0) return io::system_error("write", partial_);
   bytes_ = std::ssize(first_line);
-  return enrol::write_all(file_.get(), first_line, partial_);
+  return io::write_all(file_.get(), first_line, partial_);
 }
 
 Status ArchiveWriter::add(const Frame& frame) {
@@ -151,14 +151,14 @@ Status ArchiveWriter::add(const Frame& frame) {
   checksum_ = record::crc32c(Bytes(out).subspan(frame_head_bytes), checksum_);
   encoder.field(checksum_);
   bytes_ += std::ssize(out);
-  return enrol::write_all(file_.get(), as_text(out), partial_);
+  return io::write_all(file_.get(), as_text(out), partial_);
 }
 
 Status ArchiveWriter::finish() {
   TRY(add(ArchiveEnd{}));
-  if (::fsync(file_.get()) != 0) return enrol::system_error("write", partial_);
-  if (::rename(partial_.c_str(), path_.c_str()) != 0) return enrol::system_error("rename", partial_);
-  file_ = enrol::Descriptor();
+  if (::fsync(file_.get()) != 0) return io::system_error("write", partial_);
+  if (::rename(partial_.c_str(), path_.c_str()) != 0) return io::system_error("rename", partial_);
+  file_ = io::OwnedDescriptor();
   const std::filesystem::path folder = std::filesystem::path(path_).parent_path();
   return sync_folder(folder.empty() ? "." : folder);
 }

@@ -9,7 +9,7 @@
 #include "cloud-broker/log/names.h"
 #include "common/base/result.h"
 #include "common/base/time.h"
-#include "common/enrol/descriptor.h"
+#include "common/io/descriptor.h"
 #include "common/wire/backup.h"
 #include "common/wire/codec.h"
 
@@ -96,7 +96,7 @@ class ArchiveWriter {
 
  private:
   std::string path_, partial_;
-  enrol::Descriptor file_;
+  io::OwnedDescriptor file_;
   std::uint32_t checksum_ = 0;
   std::int64_t bytes_ = 0;
 };

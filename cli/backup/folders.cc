@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "common/enrol/descriptor.h"
-#include "common/enrol/files.h"
+#include "common/io/descriptor.h"
+#include "common/io/files.h"
 
 namespace edgelog::backup {
 namespace {
@@ -16,7 +16,7 @@ constexpr std::string_view replaced_prefix = "replaced-";
 
 Status move_entries(const std::vector<std::string>& names, const Path& from, const Path& to) {
   for (const std::string& name : names) {
-    if (::rename((from / name).c_str(), (to / name).c_str()) != 0) return enrol::system_error("move", from / name);
+    if (::rename((from / name).c_str(), (to / name).c_str()) != 0) return io::system_error("move", from / name);
     TRY(sync_folder(to));
   }
   return sync_folder(from);
@@ -25,8 +25,8 @@ Status move_entries(const std::vector<std::string>& names, const Path& from, con
 }  // namespace
 
 Status sync_folder(const Path& folder) {
-  const enrol::Descriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return opened && ::fsync(opened.get()) == 0 ? Status(Ok{}) : enrol::system_error("sync", folder);
+  const io::OwnedDescriptor opened(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return opened && ::fsync(opened.get()) == 0 ? Status(Ok{}) : io::system_error("sync", folder);
 }
 
 Result<std::vector<std::string>> content_of(const Path& folder) {
@@ -45,11 +45,11 @@ Result<std::vector<std::string>> content_of(const Path& folder) {
 }
 
 Result<Path> begin_staging(const Path& folder) {
-  TRY(enrol::make_folder(folder.parent_path(), 0755));
-  TRY(enrol::make_folder(folder));
+  TRY(io::make_folder(folder.parent_path(), 0755));
+  TRY(io::make_folder(folder));
   abandon_staging(folder);
   const Path staging = folder / staging_name;
-  if (::mkdir(staging.c_str(), 0700) != 0) return enrol::system_error("create", staging);
+  if (::mkdir(staging.c_str(), 0700) != 0) return io::system_error("create", staging);
   return staging;
 }
 
@@ -58,7 +58,7 @@ void abandon_staging(const Path& folder) {
   std::filesystem::remove_all(folder / staging_name, ignored);
 }
 
-bool has_staging(const Path& folder) { return enrol::file_exists(folder / staging_name); }
+bool has_staging(const Path& folder) { return io::file_exists(folder / staging_name); }
 
 Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const std::string& keystone) {
   const Path staging = folder / staging_name;
@@ -70,7 +70,7 @@ Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const 
   std::string aside;
   if (!old_names->empty()) {
     aside = folder / (std::string(replaced_prefix) + stamp + "-XXXXXX");
-    if (::mkdtemp(aside.data()) == nullptr) return enrol::system_error("create", aside);
+    if (::mkdtemp(aside.data()) == nullptr) return io::system_error("create", aside);
     TRY(move_entries(*old_names, folder, aside));
   }
   TRY(move_entries(*new_names, staging, folder));
@@ -80,13 +80,13 @@ Result<Path> swap_in_staged(const Path& folder, const std::string& stamp, const 
 
 Status hand_to_owner(const Path& folder) {
   struct stat about{};
-  if (::stat(folder.c_str(), &about) != 0) return enrol::system_error("open", folder);
+  if (::stat(folder.c_str(), &about) != 0) return io::system_error("open", folder);
   if (::geteuid() != 0 || about.st_uid == 0) return Ok{};
   std::error_code failure;
   for (std::filesystem::recursive_directory_iterator entry(folder, failure), end; !failure && entry != end;
        entry.increment(failure))
     if (::lchown(entry->path().c_str(), about.st_uid, about.st_gid) != 0)
-      return enrol::system_error("change the owner of", entry->path());
+      return io::system_error("change the owner of", entry->path());
   return failure ? Status(Error{Code::io, "list " + folder.string() + ": " + failure.message()}) : Ok{};
 }
 

@@ -2,7 +2,7 @@
 
 #include "cloud-broker/access/records.h"
 #include "cloud-broker/server/internal_log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/io/posix_disk.h"
 #include "common/text/numbers.h"
@@ -56,7 +56,7 @@ Result<Inventory> take_inventory(broker::Store& store) {
 }
 
 std::optional<NodeId> node_of_log(const Path& directory) {
-  const auto meta = enrol::read_file(directory / broker::disklog::meta_file);
+  const auto meta = io::read_file(directory / broker::disklog::meta_file);
   if (!meta) return std::nullopt;
   constexpr std::string_view key = "node=";
   for (const std::string& line : text::split(*meta, '\n'))

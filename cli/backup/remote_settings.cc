@@ -4,7 +4,7 @@
 #include <sys/mman.h>
 
 #include "common/config/table.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 
 namespace edgelog::backup {
 namespace {
@@ -20,7 +20,7 @@ bucket::Settings remote_in(const std::string& text) {
 }  // namespace
 
 Result<RemoteSettings> remote_settings(const RemoteFlags& flags, const Path& root, const ServerFiles& saved) {
-  const auto present = enrol::read_file(root / broker_settings);
+  const auto present = io::read_file(root / broker_settings);
   RemoteSettings found{remote_in(present ? *present : "")};
   bucket::Settings& settings = found.settings;
   const bool from_backup = settings.url.empty();
@@ -32,11 +32,11 @@ Result<RemoteSettings> remote_settings(const RemoteFlags& flags, const Path& roo
     if (file->empty()) continue;
     const Path relative = (Path("/") / settings_folder / *file).relative_path();
     const std::string text = from_backup ? saved.text(relative) : "";
-    if (enrol::file_exists(root / relative)) *file = root / relative;
+    if (io::file_exists(root / relative)) *file = root / relative;
     if (text.empty()) continue;
-    const enrol::Descriptor& memory = found.memory_files.emplace_back(::memfd_create("edgelog", MFD_CLOEXEC));
-    if (!memory) return enrol::system_error("hold a copy of", relative);
-    TRY(enrol::write_all(memory.get(), text, relative));
+    const io::OwnedDescriptor& memory = found.memory_files.emplace_back(::memfd_create("edgelog", MFD_CLOEXEC));
+    if (!memory) return io::system_error("hold a copy of", relative);
+    TRY(io::write_all(memory.get(), text, relative));
     *file = fmt::format("/proc/self/fd/{}", memory.get());
   }
   const std::map<std::string, std::string*> targets{{"url", &settings.url},

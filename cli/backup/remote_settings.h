@@ -14,7 +14,7 @@ using RemoteFlags = std::map<std::string, std::string>;
 
 struct RemoteSettings {
   bucket::Settings settings;
-  std::vector<enrol::Descriptor> memory_files = {};  // They hold the keys and the CA that only the backup has yet.
+  std::vector<io::OwnedDescriptor> memory_files = {};  // They hold the keys and the CA that only the backup has yet.
 };
 
 // This server's broker.toml counts if it names a bucket, since its keys are the newer ones. Otherwise `saved` does.

@@ -9,7 +9,7 @@
 #include "cli/backup/report.h"
 #include "cli/model/format.h"
 #include "common/config/table.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/iso8601.h"
 
 namespace edgelog::backup {
@@ -35,8 +35,8 @@ std::optional<BrokerPlace> place_in(const std::string& settings) {
 }
 
 // Holds the lock for as long as the result lives.
-Result<enrol::Descriptor> lock_out_brokers(const Path& data) {
-  enrol::Descriptor lock(::open((data / broker::disklog::lock_file).c_str(), O_RDONLY | O_CLOEXEC));
+Result<io::OwnedDescriptor> lock_out_brokers(const Path& data) {
+  io::OwnedDescriptor lock(::open((data / broker::disklog::lock_file).c_str(), O_RDONLY | O_CLOEXEC));
   if (lock && ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
     return Error{Code::locked, fmt::format("a broker is using {}; stop it first", data.string())};
   return lock;
@@ -98,7 +98,7 @@ Status Restoration::find_bucket() {
 }
 
 Status Restoration::find_place() {
-  const auto present_text = enrol::read_file(options_.root / broker_settings);
+  const auto present_text = io::read_file(options_.root / broker_settings);
   const auto present = place_in(present_text ? *present_text : ""), saved = place_in(files_.text(broker_settings));
   if (present && saved && present->in_cluster && present->node != saved->node) {
     report_.push_back(
@@ -119,7 +119,7 @@ Status Restoration::find_place() {
 
 Status Restoration::check_room() const {
   Path existing = options_.data;
-  while (!enrol::file_exists(existing) && existing.has_relative_path()) existing = existing.parent_path();
+  while (!io::file_exists(existing) && existing.has_relative_path()) existing = existing.parent_path();
   std::error_code failure;
   const auto free = static_cast<std::int64_t>(std::filesystem::space(existing, failure).available);
   const std::int64_t needed = file_bytes_ + journal_and_reserve;
@@ -148,12 +148,12 @@ Result<std::vector<std::string>> Restoration::carry_out() {
 }
 
 Status Restoration::stage() {
-  const bool is_new = !enrol::file_exists(options_.data);
+  const bool is_new = !io::file_exists(options_.data);
   const auto staging = begin_staging(options_.data);
   if (!staging) return staging.error();
   if (const passwd* const user = is_new && options_.data == usual_data ? ::getpwnam("edgelog-broker") : nullptr)
     if (::chown(options_.data.c_str(), user->pw_uid, user->pw_gid) != 0)
-      return enrol::system_error("chown", options_.data);
+      return io::system_error("chown", options_.data);
   if (options_.joins()) return Ok{};
   TRY(build_log(*staging));
   if (restores_settings()) {

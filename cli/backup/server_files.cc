@@ -8,8 +8,8 @@
 
 #include <set>
 
-#include "common/enrol/files.h"
 #include "common/enrol/form.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "common/worker/pause.h"
 
@@ -31,7 +31,7 @@ bool is_top_folder(const Path& path) {
 }
 
 Result<std::string> content_at(const Path& path, const struct stat& about) {
-  if (S_ISREG(about.st_mode)) return enrol::read_file(path);
+  if (S_ISREG(about.st_mode)) return io::read_file(path);
   std::error_code ignored;
   return S_ISLNK(about.st_mode) ? std::filesystem::read_symlink(path, ignored).string() : std::string();
 }
@@ -39,7 +39,7 @@ Result<std::string> content_at(const Path& path, const struct stat& about) {
 Status add_tree(const Path& root, const Path& path, ArchiveWriter& archive) {
   struct stat about{};
   if ((is_top_folder(path) ? ::stat : ::lstat)((root / path).c_str(), &about) != 0)
-    return errno == ENOENT ? Status(Ok{}) : enrol::system_error("read", root / path);
+    return errno == ENOENT ? Status(Ok{}) : io::system_error("read", root / path);
   if (!S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode) && !S_ISLNK(about.st_mode)) return Ok{};
   const auto content = content_at(root / path, about);
   if (!content) return content.error().code == Code::not_found ? Status(Ok{}) : content.error();
@@ -65,17 +65,17 @@ Status set_owner_and_mode(const Path& path, const ServerFile& file, std::set<std
     if (owner == nullptr) missing.insert(file.owner);
     if (members == nullptr) missing.insert(file.group);
     if (::lchown(path.c_str(), owner ? owner->pw_uid : 0, members ? members->gr_gid : 0) != 0)
-      return enrol::system_error("change the owner of", path);
+      return io::system_error("change the owner of", path);
   }
   const mode_t mode = static_cast<mode_t>(file.mode) & (file.type == Type::folder ? kept_modes : 0777);
-  if (file.type != Type::link && ::chmod(path.c_str(), mode) != 0) return enrol::system_error("chmod", path);
+  if (file.type != Type::link && ::chmod(path.c_str(), mode) != 0) return io::system_error("chmod", path);
   return Ok{};
 }
 
 Status create_entry(const Path& path, Type type, const std::string& content) {
-  if (type == Type::file) return enrol::replace_file(path, content);
+  if (type == Type::file) return io::replace_file(path, content);
   const int made = type == Type::folder ? ::mkdir(path.c_str(), 0700) : ::symlink(content.c_str(), path.c_str());
-  return made == 0 ? sync_folder(path.parent_path()) : enrol::system_error("create", path);
+  return made == 0 ? sync_folder(path.parent_path()) : io::system_error("create", path);
 }
 
 // A last line without its end was never confirmed to anybody.
@@ -125,7 +125,7 @@ std::string ServerFiles::text(const std::string& path) const {
 
 // The register is a set of lines, each with a checksum of its own (enrol/README.md).
 ServerFiles::Sites ServerFiles::merge_register(const Path& root) {
-  const auto present = enrol::read_file(root / register_path), key = enrol::read_file(root / site_ca_key);
+  const auto present = io::read_file(root / register_path), key = io::read_file(root / site_ca_key);
   if (!present || !key || *key != text(site_ca_key) || text(register_path).empty()) return {};
   std::string& restored = entries_.at(register_path).content;
   restored = whole_lines(restored);

@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 
 namespace edgelog::backup {
 namespace {
@@ -29,12 +29,12 @@ Status systemctl(std::vector<std::string> words, const std::vector<std::string>&
 
 Result<std::vector<std::string>> stop_services() {
   std::vector<std::string> running;
-  if (!enrol::file_exists("/run/systemd/system")) return running;
+  if (!io::file_exists("/run/systemd/system")) return running;
   for (const char* name : {"connect", "streams", "console", "watch", "gateway", "enrol", "mqtt", "broker"}) {
     const std::string unit = fmt::format("edgelog-{}.service", name);
     // A service that keeps failing is not active, but would start in the middle of the restore.
     if (systemctl({"is-active", "--quiet", unit}) ||
-        enrol::file_exists("/etc/systemd/system/multi-user.target.wants/" + unit))
+        io::file_exists("/etc/systemd/system/multi-user.target.wants/" + unit))
       running.push_back(unit);
   }
   if (!running.empty()) TRY(systemctl({"stop"}, running));

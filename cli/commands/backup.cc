@@ -9,7 +9,7 @@
 #include "cli/commands/commands.h"
 #include "cli/kafka/brokers.h"
 #include "common/base/log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/worker/pause.h"
 
 namespace edgelog::cli {
@@ -76,7 +76,7 @@ Status write_backup(Call& call, const backup::Path& root, backup::ArchiveWriter&
 // Only brokers with a bucket have anything to take over, and others need not run.
 bool may_have_bucket(const Call& call, const backup::Path& root) {
   if (call.has("brokers") || call.has("kafka-config")) return true;
-  if (!enrol::file_exists(root / backup::broker_settings))
+  if (!io::file_exists(root / backup::broker_settings))
     return std::getenv("EDGELOG_BROKERS") != nullptr || std::getenv("EDGELOG_KAFKA_CONFIG") != nullptr;
   const auto remote = backup::remote_settings({}, root, {});
   return remote && !remote->settings.url.empty();
@@ -92,7 +92,7 @@ Status take_over(Call& call, const backup::Path& root) {
   const backup::Path pause = root / backup::settings_folder / worker::pause_file;
   if (::unlink(pause.c_str()) != 0)
     return errno == ENOENT ? call.done("Nothing is paused on this server." + of_bucket)
-                           : enrol::system_error("remove", pause);
+                           : io::system_error("remove", pause);
   TRY(backup::sync_folder(pause.parent_path()));
   return call.done("This server has taken over: its connectors and queries start within a few seconds." + of_bucket);
 }
@@ -161,7 +161,7 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
 Status backup_command(Call& call) {
   const auto root = folder_flag(call, "root", "/");
   if (!root) return root.error();
-  if (!enrol::file_exists(*root)) return Error{Code::invalid, "--root: there is no folder " + root->string()};
+  if (!io::file_exists(*root)) return Error{Code::invalid, "--root: there is no folder " + root->string()};
   backup::ArchiveWriter archive(call.words[0]);
   TRY(archive.begin());
   TRY(call.connect());

@@ -10,9 +10,9 @@
 
 #include "cli/adapters/machine.h"
 #include "cli/adapters/terminal.h"
-#include "common/enrol/descriptor.h"
-#include "common/enrol/files.h"
 #include "common/fleet/json_fields.h"
+#include "common/io/descriptor.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 
 namespace edgelog::cli {
@@ -43,10 +43,10 @@ std::string content_of(int file) {
 }  // namespace
 
 Result<std::vector<std::string>> Signer::sign(const std::vector<std::string>& documents) const {
-  const enrol::Descriptor input(::memfd_create("documents", MFD_CLOEXEC)),
+  const io::OwnedDescriptor input(::memfd_create("documents", MFD_CLOEXEC)),
       output(::memfd_create("signed", MFD_CLOEXEC));
-  if (input.get() < 0 || output.get() < 0) return enrol::system_error("create", "a file in memory");
-  for (const std::string& document : documents) TRY(enrol::write_all(input.get(), document + '\n', "a file in memory"));
+  if (input.get() < 0 || output.get() < 0) return io::system_error("create", "a file in memory");
+  for (const std::string& document : documents) TRY(io::write_all(input.get(), document + '\n', "a file in memory"));
   TRY(flush_output());  // or the child would print it again
   if (::lseek(input.get(), 0, SEEK_SET) != 0 || !run_signer(folder_, input.get(), output.get()))
     return Error{Code::io, "cannot sign: run this with sudo, on a server that `edgelog setup` has prepared"};

@@ -7,7 +7,7 @@
 
 #include "cli/adapters/terminal.h"
 #include "common/csv/table_file.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/encoding.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
@@ -89,7 +89,7 @@ Result<std::vector<SiteRow>> site_rows(csv::TableFile& table) {
 }  // namespace
 
 Result<std::string> read_given_file(const std::string& path) {
-  auto bytes = enrol::read_file(path);
+  auto bytes = io::read_file(path);
   if (!bytes) return Error{Code::invalid, bytes.error().what};
   return bytes;
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
 
@@ -71,7 +71,7 @@ Result<Credentials> parse_credentials(std::string_view text) {
 }
 
 Result<Credentials> read_credentials(const std::string& path) {
-  const auto text = enrol::read_file(path);
+  const auto text = io::read_file(path);
   if (!text) return text.error();
   auto parsed = parse_credentials(*text);
   if (!parsed) return Error{Code::invalid, fmt::format("{}: {}", path, parsed.error().what)};

@@ -15,15 +15,15 @@
 #include <ctime>
 
 #include "common/bucket/adapters.h"
-#include "common/enrol/descriptor.h"
-#include "common/enrol/files.h"
+#include "common/io/descriptor.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/io/process.h"
 
 namespace edgelog::bucket {
 namespace {
 
-using enrol::Descriptor;
+using io::OwnedDescriptor;
 
 constexpr std::string_view marker_name = "/.edgelog-bucket", drafts_name = "/.drafts";
 constexpr std::size_t page_objects_max = 1000, read_bytes_max = std::size_t{1} << 30;
@@ -44,7 +44,7 @@ Failure file_failure(std::string_view what, const std::string& path) {
 std::string parent_of(const std::string& path) { return path.substr(0, std::max<std::size_t>(1, path.rfind('/'))); }
 
 Answer<Ok> sync_folder(const std::string& path) {
-  const Descriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const OwnedDescriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!folder || ::fsync(folder.get()) != 0) return file_failure("sync", path);
   return Ok{};
 }
@@ -92,10 +92,10 @@ Answer<std::vector<std::string>> sorted_names(const std::string& path) {
 }
 
 // Locks the file that has this name now. The descriptor is empty if there is none.
-Answer<Descriptor> lock_file(const std::string& path, const Limits& limits, struct stat& locked) {
+Answer<OwnedDescriptor> lock_file(const std::string& path, const Limits& limits, struct stat& locked) {
   const Instant deadline = io::boottime_now() + std::min(limits.timeout, seconds(30));
   while (!(limits.stop && *limits.stop)) {
-    Descriptor file(::open(path.c_str(), O_RDWR | O_CLOEXEC));  // NFS locks only files that are open for writing.
+    OwnedDescriptor file(::open(path.c_str(), O_RDWR | O_CLOEXEC));  // NFS locks only files that are open for writing.
     if (!file && (errno == ENOENT || errno == ENOTDIR)) return file;
     if (!file) return file_failure("open", path);
     struct stat named{};
@@ -112,7 +112,7 @@ Answer<Descriptor> lock_file(const std::string& path, const Limits& limits, stru
 }
 
 // It is another kind of lock than that of lock_file(), which the object that the draft becomes must not hold.
-bool lock_draft(const Descriptor& draft) {
+bool lock_draft(const OwnedDescriptor& draft) {
   struct flock whole{};
   whole.l_type = F_WRLCK;
   return ::fcntl(draft.get(), F_OFD_SETLK, &whole) == 0;
@@ -152,12 +152,12 @@ class Folder final : public Bucket {
     const AsOwner owner(root_);
     remove_old_drafts();
     const std::string draft = fmt::format("{}{}/{:016x}", root_, drafts_name, io::random_seed());
-    Descriptor held;
+    OwnedDescriptor held;
     Answer<std::string> etag = write_draft(draft, bytes, held);
     if (etag)
       if (auto placed = place(draft, path_of(key), condition, limits); !placed) etag = placed.error();
     ::unlink(draft.c_str());
-    held = Descriptor();
+    held = OwnedDescriptor();
     if (etag.failed_with(Kind::missing)) return Failure{Kind::transient, etag.error().cause};
     if (!etag) return etag;
     if (auto synced = sync_parents(path_of(key), root_.size()); !synced)
@@ -229,11 +229,11 @@ class Folder final : public Bucket {
                    "mount the folder that holds the objects, or correct url"};
   }
 
-  Answer<Descriptor> open_object(std::string_view key, const Limits& limits, Info& info) const {
+  Answer<OwnedDescriptor> open_object(std::string_view key, const Limits& limits, Info& info) const {
     TRY(check_key(key));
     TRY(admit(limits));
     const std::string path = path_of(key);
-    Descriptor descriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    OwnedDescriptor descriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     struct stat file{};
     if (descriptor ? ::fstat(descriptor.get(), &file) != 0 : errno != ENOENT && errno != ENOTDIR)
       return file_failure("open", path);
@@ -243,9 +243,9 @@ class Folder final : public Bucket {
     return Failure{Kind::missing, path + " does not exist"};
   }
 
-  Answer<std::string> write_draft(const std::string& draft, std::string_view bytes, Descriptor& descriptor) const {
+  Answer<std::string> write_draft(const std::string& draft, std::string_view bytes, OwnedDescriptor& descriptor) const {
     TRY(make_parents(draft, root_.size()));
-    descriptor = Descriptor(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
+    descriptor = OwnedDescriptor(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
     if (!descriptor || !lock_draft(descriptor)) return file_failure("create", draft);
     while (!bytes.empty()) {
       const ssize_t size = ::write(descriptor.get(), bytes.data(), bytes.size());
@@ -317,7 +317,7 @@ class Folder final : public Bucket {
     const auto names = sorted_names(drafts);
     if (!names) return;
     for (const std::string& name : *names) {
-      const Descriptor draft(::open((drafts + name).c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
+      const OwnedDescriptor draft(::open((drafts + name).c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
       struct stat file{};
       if (!draft || ::fstat(draft.get(), &file) != 0) continue;
       if ((file.st_size > 0 || file.st_mtime < now - draft_seconds_max) && lock_draft(draft))
@@ -335,9 +335,9 @@ std::shared_ptr<Bucket> make_folder(std::string path) { return std::make_shared<
 
 Answer<Ok> prepare_folder(const std::string& path) {
   const std::string marker = path + std::string(marker_name);
-  if (enrol::file_exists(marker)) return Ok{};
+  if (io::file_exists(marker)) return Ok{};
   TRY(make_parents(marker, 0));
-  const Descriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
+  const OwnedDescriptor file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
   if (!file || ::fsync(file.get()) != 0) return file_failure("create", marker);
   TRY(sync_folder(path));
   // A folder above ours may be closed to us; then we did not create it either.

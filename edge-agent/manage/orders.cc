@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/enrol/files.h"
 #include "common/enrol/signed.h"
+#include "common/io/files.h"
 #include "edge-agent/manage/replay.h"
 
 namespace edgelog::agent {
@@ -17,10 +17,10 @@ constexpr Duration problem_patience = seconds(15);
 constexpr Duration tend_step_max = seconds(5);  // a machine that has slept has tried nothing meanwhile
 
 OrderBook::Files order_files(const std::string& folder) {
-  return {[folder](const std::string& name) { return enrol::read_file(folder + "/" + name); },
+  return {[folder](const std::string& name) { return io::read_file(folder + "/" + name); },
           [folder](const std::string& name, std::string_view text) -> Status {
-            TRY(enrol::make_folder(folder));
-            return enrol::replace_file(folder + "/" + name, text);
+            TRY(io::make_folder(folder));
+            return io::replace_file(folder + "/" + name, text);
           }};
 }
 

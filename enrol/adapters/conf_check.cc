@@ -8,8 +8,8 @@
 
 #include <array>
 
-#include "common/enrol/descriptor.h"
-#include "common/enrol/files.h"
+#include "common/io/descriptor.h"
+#include "common/io/files.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "enrol/core/mosquitto_conf.h"
@@ -23,9 +23,9 @@ constexpr std::string_view end_of_check = "edgelog_end_of_check";
 
 // What Mosquitto prints when it reads this configuration. Code::not_found: it is not installed.
 Result<std::string> output_of_mosquitto(const std::string& conf) {
-  const Descriptor input(::memfd_create("conf", MFD_CLOEXEC)), output(::memfd_create("output", MFD_CLOEXEC));
-  if (!input || !output) return system_error("create", "a file in memory");
-  TRY(write_all(input.get(), conf, "a file in memory"));
+  const io::OwnedDescriptor input(::memfd_create("conf", MFD_CLOEXEC)), output(::memfd_create("output", MFD_CLOEXEC));
+  if (!input || !output) return io::system_error("create", "a file in memory");
+  TRY(io::write_all(input.get(), conf, "a file in memory"));
   posix_spawn_file_actions_t actions{};
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawn_file_actions_adddup2(&actions, input.get(), STDIN_FILENO);
@@ -39,10 +39,10 @@ Result<std::string> output_of_mosquitto(const std::string& conf) {
     failure = ::posix_spawn(&child, "/usr/sbin/mosquitto", &actions, nullptr, arguments.data(), environ);
   ::posix_spawn_file_actions_destroy(&actions);
   errno = failure;
-  if (failure != 0 || ::waitpid(child, nullptr, 0) != child) return system_error("start", "mosquitto");
+  if (failure != 0 || ::waitpid(child, nullptr, 0) != child) return io::system_error("start", "mosquitto");
   std::string printed(8 << 10, '\0');
   const ssize_t size = ::pread(output.get(), printed.data(), printed.size(), 0);
-  if (size < 0) return system_error("read", "the output of mosquitto");
+  if (size < 0) return io::system_error("read", "the output of mosquitto");
   printed.resize(static_cast<std::size_t>(size));
   return printed;
 }

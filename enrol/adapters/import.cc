@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/authority.h"
 #include "enrol/core/access_files.h"
@@ -18,8 +18,8 @@ void add_authority(Form& files, const Authority& authority) {
 
 // Nothing if the file is absent.
 Result<std::optional<Certificate>> certificate_in(const std::string& path) {
-  if (!file_exists(path)) return std::optional<Certificate>();
-  const auto text = read_file(path);
+  if (!io::file_exists(path)) return std::optional<Certificate>();
+  const auto text = io::read_file(path);
   TRY(text);
   auto certificate = Certificate::from_pem(*text);
   if (!certificate) return Error{Code::invalid, path + ": expected a certificate in PEM format"};
@@ -27,12 +27,12 @@ Result<std::optional<Certificate>> certificate_in(const std::string& path) {
 }
 
 Result<Authority> import_authority(const std::string& folder) {
-  if (!file_exists(folder + "/ca.pem")) return Authority::create();  // it had passwords only
-  if (!file_exists(folder + "/ca.key"))
+  if (!io::file_exists(folder + "/ca.pem")) return Authority::create();  // it had passwords only
+  if (!io::file_exists(folder + "/ca.key"))
     return Error{Code::invalid, folder +
                                     " has ca.pem but no ca.key: import on the server that has the CA's key, and "
                                     "let this one join it"};
-  const auto key = read_file(folder + "/ca.key"), certificate = read_file(folder + "/ca.pem");
+  const auto key = io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem");
   TRY(key);
   TRY(certificate);
   const auto authority = Authority::from_pem(*key, *certificate);
@@ -53,8 +53,8 @@ Status import_sites(const std::string& folder, const std::string& passwd, std::v
 
 // The database of `openssl ca`: status, expiry, time of revocation, serial number, and more, separated by tabs.
 Status import_revocations(const std::string& path, std::vector<Fact>& facts) {
-  if (!file_exists(path)) return Ok{};
-  const auto text = read_file(path);
+  if (!io::file_exists(path)) return Ok{};
+  const auto text = io::read_file(path);
   TRY(text);
   for (const std::string& line : text::split(*text, '\n')) {
     const std::vector<std::string> columns = text::split(line, '\t');
@@ -81,7 +81,7 @@ Origin new_origin() {
 }
 
 Result<Origin> import_origin(const std::string& folder) {
-  const auto conf = read_file(folder + "/mosquitto.conf"), acl = read_file(folder + "/acl");
+  const auto conf = io::read_file(folder + "/mosquitto.conf"), acl = io::read_file(folder + "/acl");
   TRY(conf);
   const auto authority = import_authority(folder);
   TRY(authority);
@@ -90,7 +90,7 @@ Result<Origin> import_origin(const std::string& folder) {
   Origin origin{.files = {{"acl", imported_rules(*acl)}}, .conf = *conf};
   add_authority(origin.files, *authority);
   for (const char* file : {"passwd", "gateway.password", "monitor.password"}) {
-    auto text = read_file(folder + "/" + file);
+    auto text = io::read_file(folder + "/" + file);
     TRY(text);
     origin.files.add(file, std::move(*text));
   }

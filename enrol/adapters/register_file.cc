@@ -5,8 +5,8 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 
 namespace edgelog::enrol {
@@ -22,14 +22,14 @@ std::string line_of(std::string_view fact) {
 }  // namespace
 
 Status RegisterFile::create(const std::string& path) {
-  if (file_exists(path)) return Ok{};
-  return replace_file(path, fmt::format("{}\n", register_header));
+  if (io::file_exists(path)) return Ok{};
+  return io::replace_file(path, fmt::format("{}\n", register_header));
 }
 
 Status RegisterFile::locked(const std::function<Status(const Register&)>& work) {
   const std::lock_guard lock(mutex_);
-  if (!file_) file_ = Descriptor(::open(path_.c_str(), O_RDWR | O_APPEND | O_CLOEXEC));
-  if (!file_ || ::flock(file_.get(), LOCK_EX) != 0) return system_error("open", path_);
+  if (!file_) file_ = io::OwnedDescriptor(::open(path_.c_str(), O_RDWR | O_APPEND | O_CLOEXEC));
+  if (!file_ || ::flock(file_.get(), LOCK_EX) != 0) return io::system_error("open", path_);
   Status status = catch_up();
   if (status) status = work(register_);
   ::flock(file_.get(), LOCK_UN);
@@ -38,12 +38,12 @@ Status RegisterFile::locked(const std::function<Status(const Register&)>& work) 
 
 Status RegisterFile::catch_up() {
   struct stat found{};
-  if (::fstat(file_.get(), &found) != 0) return system_error("read", path_);
+  if (::fstat(file_.get(), &found) != 0) return io::system_error("read", path_);
   if (found.st_nlink == 0 || found.st_size < read_bytes_)
     return Error{Code::corrupt, path_ + " was replaced while in use: restart edgelog-enrol"};
   std::string text(static_cast<std::size_t>(found.st_size - read_bytes_), '\0');
   if (::pread(file_.get(), text.data(), text.size(), read_bytes_) != std::ssize(text))
-    return system_error("read", path_);
+    return io::system_error("read", path_);
   std::string_view rest = text;
   for (std::size_t end = 0; (end = rest.find('\n')) != std::string_view::npos; rest.remove_prefix(end + 1)) {
     const std::string_view line = rest.substr(0, end), fact = line.substr(std::min(fact_at, end));
@@ -60,7 +60,7 @@ Status RegisterFile::catch_up() {
     return Error{Code::unsupported, fmt::format("{}: expected \"{}\" in the first line; is it from a newer version?",
                                                 path_, register_header)};
   // A writer died in mid-line, before it confirmed anything.
-  if (!rest.empty() && ::ftruncate(file_.get(), read_bytes_) != 0) return system_error("truncate", path_);
+  if (!rest.empty() && ::ftruncate(file_.get(), read_bytes_) != 0) return io::system_error("truncate", path_);
   return Ok{};
 }
 
@@ -71,10 +71,10 @@ Status RegisterFile::append(const std::vector<Fact>& facts) {
     if (!register_.has(fact)) text += line_of(fact) + "\n";
   }
   if (text.empty()) return Ok{};
-  Status status = write_all(file_.get(), text, path_);
-  if (status && ::fdatasync(file_.get()) != 0) status = system_error("sync", path_);
+  Status status = io::write_all(file_.get(), text, path_);
+  if (status && ::fdatasync(file_.get()) != 0) status = io::system_error("sync", path_);
   if (status) return catch_up();
-  if (::ftruncate(file_.get(), read_bytes_) != 0) return system_error("truncate", path_);
+  if (::ftruncate(file_.get(), read_bytes_) != 0) return io::system_error("truncate", path_);
   return status;
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/enrol/descriptor.h"
+#include "common/io/descriptor.h"
 #include "enrol/core/register.h"
 
 namespace edgelog::enrol {
@@ -28,7 +28,7 @@ class RegisterFile {
 
   const std::string path_;
   std::mutex mutex_;
-  Descriptor file_;
+  io::OwnedDescriptor file_;
   off_t read_bytes_ = 0;
   std::size_t read_lines_ = 0;
   Register register_;

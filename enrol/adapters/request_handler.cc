@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "common/base/log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/running_mosquitto.h"
@@ -89,8 +89,8 @@ Result<Form> RequestHandler::join(const Form& request) {
   const std::string path = bundle_path(home_, request.text("secret")), claim = text::hex(sha256(request.text("claim")));
   Form answer;
   const Status done = home_.locked([&](const Register&) -> Status {
-    if (!file_exists(path)) return Error{Code::not_found, "unknown code: this server has no such invitation"};
-    const auto text = read_file(path);
+    if (!io::file_exists(path)) return Error{Code::not_found, "unknown code: this server has no such invitation"};
+    const auto text = io::read_file(path);
     TRY(text);
     Form stored = Form::parse(*text);
     if (const WallMillis expires{stored.number("expires")}; io::wall_now() >= expires)
@@ -98,7 +98,7 @@ Result<Form> RequestHandler::join(const Form& request) {
     if (stored.text("claim").empty()) stored.add("claim", claim);
     if (stored.text("claim") != claim)
       return Error{Code::invalid, "used code: another server has joined with it; get a new one"};
-    TRY(replace_file(path, stored.encode()));
+    TRY(io::replace_file(path, stored.encode()));
     answer.add("bundle", stored.text("bundle"));
     for (const char* file : shared_files) {
       auto content = home_.shared_file(file);
@@ -138,19 +138,19 @@ Result<Invitation> invite_server(const ServerFolder& home, const std::string& bu
   TRY(now);
   auto invitation = Invitation::make(Guest::server, home.service_at(home.address()));
   const Form stored{{"expires", std::to_string((*now + valid).value())}, {"bundle", bundle}};
-  TRY(make_folder(home.path("joins")));
-  TRY(replace_file(bundle_path(home, invitation.secret), stored.encode()));
+  TRY(io::make_folder(home.path("joins")));
+  TRY(io::replace_file(bundle_path(home, invitation.secret), stored.encode()));
   return invitation;
 }
 
 Status drop_expired_bundles(const ServerFolder& home) {
   std::error_code error;
   for (std::filesystem::directory_iterator file(home.path("joins"), error), end; file != end; file.increment(error)) {
-    const auto text = read_file(file->path());
+    const auto text = io::read_file(file->path());
     if (!text || file->path().has_extension()) continue;  // it is being written
     const Form stored = Form::parse(*text);
     if (!stored.text("bundle").empty() && io::wall_now() >= WallMillis{stored.number("expires")})
-      TRY(replace_file(file->path(), Form{{"expires", stored.text("expires")}}.encode()));
+      TRY(io::replace_file(file->path(), Form{{"expires", stored.text("expires")}}.encode()));
   }
   return Ok{};
 }

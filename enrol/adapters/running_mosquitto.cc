@@ -6,8 +6,8 @@
 #include <thread>
 
 #include "common/config/quantity.h"
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/mqtt/packets.h"
 #include "common/net/exchange.h"
@@ -77,7 +77,7 @@ bool is_listening(const Listener& listener) {
 
 Result<RunningMosquitto> RunningMosquitto::of_folder(const std::string& folder) {
   const std::string good = fmt::format("{}/{}", folder, good_conf_file);
-  auto conf = read_file(file_exists(good) ? good : folder + "/mosquitto.conf");
+  auto conf = io::read_file(io::file_exists(good) ? good : folder + "/mosquitto.conf");
   TRY(conf);
   return RunningMosquitto(folder, std::move(*conf));
 }
@@ -114,7 +114,7 @@ Result<std::string> RunningMosquitto::converse(const std::string& client_id, con
 }
 
 Result<Loaded> RunningMosquitto::loaded() const {
-  const auto version = read_file(folder_ + "/version");
+  const auto version = io::read_file(folder_ + "/version");
   if (!version) return Error{Code::io, version.error().what};
   Buffer packets;
   add_publication(packets, 1, version_topic(version->substr(0, version->find('\n'))));

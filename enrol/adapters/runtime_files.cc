@@ -11,7 +11,7 @@
 #include <memory>
 
 #include "common/base/log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/net/tls_context.h"
 #include "enrol/adapters/conf_check.h"
 #include "enrol/core/access_files.h"
@@ -55,7 +55,7 @@ Status check_listener_files(const Listener& listener) {
 
 // Not Code::invalid, which systemd takes as final: the enrolment service may be about to rewrite the file.
 Result<std::string> read_entries(const std::string& path, decltype(&checked_rules) check) {
-  const auto text = read_file(path);
+  const auto text = io::read_file(path);
   TRY(text);
   auto entries = check(*text, path);
   if (!entries) return Error{Code::corrupt, entries.error().what};
@@ -67,7 +67,7 @@ Status check_other_files(const std::string& conf, const std::string& folder) {
   for (const std::string& path : option_values(conf, "acl_file"))
     if (path != folder + "/acl") TRY(read_entries(path, checked_rules));
   for (const char* option : {"password_file", "psk_file"})
-    for (const std::string& path : option_values(conf, option)) TRY(read_file(path));
+    for (const std::string& path : option_values(conf, option)) TRY(io::read_file(path));
   for (const Listener& listener : listeners_of(conf)) TRY(check_listener_files(listener));
   return Ok{};
 }
@@ -83,21 +83,21 @@ Status RuntimeFiles::open() {
   if (runtime_.empty()) {
     std::error_code ignored;
     runtime_ = std::filesystem::temp_directory_path(ignored) / "edgelog-mqtt-XXXXXX";
-    if (::mkdtemp(runtime_.data()) == nullptr) return system_error("create", runtime_);
+    if (::mkdtemp(runtime_.data()) == nullptr) return io::system_error("create", runtime_);
     temporary_ = true;
   }
   const std::string path = runtime_ + "/openssl.cnf";
-  TRY(replace_file(path, openssl_settings_without_tickets()));
-  if (::setenv("OPENSSL_CONF", path.c_str(), 1) != 0) return system_error("set OPENSSL_CONF to", path);
+  TRY(io::replace_file(path, openssl_settings_without_tickets()));
+  if (::setenv("OPENSSL_CONF", path.c_str(), 1) != 0) return io::system_error("set OPENSSL_CONF to", path);
   return Ok{};
 }
 
 Result<std::string> RuntimeFiles::usable_conf() const {
-  auto conf = read_file(folder_ + "/mosquitto.conf");
+  auto conf = io::read_file(folder_ + "/mosquitto.conf");
   if (conf && !conf_.empty() && *conf == conf_) return conf;
   const Status checked = conf ? check_conf(*conf, folder_) : conf.error();
   if (checked) return conf;
-  auto good = conf_.empty() ? read_file(fmt::format("{}/{}", folder_, good_conf_file)) : conf_;
+  auto good = conf_.empty() ? io::read_file(fmt::format("{}/{}", folder_, good_conf_file)) : conf_;
   if (!good) return checked.error();
   LOG(error, "{}; Mosquitto gets the last good configuration", checked.error().what);
   return good;
@@ -110,9 +110,9 @@ Status RuntimeFiles::copy() {
   const auto conf = usable_conf();
   for (const auto* each : {&conf, &rules, &passwords}) TRY(*each);
   TRY(check_other_files(*conf, folder_));
-  TRY(replace_file(runtime_ + "/passwd", *passwords));
-  TRY(replace_file(runtime_ + "/acl", *rules));
-  TRY(replace_file(conf_path(), conf_for_copies(*conf, folder_, runtime_)));
+  TRY(io::replace_file(runtime_ + "/passwd", *passwords));
+  TRY(io::replace_file(runtime_ + "/acl", *rules));
+  TRY(io::replace_file(conf_path(), conf_for_copies(*conf, folder_, runtime_)));
   conf_ = *conf;
   return Ok{};
 }

@@ -7,7 +7,7 @@
 #include "common/base/log.h"
 #include "common/config/quantity.h"
 #include "common/enrol/client.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -24,13 +24,13 @@ constexpr mode_t for_mosquitto = 0640;
 constexpr std::size_t service_ports_max = 4;
 
 std::string text_or_nothing(const std::string& path) {
-  auto text = read_file(path);
+  auto text = io::read_file(path);
   return text ? std::move(*text) : "";
 }
 
 Status replace_if_changed(const std::string& path, const std::string& text) {
-  if (file_exists(path) && text_or_nothing(path) == text) return Ok{};
-  return replace_file(path, text, for_mosquitto);
+  if (io::file_exists(path) && text_or_nothing(path) == text) return Ok{};
+  return io::replace_file(path, text, for_mosquitto);
 }
 
 Status make_service_certificate(const std::string& folder) {
@@ -39,7 +39,8 @@ Status make_service_certificate(const std::string& folder) {
   const Key key = Key::generate();
   const Certificate certificate =
       authority->issue({.name = std::string(service_name), .key = key, .hosts = {"localhost"}});
-  return replace_file(folder + "/service.pem", certificate.pem() + authority->certificate().pem() + key.private_pem());
+  return io::replace_file(folder + "/service.pem",
+                          certificate.pem() + authority->certificate().pem() + key.private_pem());
 }
 
 Form read_settings(const std::string& folder) {
@@ -55,7 +56,7 @@ std::vector<std::uint16_t> service_ports(const Form& own) {
 }
 
 Result<std::string> checked_source(const std::string& name, const std::string& path) {
-  const auto text = read_file(path);
+  const auto text = io::read_file(path);
   TRY(text);
   return name == "acl" ? checked_rules(*text, path) : checked_passwords(*text, path);
 }
@@ -81,13 +82,13 @@ ServerFolder::ServerFolder(std::string folder, const Form& own, Authority author
       register_(path("register")) {}
 
 Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& folder) {
-  const auto own = read_file(folder + "/server");
+  const auto own = io::read_file(folder + "/server");
   if (!own && own.error().code == Code::not_found)
     return Error{Code::not_found, fmt::format("{}: this server is not set up: run `edgelog setup HOST`, or "
                                               "`edgelog-enrol init HOST`",
                                               folder)};
   TRY(own);
-  const auto key = read_file(folder + "/ca.key"), certificate = read_file(folder + "/ca.pem");
+  const auto key = io::read_file(folder + "/ca.key"), certificate = io::read_file(folder + "/ca.pem");
   TRY(key);
   TRY(certificate);
   auto authority = Authority::from_pem(*key, *certificate);
@@ -98,13 +99,13 @@ Result<std::unique_ptr<ServerFolder>> ServerFolder::open(const std::string& fold
 
 Status ServerFolder::settle(const std::string& folder, const std::string& address,
                             const std::string& mosquitto_folder) {
-  if (!file_exists(folder + "/service.pem")) TRY(make_service_certificate(folder));
+  if (!io::file_exists(folder + "/service.pem")) TRY(make_service_certificate(folder));
   Form settings{{"address", address}, {"mosquitto", mosquitto_folder}};
   std::vector<std::uint16_t> earlier = service_ports(read_settings(folder));
   std::erase_if(earlier, [own = service_ports(settings)[0]](std::uint16_t port) { return port == 0 || port == own; });
   earlier.resize(std::min(earlier.size(), service_ports_max - 1));
   for (const std::uint16_t port : earlier) settings.add("earlier_port", std::to_string(port));
-  return replace_file(folder + "/server", settings.encode() + "\n");
+  return io::replace_file(folder + "/server", settings.encode() + "\n");
 }
 
 bool ServerFolder::is_outdated() const { return read_settings(folder_).encode() != settings_; }
@@ -112,7 +113,7 @@ bool ServerFolder::is_outdated() const { return read_settings(folder_).encode() 
 // The hash is made from the password each time, so that the two cannot differ after one folder is restored.
 Result<std::string> ServerFolder::supervisor_login() const {
   const std::string path = mosquitto_folder_ + "/supervisor.password";
-  if (text_or_nothing(path).empty()) TRY(replace_file(path, text::hex(random_bytes(16)) + "\n", for_mosquitto));
+  if (text_or_nothing(path).empty()) TRY(io::replace_file(path, text::hex(random_bytes(16)) + "\n", for_mosquitto));
   const auto password = config::read_secret(path);
   TRY(password);
   return password_line(supervisor_user, *password);
@@ -120,11 +121,11 @@ Result<std::string> ServerFolder::supervisor_login() const {
 
 // A revocation must not wait for the operator to correct a line. The last resort is for a mistake from before 0.4.
 Result<std::string> ServerFolder::shared_file(const std::string& name) const {
-  if (name != "acl" && name != "passwd") return read_file(path(name));
+  if (name != "acl" && name != "passwd") return io::read_file(path(name));
   for (const std::string& source : {path(name), path(name + ".good")})
     if (auto entries = checked_source(name, source)) return entries;
   if (name == "acl") return new_rules();
-  const auto passwords = read_file(path(name));
+  const auto passwords = io::read_file(path(name));
   TRY(passwords);
   return usable_passwords(*passwords);
 }
@@ -132,16 +133,16 @@ Result<std::string> ServerFolder::shared_file(const std::string& name) const {
 Status ServerFolder::review_entries(const std::string& name) const {
   const auto entries = checked_source(name, path(name));
   TRY(entries);
-  return text_or_nothing(path(name + ".good")) == *entries ? Ok{} : replace_file(path(name + ".good"), *entries);
+  return text_or_nothing(path(name + ".good")) == *entries ? Ok{} : io::replace_file(path(name + ".good"), *entries);
 }
 
 Status ServerFolder::review_conf() const {
   const std::string good = fmt::format("{}/{}", mosquitto_folder_, good_conf_file);
-  const auto conf = read_file(mosquitto_folder_ + "/mosquitto.conf");
+  const auto conf = io::read_file(mosquitto_folder_ + "/mosquitto.conf");
   TRY(conf);
   if (!conf->empty() && *conf == text_or_nothing(good)) return Ok{};
   TRY(check_conf(*conf, mosquitto_folder_));
-  return replace_file(good, *conf, for_mosquitto);
+  return io::replace_file(good, *conf, for_mosquitto);
 }
 
 std::vector<std::string> ServerFolder::review_edits() const {
@@ -156,8 +157,8 @@ Result<std::string> ServerFolder::server_certificate(const Register& known) cons
   std::set<std::string> hosts{"localhost", "127.0.0.1", "::1"};
   for (const std::string& host : known.hosts()) hosts.insert(canonical_host(host).value_or("localhost"));
   const std::string key_path = mosquitto_folder_ + "/server.key";
-  if (!file_exists(key_path)) TRY(replace_file(key_path, Key::generate().private_pem(), for_mosquitto));
-  const auto key_text = read_file(key_path);
+  if (!io::file_exists(key_path)) TRY(io::replace_file(key_path, Key::generate().private_pem(), for_mosquitto));
+  const auto key_text = io::read_file(key_path);
   TRY(key_text);
   const auto key = Key::from_private_pem(*key_text);
   if (!key) return Error{Code::corrupt, key_path + ": expected a private key; delete it to get a new one"};

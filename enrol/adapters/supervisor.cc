@@ -12,7 +12,7 @@
 #include <set>
 
 #include "common/base/log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/io/process.h"
 #include "common/text/strings.h"
@@ -30,8 +30,8 @@ Status leave_root(const std::string& folder, const std::string& user) {
   if (account == nullptr)
     return Error{Code::invalid, fmt::format("--user: there is no user {}, and Mosquitto must not run as root", user)};
   struct stat found{};
-  if (::stat(folder.c_str(), &found) != 0) return system_error("open", folder);
-  return become(account->pw_uid, found.st_gid);
+  if (::stat(folder.c_str(), &found) != 0) return io::system_error("open", folder);
+  return io::become(account->pw_uid, found.st_gid);
 }
 
 Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signals) {
@@ -40,14 +40,14 @@ Result<pid_t> start_mosquitto(const std::string& conf, const io::Signals& signal
   files.rlim_cur = std::min<rlim_t>(files.rlim_max, 1 << 20);
   ::setrlimit(RLIMIT_NOFILE, &files);
   const pid_t parent = ::getpid(), child = ::fork();
-  if (child < 0) return system_error("start", "mosquitto");
+  if (child < 0) return io::system_error("start", "mosquitto");
   if (child > 0) return child;
   ::prctl(PR_SET_PDEATHSIG, SIGTERM);  // nobody would apply revocations
   std::signal(SIGHUP, SIG_IGN);        // until Mosquitto handles it
   signals.unblock();
   for (const char* program : {"mosquitto", "/usr/sbin/mosquitto"})
     if (::getppid() == parent) ::execlp(program, "mosquitto", "-c", conf.c_str(), nullptr);
-  LOG(error, "{}; install the package mosquitto", system_error("start", "mosquitto").what);
+  LOG(error, "{}; install the package mosquitto", io::system_error("start", "mosquitto").what);
   ::_exit(127);
 }
 
@@ -64,7 +64,7 @@ class Reloader {
 
   // False if Mosquitto has lost its access rules and must not go on.
   bool tend(pid_t mosquitto) {
-    if (const auto version = read_file(folder_ + "/version"); version && *version != wanted_) {
+    if (const auto version = io::read_file(folder_ + "/version"); version && *version != wanted_) {
       wanted_ = *version;
       reload_soon();
     }
@@ -138,7 +138,7 @@ Status supervise_mosquitto(const std::string& given_folder, const std::string& u
   std::error_code ignored;
   const std::string folder = std::filesystem::absolute(given_folder, ignored);
   TRY(leave_root(folder, user));
-  const auto version = read_file(folder + "/version");
+  const auto version = io::read_file(folder + "/version");
   TRY(version);
   const char* const runtime = std::getenv("RUNTIME_DIRECTORY");
   RuntimeFiles files(folder, runtime != nullptr ? runtime : "");

@@ -6,7 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/config/flags.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/service.h"
 #include "enrol/adapters/supervisor.h"
@@ -58,7 +58,7 @@ Status serve_command(const Arguments& arguments) {
   TRY(lifetime);
   const auto admin = config::parse_endpoint(arguments.text("admin"));
   if (!admin) return Error{Code::invalid, "--admin: expected " + admin.error().what};
-  TRY(become_owner_of(arguments.text("dir")));
+  TRY(io::become_owner_of(arguments.text("dir")));
   return run_service(arguments.text("dir"), {arguments.text("listen"), *admin, *lifetime});
 }
 
@@ -155,7 +155,7 @@ Result<Duration> Arguments::duration(const std::string& flag) const {
 }
 
 Result<std::unique_ptr<ServerFolder>> Arguments::open_home() const {
-  TRY(become_owner_of(text("dir")));
+  TRY(io::become_owner_of(text("dir")));
   return ServerFolder::open(text("dir"));
 }
 
@@ -172,7 +172,7 @@ int run_command_line(int argc, const char* const* argv) {
     return asked ? 0 : 2;
   }
   Status status = parse_and_run(*command, argc - 1, argv + 1);
-  if (status && std::fflush(stdout) != 0) status = system_error("write", "standard output");
+  if (status && std::fflush(stdout) != 0) status = io::system_error("write", "standard output");
   if (status) return 0;
   fmt::print(stderr, "edgelog-enrol: {}\n", status.error().what);
   return status.error().code == Code::invalid || status.error().code == Code::exists ? 2 : 1;

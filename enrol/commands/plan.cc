@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "common/config/quantity.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/text/host.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/conf_check.h"
@@ -99,8 +99,8 @@ Status plan_mosquitto(const Arguments& arguments, const std::string& imported, P
   if (port_given || plan.mqtt_port == 0) plan.mqtt_port = sites->port;
   const Listeners wanted{{gateways->host, gateways->port}, {"", plan.mqtt_port}};
   const std::string &folder = plan.mosquitto_folder, path = folder + "/mosquitto.conf";
-  const bool exists = file_exists(path);
-  const auto before = exists             ? read_file(path)
+  const bool exists = io::file_exists(path);
+  const auto before = exists             ? io::read_file(path)
                       : imported.empty() ? new_conf(folder, wanted)
                                          : imported_conf(imported, folder, wanted.sites);
   TRY(before);
@@ -135,7 +135,7 @@ Result<Plan> read_plan(const Arguments& arguments, const std::string& host, cons
   }
   plan.address = text::host_and_port(plan.host, service->port);
   TRY(plan_mosquitto(arguments, imported, plan));
-  const auto conf = plan.new_conf.empty() ? read_file(plan.mosquitto_folder + "/mosquitto.conf") : plan.new_conf;
+  const auto conf = plan.new_conf.empty() ? io::read_file(plan.mosquitto_folder + "/mosquitto.conf") : plan.new_conf;
   TRY(conf);
   if (listener_on_port(*conf, service->port))
     return Error{Code::invalid, fmt::format("enrolment and Mosquitto cannot both have port {}", service->port)};

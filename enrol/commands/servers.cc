@@ -5,7 +5,7 @@
 #include <cstdio>
 
 #include "common/enrol/client.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "common/io/loop.h"
 #include "common/text/host.h"
 #include "common/text/strings.h"
@@ -27,17 +27,17 @@ Status write_origin(const std::string& folder, const Origin& origin) {
   RegisterFile file(folder + "/register");
   TRY(file.locked([&](const Register&) { return file.append(origin.facts); }));
   for (const std::string name : shared_files)
-    if (name != "ca.key") TRY(replace_file(folder + "/" + name, origin.files.text(name)));
-  return replace_file(folder + "/ca.key", origin.files.text("ca.key"));
+    if (name != "ca.key") TRY(io::replace_file(folder + "/" + name, origin.files.text(name)));
+  return io::replace_file(folder + "/ca.key", origin.files.text("ca.key"));
 }
 
 Status make_folders(const Plan& plan) {
-  TRY(make_folder(plan.mosquitto_folder, 0750));
-  return make_folder(plan.folder);
+  TRY(io::make_folder(plan.mosquitto_folder, 0750));
+  return io::make_folder(plan.folder);
 }
 
 Result<std::unique_ptr<ServerFolder>> settle_server(const Plan& plan, const Origin& origin) {
-  if (!plan.new_conf.empty()) TRY(replace_file(plan.mosquitto_folder + "/mosquitto.conf", plan.new_conf, 0640));
+  if (!plan.new_conf.empty()) TRY(io::replace_file(plan.mosquitto_folder + "/mosquitto.conf", plan.new_conf, 0640));
   const auto earlier = ServerFolder::open(plan.folder);
   const std::string old_address = earlier ? (*earlier)->address() : plan.address;
   TRY(ServerFolder::settle(plan.folder, plan.address, plan.mosquitto_folder));
@@ -64,9 +64,9 @@ Result<std::unique_ptr<ServerFolder>> settle_server(const Plan& plan, const Orig
 
 // Nothing if the folder has no CA yet.
 std::optional<std::string> ca_fingerprint_in(const std::string& folder) {
-  const auto text = read_file(folder + "/ca.key");
+  const auto text = io::read_file(folder + "/ca.key");
   const auto key = text ? Key::from_private_pem(*text) : std::nullopt;
-  return file_exists(folder + "/ca.key") ? std::optional(key ? key->fingerprint() : "") : std::nullopt;
+  return io::file_exists(folder + "/ca.key") ? std::optional(key ? key->fingerprint() : "") : std::nullopt;
 }
 
 Error other_authority(const std::string& folder) {
@@ -78,16 +78,17 @@ Error other_authority(const std::string& folder) {
 // The claim is on disk before it is sent, so that this machine can ask again.
 Result<Form> ask_to_join(const Invitation& invitation, const std::string& folder) {
   const std::string path = folder + "/claim";
-  if (!file_exists(path)) TRY(replace_file(path, text::hex(random_bytes(16))));
-  const auto claim = read_file(path);
+  if (!io::file_exists(path)) TRY(io::replace_file(path, text::hex(random_bytes(16))));
+  const auto claim = io::read_file(path);
   TRY(claim);
   return call(invitation.service, "/v1/join", {{"secret", invitation.secret}, {"claim", *claim}});
 }
 
-Result<Descriptor> open_bundle_output(const std::string& path) {
+Result<io::OwnedDescriptor> open_bundle_output(const std::string& path) {
   constexpr int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
-  Descriptor file(path == "-" ? ::dup(STDOUT_FILENO) : ::open(path.empty() ? "/dev/null" : path.c_str(), flags, 0600));
-  if (!file) return system_error("create", path);
+  io::OwnedDescriptor file(path == "-" ? ::dup(STDOUT_FILENO)
+                                       : ::open(path.empty() ? "/dev/null" : path.c_str(), flags, 0600));
+  if (!file) return io::system_error("create", path);
   return file;
 }
 
@@ -98,8 +99,8 @@ Status init_command(const Arguments& arguments) {
   const bool imports = arguments.has("import");
   const auto origin = imports ? import_origin(arguments.text("import")) : new_origin();  // while still root
   TRY(origin);
-  const bool brings_ca = imports && file_exists(arguments.text("import") + "/ca.key");
-  TRY(become_owner_of(arguments.text("dir")));
+  const bool brings_ca = imports && io::file_exists(arguments.text("import") + "/ca.key");
+  TRY(io::become_owner_of(arguments.text("dir")));
   const auto plan = read_plan(arguments, arguments.words[0], origin->conf);
   TRY(plan);
   const auto present = ca_fingerprint_in(plan->folder);
@@ -121,7 +122,7 @@ Status join_command(const Arguments& arguments) {
   TRY(trusted_now());
   const auto output = open_bundle_output(arguments.text("bundle"));  // while still root
   if (!output) return output.error();
-  TRY(become_owner_of(arguments.text("dir")));
+  TRY(io::become_owner_of(arguments.text("dir")));
   const auto plan = read_plan(arguments, arguments.text("host"), "");
   TRY(plan);
   if (plan->address == invitation->service.address)
@@ -135,7 +136,7 @@ Status join_command(const Arguments& arguments) {
   const Origin origin{*answer};
   if (!present) TRY(write_origin(plan->folder, origin));
   if (arguments.text("bundle") != "-") std::ignore = ::ftruncate(output->get(), 0);  // it may be a device
-  TRY(write_all(output->get(), answer->text("bundle"), arguments.text("bundle")));
+  TRY(io::write_all(output->get(), answer->text("bundle"), arguments.text("bundle")));
   const auto home = settle_server(*plan, origin);
   if (!home) return home.error();
   return Peer(**home, invitation->service.address).pull();
@@ -145,7 +146,8 @@ Status invite_server_command(const Arguments& arguments) {
   const auto valid = arguments.duration("valid");
   TRY(valid);
   const std::string path = arguments.text("bundle");
-  const auto bundle = path.empty() ? std::string() : read_file(path == "-" ? "/dev/stdin" : path);  // while still root
+  const auto bundle =
+      path.empty() ? std::string() : io::read_file(path == "-" ? "/dev/stdin" : path);  // while still root
   TRY(bundle);
   if (bundle->size() > bundle_bytes_max)
     return Error{Code::invalid,

@@ -19,8 +19,8 @@
 #include <iostream>
 
 #include "common/enrol/client.h"
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "common/mqtt/io/loop_mqtt_client.h"
 #include "common/uplink/names.h"
 #include "common/uplink/spread.h"
@@ -364,7 +364,7 @@ Status enrol_all(const std::string& folder) {
     TRY(answer);
     const std::string name = enrol::Certificate::from_pem(answer->text("certificate")).value().name();
     std::ofstream(fmt::format("{}/{}.pem", folder, name)) << answer->text("certificate") << key.private_pem();
-    if (!enrol::file_exists(folder + "/ca.pem")) TRY(enrol::replace_file(folder + "/ca.pem", answer->text("ca")));
+    if (!io::file_exists(folder + "/ca.pem")) TRY(io::replace_file(folder + "/ca.pem", answer->text("ca")));
   }
   return Ok{};
 }

@@ -10,8 +10,8 @@
 #include "common/config/quantity.h"
 #include "common/config/table.h"
 #include "common/enrol/client.h"
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "common/mqtt/io/mqtt_client.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/manage_command.h"
@@ -77,7 +77,7 @@ Status choose_route(EnrolPlan& plan, const enrol::Form& given, const std::string
 
 Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<std::string>& words) {
   if (words.size() != 1) return Error{Code::invalid, "expected one code, from `edgelog agent invite NAME` on a server"};
-  const auto code = words[0].starts_with('@') ? enrol::read_file(words[0].substr(1)) : words[0];
+  const auto code = words[0].starts_with('@') ? io::read_file(words[0].substr(1)) : words[0];
   TRY(code);
   auto invitation = enrol::Invitation::from_code(*code, enrol::Guest::site);
   TRY(invitation);
@@ -103,7 +103,7 @@ Result<EnrolPlan> read_enrol_plan(const config::Flags& flags, const std::vector<
 
 // A log belongs to one name.
 std::string name_to_keep(const EnrolPlan& plan, const EnrolmentFiles& files) {
-  if (!enrol::file_exists(plan.data + "/agent.db")) return {};
+  if (!io::file_exists(plan.data + "/agent.db")) return {};
   const auto earlier = Enrolment::read(files.settings);
   return earlier ? earlier->id : plan.configured_id;
 }
@@ -111,13 +111,12 @@ std::string name_to_keep(const EnrolPlan& plan, const EnrolmentFiles& files) {
 // Only the key that used a code first may use it again, so the key is on disk before the request. A key in use stays
 // until the new one has its certificate.
 Result<enrol::Key> key_for(const std::string& serial, const EnrolmentFiles& files, const std::string& pending) {
-  const auto pem = enrol::read_file(files.certificate);
+  const auto pem = io::read_file(files.certificate);
   const auto certificate = pem ? enrol::Certificate::from_pem(*pem) : std::nullopt;
-  const bool repeated = certificate && certificate->serial() == serial && !enrol::file_exists(pending);
-  if (!repeated && !enrol::file_exists(pending))
-    TRY(enrol::replace_file(pending, enrol::Key::generate().private_pem()));
+  const bool repeated = certificate && certificate->serial() == serial && !io::file_exists(pending);
+  if (!repeated && !io::file_exists(pending)) TRY(io::replace_file(pending, enrol::Key::generate().private_pem()));
   const std::string& path = repeated ? files.key : pending;
-  const auto text = enrol::read_file(path);
+  const auto text = io::read_file(path);
   TRY(text);
   auto key = enrol::Key::from_private_pem(*text);
   if (!key) return Error{Code::corrupt, path + ": expected a private key; delete it, and get a new code"};
@@ -125,8 +124,8 @@ Result<enrol::Key> key_for(const std::string& serial, const EnrolmentFiles& file
 }
 
 Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles& files) {
-  TRY(enrol::make_folder(plan.data));
-  TRY(enrol::make_folder(files.folder));
+  TRY(io::make_folder(plan.data));
+  TRY(io::make_folder(files.folder));
   const std::string serial = enrol::serial_of(plan.invitation.secret);
   const std::string pending = fmt::format("{}/{}.key", files.folder, serial);
   const auto key = key_for(serial, files, pending);
@@ -155,9 +154,9 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
   enrolment.set_servers(answer->texts("mqtt"), answer->texts("service"));
   if (!certificate || enrolment.servers.empty())
     return Error{Code::corrupt, "the answer lacks a certificate or a server"};
-  TRY(enrol::replace_file(files.ca, answer->text("ca"), 0644));
-  TRY(enrol::replace_file(files.key, key->private_pem()));
-  TRY(enrol::replace_file(files.certificate, certificate->pem(), 0644));
+  TRY(io::replace_file(files.ca, answer->text("ca"), 0644));
+  TRY(io::replace_file(files.key, key->private_pem()));
+  TRY(io::replace_file(files.certificate, certificate->pem(), 0644));
   TRY((plan.proxy_is_configured ? SiteProxy{} : plan.proxy).remember(plan.data));
   TRY(enrolment.write(files.settings));
   ::unlink(pending.c_str());
@@ -201,7 +200,7 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
 }
 
 Status enrol_site(const EnrolPlan& plan) {
-  TRY(enrol::become_owner_of(plan.data));
+  TRY(io::become_owner_of(plan.data));
   const EnrolmentFiles files = enrolment_files(plan.data);
   const auto enrolment = obtain_certificate(plan, files);
   TRY(enrolment);

@@ -7,12 +7,12 @@
 
 #include "common/config/quantity.h"
 #include "common/config/table.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 
 namespace edgelog::agent {
 
 bool EnrolmentFiles::may_exist() const {
-  return ::access(settings.c_str(), F_OK) == 0 || (errno == EACCES && enrol::file_exists(folder));
+  return ::access(settings.c_str(), F_OK) == 0 || (errno == EACCES && io::file_exists(folder));
 }
 
 EnrolmentFiles enrolment_files(const std::string& data) {
@@ -41,7 +41,7 @@ void Enrolment::set_servers(const std::vector<std::string>& mqtt, const std::vec
 }
 
 Status Enrolment::write(const std::string& path) const {
-  return enrol::replace_file(
+  return io::replace_file(
       path,
       fmt::format("# Written by `edgelog-agent enrol` and by renewal. It beats the agent's own file; flags beat both.\n"
                   "id = {}\n{}\n[uplink]\nservers = {}\nenrol = {}\n{}",

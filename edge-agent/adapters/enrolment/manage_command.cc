@@ -7,8 +7,8 @@
 
 #include "common/config/flags.h"
 #include "common/config/table.h"
-#include "common/enrol/files.h"
 #include "common/enrol/form.h"
+#include "common/io/files.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 #include "edge-agent/adapters/enrolment/service_control.h"
 
@@ -69,13 +69,13 @@ int manage_exit_code(const Status& status) { return command_exit_code("manage", 
 
 }  // namespace
 
-bool is_switched_to_managed(const std::string& data) { return enrol::file_exists(switch_file(data)); }
+bool is_switched_to_managed(const std::string& data) { return io::file_exists(switch_file(data)); }
 
 Status switch_managed(const std::string& data, bool on) {
   const std::string path = switch_file(data);
-  if (!on) return ::unlink(path.c_str()) == 0 || errno == ENOENT ? Status(Ok{}) : enrol::system_error("remove", path);
-  TRY(enrol::make_folder(data));
-  return enrol::replace_file(path, "This site takes orders. `edgelog-agent manage off` removes this file.\n");
+  if (!on) return ::unlink(path.c_str()) == 0 || errno == ENOENT ? Status(Ok{}) : io::system_error("remove", path);
+  TRY(io::make_folder(data));
+  return io::replace_file(path, "This site takes orders. `edgelog-agent manage off` removes this file.\n");
 }
 
 int run_manage_command(int argc, const char* const* argv) {
@@ -87,7 +87,7 @@ int run_manage_command(int argc, const char* const* argv) {
   if (!plan) return manage_exit_code(plan.error());
   // The child gives up root; this process needs it for systemctl.
   const int code = in_child_process([&] {
-    const Status owner = enrol::become_owner_of(plan->data);
+    const Status owner = io::become_owner_of(plan->data);
     return manage_exit_code(owner ? switch_managed(plan->data, plan->on) : owner);
   });
   if (code != 0) return code;

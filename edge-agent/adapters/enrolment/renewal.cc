@@ -8,8 +8,8 @@
 
 #include "common/base/log.h"
 #include "common/enrol/client.h"
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 
 namespace edgelog::agent {
@@ -18,7 +18,7 @@ namespace {
 std::atomic<bool> request_under_way{false};
 
 Result<enrol::Certificate> read_certificate(const std::string& path) {
-  const auto text = enrol::read_file(path);
+  const auto text = io::read_file(path);
   TRY(text);
   auto certificate = enrol::Certificate::from_pem(*text);
   if (!certificate) return Error{Code::corrupt, path + ": expected a certificate in PEM format"};
@@ -46,13 +46,13 @@ Result<bool> replace_certificate(const std::string& path, const enrol::Certifica
   const auto renewed = enrol::Certificate::from_pem(pem);
   if (!renewed || renewed->key().fingerprint() != old.key().fingerprint())
     return Error{Code::corrupt, fmt::format("the service sent no certificate for the key of {}", path)};
-  auto text = enrol::read_file(path);
+  auto text = io::read_file(path);
   TRY(text);
   const std::string old_pem = old.pem();
   const std::size_t at = text->find(old_pem);
   if (old_pem == pem) return false;
   if (at == std::string::npos) return Error{Code::io, path + " has changed meanwhile, or has unusual line ends"};
-  TRY(enrol::replace_file(path, text->replace(at, old_pem.size(), pem), 0644));
+  TRY(io::replace_file(path, text->replace(at, old_pem.size(), pem), 0644));
   return true;
 }
 

@@ -7,7 +7,7 @@
 
 #include <cstdio>
 
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 
 namespace edgelog::agent {
 namespace {
@@ -19,7 +19,7 @@ bool systemctl(const char* verb) {
 
 }  // namespace
 
-bool can_control_service() { return ::geteuid() == 0 && enrol::file_exists("/run/systemd/system"); }
+bool can_control_service() { return ::geteuid() == 0 && io::file_exists("/run/systemd/system"); }
 
 // `restart` succeeds as soon as the process exists, also if it then refuses its settings.
 bool start_service() {

@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "common/base/log.h"
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 #include "edge-agent/adapters/enrolment/enrolment.h"
 
 namespace edgelog::agent {
@@ -40,15 +40,15 @@ Result<SiteProxy> SiteProxy::choose(const std::string& setting, bool tls, const 
     LOG(warning, "{}; ignoring the variable", found.error().what);  // it may be meant for other programs
   }
   const std::string path = enrolment_files(data).proxy;
-  const auto noted = enrol::read_file(path);
+  const auto noted = io::read_file(path);
   if (!noted) return SiteProxy{};
   return proxy_at(noted->substr(0, noted->find_first_of("\r\n")), path);
 }
 
 Status SiteProxy::remember(const std::string& data) const {
   const std::string path = enrolment_files(data).proxy;
-  if (!url.empty()) return enrol::replace_file(path, url + "\n");
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return enrol::system_error("remove", path);
+  if (!url.empty()) return io::replace_file(path, url + "\n");
+  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return io::system_error("remove", path);
   return Ok{};
 }
 

@@ -1,16 +1,14 @@
 #include "edge-agent/adapters/inputs/session_notes.h"
 
-#include <fcntl.h>
 #include <fmt/core.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/io/files.h"
 #include "edge-agent/agent/topic_pattern.h"
 
 namespace edgelog::agent {
@@ -28,14 +26,6 @@ SessionNote read_note(const json& from) {
     for (const json& filter : *at)
       if (filter.is_string()) note.filters.push_back(filter.get<std::string>());
   return note;
-}
-
-// A power cut must not leave an empty file: a renamed input would lose its session.
-bool is_synced(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const bool synced = file >= 0 && ::fsync(file) == 0;
-  if (file >= 0) ::close(file);
-  return synced;
 }
 
 }  // namespace
@@ -123,12 +113,8 @@ void SessionNotes::write() const {
     if (!note.renamed.empty()) one["renamed"] = note.renamed;
     if (note.dropped) one["dropped"] = *note.dropped;
   }
-  const std::string fresh = path_ + ".new";
-  std::ofstream file(fresh, std::ios::trunc);
-  file << all.dump(1, ' ', false, json::error_handler_t::replace) << '\n';
-  file.close();
-  if (!file || !is_synced(fresh) || std::rename(fresh.c_str(), path_.c_str()) != 0)
-    LOG(warning, "{}: cannot be written", path_);
+  const Status written = io::replace_file(path_, all.dump(1, ' ', false, json::error_handler_t::replace) + '\n', 0644);
+  if (!written) LOG(warning, "{}", written.error().what);
 }
 
 }  // namespace edgelog::agent

@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "common/enrol/files.h"
 #include "common/enrol/pki.h"
+#include "common/io/files.h"
 #include "common/text/strings.h"
 #include "enrol/adapters/register_file.h"
 #include "enrol/core/mosquitto_text.h"
@@ -180,7 +180,7 @@ TEST_F(RegisterOnDisk, RefusesADamagedLineAndANewerVersion) {
   EXPECT_THAT(states(damaged), HasSubstr(":4: damaged"));
   write("edgelog register 2\n");
   EXPECT_THAT(states(newer), HasSubstr("newer version"));
-  EXPECT_EQ(*read_file(path), "edgelog register 2\n");
+  EXPECT_EQ(*io::read_file(path), "edgelog register 2\n");
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 #pragma once
-// Small files that hold keys and certificates, and the user who owns them.
+// Reads and durably replaces small files, such as keys and certificates, and becomes the user who owns them.
 #include <sys/types.h>
 
 #include <string>
@@ -7,7 +7,7 @@
 
 #include "common/base/result.h"
 
-namespace edgelog::enrol {
+namespace edgelog::io {
 
 // "WHAT PATH: the text of errno"; Code::not_found for ENOENT, otherwise Code::io.
 Error system_error(std::string_view what, const std::string& path);
@@ -27,4 +27,4 @@ Status become(uid_t user, gid_t group);
 // the owner's, and links that the owner planted must not be followed as root.
 Status become_owner_of(const std::string& folder);
 
-}  // namespace edgelog::enrol
+}  // namespace edgelog::io

@@ -4,17 +4,17 @@
 
 #include <utility>
 
-namespace edgelog::enrol {
+namespace edgelog::io {
 
-class Descriptor {
+class OwnedDescriptor {
  public:
-  explicit Descriptor(int descriptor = -1) : descriptor_(descriptor) {}
-  Descriptor(Descriptor&& other) noexcept : descriptor_(other.release()) {}
-  Descriptor& operator=(Descriptor&& other) noexcept {
+  explicit OwnedDescriptor(int descriptor = -1) : descriptor_(descriptor) {}
+  OwnedDescriptor(OwnedDescriptor&& other) noexcept : descriptor_(other.release()) {}
+  OwnedDescriptor& operator=(OwnedDescriptor&& other) noexcept {
     std::swap(descriptor_, other.descriptor_);
     return *this;
   }
-  ~Descriptor() {
+  ~OwnedDescriptor() {
     if (descriptor_ >= 0) ::close(descriptor_);
   }
 
@@ -26,4 +26,4 @@ class Descriptor {
   int descriptor_;
 };
 
-}  // namespace edgelog::enrol
+}  // namespace edgelog::io

@@ -1,4 +1,4 @@
-#include "common/enrol/files.h"
+#include "common/io/files.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -12,16 +12,16 @@
 #include <cstring>
 #include <filesystem>
 
-#include "common/enrol/descriptor.h"
+#include "common/io/descriptor.h"
 
-namespace edgelog::enrol {
+namespace edgelog::io {
 namespace {
 
 constexpr std::size_t file_bytes_max = 64 << 20;
 
 Status sync_parent(const std::string& path) {
   const std::string parent = std::filesystem::path(path).parent_path();
-  const Descriptor folder(::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  const OwnedDescriptor folder(::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!folder || ::fsync(folder.get()) != 0) return system_error("sync the folder of", path);
   return Ok{};
 }
@@ -36,7 +36,7 @@ Error system_error(std::string_view what, const std::string& path) {
 }
 
 Result<std::string> read_file(const std::string& path) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const OwnedDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return system_error("open", path);
   std::string text;
   std::array<char, 8 << 10> piece{};
@@ -63,7 +63,7 @@ Status write_all(int descriptor, std::string_view text, const std::string& path)
 Status replace_file(const std::string& path, std::string_view text, mode_t mode) {
   const std::string draft = path + ".new";
   ::unlink(draft.c_str());
-  const Descriptor file(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
+  const OwnedDescriptor file(::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode));
   if (!file || ::fchmod(file.get(), mode) != 0) return system_error("create", draft);
   TRY(write_all(file.get(), text, draft));
   if (::fsync(file.get()) != 0) return system_error("sync", draft);
@@ -95,4 +95,4 @@ Status become_owner_of(const std::string& folder) {
   return become(found.st_uid, found.st_gid);
 }
 
-}  // namespace edgelog::enrol
+}  // namespace edgelog::io
