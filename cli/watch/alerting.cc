@@ -137,11 +137,13 @@ class Alerting {
   bool send(const Destination& destination, const Message& message) {
     const auto failed = failures_.find(destination.id());
     if (board_.stopping || (failed != failures_.end() && io::boottime_now() < failed->second.retry)) return false;
-    const Status sent = deliver(destination, message);
+    const auto sent = deliver(destination, message);
     if (sent) {
       LOG(info, "sent to {}: {}", destination.name(), message.title);
       board_.messages.add();
       failures_.erase(destination.id());
+      refusals_[destination.id()] = sent->trouble;
+      if (!sent->trouble.empty()) LOG(warning, "{}", sent->trouble);
     } else {
       const Duration pause = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
       LOG(warning, "{}; retrying in {} s", sent.error().what, to_millis(pause) / 1000);
@@ -165,6 +167,8 @@ class Alerting {
   std::vector<std::string> own_troubles() const {
     std::vector<std::string> troubles;
     for (const auto& [id, failure] : failures_) troubles.push_back(failure.why);
+    for (const auto& [id, refusal] : refusals_)
+      if (!refusal.empty()) troubles.push_back(refusal);
     if (const std::string trouble = trouble_of("devices"); !trouble.empty()) troubles.push_back(trouble);
     return troubles;
   }
@@ -201,7 +205,8 @@ class Alerting {
   Survey survey_{cluster_, {true, true, true}, [this](const std::string&, std::int64_t) { return !board_.stopping; }};
   std::optional<Books> books_;
   Ledger outage_{to_millis(config_.alert_after), [](const std::string&, const std::optional<std::string>&) {}};
-  std::map<std::string, Failure> failures_;  // by the destination's id
+  std::map<std::string, Failure> failures_;      // by the destination's id
+  std::map<std::string, std::string> refusals_;  // of recipients of each one's last mail
   std::string last_trouble_;
   std::int64_t turn_term_ = 0;
   Instant ping_due_{};

@@ -2,10 +2,12 @@
 
 #include <curl/curl.h>
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <map>
 #include <memory>
 
 #include "cli/model/format.h"
@@ -109,10 +111,58 @@ std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from)
   return size;
 }
 
-Status send_mail(const Destination& d, const Message& message) {
+// Notes which recipients a mail server refuses. libcurl tells that only as the conversation itself.
+class RecipientAnswers {
+ public:
+  explicit RecipientAnswers(const Destination& d) : destination_(d) {}
+
+  static int listen(CURL*, curl_infotype type, char* data, std::size_t size, void* answers) {
+    auto& self = *static_cast<RecipientAnswers*>(answers);
+    const std::string_view text(data, size), line = text.substr(0, text.find_first_of("\r\n"));
+    constexpr std::string_view command = "RCPT TO:<";
+    if (type == CURLINFO_HEADER_OUT && line.starts_with(command))
+      self.asked_ = line.substr(command.size(), line.find('>') - command.size());
+    if (type != CURLINFO_HEADER_IN || self.asked_.empty()) return 0;
+    if (!line.starts_with('2')) self.refused_.emplace(self.asked_, printable(line.substr(0, 200)));
+    self.asked_.clear();
+    return 0;
+  }
+
+  Delivery delivery() const {
+    Delivery delivery{destination_.to};
+    std::erase_if(delivery.reached, [this](const std::string& address) { return refused_.contains(address); });
+    std::vector<std::string> refusals;
+    refusals.reserve(refused_.size());
+    for (const auto& [address, answer] : refused_) refusals.push_back(fmt::format("{} (\"{}\")", address, answer));
+    if (!refusals.empty())
+      delivery.trouble = fmt::format("{} refuses mail for {}", destination_.name(), joined(refusals));
+    return delivery;
+  }
+
+ private:
+  const Destination& destination_;
+  std::string asked_;
+  std::map<std::string, std::string> refused_;
+};
+
+// libcurl greets with the URL's path, or else with the host's short name, which strict servers refuse (RFC
+// 5321, 2.3.5).
+std::string url_with_greeting(const Destination& d) {
+  if (url_part(d.url, CURLUPART_PATH).size() > 1) return d.url;
+  std::array<char, 256> host{};
+  std::string name = ::gethostname(host.data(), host.size() - 1) == 0 && host[0] != '\0' ? host.data() : "edgelog";
+  if (name.find('.') == std::string::npos) name += '.' + d.from.substr(d.from.find('@') + 1);
+  std::ranges::replace_if(name, [](char c) { return c != '.' && std::isalnum(c & 0xff) == 0; }, '-');
+  return fmt::format("{}/{}", d.name(), name);
+}
+
+Result<Delivery> send_mail(const Destination& d, const Message& message) {
+  // MAIL_RCPT_ALLOWFAILS, which libcurl has spelled in two ways.
+  constexpr auto allow_failing_recipients = static_cast<CURLoption>(CURLOPTTYPE_LONG + 290);
+  RecipientAnswers answers(d);
   const std::string mail = mail_text(message, d.from, d.to, io::wall_now().value());
   std::string_view rest = mail;
-  Transfer transfer(d.url, d.ca_file);
+  Transfer transfer(url_with_greeting(d), d.ca_file);
   const bool local = text::is_loopback(d.host) && d.ca_file.empty();
   const curl_usessl tls = local                                     ? CURLUSESSL_NONE
                           : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY
@@ -125,10 +175,15 @@ Status send_mail(const Destination& d, const Message& message) {
   transfer.set(CURLOPT_UPLOAD, 1L);
   transfer.set(CURLOPT_READDATA, &rest);
   transfer.set(CURLOPT_READFUNCTION, take_mail_bytes);
-  return transfer.perform();
+  transfer.set(allow_failing_recipients, 1L);
+  transfer.set(CURLOPT_DEBUGDATA, &answers);
+  transfer.set(CURLOPT_DEBUGFUNCTION, RecipientAnswers::listen);
+  transfer.set(CURLOPT_VERBOSE, 1L);
+  TRY(transfer.perform());
+  return answers.delivery();
 }
 
-Status post_webhook(const Destination& d, const Message& message) {
+Result<Delivery> post_webhook(const Destination& d, const Message& message) {
   const std::string body = webhook_json(message);
   std::vector<std::string> headers{"Content-Type: application/json", "Expect:", "Idempotency-Key: " + message.id};
   if (d.user.empty() && !d.password.empty()) headers.push_back("Authorization: Bearer " + d.password);
@@ -137,7 +192,8 @@ Status post_webhook(const Destination& d, const Message& message) {
   if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
   transfer.set_list(CURLOPT_HTTPHEADER, headers);
   transfer.set(CURLOPT_POSTFIELDS, body.c_str());
-  return transfer.perform();
+  TRY(transfer.perform());
+  return Delivery{{d.name()}};
 }
 
 }  // namespace
@@ -176,9 +232,9 @@ Destination read_destination(const config::Table& table) {
   return d;
 }
 
-Status deliver(const Destination& destination, const Message& message) {
-  const Status sent = destination.mail ? send_mail(destination, message) : post_webhook(destination, message);
-  if (sent) return Ok{};
+Result<Delivery> deliver(const Destination& destination, const Message& message) {
+  auto sent = destination.mail ? send_mail(destination, message) : post_webhook(destination, message);
+  if (sent) return sent;
   return Error{Code::io, fmt::format("cannot send to {}: {}", destination.name(), sent.error().what)};
 }
 

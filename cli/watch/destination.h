@@ -21,8 +21,14 @@ struct Destination {
 Destination read_destination(const config::Table& table);
 bool is_web_url(const std::string& url);
 
+// A mail goes to the recipients that its server takes, so one closed mailbox does not silence the others.
+struct Delivery {
+  std::vector<std::string> reached;  // the recipients, or the webhook's name
+  std::string trouble = {};          // about the other recipients; empty: there are none
+};
+
 // Both wait for at most 20 seconds.
-Status deliver(const Destination& destination, const Message& message);
+Result<Delivery> deliver(const Destination& destination, const Message& message);
 Status ping(const std::string& url);
 
 }  // namespace edgelog::cli

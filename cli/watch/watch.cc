@@ -170,12 +170,12 @@ int run_alert_test(int argc, const char* const* argv) {
   }
   int exit_code = 0;
   for (const Destination& destination : w.config.destinations) {
-    const Status sent = deliver(destination, test_message(w.config.name, io::wall_now().value()));
-    if (sent)
-      print_line(fmt::format("Sent to {}", destination.mail ? joined(destination.to) : destination.name()));
-    else
-      tell("edgelog: " + sent.error().what);
-    exit_code = sent ? exit_code : 1;
+    const auto sent = deliver(destination, test_message(w.config.name, io::wall_now().value()));
+    if (sent) print_line("Sent to " + joined(sent->reached));
+    const std::string& trouble = sent ? sent->trouble : sent.error().what;
+    if (trouble.empty()) continue;
+    tell("edgelog: " + trouble);
+    exit_code = 1;
   }
   return exit_code;
 }

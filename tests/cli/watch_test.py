@@ -134,6 +134,19 @@ class Destinations(Case):
                 self.assertRegex(done.stderr, 'check user and password_file')
                 self.assertEqual((done.returncode, len(mail.messages)), (1, 1))
 
+    def test_a_closed_mailbox_silences_no_other_and_is_shown(self):
+        mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('far'))
+        table = mail.notify_table().replace('["ops', '["gone@example.org", "ops')
+        done = alert_test(table)
+        self.assertEqual((done.returncode, done.stdout), (1, 'Sent to ops@example.org\n'), done.stderr)
+        self.assertIn('refuses mail for gone@example.org ("550 5.1.1 No such mailbox")', done.stderr)
+        self.assertEqual([envelope.rcpt_tos for envelope in mail.envelopes], [['ops@example.org']])
+        self.assertIn('cannot send', alert_test(mail.notify_table().replace('ops@', 'gone@')).stderr)
+        sites.beat(online=False)
+        self.watch(table)
+        until(lambda: 'refuses mail for gone@example.org' in self.status(), 'the status shows it')
+        until(lambda: any('gone@example.org' in body for _, body in mail.messages), 'the others are told of it')
+
     def test_a_webhook_gets_its_token(self):
         hook = self.enterContext(Webhook())
         write_text(world.folder / 'hook.url', hook.url)

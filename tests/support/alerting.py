@@ -23,7 +23,10 @@ from procs import Process, ready, wait_until
 
 
 class MailServer:
-    """With `certificates`, a folder of certificates.make_server(), it demands TLS and the login."""
+    """With `certificates`, a folder of certificates.make_server(), it demands TLS and the login.
+
+    It refuses the mailbox `gone`, and clients that greet with a short name.
+    """
 
     def __init__(self, port=None, certificates=None, *, starttls=False, login=None):
         self.port, self.mails, self.envelopes, options = port or free_port(), [], [], {}
@@ -43,6 +46,14 @@ class MailServer:
 
     def __exit__(self, *_):
         self.controller.stop()
+
+    async def handle_RCPT(self, _server, session, envelope, address, _options):
+        if '.' not in session.host_name:
+            return '504 5.5.2 Greet with a full name'
+        if address.startswith('gone@'):
+            return '550 5.1.1 No such mailbox'
+        envelope.rcpt_tos.append(address)
+        return '250 OK'
 
     async def handle_DATA(self, _server, _session, envelope):
         self.envelopes.append(envelope)
