@@ -62,7 +62,7 @@ SiteOutcome overdue(const KnownSite& site) {
 bool OrderSender::is_current(const PlannedSite& site) const {
   const KnownSite& known = log.site(site.row.agent);
   return known.record && known.record->report.running.digest == site.digest &&
-         has_ended(known.record->report.last.state) && !has_open_order(known);
+         known.record->report.last.state == OrderState::applied && !has_open_order(known);
 }
 
 bool OrderSender::is_under_way(const PlannedSite& site) const {
@@ -117,11 +117,13 @@ Result<Outcomes> OrderSender::await(Sites sites, const std::string& title) const
   return outcomes;
 }
 
-Status OrderSender::withdraw(const std::vector<std::string>& agents) const {
+Result<std::int64_t> OrderSender::withdraw(const std::vector<std::string>& agents) const {
   Writer writer(cluster, std::string(fleet::sites_topic));
   for (const std::string& agent : agents)
-    TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::order, agent)), std::nullopt));
-  return writer.flush();
+    if (has_open_order(log.site(agent)))
+      TRY(writer.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::order, agent)), std::nullopt));
+  TRY(writer.flush());
+  return std::int64_t{writer.stored().events};
 }
 
 }  // namespace edgelog::cli

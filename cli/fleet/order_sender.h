@@ -26,7 +26,8 @@ struct OrderSender {
   const Signer& signer;
   Duration trial, patience;  // the second counts from the end of the first
 
-  // The site runs this bundle, and no other order is on its way to it.
+  // The site runs this bundle, and no other order is on its way to it. A later order that has failed there is an
+  // alert, which only a new order ends.
   bool is_current(const PlannedSite& site) const;
   // The log has an order with this bundle, and the site has not come to an end with it.
   bool is_under_way(const PlannedSite& site) const;
@@ -35,8 +36,8 @@ struct OrderSender {
   Status send(Sites sites) const;
   // Has an outcome for each. `title` is for the progress.
   Result<Outcomes> await(Sites sites, const std::string& title) const;
-  // Removes their orders from the log, so that they do not get them later.
-  Status withdraw(const std::vector<std::string>& agents) const;
+  // Removes their open orders from the log, so that they do not get them later. Returns how many there were.
+  Result<std::int64_t> withdraw(const std::vector<std::string>& agents) const;
 };
 
 }  // namespace edgelog::cli

@@ -32,6 +32,7 @@ class Rollout {
     if (!options_.dry_run) TRY(write_labels(sites));
     sort_out(sites);
     TRY(options_.dry_run ? check_at_sites() : run_waves());
+    if (!options_.dry_run) TRY(withdraw_orders());
     return tally_.finish();
   }
 
@@ -63,16 +64,40 @@ class Rollout {
     return Ok{};
   }
 
+  // An empty cell takes no bundle away, and that must not pass for done.
+  SiteOutcome without_bundle(const std::string& agent) const {
+    const auto& record = log_.site(agent).record;
+    if (!record || record->report.running.serial == 0) return {"without a bundle"};
+    return {"skipped", fmt::format("its row names no bundle, but it still runs {}; a bundle with an empty bundle.toml "
+                                   "returns it to its own file",
+                                   record->report.running.bundle)};
+  }
+
+  // An order that waits from an earlier command may be the very one that this command is to undo.
+  Status withdraw_orders() {
+    const auto count = sender_.withdraw(left_out_);
+    TRY(count);
+    if (*count > 0)
+      tally_.say(fmt::format("withdrew {}; a trial that has begun goes on", plural(*count, "open order")));
+    return Ok{};
+  }
+
   void sort_out(const std::vector<PlannedSite>& sites) {
     std::map<std::string, Waves::Done> done;
     Outcomes settled;
     for (const PlannedSite& site : sites) {
       const std::string& agent = site.row.agent;
-      if (!site.bundle || !is_chosen(site)) continue;
+      if (!is_chosen(site)) continue;
+      if (!site.bundle) {
+        settled[agent] = without_bundle(agent);
+        left_out_.push_back(agent);
+        continue;
+      }
       by_agent_[agent] = &site;
       Waves::Done& of_bundle = done[site.row.bundle];
       if (std::string why = log_.obstacle(agent); !why.empty()) {
         settled[agent] = {"skipped", std::move(why)};
+        left_out_.push_back(agent);
       } else if (sender_.is_current(site)) {
         settled[agent] = {"unchanged"};
         ++of_bundle.sites;
@@ -144,12 +169,13 @@ class Rollout {
   }
 
   Status stop(const std::string& why) {
-    TRY(sender_.withdraw(silent_));
     tally_.say(why);
     Outcomes held;
     for (const auto& [bundle, waves] : waves_)
       for (const std::string& agent : waves.waiting()) held[agent] = {"not sent"};
     for (const PlannedSite* site : offline_) held[site->row.agent] = {"not sent"};
+    for (const auto& [agent, outcome] : held) left_out_.push_back(agent);
+    std::ranges::copy(silent_, std::back_inserter(left_out_));
     tally_.add("the rest", held);
     return Ok{};
   }
@@ -158,8 +184,10 @@ class Rollout {
     Planned queued;
     Outcomes outcomes;
     for (const PlannedSite* site : offline_) {
-      const bool trusted = options_.allow_idle || waves_.at(site->row.bundle).is_proven();
+      const bool trusted =
+          options_.allow_idle || waves_.at(site->row.bundle).is_proven() || sender_.is_under_way(*site);
       if (trusted) queued.push_back(site);
+      if (!trusted) left_out_.push_back(site->row.agent);
       outcomes[site->row.agent] =
           trusted
               ? SiteOutcome{"queued"}
@@ -179,6 +207,7 @@ class Rollout {
   Planned online_, offline_;  // that lack their bundle
   std::map<std::string, Waves> waves_;
   std::vector<std::string> silent_;
+  std::vector<std::string> left_out_;  // that are to have no order waiting for them
 };
 
 }  // namespace

@@ -61,15 +61,16 @@ void RolloutTally::add(const std::string& step, const Outcomes& outcomes) {
 }
 
 int RolloutTally::finish() const {
-  say(counts_.empty() ? "no site has a bundle" : "in all: " + counts_text(counts_));
+  say("in all: " + counts_text(counts_));
   if (counts_.contains("queued"))
     say("Offline sites apply their orders when they return; repeat the command to check.");
   const auto is_well = [](const auto& count) {
     const std::string& state = count.first;
-    return state == "applied" || state == "unchanged" || state == "accepted" || state == "offline" || state == "queued";
+    return state == "applied" || state == "unchanged" || state == "accepted" || state == "offline" ||
+           state == "queued" || state == "without a bundle";
   };
   if (!std::ranges::all_of(counts_, is_well)) return 1;
-  return counts_.contains("queued") ? exit_sites_away : 0;
+  return counts_.contains("queued") || counts_.contains("offline") ? exit_sites_away : 0;
 }
 
 }  // namespace edgelog::cli

@@ -74,13 +74,21 @@ class BundleReader {
     return table.has(key) ? std::optional(substituted(table, key, table.text(key, ""))) : std::nullopt;
   }
 
+  // The table's own message would quote only ${NAME}.
+  static void refuse_text(const Table& table, std::string_view key, const std::string& value, std::string expected) {
+    if (value != table.text(key, "")) expected += fmt::format(" (sites.csv makes it \"{}\")", value);
+    table.refuse(key, expected);
+  }
+
   std::optional<std::uint16_t> port_at(const Table& table) {
     const auto given = table.scalar("port");
     if (!given) return std::nullopt;
     if (!std::holds_alternative<std::string>(*given))
       return static_cast<std::uint16_t>(table.integer("port", 0, {1, 65'535}));
-    const auto port = text::to_number<std::uint16_t>(text_at(table, "port").value_or(""));
-    if (port.value_or(0) == 0) table.refuse("port", "a number from 1 to 65535");
+    const std::string cell = text_at(table, "port").value_or("");
+    // A column with empty cells is often saved with decimals.
+    const auto port = text::to_number<std::uint16_t>(cell.ends_with(".0") ? cell.substr(0, cell.size() - 2) : cell);
+    if (port.value_or(0) == 0) refuse_text(table, "port", cell, "a number from 1 to 65535");
     return port;
   }
 
@@ -107,10 +115,11 @@ class BundleReader {
     input.server = text_at(table, "server");
     input.mapping = text_at(table, "mapping");
     if (input.mapping && !is_word(*input.mapping, "._-"))
-      table.refuse("mapping", "the name of a mapping that ships, or of a .toml file beside bundle.toml");
+      refuse_text(table, "mapping", *input.mapping,
+                  "the name of a mapping that ships, or of a .toml file beside bundle.toml");
     input.time_zone = text_at(table, "time_zone");
     if (input.time_zone && !is_zone_name(*input.time_zone))
-      table.refuse("time_zone", "a time zone such as \"Europe/Amsterdam\"");
+      refuse_text(table, "time_zone", *input.time_zone, "a time zone such as \"Europe/Amsterdam\"");
     read_filters(table, input);
     settings_.inputs.push_back(std::move(input));
   }

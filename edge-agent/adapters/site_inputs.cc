@@ -186,7 +186,6 @@ TrialResult SiteInputs::trial_result() const {
       return what.empty() ? what : fmt::format("input {}: {}", input.intake.options().input, what);
     };
     const bool changed = input.fate == Fate::comes || input.tried_source != input.mapping_source;
-    all.mapped += one.mapped;
     if (all.failure.empty()) all.failure = named(one.failure);
     if (all.refusal.empty() && changed && one.mapped == 0) all.refusal = named(one.refusal);
   }

@@ -37,7 +37,7 @@ class SiteInputs {
 
   // Inputs that `next` lacks, and the old subscriptions, stay until the trial has been passed.
   void begin_trial(const std::vector<InputConfig>& next);
-  // Of all inputs together. A refusal counts only for a changed input that has mapped nothing.
+  // The first failure and refusal of all inputs. A refusal counts only for a changed input that has mapped nothing.
   TrialResult trial_result() const;
   void end_trial(bool keep);
 

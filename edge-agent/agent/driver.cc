@@ -1,6 +1,7 @@
 #include "edge-agent/agent/driver.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -75,6 +76,20 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
     run.next = run.next + 1;
   }
   return taking;
+}
+
+std::string_view Driver::objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const {
+  std::set<std::string_view> fresh;
+  for (const Content& content : contents) {
+    if (std::cmp_greater(bytes_of(content) + headers_bytes, config_.event_bytes_max))
+      return "larger than the limit for an event";
+    if (!streams_.contains(content.topic)) fresh.insert(content.topic);
+  }
+  if (fresh.empty()) return {};
+  const auto all = core_.status();
+  for (const StreamStatus& stream : all) fresh.erase(stream.state.topic);
+  return fresh.empty() || 4 * (all.size() + fresh.size()) <= std::size_t{3} * config_.streams_max ? ""
+                                                                                                  : "too many streams";
 }
 
 void Driver::set_streams(std::map<std::string, StreamSettings> streams) {

@@ -49,6 +49,9 @@ class Driver {
   Taking take(Taken& message, std::span<const Content> contents);
   // The stream of a Kafka topic. Nothing: there are too many streams.
   std::optional<StreamId> stream(std::string_view topic) { return core_.stream(topic); }
+  // Why a mapping on trial may not store these, with `headers_bytes` each; empty: it may. A stream is never removed,
+  // so a trial leaves a quarter of them to the mapping that it may give way to.
+  std::string_view objection_on_trial(std::span<const Content> contents, std::size_t headers_bytes) const;
   // As in Agent.
   Outcome begin_group(std::span<const TakenEvent> events) { return core_.begin_group(events); }
   void end_group(const std::optional<Receipt>& receipt) { core_.end_group(now(), receipt, effects_); }

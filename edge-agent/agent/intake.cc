@@ -114,15 +114,25 @@ void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
 }
 
 void Intake::begin_trial(std::shared_ptr<const Mapping> mapping, std::vector<std::string> filters) {
-  trial_.emplace(translator_, std::move(mapping), std::move(filters));
+  trial_.emplace(translator_, std::move(mapping), std::move(filters),
+                 [this](std::span<const Translated> messages) { return objection_to(messages); });
   trial_until_ = never;
 }
 
 void Intake::end_trial(bool keep) {
   if (!trial_) return;
   trial_->end(keep);
+  recent_.sift(mapping());
   trial_until_ = driver_.now().now + trial_afterglow;
   republished_.use(mapping().republished);
+}
+
+std::string_view Intake::objection_to(std::span<const Translated> messages) {
+  contents_.clear();
+  for (const Translated& message : messages)
+    for (const MappedEvent& event : std::span(message.events).first(message.count))
+      contents_.push_back({event.stream, event.key, event.value, {}});
+  return driver_.objection_on_trial(contents_, event_headers_bytes_max);
 }
 
 Outcome Intake::begin_group(std::span<const Translated> messages) {

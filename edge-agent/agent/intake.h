@@ -98,6 +98,7 @@ class Intake {
  private:
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained);
   void finish(std::span<const Payload> payloads, Outcome outcome);
+  std::string_view objection_to(std::span<const Translated> messages);
   Outcome begin_group(std::span<const Translated> messages);
   Outcome take_single(Translated& message);
   void take_all(std::span<Translated> messages);

@@ -55,6 +55,10 @@ bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::ranges::any_of(patterns, [&](const std::string& pattern) { return fits_pattern(pattern, text); });
 }
 
+bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<std::string>& names) {
+  return std::ranges::any_of(names, [&](const std::string& name) { return fits_any(secrets, name); });
+}
+
 bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic) {
   while (!secrets.empty() && !topic.empty())
     if (fits_any(secrets, text::take_until(topic, '/'))) return true;

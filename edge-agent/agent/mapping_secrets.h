@@ -11,6 +11,8 @@ namespace edgelog::agent {
 
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text);
 
+bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<std::string>& names);
+
 // Whether a level of the topic is the name of a secret, so that the payload is its value.
 bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic);
 

@@ -25,11 +25,21 @@ Yield yield_of(std::span<const Translated> messages, std::string_view topic) {
   return yield;
 }
 
+std::vector<std::string> streams_made_by(std::span<const Translated> messages) {
+  std::vector<std::string> streams;
+  for (const Translated& message : messages)
+    for (const MappedEvent& event : std::span(message.events).first(message.count)) streams.push_back(event.stream);
+  return streams;
+}
+
 }  // namespace
 
 MappingTrial::MappingTrial(Translator& translator, std::shared_ptr<const Mapping> tried,
-                           std::vector<std::string> filters)
-    : translator_(translator), other_(std::move(tried)), filters_(std::move(filters)) {
+                           std::vector<std::string> filters, Objection objection)
+    : translator_(translator),
+      other_(std::move(tried)),
+      filters_(std::move(filters)),
+      objection_(std::move(objection)) {
   swap();
 }
 
@@ -52,14 +62,21 @@ std::span<Translated> MappingTrial::translate(std::string_view topic, std::span<
   const std::span<Translated> first = run();
   const Yield tried = yield_of(first, topic);
   const bool left_out = judging_ && tried.used > 0 && !is_subscribed(topic);
-  const bool in_doubt = judging_ ? tried.refused > 0 || left_out : first.front().reason == reason_no_rule;
+  const std::string_view unfit = judging_ && objection_ ? objection_(first) : "";
+  const bool in_doubt =
+      judging_ ? tried.refused > 0 || left_out || !unfit.empty() : first.front().reason == reason_no_rule;
   if (!in_doubt) {
     result_.mapped += judging_ && tried.used > 0 ? 1 : 0;
     return first;
   }
+  const std::vector<std::string> streams = streams_made_by(first);
   swap();
   const std::span<Translated> second = run();
   const Yield other = yield_of(second, topic);
+  if (!unfit.empty() && (objection_(second).empty() || streams != streams_made_by(second))) {
+    fail(fmt::format("the events of {} cannot be stored: {}", topic, unfit));
+    return second;
+  }
   if (judging_ && other.used > 0 && (left_out || other.refused < tried.refused)) {
     fail(left_out ? fmt::format("filters leave out {}; only an `ignore` in the mapping may drop a topic", topic)
                   : tried.refusal);

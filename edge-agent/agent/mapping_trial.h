@@ -1,6 +1,7 @@
 #pragma once
 // A new mapping on trial, with the former one behind it. Whatever the new one fails on, the former one translates, so
 // a trial loses nothing. The first such message ends the trial. Driver's thread.
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -18,8 +19,12 @@ struct TrialResult {
 
 class MappingTrial {
  public:
+  // Why the events of a delivery cannot be stored; empty: they can.
+  using Objection = std::function<std::string_view(std::span<const Translated>)>;
+
   // `translator` changes to `tried` at once. `filters`: what the input will subscribe to afterwards; empty: all.
-  MappingTrial(Translator& translator, std::shared_ptr<const Mapping> tried, std::vector<std::string> filters);
+  MappingTrial(Translator& translator, std::shared_ptr<const Mapping> tried, std::vector<std::string> filters,
+               Objection objection = {});
 
   // As Translator::translate().
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
@@ -39,6 +44,7 @@ class MappingTrial {
   Translator& translator_;
   std::shared_ptr<const Mapping> other_;  // the one that the translator does not have
   const std::vector<std::string> filters_;
+  const Objection objection_;
   bool judging_ = true;
   TrialResult result_;
 };

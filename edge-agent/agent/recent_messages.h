@@ -19,6 +19,8 @@ class RecentMessages {
   explicit RecentMessages(std::size_t bytes_max) : bytes_max_(bytes_max) {}
   // Keeps it without the mapping's secrets, or not at all: another mapping could show every byte.
   void add(const Mapping& mapping, std::string_view topic, const Payload& payload);
+  // The mapping has changed, and may ignore other topics or have more secrets.
+  void sift(const Mapping& mapping);
   const std::deque<Message>& all() const { return messages_; }
 
  private:

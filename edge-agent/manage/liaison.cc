@@ -24,7 +24,7 @@ Remarks remarks_of(const http::Readiness& readiness, const AgentConfig& own) {
   Remarks all;
   for (const auto& [subject, text] : readiness.reasons()) all.problems.push_back({subject, without_secrets(text, own)});
   for (const auto& [subject, texts] : readiness.notes())
-    for (const std::string& text : texts) all.notes.push_back({subject, text});
+    for (const std::string& text : texts) all.notes.push_back({subject, without_secrets(text, own)});
   return all;
 }
 

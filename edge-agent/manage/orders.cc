@@ -8,6 +8,7 @@
 #include "common/enrol/signed.h"
 #include "common/io/files.h"
 #include "edge-agent/manage/replay.h"
+#include "edge-agent/manage/shown_settings.h"
 
 namespace edgelog::agent {
 namespace {
@@ -38,7 +39,7 @@ Orders::Orders(const AgentConfig& own, enrol::Key authority)
       running_(own_plan(own)) {
   std::string why = book_.damage();
   if (const auto& good = book_.good()) {
-    if (auto plan = make_plan(own_, running_, good->order.bundle))
+    if (auto plan = make_plan(own_, {}, good->order.bundle))
       running_ = std::move(*plan);
     else
       why = plan.error().what;
@@ -86,6 +87,7 @@ void Orders::receive(std::string_view signed_text) {
 Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle) const {
   auto plan = make_plan(own_, running_, bundle);
   TRY(plan);
+  const std::vector<std::string> tested = tested_inputs(running_, *plan);
   Checked checked{std::move(*plan)};
   for (const InputConfig& input : checked.plan.inputs) {
     const Intake* const intake = ports_->inputs.intake(input.name);
@@ -94,7 +96,7 @@ Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle) const {
         replay(*intake, input.mapping, input.kind == "mqtt" ? filters_of(input) : std::vector<std::string>{},
                ports_->driver.now().wall);
     if (!result.failure.empty()) return Error{Code::invalid, fmt::format("input {}: {}", input.name, result.failure)};
-    checked.replayed += result.mapped;
+    if (listed(tested, input.name)) checked.replayed += result.mapped;
   }
   return checked;
 }
@@ -135,7 +137,7 @@ std::string Orders::backlog_in_the_way() const {
   for (const StreamStatus& stream : ports_->driver.core().status()) {
     const StreamSettings& now = settings_in(running_, stream.state.topic, own_.core.defaults);
     const StreamSettings& next = settings_in(trial_->checked.plan, stream.state.topic, own_.core.defaults);
-    const bool tighter = next.bytes_max < now.bytes_max || next.when_full != now.when_full;
+    const bool tighter = next.bytes_max < now.bytes_max;
     const bool waited = stream.state.oldest_ms >= 0 &&
                         ports_->driver.now().wall.value() - stream.state.oldest_ms > to_millis(next.age_max) / 2;
     if ((tighter && stream.state.bytes > next.bytes_max / 2) || (next.age_max < now.age_max && waited))
@@ -166,7 +168,10 @@ void Orders::finish(const TrialResult& result) {
   if (!result.refusal.empty()) return revert(result.refusal);
   trial_->waits = backlog_in_the_way();
   if (!trial_->waits.empty()) return;
-  const auto messages = static_cast<std::int64_t>(trial_->checked.replayed + result.mapped);
+  auto messages = static_cast<std::int64_t>(trial_->checked.replayed);
+  for (const std::string& name : tested_inputs(running_, trial_->checked.plan))
+    if (const Intake* const intake = ports_->inputs.intake(name))
+      messages += static_cast<std::int64_t>(intake->trial_result().mapped);
   if (const Status stored = book_.succeed(messages); !stored) return revert(stored.error().what);
   LOG(info, "order {} is applied, after {} messages", book_.last()->order.serial, messages);
   running_ = std::move(trial_->checked.plan);
@@ -191,6 +196,7 @@ void Orders::report() {
     shown.last.state = fleet::OrderState::waiting;
     shown.last.reason = trial_->waits;
   }
+  shown.last.reason = without_secrets(std::move(shown.last.reason), own_);
   ports_->reporter.show(shown);
 }
 

@@ -9,6 +9,7 @@
 #include "common/fleet/records.h"
 #include "edge-agent/adapters/agent_config_checks.h"
 #include "edge-agent/adapters/site_inputs.h"
+#include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/topic_filters.h"
 #include "edge-agent/mappings/bundle_mapping.h"
 
@@ -16,7 +17,6 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t planned_inputs_max = 32;
-constexpr std::int64_t stream_bytes_min = 1 << 20;
 
 template <class... T>
 Error refusal(fmt::format_string<T...> format, T&&... values) {
@@ -65,12 +65,14 @@ Result<InputConfig> new_subscriber(const AgentConfig& own, const fleet::BundleIn
     input.user = known->user;
     input.password = known->password;
     input.server_tls = known->server_tls;
-    input.mapping.secrets = known->mapping.secrets;
   } else if (std::ranges::none_of(own.manage.servers,
                                   [&](const auto& address) { return is_at(address, input.host, input.port); })) {
     return refusal("the site's file allows no input at {}:{}; add that to manage.servers there", input.host,
                    input.port);
   }
+  for (const InputConfig& other : own.inputs)
+    if (share_a_server(input, other))
+      std::ranges::copy(other.mapping.secrets, std::back_inserter(input.mapping.secrets));
   return input;
 }
 
@@ -95,6 +97,31 @@ Status check_source(const Mapping& own, const Mapping& next, bool ships, bool is
   return Ok{};
 }
 
+bool reads_alike(const TopicRule& a, const TopicRule& b) {
+  return a.binary == b.binary && a.xml == b.xml && a.sparkplug == b.sparkplug && a.columns == b.columns;
+}
+
+// Secrets are found by their names. A rule that reads the same payloads in another form would not see those.
+Status check_secrets(const Mapping& own, const Mapping& next) {
+  if (own.secrets.empty()) return Ok{};
+  for (const TopicRule& rule : next.topics) {
+    const auto is_same = [&](const TopicRule& other) {
+      return other.pattern.text() == rule.pattern.text() && reads_alike(other, rule);
+    };
+    if (rule.ignore || std::ranges::any_of(own.topics, is_same)) continue;
+    for (const TopicRule& other : own.topics) {
+      const bool hides_names =
+          rule.binary || !rule.columns.empty() || (other.xml && !rule.xml) || any_is_secret(own.secrets, other.columns);
+      if (hides_names && !reads_alike(other, rule) && filters_meet(other.pattern.filter(), rule.pattern.filter()))
+        return refusal(
+            "'{}' reads payloads in a form in which the site's secrets would not be found; only the site's "
+            "file can change that",
+            rule.pattern.text());
+    }
+  }
+  return Ok{};
+}
+
 Status change_input(InputConfig& input, const fleet::BundleInput& wish, const fleet::Bundle& bundle, bool is_new) {
   if (wish.time_zone) input.time_zone = *wish.time_zone;
   if (wish.mapping) {
@@ -102,6 +129,7 @@ Status change_input(InputConfig& input, const fleet::BundleInput& wish, const fl
     TRY(mapping);
     const bool ships = !fleet::is_mapping_file(*wish.mapping);
     TRY(check_source(input.mapping, *mapping, ships, is_new));
+    if (!ships) TRY(check_secrets(input.mapping, *mapping));
     input.mapping = std::move(*mapping);
     input.mapping_source = ships ? *wish.mapping : fleet::short_hash(bundle.files.at(*wish.mapping));
   }
@@ -118,16 +146,29 @@ Status change_input(InputConfig& input, const fleet::BundleInput& wish, const fl
   return Ok{};
 }
 
-// That is also what renaming comes to.
-Status check_no_doubles(const InputConfig& added, const std::vector<InputConfig>& others) {
-  for (const InputConfig& other : others) {
-    if (other.name == added.name || !share_a_server(added, other)) continue;
-    for (const std::string& theirs : filters_of(other))
-      for (const std::string& filter : filters_of(added))
-        if (filters_meet(filter, theirs))
-          return refusal("input {} reads {} there already, so events would come twice; an input keeps its name",
-                         other.name, theirs);
-  }
+// A filter of `other` whose messages `input` gets too; empty: there is none.
+std::string shared_filter(const InputConfig& input, const InputConfig& other) {
+  if (other.name == input.name || !share_a_server(input, other)) return {};
+  for (const std::string& theirs : filters_of(other))
+    for (const std::string& filter : filters_of(input))
+      if (filters_meet(filter, theirs)) return theirs;
+  return {};
+}
+
+bool overlap_in(const AgentConfig& own, const std::string& one, const std::string& other) {
+  const auto a = std::ranges::find(own.inputs, one, &InputConfig::name);
+  const auto b = std::ranges::find(own.inputs, other, &InputConfig::name);
+  return a != own.inputs.end() && b != own.inputs.end() && !shared_filter(*a, *b).empty();
+}
+
+// An input that reads another's topics doubles its events, or makes dead letters of its secrets. That is also what
+// renaming comes to.
+Status check_no_doubles(const AgentConfig& own, const InputConfig& input, const std::vector<InputConfig>& others) {
+  for (const InputConfig& other : others)
+    if (const std::string theirs = shared_filter(input, other);
+        !theirs.empty() && !overlap_in(own, input.name, other.name))
+      return refusal("input {} reads {} there already, so events would come twice; an input keeps its name", other.name,
+                     theirs);
   return Ok{};
 }
 
@@ -168,9 +209,8 @@ class Planner {
     const InputConfig& input = *std::ranges::find(plan_.inputs, name, &InputConfig::name);
     if (const std::string stream = impossible_stream(input.mapping, own_.site); !stream.empty())
       return refusal("its mapping makes '{}' at this site, which is no name for a topic", stream);
-    if (std::ranges::count(own_.inputs, name, &InputConfig::name) > 0) return Ok{};
-    TRY(check_no_doubles(input, plan_.inputs));
-    return check_no_doubles(input, running_.inputs);  // they stay for the trial
+    TRY(check_no_doubles(own_, input, plan_.inputs));
+    return check_no_doubles(own_, input, running_.inputs);  // they stay for the trial
   }
 
   Status plan_stream(const fleet::BundleStream& wish) {
@@ -184,13 +224,13 @@ class Planner {
       stream.when_full = *wish.when_full == "block"         ? WhenFull::block
                          : *wish.when_full == "drop-newest" ? WhenFull::drop_newest
                                                             : WhenFull::drop_oldest;
-    const bool drops = stream.when_full != WhenFull::block;
-    if (stream.age_max < own.age_max ||
-        (drops && (own.when_full == WhenFull::block || stream.bytes_max < own.bytes_max)))
+    // A stream that blocks sooner loses events too: its input waits, and the devices' server keeps only so many.
+    if (stream.age_max < own.age_max || stream.when_full != own.when_full)
       return refusal("it would drop events that the site's file keeps; only that file can allow this");
-    const std::int64_t least = std::max(stream_bytes_min, std::int64_t{2} * own_.core.event_bytes_max);
-    if (stream.bytes_max < std::min(least, own.bytes_max))
-      return refusal("bytes: expected at least {}, so that large events fit", least);
+    if (stream.bytes_max < own.bytes_max)
+      return refusal(
+          "bytes: expected at least {}, as in the site's file; with less, an outage would lose events sooner",
+          config::write_bytes(config::ByteSize{own.bytes_max}));
     return Ok{};
   }
 
@@ -209,6 +249,18 @@ Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundl
     if (!listed(mapping->secrets, secret)) mapping->secrets.push_back(secret);
   if (!input.time_zone.empty()) mapping->time.zone = TimeZone::load(input.time_zone);
   return mapping;
+}
+
+std::vector<std::string> tested_inputs(const Plan& running, const Plan& next) {
+  std::vector<std::string> all, changed;
+  for (const InputConfig& input : next.inputs) {
+    const auto before = std::ranges::find(running.inputs, input.name, &InputConfig::name);
+    const bool same = before != running.inputs.end() && before->mapping_source == input.mapping_source &&
+                      before->filters == input.filters && before->time_zone == input.time_zone;
+    all.push_back(input.name);
+    if (!same) changed.push_back(input.name);
+  }
+  return changed.empty() ? all : changed;
 }
 
 Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle) {

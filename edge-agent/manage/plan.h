@@ -18,8 +18,12 @@ struct Plan {
 
 inline Plan own_plan(const AgentConfig& own) { return {own.inputs, own.core.streams}; }
 
-// `running` has the inputs that earlier orders have added. Code::invalid says what the site refuses, and why.
+// `running` has the inputs that stay open during the trial; at a start there are none. Code::invalid says what the site
+// refuses, and why.
 Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle);
+
+// The inputs whose messages put `next` to the test: those that it adds or changes, or else all.
+std::vector<std::string> tested_inputs(const Plan& running, const Plan& next);
 
 // The mapping `name`, which ships or is a file of the bundle, as it would replace `input`'s. It keeps the secrets.
 Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundle, const std::string& name);

@@ -70,6 +70,39 @@ class Trials(ManagedWorld):
         self.assert_nothing_lost()
 
 
+class Rollouts(ManagedWorld):
+    def open_orders(self):
+        return [key for key, value in dict(self.records('edgelog.sites')).items() if key.startswith('order/') and value]
+
+    def test_a_busy_input_proves_nothing_about_an_idle_one(self):
+        web = f'[[input]]\nname = "web"\nkind = "http"\nlisten = "127.0.0.1:{self.next_port()}"\n'
+        site = self.site('a1', self.subscriber() + web).start()
+        self.until(site.ready, 'the input has subscribed')
+        self.publish(self.device(), 'events/doors/front', {'count': 1})
+        self.await_events('doors', 1)
+        for name, messages in (('web', 0), ('site', 1)):
+            self.write_fleet([site], OWN.replace('site', name), own=RENAMES)
+            self.apply(0)
+            self.assertEqual(site.last_order()['messages'], messages)
+
+    def test_going_back_leaves_nothing_of_a_bad_bundle(self):
+        site, away = self.site('a1').start(), self.site('a2').start()
+        away.process.stop()
+        self.until(lambda: not self.is_online('a2'), 'a2 is offline')
+        self.write_fleet([site, away], OWN, own=RENAMES)
+        self.assertIn('1 accepted, 1 offline', self.apply(3, '--dry-run'))
+        self.assertIn('1 applied, 1 queued', self.apply(3, '--allow-idle'))
+        self.write_fleet([site, away], OWN + 'port = 1\n')
+        self.assertIn('withdrew 1 open order', self.apply(1))
+        self.assertEqual(self.open_orders(), ['order/a1'])
+        self.assertIn('New settings failed', self.edgelog('status').stdout)
+        self.write_fleet([site], OWN)
+        self.apply(0)
+        self.assertNotIn('New settings failed', self.edgelog('status').stdout)
+        (self.fleet / 'sites.csv').write_text('agent,bundle\na1,\na2,\n')
+        self.assertRegex(self.apply(1), 'a1: skipped: .*still runs b(.|\n)*1 skipped, 1 without a bundle')
+
+
 class Stops(ManagedWorld):
     def test_every_start_runs_the_last_good_order(self):
         site = self.site('a1').start()
@@ -92,6 +125,18 @@ class Stops(ManagedWorld):
         site.start()
         self.until(lambda: 'runs its own file' in str(site.report()['problems']), 'the site says why')
         self.assertNotIn('running', site.report())
+
+    def test_topics_that_orders_have_moved_stay_there_after_a_start(self):
+        site = self.site('a1').start()
+        narrow = '[[input]]\nname = "site"\nfilters = ["events/doors/+"]\n'
+        added = '[[input]]\nname = "lifts"\nport = "${hub}"\nmapping = "json"\nfilters = ["events/lifts/+"]\n'
+        for settings in (narrow, narrow + added):
+            self.write_fleet([site], settings)
+            self.apply(0)
+        good = site.report()['running']
+        site.process.kill()
+        site.start()
+        self.assertEqual(site.report().get('running'), good)
 
     def test_a_renamed_input_gets_the_messages_that_waited_for_it(self):
         site = self.site('a1', managed=False).start()

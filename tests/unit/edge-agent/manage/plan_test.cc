@@ -97,10 +97,40 @@ TEST_F(PlanTest, AMappingCannotPublishRenumberOrDisclose) {
 TEST_F(PlanTest, NoStreamDropsSoonerThanTheSitesFileSays) {
   for (const char* line : {"when_full = 'drop-oldest'", "when_full = 'drop-newest'", "age = '1d'"})
     EXPECT_THAT(refusal(std::string("[stream.doors]\n") + line), HasSubstr("would drop events")) << line;
-  EXPECT_THAT(refusal("[stream.doors]\nbytes = 100"), HasSubstr("bytes: expected at least"));
+  for (const char* line : {"bytes = 100", "bytes = '8MiB'"})
+    EXPECT_THAT(refusal(std::string("[stream.doors]\n") + line), HasSubstr("bytes: expected at least 256MiB")) << line;
   EXPECT_THAT(refusal("[stream.doors]\nlinger = '2h'"), HasSubstr("at most 1h"));
   EXPECT_THAT(refusal("[stream.'edgelog.gaps']\npriority = 1"), HasSubstr("a topic for events"));
   EXPECT_EQ(plan("[stream.doors]\nbytes = '1GiB'")->streams.at("doors").bytes_max, 1 << 30);
+}
+
+TEST_F(PlanTest, NoOtherFormOfPayloadGetsAroundTheSecrets) {
+  const std::string input = "[[input]]\nname = 'site'\nmapping = 'm.toml'";
+  for (const char* form : {"payload = 'binary'\n", "columns = ['all']\n"}) {
+    EXPECT_THAT(refusal(input, std::string("[[topic]]\npattern = 'zigbee2mqtt/{device}'\n") + form),
+                HasSubstr("secrets would not be found"));
+    EXPECT_EQ(refusal(input, std::string(one_rule) + form), "accepted");
+  }
+}
+
+TEST_F(PlanTest, AnInputOfTheSiteCannotTakeAnothersTopics) {
+  own.inputs.push_back(plan("[[input]]\nname = 'second'\nmapping = 'm.toml'")->inputs.back());
+  running = own_plan(own);
+  const std::string second = "[[input]]\nname = 'second'\n";
+  EXPECT_THAT(refusal(second + "filters = ['#']"), HasSubstr("input site reads zigbee2mqtt/"));
+  EXPECT_THAT(refusal(second + "mapping = 'zigbee2mqtt'"), HasSubstr("events would come twice"));
+  own.inputs.back().filters = {"#"};
+  running = own_plan(own);
+  EXPECT_EQ(refusal(second + "filters = ['#']"), "accepted");
+}
+
+TEST_F(PlanTest, ACellIsReadAsSpreadsheetsSaveItOrNamed) {
+  const auto with = [this](const std::string& cell) {
+    const auto made = make_plan(own, running, {"b", "[[input]]\nname = 'site'\nport = '${hub}'", {}, {{"hub", cell}}});
+    return made ? "accepted" : made.error().what;
+  };
+  EXPECT_EQ(with("1883.0"), "accepted");
+  EXPECT_THAT(with("#N/A"), HasSubstr("sites.csv makes it \"#N/A\""));
 }
 
 TEST_F(PlanTest, TheShownSettingsHoldNoSecretAndAreABundle) {

@@ -65,6 +65,35 @@ TEST_F(TrialTest, FiltersCannotDropATopicInSilence) {
   EXPECT_THAT(bench.intake->trial_result().failure, testing::StartsWith("filters leave out d/2"));
 }
 
+std::shared_ptr<const Mapping> mapping_of(const std::string& rules) {
+  const auto document = config::Document::from_text("mapping = 1\nname = 'tried'\n" + rules, "tried.toml");
+  return std::make_shared<const Mapping>(*read_mapping(*document));
+}
+
+TEST(Trial, AMappingCannotUseUpTheSitesStreams) {
+  Config config;
+  config.streams_max = 16;
+  Bench bench(former_rules, config);
+  bench.intake->begin_trial(
+      mapping_of("[[topic]]\npattern = 'd/{device}'\n[[topic.event]]\nstream = 's{topic.device}'"), {});
+  for (int device = 0; device < 30; ++device) bench.deliver("d/" + std::to_string(device), R"({"a":1})");
+  EXPECT_THAT(bench.stored(), testing::AllOf(testing::SizeIs(30), testing::Each(testing::EndsWith(R"( {"a":1})"))));
+  EXPECT_THAT(bench.intake->trial_result().failure, testing::EndsWith("cannot be stored: too many streams"));
+}
+
+TEST(Recent, NothingIsKeptThatTheRunningMappingHides) {
+  const std::string rule = "[[topic]]\npattern = 'd/{device}'\n", event = "[[topic.event]]\nstream = 'doors'\n";
+  RecentMessages recent(64 << 10);
+  recent.add(*mapping_of("secrets = ['pin']\n" + rule + "columns = ['door', 'pin']\n" + event), "d/1",
+             {as_bytes(std::string_view("front,1234"))});
+  EXPECT_TRUE(recent.all().empty());
+  for (const char* topic : {"d/1", "d/set"})
+    recent.add(*mapping_of(rule + event), topic, {as_bytes(std::string_view(R"({"a":1,"pin":1234})"))});
+  recent.sift(*mapping_of("secrets = ['pin']\n[[topic]]\npattern = 'd/set'\nignore = true\n" + rule + event));
+  ASSERT_EQ(recent.all().size(), 1U);
+  EXPECT_EQ(recent.all().front().payload, R"({"a":1})");
+}
+
 TEST(Renaming, AnInputIsKnownAgainByItsPlace) {
   const Folder folder;
   const std::string path = folder.path + "/sessions.json";
