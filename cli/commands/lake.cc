@@ -59,6 +59,24 @@ Result<std::vector<std::string>> lakes_of(Cluster& cluster, const std::string& t
   return lakes;
 }
 
+// Unlike the committed ends, these lie above the events that wait behind another producer's open transaction.
+Result<Offsets> written_ends(Cluster& cluster, const std::string& name) {
+  Offsets ends;
+  TRY(cluster.retrying([&]() -> Status {
+    const auto found = cluster.topic(name);
+    if (!found) return found.error();
+    std::vector<Topic> topic{*found};
+    add_offsets(cluster, topic);
+    ends.clear();
+    for (const Partition& partition : topic[0].partitions) {
+      if (partition.offline()) return Error{Code::timeout, fmt::format("a partition of {} is offline", name)};
+      ends.push_back(partition.end);
+    }
+    return Ok{};
+  }));
+  return ends;
+}
+
 // Reads the topic of requests from `from` to its present end.
 Status read_erasures(Cluster& cluster, std::int64_t& from, const Reader::Visit& visit) {
   const auto ranges = ranges_since(cluster, lake::erasures_topic, at_start);
@@ -146,8 +164,11 @@ Status report_erasure(const Call& call, const Erasure& erasure, const LakeReplie
         fmt::format("Erased {} of {} from the lake {}.", plural(reply.rows, "row"), erasure.topic, name));
     for (const auto& [column, count] : reply.elsewhere) {
       elsewhere += count;
-      sentences.push_back(fmt::format("The value is still in the column {} of {}; --anywhere erases those too.", column,
-                                      plural(count, "row")));
+      const bool is_name = column == lake::column_names;
+      if (count > 0)
+        sentences.push_back(fmt::format("The value is still in {} of {}; --anywhere erases those too.",
+                                        is_name ? "a field's name" : "the column " + column, plural(count, "row")));
+      if (is_name) sentences.emplace_back("The value stays in the name of a column, since names are never erased.");
     }
   }
   sentences.push_back(log.sentence);
@@ -185,7 +206,8 @@ Status lake_erase(Call& call) {
       "This erases from the lake {} every row of {} {}. That cannot be undone.", joined(erasure->lakes), erasure->topic,
       erasure->anywhere ? fmt::format("that has the word \"{}\" anywhere", erasure->value)
                         : fmt::format("whose {} is \"{}\"", erasure->field, erasure->value))));
-  const auto ends = offsets_at(cluster, erasure->topic, at_end);
+  TRY(cluster.refresh());  // The topic may have got partitions while the question waited.
+  const auto ends = written_ends(cluster, erasure->topic);
   if (!ends) return ends.error();
   const LogRemains remains = remains_in_log(topic[0]);
   std::int64_t read_to = 0;

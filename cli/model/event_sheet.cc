@@ -19,13 +19,19 @@ std::string_view header_of_event(const Event& event, std::string_view wanted) {
   return {};
 }
 
-// The device's time if its clock can be trusted, otherwise when the agent took the event.
-std::int64_t happened_at_ms(const Event& event) {
+std::int64_t header_ms(const Event& event, std::string_view header, std::int64_t otherwise) {
   constexpr std::int64_t year_10000_ms = 253'402'300'800'000;
+  const auto ms = text::to_number<std::int64_t>(header_of_event(event, header));
+  return ms && *ms >= 0 && *ms < year_10000_ms ? *ms : otherwise;
+}
+
+// When the agent took the event, which the record's timestamp no longer says once it was stamped again.
+std::int64_t arrived_at_ms(const Event& event) { return header_ms(event, uplink::header_taken, event.time_ms); }
+
+// The device's time if its clock can be trusted.
+std::int64_t happened_at_ms(const Event& event) {
   const bool trusted = header_of_event(event, "edgelog.clock") == "ok";
-  const auto ms =
-      text::to_number<std::int64_t>(header_of_event(event, trusted ? "edgelog.time" : uplink::header_taken));
-  return ms && *ms >= 0 && *ms < year_10000_ms ? *ms : event.time_ms;
+  return trusted ? header_ms(event, "edgelog.time", arrived_at_ms(event)) : arrived_at_ms(event);
 }
 
 void add_json_member(std::string& object, std::string_view name, std::string_view json) {
@@ -83,7 +89,10 @@ Status EventSheet::write_row(const Event& event, csv::Writer& out) {
   const std::string key = event.key.value_or("");
   std::string_view device = key;
   const std::string_view site = key.find('/') == std::string::npos ? "" : text::take_until(device, '/');
-  out.text(options_.time_text(happened_at_ms(event))).text(options_.time_text(event.time_ms)).text(site).text(device);
+  out.text(options_.time_text(happened_at_ms(event)))
+      .text(options_.time_text(arrived_at_ms(event)))
+      .text(site)
+      .text(device);
   if (options_.with_places) {
     std::string headers;
     for (const auto& [name, value] : event.headers)

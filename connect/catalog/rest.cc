@@ -26,6 +26,15 @@ http::Answer storage_trouble(std::string_view cause) {
                     "The lake's storage cannot be read. The log of edgelog-connect says why.");
 }
 
+// PyIceberg and Spark split topics.building.doors at each dot, and send all but the last part as a nested namespace.
+TableName table_named(std::string_view space, const std::string& last_part) {
+  constexpr char between_parts = '\x1f';
+  TableName table{std::string(text::take_until(space, between_parts)), {}};
+  while (!space.empty()) table.name.append(text::take_until(space, between_parts)) += '.';
+  table.name += last_part;
+  return table;
+}
+
 // One request whose token is known.
 struct RestCall {
   const http::Request& request;
@@ -108,7 +117,7 @@ http::Answer serve_rest(const http::Request& request, const Tokens& tokens, buck
     return json_answer(request.parameter("parent").empty() ? R"({"namespaces":[["edgelog"],["topics"]]})"
                                                            : R"({"namespaces":[]})");
   const RestCall call{request, *token, store, limits, settings};
-  if (path.size() == 4) return call.load_table({path[1], path[3]});
+  if (path.size() == 4) return call.load_table(table_named(path[1], path[3]));
   if (path[1] != topics_space && path[1] != sites_table.space)
     return rest_error(404, "NoSuchNamespaceException", "The namespaces are topics and edgelog.");
   if (path.size() == 3) return call.list_tables(path[1]);

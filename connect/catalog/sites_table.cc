@@ -31,6 +31,12 @@ lake::Rows rows_of_sites(const std::vector<SiteRow>& sites, WallMillis since, st
     rows.set_text(6, topics);
     rows.end_row();
   }
+  if (!sites.empty()) return rows;
+  // An empty table would say that no site owes events.
+  rows.set_integer(3, 0);
+  rows.set_text(5, "the first heartbeat of an agent");
+  rows.set_text(6, topics);
+  rows.end_row();
   return rows;
 }
 
@@ -40,10 +46,12 @@ SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, b
     : store_(store), limits_(limits) {
   std::ranges::sort(topics);
   topics_ = fmt::format("{}", fmt::join(topics, ","));
-  first_line_ = "edgelog-agents 1 " + topics_;
 }
 
-Result<Claims> SitesTable::load() {
+Result<Claims> SitesTable::load(std::vector<std::string> uuids) {
+  std::ranges::sort(uuids);
+  first_line_ = fmt::format("edgelog-agents 1 {} {}", topics_, fmt::join(uuids, ","));
+  stored_.reset();
   Claims claims;
   const auto object = store_.get(agent_claims_key, {}, limits_);
   if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();

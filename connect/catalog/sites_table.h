@@ -13,8 +13,9 @@ class SitesTable {
  public:
   SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits);
 
-  // Claims that were made for other topics are void.
-  Result<Claims> load();
+  // Claims that were made for other topics, or for other tables of them, are void. `uuids` names the tables, here and
+  // for every store() that follows.
+  Result<Claims> load(std::vector<std::string> uuids);
   // `since`: events from before it may be missing, because retention took them before the lake did. 0: none are.
   // Nothing is written if nothing has changed.
   Status store(const Claims& claims, WallMillis since, WallMillis now);

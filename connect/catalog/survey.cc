@@ -37,6 +37,7 @@ Result<SurveyClients> open_survey_clients(const lake::Settings& lake, const rdka
 
 struct SurveyedTable {
   std::string topic;
+  std::optional<std::string> uuid = {};  // It is empty while there is no table, and unknown before the first look.
   Currency currency = {};
   lake::Totals totals = {};
   WallMillis missing_at = {};
@@ -107,6 +108,11 @@ Status Survey::note_claims() {
 Status Survey::survey_table(SurveyedTable& table) {
   const auto newest = lake::load_newest(*clients_.store, lake::topic_prefix(table.topic), limits());
   if (!newest) return newest.error();
+  // A table that was moved away and begins again lacks the events that were proved to be in it.
+  if (const std::string uuid = *newest ? (*newest)->metadata.uuid : ""; table.uuid != uuid) {
+    table = {table.topic, uuid};
+    took_over_ = false;
+  }
   Offsets stored, ends;
   if (const std::optional<lake::Version>& version = *newest) {
     has_lake_ = true;
@@ -146,10 +152,16 @@ Claims Survey::proved_claims() {
 Status Survey::store_sites() {
   if (!has_lake_) return Ok{};  // The writer prepares the folder and checks the bucket first.
   if (!took_over_) {
-    auto earlier = sites_.load();
+    std::vector<std::string> uuids;
+    for (const SurveyedTable& table : tables_) {
+      if (!table.uuid) return Ok{};  // The round reports why.
+      uuids.push_back(*table.uuid);
+    }
+    auto earlier = sites_.load(std::move(uuids));
     if (!earlier) return earlier.error();
     proved_ = std::move(*earlier);
     took_over_ = true;
+    next_store_ = {};
   }
   const Claims claims = proved_claims();
   if (io::boottime_now() < next_store_) return Ok{};

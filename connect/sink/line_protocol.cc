@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "connect/core/fit.h"
@@ -49,10 +50,13 @@ std::string allowed_field_name(std::string_view name) {
   return expressible_name(name) + (taken ? "_field" : "");
 }
 
-// A float would round a long integer, such as a card's number, so that is kept as text.
+// A float would round a long integer, such as a card's number, so that is kept as text. A fraction is a reading,
+// which must stay in its series however many digits it has.
 std::string_view line_type_of(const json::Value& value) {
   if (value.kind == json::Kind::boolean) return "boolean";
-  return value.kind == json::Kind::number && double_keeps(value.text) ? "float" : "string";
+  if (value.kind != json::Kind::number) return "string";
+  const bool is_fraction = value.text.find('.') != std::string_view::npos && text::to_number<double>(value.text);
+  return is_fraction || double_keeps(value.text) ? "float" : "string";
 }
 
 // Takes everything up to and including `mark` off `rest`, and returns what stood before the mark.

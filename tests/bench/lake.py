@@ -175,14 +175,15 @@ def judge(what: str, figure: str, goal: str, met: bool) -> None:
 
 
 def simulated_year(bin_dir: Path) -> None:
-    """The unit test prints its figures. It commits each hour here, and each minute in the test lake.year."""
+    """The unit test prints its figures. It commits every two hours here, and each minute in the test lake.year."""
     test = bin_dir.parent / 'tests/test_connect_lake_tables'
     if not test.exists():
         say(f'simulated year: not run, because {test} is not built; ./run test builds it')
         return
     done = subprocess.run([test, '--gtest_filter=*AYear*'], capture_output=True, text=True, check=False)
     figures = [line for line in done.stdout.splitlines() if 'commit' in line and not line.startswith('[')]
-    judge('simulated year', '; '.join(figures), 'fewer than 200 files and steady costs', bool(figures) and not done.returncode)
+    goal = 'fewer than 200 files, and a last week with under 1.1 times the requests and 1.5 times the bytes of the second'
+    judge('simulated year', '; '.join(figures), goal, bool(figures) and not done.returncode)
 
 
 def main() -> int:

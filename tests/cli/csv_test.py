@@ -29,8 +29,8 @@ class Csv(unittest.TestCase):
         world.topic('rooms', [
             {'key': 'ams/hall/1', 'value': '{"t":-3.50,"name":"Küche, \\"alt\\"","open":true}', 'timestamp': NOON + 5000,
              'headers': {'edgelog.time': str(NOON), 'edgelog.clock': 'ok'}},
-            {'key': 'lone', 'value': '{"t":null,"site":"x","more":{"a":[1]},"card":90071992547409931}', 'timestamp': NOON + 6000,
-             'headers': {'edgelog.time': '5', 'edgelog.clock': 'unset'}}])
+            {'key': 'lone', 'value': '{"t":null,"site":"x","more":{"a":[1]},"card":90071992547409931}', 'timestamp': NOON + 9000,
+             'headers': {'edgelog.time': '5', 'edgelog.clock': 'unset', 'edgelog.taken': str(NOON + 6000)}}])
         first, second = export('rooms')
         self.assertEqual(
             first,

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import re
+import shutil
 import ssl
 import subprocess
 import sys
@@ -179,6 +180,15 @@ class Catalogs(Lake):
         answer = lake_readers.shell_with_duckdb(lake['commands'][1], self.folder / 'analyst', queries)
         self.assertRegex(answer, r'(?s)celsius.*21\.5.*slow-agent +│ its backlog')
 
+    def test_a_topic_with_dots_has_the_name_that_python_expects(self):
+        self.worker.process.stop()
+        self.world.create('house.1.doors')
+        self.world.produce('house.1.doors', [('ams/d', {'n': 1})])
+        self.worker = self.start_worker(['house.1.doors'])
+        self.await_rows(1)
+        self.assertEqual([row['n'] for row in lake_readers.pyiceberg_rows(self.place('topics.house.1.doors'))], [1])
+        self.assertEqual(self.ask('/v1/namespaces/topics%1Fhouse%1F1/tables/doors', CLIMATE)[0], 404)
+
     def test_without_serving_files_it_gives_out_no_keys(self):
         self.worker.process.stop()
         self.worker.file.write_text(self.worker.file.read_text().replace('tokens_file', 'serve_files = false\ntokens_file'))
@@ -196,7 +206,10 @@ class Catalogs(Lake):
 class Completeness(Lake):
     def sites(self):
         """The minute until which each site is complete."""
-        if self.ask('/v1/namespaces/edgelog/tables/sites')[0] != 200:
+        try:
+            if self.ask('/v1/namespaces/edgelog/tables/sites')[0] != 200:
+                return None
+        except ConnectionRefusedError:  # The worker is still starting.
             return None
         rows = lake_readers.duckdb_rows(self.place('edgelog.sites', CLIMATE), 'SELECT * FROM {table}')
         noon = datetime.fromtimestamp(NOON / 1000, UTC)
@@ -232,6 +245,20 @@ class Completeness(Lake):
 
         self.world.produce('edgelog.fleet', [('a', None), ('c', None)])
         self.world.expect(self.sites, {'rtm': 20})
+
+    def test_neither_an_unknown_fleet_nor_a_table_that_begins_again_is_complete(self):
+        self.world.expect(self.sites, {None: None})
+        self.world.create('edgelog.fleet', **{'cleanup.policy': 'compact'})
+        self.world.produce('edgelog.fleet', [heartbeat('a', 11)])
+        self.world.expect(self.sites, {'ams': 10})
+        self.worker.process.stop()
+        doors = self.folder / 'a lake/topics/doors'
+        shutil.rmtree(doors / 'metadata')  # The writer waits until the rest is gone too.
+        self.worker.start()
+        self.world.expect(self.sites, {'ams': None})
+        doors.rename(self.folder / 'moved')
+        self.world.expect(self.sites, {'ams': 10})
+        self.assertEqual(len(lake_readers.pyiceberg_rows(self.place('topics.doors'))), 100)
 
     def test_claims_outlast_a_restart_but_not_a_new_topic(self):
         self.world.create('edgelog.fleet', **{'cleanup.policy': 'compact'})

@@ -79,7 +79,8 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         self.world.produce('rooms', [
             ('a b,c=d/e\\', '{"t":21,"note":' + json.dumps(text) + ',"x y,z=":1,"q\\"\\n":2,"time":3,"site":"s","_id":4,"":5}'),
             ('lone', '{"t":"unavailable","known":7,"card":9007199254740993,"more":{"a":[1]},"none":null,"d":1,"d":2}'),
-            (None, '{}'), ('a/b', 'no JSON'), ('a/' + 'x' * 70_000, '{"t":1}'), ('a/b', '{"t":-2.5e1}')], headers=AT_NOON)
+            (None, '{}'), ('a/b', 'no JSON'), ('a/' + 'x' * 70_000, '{"t":1}'),
+            ('a/b', '{"t":-2.5000000000000000001e1}')], headers=AT_NOON)
         worker = self.sink('rooms').start()
         self.world.wait(lambda: worker.metric('records_total', 'charts') == 4, 'the points')
         points = self.query(f'SELECT * FROM rooms WHERE time >= {NOON}ms')

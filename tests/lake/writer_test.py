@@ -71,6 +71,7 @@ class Copying(LakeTest):
         setting = reason[reason.index('start_over') : reason.index(']') + 1]
         worker = self.worker('doors', more=setting)
         self.await_rows('doors', 25)
+        self.assertNotEqual(self.metadata('doors')['properties']['edgelog.missing-at-ms'], '0')
         worker.process.stop()
         self.worker('doors', more=setting)
         self.send('doors', numbered([120]))
@@ -113,6 +114,7 @@ class Copying(LakeTest):
         self.send('doors', numbered([5]))
         self.await_state(worker.start(), 'waiting', 'mount the folder')
         self.assertFalse(self.lake.exists())
+        self.world.expect(lambda: worker.metric('lag_records', 'test'), 1)
         worker.process.stop()
         self.lake = moved
         self.worker('doors')
@@ -206,6 +208,42 @@ class Erasing(LakeTest):
         worker.start()
         self.await_rows('doors', 19)
         self.assertEqual(self.values('doors'), [*range(18), 99])
+
+    def test_it_says_where_the_value_remains_in_another_spelling(self):
+        self.world.create('doors')
+        self.worker('doors')
+        values = [{'card': 'ab12'}, {'card': 'AB12'}, {'note': 'Karte „ab12“'}, {'note': '卡ab12号'}, {'ab12': 1}]
+        values.append({'note': 'éab12'})
+        self.send('doors', [*({'value': json.dumps(value)} for value in values), {'key': b'k\xf6ln/ab12', 'value': '{}'}])
+        self.await_rows('doors', 7)
+        said = self.erase('--where', 'card=ab12')
+        for words in ('Erased 1 row', 'column card of 1 row', 'column note of 2 rows', "field's name of 1 row"):
+            self.assertIn(words, said)
+        self.assertIn('Erased 1 row', self.erase('--where', 'device=ab12'))
+        self.assertIn('stays in the name of a column', self.erase('--where', 'card=ab12', '--anywhere'))
+        self.assertEqual(self.values('doors', 'note'), ['éab12'])
+
+    def test_events_behind_an_open_transaction_are_erased_too(self):
+        from confluent_kafka import Producer
+
+        self.world.create('doors')
+        self.await_state(self.worker('doors'), 'running')
+        self.send('doors', numbered([7]))
+        other = Producer(
+            {'bootstrap.servers': self.world.brokers, 'transactional.id': 'other', 'transaction.timeout.ms': 600_000}
+        )
+        other.init_transactions(60)
+        other.begin_transaction()
+        other.produce('doors', '{"n":7}')
+        other.flush(60)
+        self.send('doors', numbered([7, 8]))
+        self.await_rows('doors', 1)
+        early = self.edgelog('lake', 'erase', 'doors', '--where', 'n=7', '--yes', '--wait', '2s', '--lake', 'test')
+        self.assertIn('has not finished', early.stderr)
+        self.await_rows('doors', 0)
+        other.commit_transaction(60)
+        self.world.wait(lambda: self.total('doors') > 0, 'the other rows')
+        self.assertEqual(self.values('doors'), [8])
 
     def test_a_stopped_lake_obeys_later_and_the_command_says_so(self):
         self.world.create('doors')

@@ -10,6 +10,6 @@ edgelog_script(lake.property LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/la
 edgelog_script(lake.property.long LABEL full TIMEOUT 1800 ${lake_tools} --spark
   COMMAND ${PYTHON3} tests/lake/property_test.py ${lake_bin} --seeds 30 --spark)
 edgelog_script(lake.writer LABEL e2e ${lake_tools}
-  COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin} -k decodes -k restored -k lost_folder)
+  COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin} -k decodes -k restored -k lost_folder -k spelling -k behind)
 edgelog_script(lake.writer.long LABEL full TIMEOUT 1800 ${lake_tools} ${PYTHON3} tests/support/buckets.py
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin})

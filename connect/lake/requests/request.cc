@@ -1,5 +1,7 @@
 #include "connect/lake/requests/request.h"
 
+#include <algorithm>
+
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -8,12 +10,19 @@
 
 namespace edgelog::lake {
 
+// The first byte occurs in no UTF-8, so the result is never a value as it was typed.
+std::optional<std::string> caseless(std::string_view value) {
+  const bool has_letter = std::ranges::any_of(value, [](char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; });
+  return has_letter ? std::optional('\xff' + text::lower_case(value)) : std::nullopt;
+}
+
 std::string salted_hash(std::string_view salt, std::string_view value) {
   return text::hex(sasl::hmac(sasl::Scram::sha256, salt, value));
 }
 
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value) {
   std::vector<Digest> digests{{value.size(), salted_hash(salt, value)}};
+  if (const auto folded = caseless(value)) digests.push_back({value.size(), salted_hash(salt, *folded)});
   if (!text::is_json_number(value)) return digests;
   if (const std::string plain = plain_number(value); plain != value)
     digests.push_back({plain.size(), salted_hash(salt, plain)});

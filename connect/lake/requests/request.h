@@ -13,7 +13,7 @@ namespace edgelog::lake {
 inline constexpr const char* erasures_topic = "edgelog.connect.erasures";
 inline constexpr std::string_view group_prefix = "connect-", group_suffix = ".lake";
 
-// The value as it was typed, or as plain_number() spells it. The length saves hashing most cells.
+// The value as it was typed, or as plain_number() or caseless() spell it. The length saves hashing most cells.
 struct Digest {
   std::size_t length = 0;
   std::string hash;
@@ -33,6 +33,11 @@ struct Reply {
   std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they hold the value.
 };
 
+// In `elsewhere`, this stands for the columns whose name has the value. It is there even if none of their rows stays.
+inline constexpr const char* column_names = "";
+
+// The same for values that differ only in the case of ASCII letters. Nothing if the value has no such letter.
+std::optional<std::string> caseless(std::string_view value);
 std::string salted_hash(std::string_view salt, std::string_view value);
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value);
 

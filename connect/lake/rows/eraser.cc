@@ -1,8 +1,11 @@
 #include "connect/lake/rows/eraser.h"
 
+#include <utf8proc.h>
+
 #include <algorithm>
 #include <tuple>
 
+#include "common/text/base64.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "connect/lake/requests/exact_numbers.h"
@@ -13,10 +16,26 @@ namespace {
 
 constexpr std::size_t hashed_max = 100'000;
 
-bool is_word_byte(char c) { return text::is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || (c & 0x80) != 0; }
+// A letter, mark or digit. Wide scripts put no space around a word, so none of their characters continues one.
+bool continues_word(utf8proc_int32_t character) {
+  const auto category = utf8proc_category(character);
+  return category >= UTF8PROC_CATEGORY_LU && category <= UTF8PROC_CATEGORY_ND && utf8proc_charwidth(character) < 2;
+}
 
-bool is_word_edge(std::string_view text, std::size_t at) {
-  return at == 0 || at == text.size() || !is_word_byte(text[at - 1]) || !is_word_byte(text[at]);
+// For each place from before the first byte to after the last, whether a word may begin or end there.
+std::vector<bool> word_edges(std::string_view bytes) {
+  std::vector<bool> edges(bytes.size() + 1);
+  bool in_word = false;
+  for (std::size_t at = 0; at < bytes.size();) {
+    utf8proc_int32_t character = 0;
+    const auto length = utf8proc_iterate(reinterpret_cast<const utf8proc_uint8_t*>(bytes.data() + at),
+                                         static_cast<utf8proc_ssize_t>(bytes.size() - at), &character);
+    const bool continues = length > 0 && continues_word(character);
+    edges[at] = !std::exchange(in_word, continues) || !continues;
+    at += length > 0 ? static_cast<std::size_t>(length) : 1;
+  }
+  edges.back() = true;
+  return edges;
 }
 
 // The string, number or literal at the start of valid JSON, or one character of its punctuation.
@@ -68,13 +87,17 @@ void Eraser::match_whole(std::string_view value, const std::string& path, Hits& 
   if (!lengths_.contains(value.size())) return;
   for (const std::size_t request : requests_for(value))
     hits.insert({request, path.find(paths_[request]) != std::string::npos});
+  if (const auto folded = caseless(value))
+    for (const std::size_t request : requests_for(*folded)) hits.insert({request, false});
 }
 
 void Eraser::match_text(std::string_view text, const std::string& path, Hits& hits) {
   match_whole(text, path, hits);
+  if (lengths_.empty() || text.size() <= *lengths_.begin()) return;
+  const std::vector<bool> edges = word_edges(text);
   for (const std::size_t length : lengths_)
     for (std::size_t at = 0; length < text.size() && at + length <= text.size(); ++at)
-      if (is_word_edge(text, at) && is_word_edge(text, at + length)) match_whole(text.substr(at, length), {}, hits);
+      if (edges[at] && edges[at + length]) match_whole(text.substr(at, length), {}, hits);
 }
 
 std::string Eraser::unquoted(std::string_view token) {
@@ -103,7 +126,22 @@ void Eraser::match_json(std::string_view json, std::string path, Hits& hits) {
     const std::string word = unquoted(token);
     match_text(word, is_name ? std::string() : path, hits);
     if (is_name) path.replace(outer_paths.back(), std::string::npos, text::lower_case(word) + ".");
+    if (!is_name && path == ".misfits.kafka_key_base64.") match_key(text::from_base64(word).value_or(""), hits);
   }
+}
+
+// A key that is not UTF-8 has the same parts as any other.
+void Eraser::match_key(std::string_view key, Hits& hits) {
+  if (key.find('/') != std::string_view::npos) match_text(text::take_until(key, '/'), ".site.", hits);
+  match_text(key, ".device.", hits);
+}
+
+// A device may use the value as a field's name, as in {"4711":"present"}.
+Eraser::Hits Eraser::match_name(const Column& column) {
+  Hits hits;
+  match_text(column.field, {}, hits);
+  for (const Hit& hit : hits) found_[requests_[hit.request].id].elsewhere.try_emplace(column_names);
+  return hits;
 }
 
 Eraser::Hits Eraser::match_cell(const Column& column, const Cells& cells, std::int64_t value) {
@@ -133,22 +171,24 @@ bool Eraser::reaches(const Request& request, const Rows& rows, std::size_t row) 
 
 std::size_t Eraser::erase(const Columns& columns, Rows& rows) {
   rows.columns.resize(columns.size());
-  std::vector<std::pair<std::uint32_t, std::size_t>> named;               // A row and a request.
-  std::vector<std::tuple<std::uint32_t, std::size_t, std::size_t>> seen;  // The same, and a column.
+  std::vector<std::pair<std::uint32_t, std::size_t>> named;                 // A row and a request.
+  std::set<std::tuple<std::uint32_t, std::size_t, std::string_view>> seen;  // The same, and a column's name.
   for (std::size_t column = 0; column < columns.size(); ++column) {
     if (!holds_users_data(column)) continue;
     const Cells& cells = rows.columns[column];
+    const Hits in_name = match_name(columns[column]);
     std::unordered_map<std::int64_t, Hits> known;
     for (std::size_t i = 0; i < cells.rows.size(); ++i) {
       const auto [entry, added] = known.try_emplace(cells.values[i]);
-      if (added) entry->second = match_cell(columns[column], cells, cells.values[i]);
+      if (added)
+        (entry->second = match_cell(columns[column], cells, cells.values[i])).insert(in_name.begin(), in_name.end());
       const std::uint32_t row = cells.rows[i];
       for (const auto& [request, in_field] : entry->second) {
         if (!reaches(requests_[request], rows, row)) continue;
         if (in_field || requests_[request].anywhere || lacks_fields(rows, row))
           named.emplace_back(row, request);
-        else
-          seen.emplace_back(row, request, column);
+        else  // A reply must not repeat a name that has the value.
+          seen.emplace(row, request, in_name.contains({request, false}) ? column_names : columns[column].name.c_str());
       }
     }
   }
@@ -160,7 +200,7 @@ std::size_t Eraser::erase(const Columns& columns, Rows& rows) {
     ++found_[requests_[request].id].rows;
   }
   for (const auto& [row, request, column] : seen)
-    if (!goes[row]) ++found_[requests_[request].id].elsewhere[columns[column].name];
+    if (!goes[row]) ++found_[requests_[request].id].elsewhere[std::string(column)];
   std::vector<std::uint32_t> kept;
   for (std::uint32_t row = 0; row < rows.count; ++row)
     if (!goes[row]) kept.push_back(row);

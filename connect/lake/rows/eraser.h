@@ -1,7 +1,8 @@
 #pragma once
 // Removes the rows that requests to erase name. A request names a row that has the value as the whole of its field: in
 // the field's column, a sibling or `misfits`, and at any depth of nested JSON. A record without fields, such as a
-// tombstone, is named if the value is a word of its key or of `raw`. One thread.
+// tombstone, is named if the value is a word of its key or of `raw`. The value as a word elsewhere, in other letter
+// case or in a field's name is counted, and erased by a request for `anywhere`. One thread.
 #include <map>
 #include <set>
 #include <string>
@@ -37,7 +38,9 @@ class Eraser {
   void match_whole(std::string_view value, const std::string& path, Hits& hits);
   void match_text(std::string_view text, const std::string& path, Hits& hits);
   void match_json(std::string_view json, std::string path, Hits& hits);
+  void match_key(std::string_view key, Hits& hits);
   std::string unquoted(std::string_view token);
+  Hits match_name(const Column& column);
   Hits match_cell(const Column& column, const Cells& cells, std::int64_t value);
   bool reaches(const Request& request, const Rows& rows, std::size_t row) const;
 

@@ -13,7 +13,7 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr Duration lake_turn = milliseconds(200), chores_every = seconds(1);
+constexpr Duration lake_turn = milliseconds(200), chores_every = seconds(1), count_every = seconds(5);
 constexpr std::size_t poll_records = 4096, poll_bytes = 4 << 20;
 constexpr std::size_t waiting_bytes_max = 24 << 20;  // Of all tables together.
 
@@ -52,6 +52,8 @@ class Lake {
   Status hear_requests();
   void read();
   Status do_chores();
+  std::string trouble() const;
+  void count_backlog();
   void show_state();
 
   rdkafka::LogReader& member_;
@@ -63,10 +65,11 @@ class Lake {
 
   bool leads_ = false, begun_ = false, store_checked_ = false;
   std::uint64_t member_generation_ = 0, generation_ = 0, outages_ = 0;  // As they were at begin().
-  Instant retry_{}, chores_at_{};
+  Instant retry_{}, chores_at_{}, count_at_{};
   worker::Backoff backoff_;
-  std::string trouble_;  // Of the whole lake.
-  Offsets shown_;        // What the group has as its offsets.
+  std::string trouble_;        // Of the whole lake.
+  Offsets shown_;              // What the group has as its offsets.
+  rdkafka::Positions stored_;  // The last that is known of each partition, also while its table is closed.
   std::vector<rdkafka::Record> records_;
 };
 
@@ -98,6 +101,7 @@ Status Lake::step() {
     if (begun_) TRY(reader_.read_from({}));
     stand_by();
   }
+  if (leads_ && member_.joined() && io::boottime_now() >= count_at_ && !trouble().empty()) count_backlog();
   if (!begun_) return Ok{};
   read();
   if (has_to_begin()) return Ok{};
@@ -110,6 +114,7 @@ Status Lake::step() {
 void Lake::stand_by() {
   begun_ = store_checked_ = false;
   for (auto& [topic, copy] : copies_) copy.close();
+  stored_.clear();
   around_.report.lag.set(0);
   if (member_.assigned().empty()) return member_health_.idle(around_.settings.topics.front());
   around_.report.waiting.set(0);
@@ -199,6 +204,7 @@ void Lake::read() {
 Status Lake::do_chores() {
   Offsets offsets;
   for (const auto& [topic, copy] : copies_) std::ranges::copy(copy.offsets(), std::back_inserter(offsets));
+  for (const auto& [place, offset] : offsets) stored_[place] = offset;
   if (offsets != shown_ && member_.joined() && !offsets.empty()) member_.commit(shown_ = offsets);
   if (io::boottime_now() < chores_at_) return Ok{};
   chores_at_ = io::boottime_now() + chores_every;
@@ -209,18 +215,45 @@ Status Lake::do_chores() {
   return Ok{};
 }
 
+std::string Lake::trouble() const {
+  std::string first = trouble_;
+  for (const auto& [topic, copy] : copies_)
+    if (first.empty()) first = copy.trouble();
+  return first;
+}
+
+// The reader leaves closed tables out, so its lag would say that nothing waits.
+void Lake::count_backlog() {
+  const auto count = [this]() -> Result<std::int64_t> {
+    const auto shown = member_.committed();
+    if (!shown) return shown.error();
+    stored_.insert(shown->begin(), shown->end());
+    std::int64_t backlog = 0;
+    for (const std::string& topic : around_.settings.topics) {
+      const auto ends = around_.log.ends(topic);
+      if (!ends && ends.error().code == Code::not_found) continue;
+      if (!ends) return ends.error();
+      for (const auto& [partition, range] : *ends) {
+        const auto stored = stored_.find({topic, partition});
+        backlog += range.end - std::min(range.end, std::max(range.first, stored == stored_.end() ? 0 : stored->second));
+      }
+    }
+    return backlog;
+  };
+  const auto backlog = count();
+  if (backlog) around_.report.lag.set(*backlog);
+  count_at_ = io::boottime_now() + (backlog ? count_every : seconds(60));
+}
+
 void Lake::show_state() {
-  std::string trouble = trouble_, needs_person;
+  if (const std::string cause = trouble(); !cause.empty()) return around_.report.state("waiting", cause);
+  std::string needs_person;
   std::int64_t waiting_rows = 0;
   for (const auto& [topic, copy] : copies_) {
-    if (trouble.empty()) trouble = copy.trouble();
     if (needs_person.empty()) needs_person = copy.needs_person();
     waiting_rows += static_cast<std::int64_t>(copy.waiting_rows());
   }
-  if (trouble.empty())
-    health_.running(needs_person);
-  else
-    around_.report.state("waiting", trouble);
+  health_.running(needs_person);
   around_.report.lag.set(reader_.lag() + waiting_rows);
 }
 

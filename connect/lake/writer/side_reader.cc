@@ -37,6 +37,17 @@ Result<std::map<std::int32_t, rdkafka::Ends>> SideReader::ends(const std::string
   return ends;
 }
 
+Result<rdkafka::Positions> SideReader::high_watermarks(const std::string& topic) {
+  const auto committed = ends(topic);
+  if (!committed) return committed.error();
+  Spans spans;
+  for (const auto& [partition, range] : *committed) spans[partition] = {range.end, range.end};
+  TRY(read_on(topic, spans));
+  auto marks = reader_->high_watermarks();
+  TRY(reader_->read_from({}));
+  return marks;
+}
+
 Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& topic, const TablePositions& positions) {
   const auto all_ends = ends(topic);
   if (!all_ends) return all_ends.error();

@@ -21,6 +21,8 @@ class SideReader {
   // Both give the topic's partitions by their index. Code::not_found if there is no such topic.
   Result<std::map<std::int32_t, rdkafka::Ends>> ends(const std::string& topic);
   Result<std::map<std::int32_t, LogFacts>> facts(const std::string& topic, const TablePositions& positions);
+  // The ends of ends() stop at a producer's open transaction. These include it, and the records behind it.
+  Result<rdkafka::Positions> high_watermarks(const std::string& topic);
 
   // Calls `visit` for the records of each partition from the first offset up to the second.
   using Spans = std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>>;

@@ -133,6 +133,7 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
   }
   LOG(info, "{}: {}: start_over adds partition {} from its start", around_.settings.name, topic_,
       fmt::join(replaced, ", "));
+  table_->pending().missing_at = io::wall_now();  // The old topic may have had records that were not read.
   for (const std::int32_t partition : replaced) {
     positions[partition] = resume(std::nullopt, facts.at(partition)).position;
     first_ends_[partition] = facts.at(partition).end;
@@ -185,14 +186,15 @@ Status TopicCopy::obey_requests() {
   const auto& erased = table_->committed().erased;
   for (const auto& [id, request] : around_.inbox.requests())
     if (request.topic == topic_ && !(erased.contains(id) && erased.at(id).complete)) requests.push_back(request);
-  const auto ends = requests.empty() ? std::map<std::int32_t, rdkafka::Ends>() : around_.log.ends(topic_);
+  const auto ends = requests.empty() ? rdkafka::Positions() : around_.log.high_watermarks(topic_);
   if (!ends) return ends.error();
   open_requests_.clear();
   for (Request& request : requests) {
     auto& awaited = open_requests_[request.id];
     // A request is older than every record that is still to come, even if it was made for a longer topic of this name.
     for (std::int32_t partition = 0; std::int64_t& end : request.ends) {
-      awaited[partition] = end = ends->contains(partition) ? std::min(end, ends->at(partition).end) : 0;
+      const auto mark = ends->find({topic_, partition});
+      awaited[partition] = end = mark != ends->end() ? std::min(end, mark->second) : 0;
       ++partition;
     }
   }

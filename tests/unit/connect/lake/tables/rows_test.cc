@@ -120,6 +120,19 @@ TEST(LakeEraser, TakesThePersonsRowsAndNoOthers) {
             Texts{R"({"a":"ba@b.nl"})"});
 }
 
+TEST(LakeEraser, FindsAWordInAnyScriptCaseOrName) {
+  const Texts others{R"({"a":"é4711"})", R"({"a":"47110"})", R"({"47112":1})"};
+  Texts all{R"({"a":"Karte „4711“"})", R"({"a":"card\u00a04711"})", R"({"a":"卡4711号"})",
+            "\x81\xa4"
+            "4711\xc3",
+            R"({"4711":"in"})"};
+  all.insert(all.end(), others.begin(), others.end());
+  EXPECT_EQ(left_after(all, "badge", "4711", true), others);
+  const Texts mails{R"({"mail":"ZOE@b.nl"})", R"({"mail":"zoe@b.nl"})"};
+  EXPECT_EQ(left_after(mails, "mail", "zoe@b.nl"), Texts{mails[0]});
+  EXPECT_EQ(left_after(mails, "mail", "zoe@b.nl", true), Texts{});
+}
+
 Rows random_rows(Prng& chance, const Columns& columns, std::size_t count) {
   Rows rows;
   for (std::size_t column = 0; column < columns.size(); ++column) {
