@@ -16,6 +16,7 @@ namespace {
 // An idle cluster renews its backup too. That repairs a damaged one, and tells a restore until when the cluster lived.
 constexpr Duration backup_age_max = seconds(3600);
 constexpr Duration backup_retry_pause = seconds(2);
+constexpr int backup_failures_tolerated = 2;
 
 }  // namespace
 
@@ -168,6 +169,11 @@ std::vector<std::string> BucketBackups::notes() const {
         "this cluster was restored or moved, and deletes none of its earlier history from the bucket. Unless it is a "
         "rehearsal, run: sudo edgelog restore --take-over");
   if (term_ && !term_->conflict.empty()) all.push_back(term_->conflict);
+  if (term_ && term_->failures > backup_failures_tolerated)
+    all.push_back(fmt::format(
+        "The cluster is not being backed up to the bucket: {}. A restore from it would lack what has been uploaded or "
+        "changed since, and nothing is deleted there.",
+        term_->failure));
   return all;
 }
 
@@ -178,11 +184,22 @@ void BucketBackups::rest(Duration time) {
   term_->due = at_.now + time;
 }
 
+void BucketBackups::rest_after_success() {
+  term_->failures = 0;
+  rest(interval_);
+}
+
+void BucketBackups::rest_after_failure(const Error& error) {
+  ++term_->failures;
+  term_->failure = error.what;
+  rest(std::min(interval_, backup_retry_pause));
+}
+
 template <class T>
 tier::Bucket::Done<T> BucketBackups::then(std::function<void(T)> next) {
   return [this, term = std::weak_ptr(term_), next = std::move(next)](Result<T> result) {
     if (term.expired()) return;
-    if (!result) return rest(std::min(interval_, backup_retry_pause));  // The tier reports the bucket's failures.
+    if (!result) return rest_after_failure(result.error());
     next(std::move(*result));
   };
 }
@@ -218,7 +235,7 @@ void BucketBackups::upload() {
   const tier::Backup backup = snapshot();
   const auto made = std::make_shared<Uploaded>(Uploaded{backup.key, {applied_, tiers_, generation_.name}, at_.now});
   const auto check = then<Buffer>([this, made](const Buffer& stored) {
-    if (!tier::decode_backup(stored, made->key)) return rest(backup_retry_pause);
+    if (const auto read = tier::decode_backup(stored, made->key); !read) return rest_after_failure(read.error());
     term_->unconfirmed = std::move(*made);
     rest({});
   });
@@ -242,7 +259,7 @@ void BucketBackups::judge(const tier::BackupShelf& shelf) {
     append(next);
     return;
   }
-  if (!generation_.successor.empty()) return rest(interval_);
+  if (!generation_.successor.empty()) return rest_after_success();
   // A deposed controller may find its successor's backup, but cannot commit a new generation.
   if (const auto& newest = shelf.newest;
       newest && (newest->end > metadata.end() || metadata.epoch_at(newest->end + -1) != newest->epoch)) {
@@ -254,7 +271,7 @@ void BucketBackups::judge(const tier::BackupShelf& shelf) {
   term_->checked = true;
   if (term_->unconfirmed) return confirm(shelf);
   if (term_->confirmed && std::ranges::count(shelf.backups, term_->confirmed->key) == 0) term_->confirmed.reset();
-  rest(wants_backup() ? Duration{} : interval_);
+  wants_backup() ? rest({}) : rest_after_success();
 }
 
 // Leaves our marker in an earlier generation, and removes its backups, whose objects the sweep will take.
@@ -284,6 +301,7 @@ void BucketBackups::confirm(const tier::BackupShelf& shelf) {
   Uploaded& backup = term_->confirmed.emplace(*std::exchange(term_->unconfirmed, std::nullopt));
   if (term_->conflict.empty()) backup.baseline.inherited = generation_.owned;
   tier_.backed_up(backup.baseline);
+  term_->failures = 0;
   backup.baseline.tiers.clear();
   std::vector<std::string> older = shelf.backups;
   std::erase_if(older, [&backup](const std::string& key) { return key >= backup.key; });

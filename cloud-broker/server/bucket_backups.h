@@ -49,6 +49,8 @@ class BucketBackups {
     std::optional<Uploaded> unconfirmed = {}, confirmed = {};
     std::set<std::string> claimed = {};  // Owned generations that have our marker.
     std::string conflict = {};
+    int failures = 0;  // since the bucket was last known to hold a current backup
+    std::string failure = {};
   };
 
   void follow();
@@ -67,6 +69,8 @@ class BucketBackups {
   void confirm(const tier::BackupShelf& shelf);
   void remove_all(std::vector<std::string> keys, std::function<void()> done);
   void rest(Duration time);
+  void rest_after_success();
+  void rest_after_failure(const Error& error);
   // Calls `next` with a success, if the term is still the same. After a failure the step is repeated later.
   template <class T>
   tier::Bucket::Done<T> then(std::function<void(T)> next);

@@ -38,7 +38,13 @@ void TierService::State::follow_metadata() {
   Partition& metadata = world.metadata.partition();
   const auto take = [this](const ReplayedRecord& stored) -> Status {
     const auto record = is_tier_record(stored.key) ? decode_metadata(stored.key, stored.value) : std::nullopt;
-    if (record) apply(tiers, std::get<TierRecord>(*record));
+    if (!record) return Ok{};
+    const auto& changed = std::get<TierRecord>(*record);
+    const PartitionId id = tier::id_of(changed.partition);
+    const Tier* const before = environment.tier(id);
+    if (knew_metadata && !changed.value && before != nullptr && !before->whole)
+      closed_ends[id] = std::max(closed_ends[id], before->end);
+    apply(tiers, changed);
     return Ok{};
   };
   // MetadataLog reports a log that is damaged, or holds what this version does not know.
@@ -60,15 +66,29 @@ bool TierService::State::is_crowded() const {
   return world.store.full() || 4 * world.store.room_bytes() < used;
 }
 
-// Replicas begin at different offsets. Each gives up what it lacks, and the highest log start spreads (K20).
+// Replicas begin at different offsets. Each gives up what it lacks below `end`, and the highest log start spreads
+// (K20). False: not yet.
+bool TierService::State::drop_history(Partition& partition, Offset end) {
+  if (partition.log().truncating()) return false;
+  partition.log().release_below(partition.local_start());  // or a trim that still waits would open a new gap
+  const Offset start = std::min(end, partition.local_start());
+  if (start <= partition.log_start()) return true;
+  if (!partition.delete_records(start)) return false;
+  LOG(info, "{}: tiering was turned off, so the log starts at {} now", name_of(partition.id()), start.value());
+  return true;
+}
+
+// The closing of its folder tells a replica, even if tiering is on again by now. One that was down at the time goes by
+// the topic's settings, but only once it leads: a follower may have begun a new copy while its settings were old (T4).
 void TierService::State::drop_histories() {
-  for (Partition* const partition : world.store.all()) {
-    if (partition->local_start() == partition->log_start() || !partition->settings().drops_history ||
-        partition->log().truncating() || !partition->delete_records(partition->local_start()))
-      continue;
-    LOG(info, "{}: tiering was turned off, so the log starts at {} now", name_of(partition->id()),
-        partition->log_start().value());
-  }
+  std::erase_if(closed_ends, [this](const auto& each) {
+    Partition* const partition = environment.whole_replica(each.first);
+    return partition == nullptr || drop_history(*partition, each.second);
+  });
+  if (!has_current_metadata()) return;
+  for (Partition* const partition : world.store.all())
+    if (partition->settings().drops_history && environment.led_replica(partition->id()) != nullptr)
+      drop_history(*partition, partition->local_start());
 }
 
 void TierService::State::sweep() {
@@ -82,7 +102,7 @@ void TierService::State::tick() {
   const bool works = bucket.configured() && halted.empty();
   knew_metadata = knew_metadata || current;
   bucket.expect_empty(current && std::ranges::all_of(tiers, [](const auto& each) { return each.second.version == 0; }));
-  if (current) drop_histories();
+  drop_histories();
   const std::string& named = generation.empty() ? world.store.identity().cluster_id : generation;
   folders.align(works ? named : std::string(), environment.wall);
   crowded = !tiers.empty() && is_crowded();

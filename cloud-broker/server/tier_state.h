@@ -22,6 +22,7 @@ struct TierService::State {
   void follow_metadata();
   bool has_current_metadata() const;
   bool is_crowded() const;
+  bool drop_history(Partition& partition, Offset end);
   void drop_histories();
   void tick();
   void sweep();
@@ -32,13 +33,15 @@ struct TierService::State {
     std::int64_t pending_ms = 0;
   };
   std::string name_of(const PartitionId& partition) const;
+  std::string why_behind(const PartitionId& partition) const;
   void survey();
 
   World& world;
   InternalLog& log;
   Replication* const cluster;
   Tiers tiers;
-  Offset applied{0};  // of the metadata
+  std::map<PartitionId, Offset> closed_ends;  // of folders that were closed, until the replica here has followed
+  Offset applied{0};                          // of the metadata
   tier::Metrics metrics;
   tier::WatchedBucket bucket;
   tier::Environment environment;

@@ -30,6 +30,15 @@ std::string TierService::State::name_of(const PartitionId& partition) const {
                           : disklog::partition_name(partition);
 }
 
+// Where no upload has failed.
+std::string TierService::State::why_behind(const PartitionId& partition) const {
+  if (!bucket.configured() || !halted.empty()) return "this broker uploads nothing";
+  const Partition& log = *environment.led_replica(partition);
+  if (log.last_stable() < log.committed() && log.last_stable() <= environment.tier(partition)->end)
+    return fmt::format("the open transaction at offset {} holds them back", log.last_stable().value());
+  return bucket.name() + " takes them too slowly";
+}
+
 void TierService::State::survey() {
   const std::int64_t late_ms = 2 * to_millis(world.settings.tier.upload_interval) + 10'000;
   Sizes all;
@@ -65,8 +74,7 @@ void TierService::State::survey() {
         "Uploads of {}{} are behind, and the oldest record that is only on disk has waited {}: {}. Nothing is lost, "
         "but the disk fills.",
         name_of(worst.first), stuck > 1 ? fmt::format(" and {} more partitions", stuck - 1) : "",
-        waiting_text(all.pending_ms),
-        worst.second.trouble.empty() ? bucket.name() + " takes them too slowly" : worst.second.trouble));
+        waiting_text(all.pending_ms), worst.second.trouble.empty() ? why_behind(worst.first) : worst.second.trouble));
   add_tier_notes(notes, {halted, folders.obstacle(), trims.trouble(), sweeper.trouble()});
   if (backups) add_tier_notes(notes, backups->notes());
   add_tier_notes(notes, cold_reads.troubles());

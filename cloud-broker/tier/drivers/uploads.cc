@@ -63,7 +63,8 @@ void Uploads::watch(Partition& partition, const Tier& tier, Progress& progress) 
 
   const Offset from = uploaded_end(partition, tier);
   const bool seen = std::exchange(progress.seen, true);
-  if (from >= partition.last_stable()) return progress.waiting_since.reset();
+  // Records behind an open transaction cannot be uploaded yet, but they wait too.
+  if (from >= partition.committed()) return progress.waiting_since.reset();
   if (progress.waiting_since || std::holds_alternative<Reported>(progress.state)) return;
   progress.waiting_since = environment_.wall;
   if (seen) return;

@@ -177,6 +177,36 @@ TEST_F(Tiered, ACrowdedDiskIsTrimmedWithoutALocalRetention) {
   expect_readable_from(0);
 }
 
+TEST_F(Tiered, AFailingBackupIsNamedThoughNoUploadWaits) {
+  create_tiered();
+  const auto troubles = [this] {
+    std::string all;
+    for (Node* const node : {first, second, third}) all += node->shard().tier().trouble_text();
+    return all;
+  };
+  cluster.bucket().set(BucketFault::dead, 100);
+  cluster.pass(seconds(30));
+  EXPECT_NE(troubles().find("not being backed up to the bucket: s3://simulated does not answer"), std::string::npos);
+  cluster.bucket().set(BucketFault::dead, 0);
+  cluster.pass(seconds(30));
+  EXPECT_EQ(troubles(), "");
+}
+
+TEST_F(Tiered, TurningItOffAndOnAtOnceLeavesNoGap) {
+  create_tiered();
+  // The controller and the leader look at the settings at different moments.
+  for (int off_ms = 50; off_ms < 600 && !HasFailure(); off_ms += 70) {
+    write_and_wait(20);
+    ASSERT_EQ(alter({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}), ErrorCode::none);
+    cluster.pass(milliseconds(off_ms));
+    ASSERT_EQ(alter({{"remote.storage.enable", "true"}, {"remote.log.delete.on.disable", "false"}}), ErrorCode::none);
+    cluster.pass(seconds(5));
+    write_and_wait(2);
+    EXPECT_EQ(offset_at(-5), written - 1);
+    expect_readable_from(offset_at(-2));
+  }
+}
+
 TEST_F(Tiered, RetentionAndDeletionsReachTheBucket) {
   create_tiered();
   write_and_wait(40);
