@@ -76,9 +76,11 @@ Status ObjectBuilder::add(const Run& run) {
 
 Buffer ObjectBuilder::finish() {
   // A transaction that spans several runs came with each. Replicas that began within it name a later first offset.
+  // Two markers share an offset where a restore lost the first of them, but not its transaction's records.
+  const auto transaction = [](const Footer::Aborted& range) { return std::pair(range.marker, range.producer); };
   auto& aborted = footer_.aborted;
-  std::ranges::sort(aborted, {}, [](const auto& range) { return std::pair(range.marker, range.first); });
-  aborted.erase(std::ranges::unique(aborted, {}, &Footer::Aborted::marker).begin(), aborted.end());
+  std::ranges::sort(aborted, {}, [&](const auto& range) { return std::pair(transaction(range), range.first); });
+  aborted.erase(std::ranges::unique(aborted, {}, transaction).begin(), aborted.end());
   std::ranges::stable_sort(aborted, {}, &Footer::Aborted::first);
 
   Buffer footer = seal_message(disklog::SealedKind::tier_footer, footer_);

@@ -58,9 +58,12 @@ ColdRead ColdReads::read(const Partition& partition, const ColdFetch& fetch) {
     }
     append(out, batches.first(taken));
     if (taken == batches.size()) read.found.next = end;
-    for (const AbortedRange& range : footer.aborted_between(from, read.found.next))
-      if (range.first >= from || std::ranges::count(read.aborted, range.marker, &AbortedRange::marker) == 0)
-        read.aborted.push_back(range);
+    for (const AbortedRange& range : footer.aborted_between(from, read.found.next)) {
+      const auto is_same = [&](const AbortedRange& known) {
+        return known.marker == range.marker && known.producer == range.producer;
+      };
+      if (range.first >= from || std::ranges::none_of(read.aborted, is_same)) read.aborted.push_back(range);
+    }
     return taken == batches.size() ? Step::next : Step::done;
   };
   Walk blocks{partition.id(), fetch.from, fetch.limit, [](Offset, Offset, std::int64_t) { return true; }, take};

@@ -50,6 +50,19 @@ TEST(TierObject, GivesBackItsBatchesAndNoticesEveryFlippedBit) {
   EXPECT_FALSE(read_whole(other, stored, batches));
 }
 
+TEST(TierObject, KeepsTwoAbortsWhoseMarkersShareAnOffsetAfterARestore) {
+  tier::Run before = run_of(0, 1), after = run_of(2, 2);
+  before.aborted = {{ProducerId{1}, Offset{0}, Offset{5}, Offset{0}}};
+  after.aborted = {before.aborted.front(), {ProducerId{2}, Offset{2}, Offset{5}, Offset{2}}};
+  ObjectBuilder merged("k", Offset{0}, 0);
+  ASSERT_TRUE(merged.add(before));
+  ASSERT_TRUE(merged.add(after));
+  const Buffer stored = merged.finish();
+  const auto aborted = ObjectReader::open(merged.entry(), stored)->run(1)->aborted;
+  ASSERT_EQ(aborted.size(), 2U);
+  EXPECT_EQ(aborted.back().producer, ProducerId{2});
+}
+
 TEST(TierObject, RefusesADamagedBatch) {
   tier::Run run = run_of(0, 2);
   run.batches.back() ^= std::byte{1};
