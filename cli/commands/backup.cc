@@ -145,8 +145,12 @@ std::vector<std::string> next_steps(const backup::RestoreOptions& options, const
   if (options.joins()) return lines;
   if (options.from_bucket())
     lines.emplace_back("The broker needs this bucket under [remote]. Settings, CAs and sites' keys are not in it.");
+  // After a rehearsal, that command would empty the brokers of the running cluster.
   if (restoration.heading().nodes.size() > 1)
-    lines.emplace_back("This broker now holds everything. On each other server: sudo edgelog restore --join");
+    lines.emplace_back(options.take_over
+                           ? "This broker now holds everything. On each other server: sudo edgelog restore --join"
+                           : "This broker now holds everything. If this is a rehearsal, leave the other servers alone. "
+                             "Otherwise, on each other server: sudo edgelog restore --join");
   lines.emplace_back("Sites report the events that were lost: edgelog losses. Restart your own Kafka clients.");
   if (restoration.restores_settings() && !options.take_over)
     lines.emplace_back(

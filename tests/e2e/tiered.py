@@ -230,6 +230,7 @@ class LostDisks(restore.Pipeline):
             return sum(map(int, re.findall(r'doors-\d: after .* offset (\d+)', report))) >= uploaded.total() \
                 and any(datetime.fromisoformat(at).timestamp() >= self.committed_at - 0.001 for at in copied)
         wait_until(is_all_in_the_bucket, 'a backup names the events and the offsets', PATIENCE)
+        self.assertIn('leave the other servers alone', self.rehearsal_report())
         self.relay.dead, dead_ms = 'drop', int(time.time() * 1000)
         self.send_batches(4)
         for index, broker in enumerate(self.cluster.processes):
@@ -283,8 +284,9 @@ class Restores(Base):
     def restore(self, name, source, *flags):
         return self.edgelog('restore', source, '--root', self.folder / 'root', '--data', self.folder / name, *flags)
 
-    def objects(self, generation='*'):
-        return set(self.bucket.glob(f'{generation}/data/*/*.batches'))
+    def objects(self, ending='.batches'):
+        # Unlike glob, walk passes over a folder that the sweep removes meanwhile.
+        return {Path(folder, name) for folder, _, names in os.walk(self.bucket) for name in names if name.endswith(ending)}
 
     def await_note(self, broker, words):
         wait_until(lambda: words in get(f'{broker.admin}/readyz')[1], f'/readyz says "{words}"', PATIENCE, [broker])
@@ -335,7 +337,7 @@ class Restores(Base):
         write_text(self.folder / 'root/etc/edgelog/broker.toml', f'[remote]\nurl = "{self.bucket}"\n')
         self.edgelog('backup', self.folder / 'file', '--root', self.folder / 'root')
         self.assertLess((self.folder / 'file').stat().st_size, 4 << 20)
-        manifests = set(self.bucket.glob('*/data/*/*.manifest'))
+        manifests = self.objects('.manifest')
         self.write(self.original, range(310, 500))
         self.await_backup_of(500)
         self.original.stop()
@@ -364,6 +366,17 @@ class Restores(Base):
         self.write(copy, range(10))
         wait_until(lambda: self.objects() - originals, 'the copy uploads', PATIENCE)
         self.assertFalse({path.parents[2] for path in self.objects() - originals} & {path.parents[2] for path in originals})
+
+    def test_records_behind_an_open_transaction_count_as_waiting(self):
+        producer = Producer({'bootstrap.servers': self.bootstrap, 'transactional.id': 'slow', 'log_level': 0,
+                             'transaction.timeout.ms': 600_000})
+        producer.init_transactions(PATIENCE)
+        producer.begin_transaction()
+        producer.produce('history', b'open', '0')
+        self.assertEqual(producer.flush(PATIENCE), 0)
+        self.await_note(self.original, 'the open transaction at offset 0 holds them back')
+        producer.commit_transaction(PATIENCE)
+        self.await_backup_of(2)
 
     def test_check_config_names_a_folder_that_is_not_mounted(self):
         self.write(self.original, range(10))
