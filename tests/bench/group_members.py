@@ -1,25 +1,63 @@
 """group_members.py BROKERS TOPIC MEMBERS PARTITIONS ROUNDS: the clients of groups.py. Prints a line of JSON for each round."""
 import json
+import os
 import random
 import sys
 import threading
 import time
 from collections import Counter
 from collections.abc import Callable
+from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 
-WRITE_INTERVAL = 0.25
-BACKLOG_MAX = 8  # unacknowledged records for each partition
-PATIENCE = 120
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'compat'))
+from batches import batch
+from raw import Connection
+
+WRITE_INTERVAL, POLL_INTERVAL = 0.25, 0.02
+PATIENCE = 90
+
+
+class Writers:
+    """Writes one record to every partition in each interval, with one request for each broker, as Java's producer would.
+
+    librdkafka sends a request for each partition. Apache Kafka takes a connection's next request only when it has
+    replicated the last, so it would fall behind, and partitions would be unread for lack of records."""
+
+    def __init__(self, brokers: str, topic: str) -> None:
+        self.topic = topic
+        self.ports: dict[int, int] = {}  # of each partition's leader
+        self.written = 0
+        for address in brokers.split(','):
+            threading.Thread(target=self.write, args=[int(address.rpartition(':')[2])], daemon=True).start()
+
+    def find_leaders(self, client: Connection) -> None:
+        told = client.call('Metadata', 5, topics=[{'name': self.topic}])
+        ports = {each['id']: each['port'] for each in told['brokers']}
+        self.ports = {each['index']: ports.get(each['leader'], 0) for each in told['topics'][0]['partitions']}
+
+    def write(self, port: int) -> None:
+        record = batch([b'x'], timestamps=[round(time.time() * 1000)])
+        with Connection(port) as client:
+            while True:
+                next_at = time.monotonic() + WRITE_INTERVAL
+                led = [{'index': index, 'records': record} for index, leader in self.ports.items() if leader == port]
+                errors = []
+                if led:
+                    answer = client.call('Produce', 7, timeout_ms=30_000, topics=[{'name': self.topic, 'partitions': led}])
+                    errors = [each['error'] for each in answer['topics'][0]['partitions']]
+                self.written += errors.count(0)
+                if not led or any(errors) or 0 in self.ports.values():
+                    self.find_leaders(client)
+                time.sleep(max(0, next_at - time.monotonic()))
 
 
 class Group:
     def __init__(self, brokers: str, topic: str, partitions: int) -> None:
         self.brokers, self.topic, self.partitions = brokers, topic, partitions
-        self.producer = Producer({'bootstrap.servers': brokers, 'linger.ms': 20})
+        self.writers = Writers(brokers, topic)
         self.members: list[Consumer] = []
-        self.write_at = 0.0
         self.readers: dict[int, Consumer] = {}  # who last read each partition
         self.read_at: dict[int, float] = {}
         self.unread: Counter[int] = Counter()  # the longest time of each partition in this round, in ms
@@ -34,12 +72,7 @@ class Group:
         return member
 
     def turn(self) -> None:
-        # Brokers that are still cold fall behind, and would fill the producer's queue.
-        if time.monotonic() >= self.write_at and len(self.producer) < BACKLOG_MAX * self.partitions:
-            self.write_at = time.monotonic() + WRITE_INTERVAL
-            for partition in range(self.partitions):
-                self.producer.produce(self.topic, b'x', partition=partition)
-        self.producer.poll(0.02)
+        time.sleep(POLL_INTERVAL)
         for member in self.members:
             for partition in {record.partition() for record in member.consume(1000, 0) if not record.error()}:
                 now = time.monotonic()
@@ -50,7 +83,8 @@ class Group:
         give_up = time.monotonic() + PATIENCE
         while not done():
             if time.monotonic() > give_up:
-                sys.exit(f'no balance after {PATIENCE} s: {len(self.readers)} partitions were read')
+                sys.exit(f'no balance after {PATIENCE} s: {self.writers.written} records were written, and '
+                         f'{len(self.readers)} partitions were read by {len(set(self.readers.values()))} members')
             self.turn()
 
     def run_for(self, seconds: float) -> None:
@@ -63,7 +97,6 @@ class Group:
         return sum(counts) == self.partitions and max(counts) - min(counts) <= 1
 
     def measure(self, name: str, change: Callable[[], object]) -> dict[str, float]:
-        self.run_for(random.uniform(0.5, 2.5))
         before, began = dict(self.readers), time.monotonic()
         self.unread.clear()
         self.revoked.clear()
@@ -81,9 +114,10 @@ class Group:
 
     def round(self) -> dict[str, float]:
         self.unread.clear()
-        self.run_for(2)
+        self.run_for(random.uniform(1, 3))
         quiet = {'no change: s that a partition is unread, at most': max(self.unread.values()) / 1000}
         joined = self.measure('join', self.join)
+        self.run_for(random.uniform(0, 2))
         closing = threading.Thread(target=self.members[-1].close)
         left = self.measure('leave', lambda: (self.members.pop(), closing.start()))
         closing.join()
@@ -98,12 +132,7 @@ def main(brokers: str, topic: str, members: int, partitions: int, rounds: int) -
     group.round()
     for _ in range(rounds):
         print(json.dumps(group.round()), flush=True)
-    group.producer.flush(PATIENCE)
-    closing = [threading.Thread(target=member.close) for member in group.members]
-    for thread in closing:
-        thread.start()
-    for thread in closing:
-        thread.join()
+    os._exit(0)  # the brokers end next, and a hundred members would take long to close
 
 
 if __name__ == '__main__':

@@ -7,8 +7,10 @@ import argparse
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +31,8 @@ def measure(log: Any, rounds: int) -> list[dict[str, float]]:
         command = [sys.executable, clients, log.bootstrap, 'groups', MEMBERS, PARTITIONS, rounds]
         done = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE, text=True, env=environment,
                               timeout=300 + 60 * rounds, check=False)
+        for pid in log.pids():  # an orderly shutdown of 1,000 partitions takes Apache Kafka long
+            os.kill(pid, signal.SIGKILL)
     finally:
         log.stop()
     if done.returncode:
@@ -43,7 +47,9 @@ def compare(logs: dict[str, Any], args: argparse.Namespace, directory: Path) -> 
         kind.fetch()
         data = directory / f'groups-{name}'
         data.mkdir()
+        began = time.monotonic()
         rounds = measure(kind(args.bin, args.base_port, data), args.rounds)
+        say(f'  {name}: done after {time.monotonic() - began:.0f} s')
         shutil.rmtree(data, ignore_errors=True)
         found[name] = {what: Figure([each[what] for each in rounds]) for what in rounds[0]}
     say(f'{"":56}' + ''.join(f'{name:>32}' for name in found))
