@@ -139,6 +139,9 @@ SaslAuthenticate 36 2
 DescribeClientQuotas 48 1
   components:[type:str match_type:i8 match:str?0] strict:bool
   throttle:i32 error:i16 message:str?0 entries:[entity:[type:str name:str?0] values:[key:str bits:i64]]?0
+AlterClientQuotas 49 1
+  entries:[entity:[type:str name:str?0] changes:[key:str bits:i64 remove:bool]] validate_only:bool
+  throttle:i32 results:[error:i16 message:str?0 entity:[type:str name:str?0]]
 DescribeQuorum 55 0
   topics:[name:str partitions:[index:i32]]
   error:i16 topics:[name:str partitions:[index:i32 error:i16 leader:i32 epoch:i32 high_watermark:i64 voters:[id:i32 end:i64 fetched_at:i64@1 caught_up_at:i64@1] observers:[id:i32 end:i64 fetched_at:i64@1 caught_up_at:i64@1]]]

@@ -142,6 +142,8 @@ def cluster_requests(user):
     yield 'DescribeLogDirs', 4, {'topics': []}
     yield 'DescribeQuorum', 0, {'topics': [{'name': '__cluster_metadata', 'partitions': [{'index': 0}]}]}
     yield 'DescribeClientQuotas', 1, {}
+    yield 'AlterClientQuotas', 1, {'entries': [{'entity': [{'type': 'user', 'name': 'absent'}],
+                                                'changes': [{'key': 'producer_byte_rate', 'remove': True}]}]}
     yield 'ElectLeaders', 2, {'topics': [{'name': 'foreign', 'partitions': [0]}]}
     yield 'ListPartitionReassignments', 0, {}
     yield 'AlterPartitionReassignments', 0, {'topics': [{'name': 'foreign', 'partitions': [{'index': 0, 'replicas': [1]}]}]}
