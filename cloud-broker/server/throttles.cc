@@ -7,6 +7,7 @@ namespace edgelog::broker {
 namespace {
 constexpr std::size_t buckets_max = 20'000;  // a client may make up ids; all beyond this number share one bucket
 constexpr Duration bucket_sweep_period = seconds(10);
+constexpr std::int64_t turns_a_second = 10;  // of readers that share an account in debt
 }  // namespace
 
 TokenBucket& Throttles::bucket_of(const Account& account) {
@@ -18,6 +19,15 @@ TokenBucket& Throttles::bucket_of(const Account& account) {
   if (buckets_.size() >= buckets_max && !buckets_.contains(key)) key.second = {};
   const std::int64_t rate = account.quota.bytes_per_second;
   return buckets_.try_emplace(std::move(key), ByteRate{.per_second = rate, .burst = rate}).first->second;
+}
+
+bool Throttles::turns_away(const Account& account, ConnectionId connection) {
+  return debt(account) > (paused_.contains(connection) ? Duration{0} : pause_max);
+}
+
+std::size_t Throttles::fetch_bytes_max(const Account& account) {
+  const std::int64_t parts = debt(account) > Duration{0} ? turns_a_second : 1;
+  return static_cast<std::size_t>(std::max<std::int64_t>(1, account.quota.bytes_per_second / parts));
 }
 
 wire::Millis Throttles::charge(const Account& account, ConnectionId connection, std::size_t bytes) {

@@ -34,6 +34,11 @@ class Throttles {
 
   // How long it takes until the account has paid for its bytes so far.
   Duration debt(const Account& account) { return bucket_of(account).debt(at_.now); }
+  // Whether a fetch gets no records at all now. A connection that has waited as it was told is served although others
+  // have spent the account's rate meanwhile; otherwise the quickest of them would keep all of it.
+  bool turns_away(const Account& account, ConnectionId connection);
+  // The most that one fetch may return, unless its first batch is larger.
+  std::size_t fetch_bytes_max(const Account& account);
   // Counts the bytes, and pauses the connection if the account is in debt then. Returns the response's throttle time.
   wire::Millis charge(const Account& account, ConnectionId connection, std::size_t bytes);
   // Forgives all debts, since they were run up under other rates.

@@ -4,7 +4,7 @@
 // that no partition starves); the first partition that has data gives one whole batch whatever its size.
 // Records that are only in the bucket are served once they are loaded; until then their partition is empty.
 // Only gateways get agents' fences as they are stored (hidden_fences.h).
-// A client that is over its quota gets no topics, and the time to wait; others at most a second of their rate.
+// A client with a quota gets at most a second of its rate, and the time to wait; no topics if it is far over its quota.
 // Refuses per partition: 29, 3 (by id 100), 74 and 75 (leader epoch), 1 (offset out of range), 56 (damaged,
 // or the bucket has failed for 30 seconds);
 // a diverging epoch is reported as such (KIP-595). 6 for a replica. Whole request: 70 for a session epoch
@@ -146,7 +146,7 @@ Gathered gather(World& world, const Context& context, const Request& request) {
   gathered.left = std::min({static_cast<std::size_t>(std::max(0, request.max_bytes)),
                             static_cast<std::size_t>(world.settings.fetch_bytes_max), room});
   if (const auto account = account_of(world, context, access::Traffic::fetch))
-    gathered.left = std::min(gathered.left, static_cast<std::size_t>(account->quota.bytes_per_second));
+    gathered.left = std::min(gathered.left, world.throttles->fetch_bytes_max(*account));
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
   gathered.buffers.resize(count);
@@ -243,7 +243,7 @@ void handle_fetch(World& world, const Context& context, const wire::FetchRequest
     return world.replies.send(context, response);
   }
   const auto account = account_of(world, context, access::Traffic::fetch);
-  if (account && world.throttles->debt(*account) > Duration{0}) return send(world, context, {});
+  if (account && world.throttles->turns_away(*account, context.connection)) return send(world, context, {});
   if (answer_after_loading(world, context, request)) return;
   Gathered gathered = gather(world, context, request);
   const bool enough = gathered.bytes >= static_cast<std::size_t>(std::max(0, request.min_bytes));

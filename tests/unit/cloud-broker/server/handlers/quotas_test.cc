@@ -79,6 +79,37 @@ TEST_F(Quota, AReaderThatNeverWaitsGetsItsRateAlsoInBatchesThatAreLarger) {
   }
 }
 
+// librdkafka's next request is there when the pause ends. Java waits by itself, so its request comes a moment later.
+TEST_F(Quota, ReadersOfOneUserTakeTurnsAlthoughOneIsAlwaysQuicker) {
+  set({{"user", "ANONYMOUS"}}, fetch_rate, batches_a_second(10));
+  struct Reader {
+    ConnectionId connection;
+    Duration slowness;
+    Instant next{};
+    double bytes = 0;
+  };
+  std::vector<Reader> readers{{connect(""), Duration{0}}, {connect(""), milliseconds(5)}};
+  for (const Instant end = at.now + seconds(60); at.now < end;) {
+    Reader& reader = *std::ranges::min_element(readers, {}, &Reader::next);
+    if (reader.next > at.now) later(reader.next - at.now);
+    sender = reader.connection;
+    const auto answer = read("any");
+    if (!answer.topics.empty()) reader.bytes += static_cast<double>(answer.topics[0].partitions.at(0).records->size());
+    reader.next = at.now + milliseconds(answer.throttle_time_ms.value()) + reader.slowness;
+  }
+  for (const Reader& reader : readers) EXPECT_NEAR(reader.bytes / batches_a_second(600), 0.5, 0.05);
+}
+
+TEST_F(Quota, AReaderThatConnectsAgainIsTurnedAwayOnceItOwesTooMuch) {
+  set({{"user", "ANONYMOUS"}}, fetch_rate, batches_a_second(1));
+  int served = 0;
+  for (int i = 0; i < 100; ++i) {
+    connect("");
+    served += read("any").topics.empty() ? 0 : 1;
+  }
+  EXPECT_NEAR(served, 21, 1);
+}
+
 TEST_F(Quota, ADefaultGivesEachClientItsOwnRateAndSparesOnlyARealGateway) {
   set({{"client-id", std::nullopt}}, produce_rate, std::floor(batches_a_second(1.5)));
   EXPECT_TRUE(is_throttled("one"));
