@@ -7,21 +7,24 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <utility>
 
-#include "common/base/bytes.h"
-
 namespace edgelog::agent {
+
+struct SectorVfs::Layer : sqlite3_vfs {
+  std::string name;
+  sqlite3_vfs* below;
+  OpenDirect open_direct;
+  Duration lone_after;
+};
+
 namespace {
 
 constexpr std::int64_t sector_bytes = 512, block_bytes = 4096;
 constexpr std::int64_t held_bytes_max = 15 << 10;   // a larger commit gains little
 constexpr std::uint64_t free_bytes_min = 16 << 20;  // on a fuller disk the WAL takes no room in advance
-
-std::atomic<std::int64_t> lone_after_ns{0};
 
 // Direct I/O needs aligned memory.
 struct alignas(block_bytes) Sectors {
@@ -30,14 +33,40 @@ struct alignas(block_bytes) Sectors {
 
 std::int64_t rounded_up(std::int64_t bytes, std::int64_t unit) { return (bytes + unit - 1) / unit * unit; }
 
+class SystemDirectFile final : public DirectFile {
+ public:
+  explicit SystemDirectFile(const char* path) : descriptor_(::open(path, O_RDWR | O_DIRECT | O_CLOEXEC)) {}
+  ~SystemDirectFile() override { give_up(); }
+  SystemDirectFile(const SystemDirectFile&) = delete;
+  SystemDirectFile& operator=(const SystemDirectFile&) = delete;
+
+  bool usable() const override { return descriptor_ >= 0; }
+  bool has_room_to_spare() const override {
+    struct statvfs disk{};
+    return ::fstatvfs(descriptor_, &disk) == 0 && std::uint64_t{disk.f_bavail} * disk.f_frsize >= free_bytes_min;
+  }
+  bool read(MutableBytes into, std::int64_t at) override {
+    const ssize_t count = ::pread(descriptor_, into.data(), into.size(), at);
+    if (count < 0 && errno == EINVAL) give_up();  // the disk has larger sectors
+    return count == std::ssize(into);
+  }
+  bool write(Bytes bytes, std::int64_t at) override {
+    return ::pwrite(descriptor_, bytes.data(), bytes.size(), at) == std::ssize(bytes);
+  }
+
+ private:
+  void give_up() {
+    if (usable()) ::close(std::exchange(descriptor_, -1));
+  }
+
+  int descriptor_;  // SQLite locks only the database, so a second descriptor of the WAL releases no lock
+};
+
 // Holds back the adjacent writes of a lone commit until anything else is done with the file, usually its sync.
 class SectorWal {
  public:
-  SectorWal(sqlite3_file* plain, const char* path)
-      : plain_(plain), direct_(::open(path, O_RDWR | O_DIRECT | O_CLOEXEC)) {}
-  ~SectorWal() { give_up_direct(); }
-  SectorWal(const SectorWal&) = delete;
-  SectorWal& operator=(const SectorWal&) = delete;
+  SectorWal(sqlite3_file* plain, std::unique_ptr<DirectFile> direct, Duration lone_after)
+      : plain_(plain), direct_(std::move(direct)), lone_after_(lone_after.value()) {}
 
   sqlite3_file* plain() const { return plain_; }
 
@@ -73,12 +102,9 @@ class SectorWal {
  private:
   using Clock = std::chrono::steady_clock;
 
-  bool lone() const { return direct_ >= 0 && Clock::now() - busy_at_ >= lone_after_; }
+  bool lone() const { return direct_->usable() && Clock::now() - busy_at_ >= lone_after_; }
   int write_plainly(Bytes bytes, std::int64_t at) {
     return plain_->pMethods->xWrite(plain_, bytes.data(), static_cast<int>(bytes.size()), at);
-  }
-  void give_up_direct() {
-    if (direct_ >= 0) ::close(std::exchange(direct_, -1));
   }
 
   // False if the sectors reach beyond the file's end, or on any error; the plain write then reports that.
@@ -86,27 +112,25 @@ class SectorWal {
     Sectors sectors;
     const std::int64_t from = held_at_ / sector_bytes * sector_bytes;
     const std::int64_t size = rounded_up(held_at_ + std::ssize(held_), sector_bytes) - from;
-    const ssize_t read = ::pread(direct_, sectors.bytes.data(), static_cast<std::size_t>(size), from);
-    if (read < 0 && errno == EINVAL) give_up_direct();  // the disk has larger sectors
-    if (read != size) return false;
-    std::ranges::copy(held_, sectors.bytes.begin() + (held_at_ - from));
-    return ::pwrite(direct_, sectors.bytes.data(), static_cast<std::size_t>(size), from) == size;
+    const MutableBytes bytes = MutableBytes(sectors.bytes).first(static_cast<std::size_t>(size));
+    if (!direct_->read(bytes, from)) return false;
+    std::ranges::copy(held_, bytes.begin() + (held_at_ - from));
+    return direct_->write(bytes, from);
   }
 
   // Zeros are no valid frame, so SQLite's recovery ends before them. A failure only leaves the file shorter.
   void prepare() {
-    struct statvfs disk{};
-    if (direct_ < 0 || ::fstatvfs(direct_, &disk) != 0 || disk.f_bavail * disk.f_frsize < free_bytes_min) return;
+    sqlite3_int64 end = 0;
+    if (!direct_->usable() || !direct_->has_room_to_spare() || plain_->pMethods->xFileSize(plain_, &end) != SQLITE_OK)
+      return;
     const Sectors zeros;
-    const std::int64_t end = ::lseek(direct_, 0, SEEK_END);
-    for (std::int64_t at = rounded_up(end, block_bytes); end >= 0 && at < prepared_wal_bytes;
-         at += std::ssize(zeros.bytes))
-      if (::pwrite(direct_, zeros.bytes.data(), zeros.bytes.size(), at) != std::ssize(zeros.bytes)) return;
+    for (std::int64_t at = rounded_up(end, block_bytes); at < prepared_wal_bytes; at += std::ssize(zeros.bytes))
+      if (!direct_->write(zeros.bytes, at)) return;
   }
 
   sqlite3_file* const plain_;
-  int direct_;  // SQLite locks only the database, so a second descriptor of the WAL releases no lock
-  const std::chrono::nanoseconds lone_after_{lone_after_ns.load()};
+  const std::unique_ptr<DirectFile> direct_;
+  const std::chrono::nanoseconds lone_after_;
   Buffer held_;
   std::int64_t held_at_ = 0;
   Clock::time_point busy_at_ = Clock::now();
@@ -164,29 +188,36 @@ const sqlite3_io_methods* wal_methods() {
   return &methods;
 }
 
-int open_in_sectors(sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* flags_out) {
-  sqlite3_vfs* const system = sqlite3_vfs_find("unix");
+int open_in_sectors(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, int* flags_out) {
+  const auto& layer = *static_cast<const SectorVfs::Layer*>(vfs);
+  sqlite3_vfs* const system = layer.below;
   if ((flags & SQLITE_OPEN_WAL) == 0) return system->xOpen(system, path, file, flags, flags_out);
   auto* const handle = reinterpret_cast<WalHandle*>(file);
   auto* const plain = reinterpret_cast<sqlite3_file*>(handle + 1);
   file->pMethods = nullptr;
   if (const int result = system->xOpen(system, path, plain, flags, flags_out); result != SQLITE_OK) return result;
-  *handle = {{wal_methods()}, new SectorWal(plain, path)};
+  *handle = {{wal_methods()}, new SectorWal(plain, layer.open_direct(path), layer.lone_after)};
   return SQLITE_OK;
 }
 
 }  // namespace
 
-const char* sector_vfs(Duration lone_after) {
-  lone_after_ns = lone_after.value();
-  static sqlite3_vfs vfs = *sqlite3_vfs_find("unix");
-  static const char* const name = [] {
-    vfs.zName = "edgelog-sectors";
-    vfs.szOsFile += static_cast<int>(sizeof(WalHandle));
-    vfs.xOpen = open_in_sectors;
-    sqlite3_vfs_register(&vfs, 0);
-    return vfs.zName;
-  }();
+SectorVfs::SectorVfs(std::string name, const char* below, OpenDirect open_direct, Duration lone_after) {
+  sqlite3_vfs* const system = sqlite3_vfs_find(below);
+  layer_ = std::make_unique<Layer>(Layer{*system, std::move(name), system, std::move(open_direct), lone_after});
+  layer_->zName = layer_->name.c_str();
+  layer_->szOsFile += static_cast<int>(sizeof(WalHandle));
+  layer_->xOpen = open_in_sectors;
+  sqlite3_vfs_register(layer_.get(), 0);
+}
+
+SectorVfs::~SectorVfs() { sqlite3_vfs_unregister(layer_.get()); }
+
+std::unique_ptr<DirectFile> open_direct_file(const char* path) { return std::make_unique<SystemDirectFile>(path); }
+
+const char* sector_vfs() {
+  constexpr const char* name = "edgelog-sectors";
+  static const SectorVfs vfs(name, "unix", open_direct_file, milliseconds(250));
   return name;
 }
 

@@ -101,12 +101,13 @@ struct Outcome {
   int cuts = 0, wrong = 0;
   std::string first_wrong;
   std::map<SyncKind, std::uint64_t> syncs;
+  std::uint64_t sector_writes = 0;
 };
 
 // Runs the workload on a disk whose power is cut again and again; each cut is looked at on its own.
-Outcome run(std::uint64_t seed, std::optional<SyncKind> left_out) {
+Outcome run(std::uint64_t seed, std::optional<SyncKind> left_out, Writes writes = Writes::plainly) {
   Outcome outcome;
-  PowerCutVfs vfs("power-cut", {}, seed);
+  PowerCutVfs vfs("power-cut", {}, seed, writes);
   if (left_out) vfs.leave_out(*left_out);
   Prng random(seed + 1);
   std::vector<DiskImage> between;
@@ -152,6 +153,7 @@ Outcome run(std::uint64_t seed, std::optional<SyncKind> left_out) {
     judge(vfs.cut(), now, now);
   }
   for (const SyncKind kind : sync_kinds) outcome.syncs[kind] = vfs.syncs(kind);
+  outcome.sector_writes = vfs.sector_writes();
   return outcome;
 }
 
@@ -185,6 +187,44 @@ TEST(PowerCut, NothingAcknowledgedIsLost) {
   }
 }
 
+TEST(PowerCut, NothingIsLostOfCommitsThatAreWrittenInSectors) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    const Outcome outcome = run(seed, std::nullopt, Writes::in_sectors);
+    EXPECT_EQ(outcome.wrong, 0) << "seed " << seed << ": " << outcome.first_wrong;
+    EXPECT_GT(outcome.sector_writes, std::uint64_t{transactions / 2});
+    EXPECT_GT(outcome.syncs.at(SyncKind::wal_header), 1U) << "no commit was written over old frames";
+  }
+  EXPECT_GT(run(1, SyncKind::wal_commit, Writes::in_sectors).wrong, 0) << "direct writes pass for durable";
+}
+
+// Each life begins with what the cut left of the last, torn frames and half of the zeros included.
+TEST(PowerCut, ALogInSectorsContinuesAfterEachCut) {
+  DiskImage image;
+  std::int64_t acknowledged = 0;
+  for (std::uint64_t life = 1; life <= 60; ++life) {
+    PowerCutVfs vfs("power-cut", image, life, Writes::in_sectors);
+    std::int64_t rows = acknowledged;
+    bool cut = false;
+    std::uint64_t steps_left = Prng(life).below(30);
+    vfs.before_each([&] {
+      if (cut || steps_left-- > 0) return;
+      cut = true;
+      image = vfs.cut();
+      acknowledged = rows;
+    });
+    auto store = LogStore::open(options_on(vfs));
+    ASSERT_TRUE(store) << store.error().what;
+    const std::int64_t found = *(*store)->database().pragma("SELECT count(*) FROM about WHERE name LIKE 'row %'");
+    ASSERT_TRUE(found == rows || found == rows + 1) << "life " << life << ": " << found << " rows of " << rows;
+    for (rows = found; !cut;) {
+      ASSERT_TRUE((*store)->database().execute(fmt::format("INSERT INTO about VALUES ('row {}', '')", rows).c_str()));
+      ++rows;
+      ASSERT_TRUE((*store)->tend());
+    }
+  }
+  EXPECT_GT(acknowledged, 60);
+}
+
 // A log as version 0.3 leaves it after a kill: on pages of 4 KiB, with free pages, and with rows that are only in the
 // WAL.
 DiskImage log_of_format_2(std::string& rows) {
@@ -212,7 +252,7 @@ TEST(PowerCut, TheMoveToSmallPagesSurvivesACutAtEveryStep) {
   std::string rows;
   const DiskImage former = log_of_format_2(rows);
   const auto move = [&](const std::string& name, DiskImage image, std::uint64_t seed, std::vector<DiskImage>* cuts) {
-    PowerCutVfs vfs(name, std::move(image), seed);
+    PowerCutVfs vfs(name, std::move(image), seed, seed % 2 == 0 ? Writes::in_sectors : Writes::plainly);
     if (cuts != nullptr) vfs.before_each([&] { cuts->push_back(vfs.cut()); });
     auto store = LogStore::open(options_on(vfs));
     ASSERT_TRUE(store) << store.error().what;

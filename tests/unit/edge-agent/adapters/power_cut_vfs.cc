@@ -7,6 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "edge-agent/adapters/log/sector_vfs.h"
+
 namespace edgelog::agent {
 namespace {
 
@@ -33,7 +35,7 @@ void put(std::string& content, std::size_t at, std::string_view bytes) {
 }  // namespace
 
 struct PowerCutVfs::State {
-  std::string name;
+  std::string name, top_name;
   std::map<std::string, std::shared_ptr<Inode>> files;
   std::map<std::string, std::shared_ptr<Inode>> deleted;  // and the folder was not synced since
   Prng random{0};
@@ -42,6 +44,8 @@ struct PowerCutVfs::State {
   std::function<void()> before_each;
   bool checkpointed = false;
   sqlite3_vfs vfs{};
+  std::optional<SectorVfs> sectors;
+  std::uint64_t sector_writes = 0;
 
   void announce() {
     if (before_each) before_each();
@@ -83,15 +87,47 @@ int read_file(sqlite3_file* file, void* to, int bytes, sqlite3_int64 at) {
   return have == wanted ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
 }
 
+void write_unsynced(PowerCutVfs::State& world, Inode& inode, std::string_view bytes, std::int64_t at) {
+  world.announce();
+  put(inode.now, static_cast<std::size_t>(at), bytes);
+  inode.unsynced.push_back({static_cast<std::size_t>(at), std::string(bytes), {}});
+}
+
 int write_file(sqlite3_file* file, const void* from, int bytes, sqlite3_int64 at) {
-  File* f = self(file);
-  f->world->announce();
-  Change change{
-      static_cast<std::size_t>(at), std::string(static_cast<const char*>(from), static_cast<std::size_t>(bytes)), {}};
-  put(f->inode->now, change.at, change.bytes);
-  f->inode->unsynced.push_back(std::move(change));
+  write_unsynced(*self(file)->world, *self(file)->inode,
+                 {static_cast<const char*>(from), static_cast<std::size_t>(bytes)}, at);
   return SQLITE_OK;
 }
+
+bool only_zeros(std::string_view bytes) { return bytes.find_first_not_of('\0') == std::string_view::npos; }
+
+// A direct write passes the kernel's cache but not the disk's, so a cut can lose it like any other.
+class DirectInode final : public DirectFile {
+ public:
+  DirectInode(PowerCutVfs::State& world, std::shared_ptr<Inode> inode) : world_(world), inode_(std::move(inode)) {}
+
+  bool usable() const override { return true; }
+  bool has_room_to_spare() const override { return true; }
+  bool read(MutableBytes into, std::int64_t at) override {
+    const auto from = static_cast<std::size_t>(at);
+    if ((from | into.size()) % sector != 0 || from + into.size() > inode_->now.size() || fails()) return false;
+    std::memcpy(into.data(), inode_->now.data() + from, into.size());
+    return true;
+  }
+  bool write(Bytes bytes, std::int64_t at) override {
+    const std::string_view text = as_text(bytes);
+    const bool frames = !only_zeros(text), whole = !frames || !fails();
+    write_unsynced(world_, *inode_, whole ? text : text.substr(0, text.size() / 2 / sector * sector), at);
+    if (frames && whole) ++world_.sector_writes;
+    return whole;
+  }
+
+ private:
+  bool fails() { return world_.random.chance(1, 8); }
+
+  PowerCutVfs::State& world_;
+  const std::shared_ptr<Inode> inode_;
+};
 
 int truncate_file(sqlite3_file* file, sqlite3_int64 size) {
   File* f = self(file);
@@ -104,7 +140,9 @@ int truncate_file(sqlite3_file* file, sqlite3_int64 size) {
 SyncKind kind_of(const File& f) {
   if ((f.flags & SQLITE_OPEN_WAL) != 0) {
     if (f.inode->unsynced.empty()) return SyncKind::wal_before_checkpoint;
-    const bool header = f.inode->unsynced.size() == 1 && f.inode->unsynced[0].at == 0;
+    const bool header = std::ranges::all_of(f.inode->unsynced, [](const Change& change) {
+      return !change.truncate_to && ((change.at == 0 && change.bytes.size() <= sector) || only_zeros(change.bytes));
+    });
     return header ? SyncKind::wal_header : SyncKind::wal_commit;
   }
   if ((f.flags & SQLITE_OPEN_MAIN_JOURNAL) != 0) return SyncKind::journal;
@@ -188,9 +226,10 @@ int full_path(sqlite3_vfs*, const char* path, int bytes, char* out) {
 
 }  // namespace
 
-PowerCutVfs::PowerCutVfs(std::string name, DiskImage image, std::uint64_t seed) : state_(std::make_unique<State>()) {
+PowerCutVfs::PowerCutVfs(std::string name, DiskImage image, std::uint64_t seed, Writes writes)
+    : state_(std::make_unique<State>()) {
   State& s = *state_;
-  s.name = std::move(name);
+  s.name = s.top_name = std::move(name);
   s.random = Prng(seed);
   for (auto& [path, content] : image) {
     auto inode = std::make_shared<Inode>();
@@ -212,16 +251,21 @@ PowerCutVfs::PowerCutVfs(std::string name, DiskImage image, std::uint64_t seed) 
   s.vfs.xAccess = access_file;
   s.vfs.xFullPathname = full_path;
   sqlite3_vfs_register(&s.vfs, 0);
+  if (writes == Writes::plainly) return;
+  s.top_name += "-in-sectors";
+  const auto open_direct = [&s](const char* path) { return std::make_unique<DirectInode>(s, s.files.at(path)); };
+  s.sectors.emplace(s.top_name, s.name.c_str(), open_direct, Duration{0});
 }
 
 PowerCutVfs::~PowerCutVfs() { sqlite3_vfs_unregister(&state_->vfs); }
 
-const std::string& PowerCutVfs::name() const { return state_->name; }
+const std::string& PowerCutVfs::name() const { return state_->top_name; }
 void PowerCutVfs::leave_out(SyncKind kind) { state_->left_out.insert(kind); }
 std::uint64_t PowerCutVfs::syncs(SyncKind kind) const {
   const auto found = state_->syncs.find(kind);
   return found == state_->syncs.end() ? 0 : found->second;
 }
+std::uint64_t PowerCutVfs::sector_writes() const { return state_->sector_writes; }
 void PowerCutVfs::before_each(std::function<void()> call) { state_->before_each = std::move(call); }
 
 DiskImage PowerCutVfs::cut() {

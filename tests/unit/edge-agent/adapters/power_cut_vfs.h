@@ -31,17 +31,22 @@ inline constexpr std::array sync_kinds{
     SyncKind::wal_header,        SyncKind::wal_commit,    SyncKind::wal_before_checkpoint,
     SyncKind::folder_of_journal, SyncKind::folder_of_wal, SyncKind::folder_after_delete};
 
+// How commits reach the WAL: as in a busy log, or through sector_vfs.h, for which every commit is lone here.
+enum class Writes : unsigned char { plainly, in_sectors };
+
 using DiskImage = std::map<std::string, std::string>;
 
 class PowerCutVfs {
  public:
-  PowerCutVfs(std::string name, DiskImage image, std::uint64_t seed);
+  PowerCutVfs(std::string name, DiskImage image, std::uint64_t seed, Writes writes = Writes::plainly);
   ~PowerCutVfs();
   PowerCutVfs(const PowerCutVfs&) = delete;
 
   const std::string& name() const;
   void leave_out(SyncKind kind);
   std::uint64_t syncs(SyncKind kind) const;
+  // How often frames were written past the cache. One such read or write in eight fails, a write halfway.
+  std::uint64_t sector_writes() const;
   // Called before each write, truncation and sync.
   void before_each(std::function<void()> call);
   // What a power cut now would leave.

@@ -10,14 +10,16 @@ namespace edgelog::agent {
 namespace {
 
 TEST(SectorVfs, ACopyAfterAnyCommitHasAllEvents) {
+  const SectorVfs vfs("always-lone", "unix", open_direct_file, Duration{0});
   const Folder folder;
   LogOptions options = options_in(folder);
-  options.vfs = sector_vfs(Duration{0});  // every commit is lone
+  options.vfs = "always-lone";
   Log log(options);
   std::int64_t next = 0;
   for (int round = 0; round < 40; ++round) {
     const std::int64_t last = next + (round % 10 == 9 ? 5000 : round % 3);
-    log.commit({InsertEvents{stream, EventIndex{next}, EventIndex{last}}}, {make_run(next, last)});
+    const auto events = make_run(next, last);
+    log.commit({InsertEvents{events.stream, events.first, events.last}}, {events});
     next = last + 1;
     const Folder other;
     const LogOptions copy = options_in(other);
