@@ -68,6 +68,8 @@ Status change_quota(Cluster& cluster, const QuotaParty& party, const QuotaRates&
       entry.ops.push_back({std::string(key), static_cast<double>(change.*rate), change.*rate == 0});
   const Status stored = cluster.retrying([&]() -> Status {
     const auto response = cluster.ask<wire::AlterClientQuotasResponse>(cluster.controller(), request);
+    if (!response && response.error().code == Code::unsupported)
+      return Error{Code::unsupported, response.error().what + ": quotas need version 0.4 on all brokers; upgrade them"};
     if (!response) return response.error();
     for (const auto& result : response->entries) TRY(check_quotas(result.error_code, result.error_message));
     return Ok{};
