@@ -64,7 +64,12 @@ class Reloader {
 
   // False if Mosquitto has lost its access rules and must not go on.
   bool tend(pid_t mosquitto) {
-    if (const auto version = io::read_file(folder_ + "/version"); version && *version != wanted_) {
+    const auto version = io::read_file(folder_ + "/version");
+    if (!version && !unreadable_)
+      LOG(warning, "changes of access cannot be applied: {}; let Mosquitto's user read that folder",
+          version.error().what);
+    unreadable_ = !version;
+    if (version && *version != wanted_) {
       wanted_ = *version;
       reload_soon();
     }
@@ -129,6 +134,7 @@ class Reloader {
   std::optional<Instant> due_ = io::boottime_now();  // of the next attempt; nothing once Mosquitto has confirmed
   Duration pause_ = watch_period;
   std::string trouble_;
+  bool unreadable_ = false;
   bool needs_reload_ = false, had_rules_ = false, lost_rules_ = false;
 };
 
