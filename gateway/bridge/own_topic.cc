@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/record/check.h"
 #include "gateway/core/errors.h"
 
 namespace edgelog::gateway {

@@ -1,6 +1,8 @@
 // The lake's readers on anything. The first byte chooses a Parquet file, a page's encodings, records, or Iceberg's
 // metadata. Pages carry a checksum that a fuzzer cannot meet, so their encodings are also fed directly. Rows must
 // survive being written and read again.
+#include <algorithm>
+
 #include "common/base/assert.h"
 #include "connect/lake/iceberg/manifest.h"
 #include "connect/lake/parquet/encodings.h"

@@ -154,7 +154,7 @@ DataFile take_entry(Cursor& from, bool by_month) {
     take_counts(from);
     file.rows_without_site = take_counts(from);
   } else {
-    from.expect(!avro::take_present(from) && !avro::take_present(from));
+    for (int absent = 0; absent < 2; ++absent) from.expect(!avro::take_present(from));
   }
   take_bounds<0>(from, file);
   take_bounds<1>(from, file);

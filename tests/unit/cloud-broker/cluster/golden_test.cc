@@ -62,8 +62,8 @@ TEST_F(ClusterGolden, Handshake) {
 TEST_F(ClusterGolden, Votes) {
   using enum raft::Kind;
   VotesRequest votes;
-  for (const auto kind : {pre_vote, vote, pre_granted, granted, refused, leads, resigns, prefer_notice, asks, tells,
-                          vouches, settled_notice, lacks})
+  for (const auto kind : {pre_vote, vote, pre_granted, granted, refused, leads, resigns, prefer_notice, observer_query,
+                          epoch_reply, leader_position, settled_notice, observer_position})
     votes.items.push_back({id, {kind, epoch, position, NodeId{2}, 77, {NodeId{1}, NodeId{5}}}});
   expect("VotesRequest", 1, votes);
 }
