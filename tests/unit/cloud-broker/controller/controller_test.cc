@@ -143,7 +143,7 @@ TEST(MetadataRecords, TheBytesOfVersion4) {
 
 TEST(MetadataRecords, ALaterVersionIsNotUnderstood) {
   EXPECT_FALSE(decode_metadata(from_hex("02 01 0002 6162"), std::nullopt));
-  EXPECT_FALSE(decode_metadata(from_hex("01 09 0000"), std::nullopt));
+  EXPECT_FALSE(decode_metadata(from_hex("01 7f 0000"), std::nullopt));
   EXPECT_FALSE(decode_metadata(from_hex("01 02 0000"), from_hex("02 00000000000003e8")));
   EXPECT_FALSE(decode_metadata(from_hex("01 02 0000"), std::nullopt));
   EXPECT_FALSE(decode_metadata(from_hex("01 01 0002 61"), std::nullopt));

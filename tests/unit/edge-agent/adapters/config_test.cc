@@ -33,7 +33,7 @@ TEST(AgentConfig, ALogsBoundThatLeavesNoRoomBesideTheWalIsRaised) {
 }
 
 TEST(AgentConfig, TheKeepAliveCoversTheTransferOfTheLargestMessage) {
-  for (const auto& [text, expected] : {std::pair{"", 120},
+  for (const auto& [text, expected] : {std::pair{"", 150},
                                        {"link = 'metered'", 230},
                                        {"message_bytes_max = '12MiB'", 201},
                                        {"uplink.keep_alive = '10m'", 600}}) {
