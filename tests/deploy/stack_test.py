@@ -108,7 +108,7 @@ class Up(unittest.TestCase):
         self.assertIn('door-motion', get(f'{first["console"]}/api/v1/topics', SECONDS)[1])
         self.assertTrue(all(map(ready, first['admin'] + second['admin'])))
         self.assertEqual(one.out.read_text().count('\n'), 1)  # all else is on stderr
-        self.assertEqual(len(one.seen), 4)
+        self.assertEqual(len(one.seen), 5)
         self.assertEqual(one.end(signal.SIGTERM), 0)
         self.assertEqual(one.left_behind(), [])
         self.assertTrue(all(map(ready, second['admin'])))
@@ -143,7 +143,7 @@ class Up(unittest.TestCase):
     def test_children_end_with_a_supervisor_that_is_killed(self):
         up = self.up(base_port())
         admin = up.endpoints()['admin']
-        self.assertEqual(len(up.seen), 4)
+        self.assertEqual(len(up.seen), 5)
         self.assertEqual(up.end(signal.SIGKILL), -signal.SIGKILL)
         self.assertEqual([get(f'{url}/readyz')[0] for url in admin], [0, 0])
 
