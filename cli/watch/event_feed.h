@@ -2,6 +2,7 @@
 // Reads all topics of events for a Tracker, and keeps its place in edgelog.watch. One thread.
 #include "cli/devices/tracker.h"
 #include "cli/kafka/reader.h"
+#include "common/base/metrics.h"
 
 namespace edgelog::cli {
 
