@@ -50,10 +50,13 @@ bool TierFolders::open_missing(const std::string& generation, WallMillis wall) {
   const auto tiered =
       std::ranges::find_if(controller.topics(), [](const auto& each) { return wants_tiering(each.second.config); });
   if (tiered != controller.topics().end()) {
+    const bool was_enabled = controller.features().contains(wire::tiered_feature);
     if (const Status enabled = gate_.enable(wire::tiered_feature, wall); !enabled) {
       obstacle_ = "Topic " + tiered->first + " is not tiered yet: " + enabled.error().what + ".";
       return false;
     }
+    // The feature makes the controller begin a generation. No sweep would find uploads into a folder outside it.
+    if (!was_enabled) return false;
   }
   if (!controller.features().contains(wire::tiered_feature)) return true;
   std::size_t opened = 0;

@@ -170,7 +170,8 @@ void Sweeper::remove(const std::string& key) {
 }
 
 void Sweeper::failed(const Error& error) {
-  if (++failures_ > sweep_failures_tolerated)
+  // An answer may come after this broker has ceased to be the controller, and then nothing would clear the trouble.
+  if (++failures_ > sweep_failures_tolerated && active_)
     trouble_ = "Objects that are no longer needed stay in the bucket: " + error.what + ".";
 }
 

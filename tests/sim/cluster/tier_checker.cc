@@ -190,7 +190,8 @@ std::string TierChecker::unfinished(Node& node, edgelog::broker::Partition& part
   if (settings.tiered || !seen.goal) seen.goal = partition.committed();  // groups go on committing offsets
   if (std::max(seen.tier.end, seen.log_start) < *seen.goal) return folder_text(id) + " is not uploaded";
   if (settings.tiered || !seen.goal_version) seen.goal_version = seen.tier.version;
-  if (!seen.tier.empty() && seen.tier.oldest.base < seen.log_start)
+  // Not the highest start ever seen: a leader may have raised it and lost that before anybody was told.
+  if (!seen.tier.empty() && seen.tier.oldest.base < partition.log_start())
     return folder_text(id) + " has deleted records in the bucket";
   if (settings.local_retention_ms >= 0 && partition.size_bytes() > 0)
     return fmt::format("broker {} keeps {} on its disk", node.id().value(), folder_text(id));
