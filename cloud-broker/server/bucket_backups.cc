@@ -124,6 +124,11 @@ bool BucketBackups::renew_generation() {
 
 // One batch moves all partitions into the generation, so that none uploads into the former one.
 bool BucketBackups::append(tier::Generation next) {
+  // A new controller's state can lag behind the log for a turn, and moving a partition from it would undo a commit.
+  if (!world_.metadata.current()) {
+    if (term_) rest(milliseconds(10));
+    return false;
+  }
   Partition& metadata = world_.metadata.partition();
   next.epoch = metadata.leader_epoch();
   std::vector<TierRecord> moved;
