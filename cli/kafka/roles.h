@@ -1,5 +1,5 @@
 #pragma once
-// Which of Kafka's ACLs each role needs: the table of docs/security.md. Pure.
+// Which of Kafka's ACLs each role needs: the table of cli/roles.md. Pure.
 #include <cstdint>
 #include <set>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // PostgreSQL and TimescaleDB as a sink's database. Appends with COPY; writes the latest rows with one INSERT from
-// arrays. Both were the fastest safe ways that were measured: docs/connect.md.
+// arrays. Both were the fastest safe ways that were measured.
 #include <map>
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 #pragma once
 // Tells events from what a bridge only says again. Zigbee2MQTT keeps the last state of each device, and publishes all
 // of them when it or Home Assistant starts: not retained, and like any new message. It also repeats single fields of a
-// message on topics of their own. What is told apart, and what cannot be: docs/mappings.md. Driver's thread.
+// message on topics of their own. What is told apart, and what cannot be: mappings/README.md. Driver's thread.
 #include <cstdint>
 #include <map>
 #include <string>

@@ -1,5 +1,5 @@
 #pragma once
-// The HTTP routes of edgelog-streams: docs/streams.md, "Results and status over HTTP".
+// The HTTP routes of edgelog-streams: README.md, "HTTP".
 #include "common/http/server.h"
 #include "streams/runtime/catalog.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-// The messages in the body of an HTTP request: docs/inputs.md, "HTTP". Any thread.
+// The messages in the body of an HTTP request: README.md, "HTTP". Any thread.
 #include <list>
 #include <span>
 #include <string>
