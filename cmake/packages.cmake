@@ -19,7 +19,7 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(UTF8PROC REQUIRED IMPORTED_TARGET libutf8proc)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
-pkg_check_modules(RE2 REQUIRED re2)  # only its libraries are used: its flag -pthread would defeat the precompiled headers
+find_library(RE2_LIBRARY re2 REQUIRED NO_CACHE)  # On Debian 13, pkg-config takes half a minute to follow it through Abseil.
 find_library(SNAPPY_LIBRARY snappy REQUIRED NO_CACHE)
 find_library(DEFLATE_LIBRARY deflate REQUIRED NO_CACHE)
 find_library(CCTZ_LIBRARY cctz REQUIRED NO_CACHE)  # time zones; C++20's own are younger than Debian 12's GCC

@@ -164,10 +164,8 @@ Result<Delivery> send_mail(const Destination& d, const Message& message) {
   std::string_view rest = mail;
   Transfer transfer(url_with_greeting(d), d.ca_file);
   const bool local = text::is_loopback(d.host) && d.ca_file.empty();
-  const curl_usessl tls = local                                     ? CURLUSESSL_NONE
-                          : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY
-                                                                    : CURLUSESSL_ALL;
-  transfer.set(CURLOPT_USE_SSL, static_cast<long>(tls));
+  const long tls = local ? CURLUSESSL_NONE : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY : CURLUSESSL_ALL;
+  transfer.set(CURLOPT_USE_SSL, tls);
   if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
   if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
   transfer.set(CURLOPT_MAIL_FROM, d.from.c_str());
