@@ -69,6 +69,23 @@ std::string proxy_password(std::string_view url) {
   return std::string(url);
 }
 
+std::string shown_lines(std::string_view printed) {
+  std::string out;
+  for (const std::string& line : text::split(printed, '\n'))
+    if (!line.starts_with('#')) out += fmt::format("# {}\n", shown_line(line));
+  return out;
+}
+
+// A mask in the place of a user's name or a setting's name would tell the reader what the password is. A long
+// secret is no word: if it stands in a path or an address, somebody put it there as a secret.
+bool is_shown_anyway(const std::string& secret, const AgentConfig& own) {
+  constexpr std::size_t word_bytes_max = 12;
+  if (secret.size() > word_bytes_max) return false;
+  const auto has_it = [&](const std::string& shown) { return shown.find(secret) != std::string::npos; };
+  return has_it(own.id) || has_it(shown_lines(own.printed)) ||
+         std::ranges::any_of(own.inputs, [&](const InputConfig& input) { return has_it(shown_input(input, "")); });
+}
+
 }  // namespace
 
 std::string shown_settings(const AgentConfig& own, const Plan& running, const fleet::Order* order,
@@ -84,18 +101,18 @@ std::string shown_settings(const AgentConfig& own, const Plan& running, const fl
   for (const InputConfig& input : running.inputs) out += shown_input(input, ordered[input.name]);
   for (const auto& [topic, stream] : running.streams)
     if (uplink::valid_event_topic(topic)) out += shown_stream(topic, stream);
-  out += "\n# Only the site's own file can change these:\n";
-  for (const std::string& line : text::split(printed, '\n'))
-    if (!line.starts_with('#')) out += fmt::format("# {}\n", shown_line(line));
-  return out;
+  return out + "\n# Only the site's own file can change these:\n" + shown_lines(printed);
 }
 
 std::string without_secrets(std::string text, const AgentConfig& own) {
   std::vector<std::string> secrets{own.uplink_password, proxy_password(own.uplink_proxy)};
   for (const InputConfig& input : own.inputs) secrets.insert(secrets.end(), {input.password, input.http.login.token});
+  std::erase_if(secrets, [&](const std::string& secret) {
+    return secret.empty() || text.find(secret) == std::string::npos || is_shown_anyway(secret, own);
+  });
   std::ranges::sort(secrets, std::greater{}, [](const std::string& secret) { return secret.size(); });
   for (const std::string& secret : secrets)
-    for (std::size_t at = 0; !secret.empty() && (at = text.find(secret, at)) != std::string::npos; at += mask.size())
+    for (std::size_t at = 0; (at = text.find(secret, at)) != std::string::npos; at += mask.size())
       text.replace(at, secret.size(), mask);
   return text;
 }

@@ -12,7 +12,8 @@ namespace edgelog::agent {
 std::string shown_settings(const AgentConfig& own, const Plan& running, const fleet::Order* order,
                            std::string_view printed);
 
-// Replaces every password and token of the site's settings, wherever it stands.
+// Replaces every password and token of the site's settings, wherever it stands. A short one that equals text which the
+// settings show anyway, such as a user's name, stays: its mask would give it away.
 std::string without_secrets(std::string text, const AgentConfig& own);
 
 }  // namespace edgelog::agent

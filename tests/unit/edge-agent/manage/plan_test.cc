@@ -141,5 +141,12 @@ TEST_F(PlanTest, TheShownSettingsHoldNoSecretAndAreABundle) {
   EXPECT_THAT(without_secrets("uplink-secret proxy-secret hub-secret web-secret", own), Not(HasSubstr("secret")));
 }
 
+TEST_F(PlanTest, AMaskDoesNotTellThatAPasswordIsAnOrdinaryWord) {
+  own.inputs.front().password = "mqtt";
+  own.uplink_password = own.inputs.front().name;
+  const std::string shown = shown_settings(own, own_plan(own), nullptr, "");
+  EXPECT_EQ(without_secrets(shown, own), shown);
+}
+
 }  // namespace
 }  // namespace edgelog::agent
