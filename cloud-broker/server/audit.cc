@@ -4,9 +4,13 @@ namespace edgelog::broker {
 
 namespace {
 
+std::string origin_text(const Caller& caller) {
+  if (caller.listener.empty()) return fmt::format("{} on the open port", caller.address());
+  return fmt::format("{} on listener {}", caller.address(), caller.listener);
+}
+
 std::string caller_text(const Caller& caller) {
-  return fmt::format("{} from {} on listener {}", access::in_quotes(caller.principal), caller.address(),
-                     caller.listener);
+  return fmt::format("{} from {}", access::in_quotes(caller.principal), origin_text(caller));
 }
 
 std::string omitted_text(std::uint64_t lines) {
@@ -33,7 +37,7 @@ void Audit::logged_in(const Caller& caller) {
 
 void Audit::login_failed(Instant now, const Caller& caller, const std::string& why) {
   metrics_.failed_logins.add();
-  logins_.write(now, fmt::format("login failed from {} on listener {}: {}", caller.address(), caller.listener, why));
+  logins_.write(now, fmt::format("login failed from {}: {}", origin_text(caller), why));
 }
 
 void Audit::denied(Instant now, const Caller& caller, const Denial& denial) {
