@@ -1,6 +1,7 @@
 # Groups that ./run builds: `programs` is what runs, `simulators` and `fuzzers` what their names say.
 add_custom_target(programs)
 add_custom_target(demo)  # the programs that ./run demo starts
+add_custom_target(pipeline)  # those of them that its first event needs
 add_custom_target(simulators)
 add_custom_target(fuzzers)
 add_custom_target(benchmarks)
@@ -37,6 +38,9 @@ function(edgelog_program name main)
   add_dependencies(programs ${name})
   if(NOT name MATCHES "^edgelog-(connect|enrol)$")
     add_dependencies(demo ${name})
+  endif()
+  if(NOT name MATCHES "^edgelog(-connect|-enrol|-streams)?$")
+    add_dependencies(pipeline ${name})
   endif()
   install(TARGETS ${name} RUNTIME DESTINATION bin COMPONENT programs)
 endfunction()

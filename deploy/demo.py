@@ -27,11 +27,10 @@ import base_port
 import foreground
 from account import Account, Reader
 from brokers import Brokers
-from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
+from demo_tools import PORT_OFFSETS, Tools
 from flags import BROKERS, number, words
 from procs import (ROOT, Ports, Process, Stack, Stopped, check_free, has_librdkafka, metrics, programs,
                    raise_when_stopped, say)
-from queries import QUERIES_PORT, Queries
 from sites import Site
 
 SITES = ['house-1', 'house-2', 'house-3']
@@ -42,7 +41,7 @@ LIMIT = 75             # at most, from the devices' end until everything has arr
 
 
 class Demo:
-    def __init__(self, args, directory):
+    def __init__(self, args, directory, must_build):
         self.args, self.recorded = args, bool(args.data)
         self.topics = ['door-motion', 'climate', 'house'] if self.recorded else ['doors', 'climate']
         self.brokers = None if args.brokers else Brokers(args.bin, directory, directory / 'logs', args.base_port)
@@ -57,10 +56,7 @@ class Demo:
             Process('who-is-in', [sys.executable, ROOT / 'examples' / 'who_is_in.py', '--kafka', self.stack.brokers,
                                   '--from', 'doors', '--to', 'building'], self.stack.logs / 'who-is-in.log')]
         self.reader = Reader(self.stack.brokers, self.topics, [] if self.recorded else ['alarms', 'building'])
-        self.queries = Queries(args.bin, self.stack.brokers, args.base_port + QUERIES_PORT, directory, self.topics)
-        self.watch = Watch(args.bin, self.stack.brokers, args.base_port + WATCH_PORT, self.stack.logs)
-        self.console = Console(args.bin, self.stack.brokers, args.base_port + CONSOLE_PORT, self.stack.logs,
-                               workers=[self.queries.address])
+        self.tools = Tools(args.bin, self.stack.brokers, args.base_port, directory, self.topics, must_build=must_build)
         self.rows = 0
         self.begin = time.monotonic()
         self.story = collections.deque(maxlen=8)
@@ -118,17 +114,19 @@ class Demo:
             f'  {up}', '', *self.story, '', 'Look for yourself:', *self.hints()]), flush=True)
 
     def hints(self):
+        if not self.tools.started:
+            return ['  the console and the queries start as soon as they are built']
         broker = self.stack.brokers.split(',')[0]
         edgelog = min(str(self.args.bin / 'edgelog'), os.path.relpath(self.args.bin / 'edgelog'), key=len)
-        return [f'  {self.console.url}', f'  {edgelog} --brokers {broker} agent list',
+        return [f'  {self.tools.console.url}', f'  {edgelog} --brokers {broker} agent list',
                 f'  {edgelog} --brokers {broker} consume {self.topics[0]} --follow', f'  kcat -b {broker} -L',
-                f'  curl {self.queries.url}']
+                f'  curl {self.tools.queries.url}']
 
     # ---- doing
     def start(self):
         self.tell('starting Mosquitto, gateway and three brokers' if self.brokers else 'starting Mosquitto and gateway')
-        check_free([self.console.port, self.watch.port, self.queries.port,
-                    *(port for site in self.sites for port in site.ports)])
+        check_free([*self.tools.ports, *(port for site in self.sites for port in site.ports)])
+        self.tools.begin_build()
         if self.brokers:
             self.stack.check_ports()
             self.brokers.check_ports()
@@ -141,14 +139,23 @@ class Demo:
         for service in self.services:
             service.start()
         self.reader.start()
-        self.queries.process.start()
-        self.watch.start()
-        self.console.start()
-        if not self.live:
-            print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
+        self.start_tools()
+        if not self.tools.started:
+            self.tell('the console and the queries are still being built, and start later')
         for site in self.sites:
             self.play(site)
         self.tell(f'devices of {len(self.sites)} sites start; only those of {KEEPS} can send an event again later')
+
+    def start_tools(self):
+        if self.tools.start_if_built() and not self.live:
+            print('Look for yourself meanwhile:', *self.hints(), sep='\n', flush=True)
+
+    def await_tools(self):
+        if self.tools.build.running():
+            self.tell('waiting for the build of the queries, which count the events too')
+        while not self.tools.started:
+            self.start_tools()
+            time.sleep(0.1)
 
     def play(self, site):
         kind = (['--resend', '1s', '--resend-most', '4s'] if site.agent_id == KEEPS else
@@ -192,6 +199,7 @@ class Demo:
                 _, text, act = plan.pop(0)
                 self.tell(text)
                 act()
+            self.start_tools()
             if not plan and self.args.keep:
                 first, plan = time.monotonic(), self.troubles()
             if time.monotonic() - shown >= (1 if self.live else 5):
@@ -229,7 +237,8 @@ class Demo:
         while self.reader.received()[1] < made and time.monotonic() < until:
             time.sleep(0.2)
         account = Account(made, *self.reader.received())
-        self.queries.check(self.reader.received()[0])
+        self.await_tools()
+        self.tools.queries.check(self.reader.received()[0])
         for service in self.services:
             service.stop()
             if said := [line for line in service.tail().splitlines() if not line.startswith('%')]:  # librdkafka's own log
@@ -241,9 +250,7 @@ class Demo:
 
     def stop(self):
         self.reader.stopping.set()
-        self.console.stop()
-        self.watch.stop()
-        self.queries.process.stop()
+        self.tools.stop()
         for service in self.services:
             service.stop()
         for site in self.sites:
@@ -280,7 +287,7 @@ def port_offsets(args: argparse.Namespace) -> list[int]:
     ports = Ports(0)
     brokers = [] if args.brokers else [offset + i for offset in Brokers.PORT_OFFSETS for i in range(3)]
     sites = [port(k) for port in (ports.site, ports.agent_admin, ports.devices_admin, ports.proxy) for k in range(len(SITES))]
-    return [*brokers, *sites, ports.mqtt, ports.gateway_admin, CONSOLE_PORT, WATCH_PORT, QUERIES_PORT]
+    return [*brokers, *sites, ports.mqtt, ports.gateway_admin, *PORT_OFFSETS]
 
 
 def watch(demo):
@@ -303,11 +310,12 @@ def main():
 
     def work(folder, started):
         base_port.choose(args.base_port, port_offsets(args))  # A busy port is named before the build.
-        args.bin = programs(args.bin, group='demo')
+        must_build = not args.bin and (ROOT / 'run').exists()
+        args.bin = programs(args.bin, group='pipeline')
         args.base_port = base_port.choose(args.base_port, port_offsets(args))
-        demo = Demo(args, folder)
+        demo = Demo(args, folder, must_build)
         started.callback(demo.stop)
-        return 0 if watch(demo).holds and demo.queries.agreed else 1
+        return 0 if watch(demo).holds and demo.tools.queries.agreed else 1
 
     kept = f', except topics in {",".join(args.brokers)}' if args.brokers else ''
     return foreground.run('demo', work, farewell=f'everything is stopped, nothing is left behind{kept}')

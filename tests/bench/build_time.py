@@ -28,7 +28,7 @@ def seconds_to_build(commit: str, parent: str) -> float:
         files = subprocess.run(['git', '-C', ROOT, 'archive', commit], stdout=subprocess.PIPE, check=True).stdout
         subprocess.run(['tar', '-x', '-C', folder], input=files, check=True)
         # The releases' demos build every program.
-        target = 'demo' if "group='demo'" in Path(folder, 'deploy/demo.py').read_text() else 'programs'
+        target = 'demo' if 'add_custom_target(demo)' in Path(folder, 'cmake/folders.cmake').read_text() else 'programs'
         before = seconds_of_children()
         empty_cache = {**os.environ, 'CCACHE_DIR': f'{folder}/ccache'}
         with subprocess.Popen([f'{folder}/run', 'build', 'release', target], env=empty_cache) as build:

@@ -20,6 +20,7 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / 'deploy'))
 from account import Account  # noqa: E402
+from demo_tools import Tools  # noqa: E402
 from procs import Trouble, find_mosquitto, get, has_librdkafka, port_is_free, ready, wait_until  # noqa: E402
 
 BIN = None
@@ -246,6 +247,17 @@ class Demo(unittest.TestCase):
         self.assertEqual(str(Account(10, 11, 9)), 'sent 10, received 11, lost 1, duplicated 2')
         for bad in (Account(10, 9, 9), Account(10, 11, 10), Account(10, 10, 9), Account(0, 0, 0)):
             self.assertFalse(bad.holds, bad)
+
+    def test_its_tools_wait_for_their_build_and_show_why_it_failed(self):
+        with tempfile.TemporaryDirectory() as folder:
+            tools = Tools(Path(BIN), '127.0.0.1:1', base_port(), Path(folder), ['doors'], must_build=True)
+            self.addCleanup(tools.stop)
+            tools.build.command = ['sh', '-c', f'until [ -e {folder}/go ]; do sleep 0.1; done; echo no compiler; exit 1']
+            tools.begin_build()
+            self.assertFalse(tools.start_if_built())
+            Path(folder, 'go').touch()
+            tools.build.child.wait(SECONDS)
+            self.assertRaisesRegex(Trouble, 'no compiler', tools.start_if_built)
 
     def test_it_holds_through_all_kills(self):
         demo = self.demo('--seconds', 10)

@@ -1,0 +1,47 @@
+"""The console, `edgelog watch` and the queries of the demo.
+
+No event needs them, and they are a quarter of the build. So a first demo builds them while its events already flow.
+"""
+from collections.abc import Sequence
+from pathlib import Path
+
+from console import CONSOLE_PORT, WATCH_PORT, Console, Watch
+from procs import ROOT, Process, Trouble
+from queries import QUERIES_PORT, Queries
+
+PORT_OFFSETS = CONSOLE_PORT, WATCH_PORT, QUERIES_PORT
+
+
+class Tools:
+    def __init__(self, bin_dir: Path, brokers: str, base_port: int, directory: Path, topics: Sequence[str], *,
+                 must_build: bool) -> None:
+        logs = directory / 'logs'
+        self.queries = Queries(bin_dir, brokers, base_port + QUERIES_PORT, directory, topics)
+        self.watch = Watch(bin_dir, brokers, base_port + WATCH_PORT, logs)
+        self.console = Console(bin_dir, brokers, base_port + CONSOLE_PORT, logs, workers=[self.queries.address])
+        self.ports = [base_port + offset for offset in PORT_OFFSETS]
+        self.build = Process('the build', ['nice', ROOT / 'run', 'build', 'release', 'demo'], logs / 'build.log')
+        self.must_build = must_build
+        self.started = False
+
+    def begin_build(self) -> None:
+        if self.must_build:
+            self.build.start()
+
+    def start_if_built(self) -> bool:
+        """Returns True the one time that it starts them."""
+        if self.started or self.build.running():
+            return False
+        if self.build.child and self.build.child.returncode != 0:
+            raise Trouble(f'the console and the queries could not be built:\n{self.build.tail(90)}')
+        self.started = True
+        self.queries.process.start()
+        self.watch.start()
+        self.console.start()
+        return True
+
+    def stop(self) -> None:
+        self.build.stop()
+        self.console.stop()
+        self.watch.stop()
+        self.queries.process.stop()
