@@ -42,8 +42,9 @@ from pathlib import Path
 from statistics import median
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
+sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat'), str(ROOT / 'tests' / 'support')]
 import groups  # noqa: E402
+import harness  # noqa: E402
 import idle_cluster  # noqa: E402
 import kafka  # noqa: E402
 import stalls  # noqa: E402
@@ -180,9 +181,7 @@ class Bench:
 
 
 def main(words: list[str]) -> int:
-    parser = argparse.ArgumentParser(prog='./run bench cluster', description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, './run bench cluster', builds=True)
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--quick', action='store_true', help='one round, shorter runs')
     parser.add_argument('--part', choices=PARTS, action='append', help='may be repeated (default: all)')

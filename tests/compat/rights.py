@@ -4,7 +4,6 @@
 Each profile is a user with a few ACLs on a topic, a group and a transactional id of its own. It sends every kind of request,
 naming also a topic that is not its own and two that do not exist. Error codes, listed names and authorized operations are
 compared with expected/rights.json, which `--log apache-kafka --record` writes."""
-import argparse
 import json
 import sys
 import tempfile
@@ -12,6 +11,10 @@ import time
 from collections import defaultdict
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 import kafka
 from batches import batch
 from secured import LOGS, scram_upsertion
@@ -206,14 +209,13 @@ def differences(found, expected):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--bin', type=Path, default=Path())
+    parser = harness.parser(__doc__)
     parser.add_argument('--log', choices=LOGS, default='cloud-broker')
     parser.add_argument('--record', action='store_true')
     args = parser.parse_args()
     users = {f'profile{number}': profile for number, profile in enumerate(PROFILES)}
     with (tempfile.TemporaryDirectory(prefix='edgelog-rights-') as folder,
-          LOGS[args.log](args.bin.absolute(), Path(folder), 27_100, 1, users) as log):
+          LOGS[args.log](args.bin, Path(folder), 27_100, 1, users) as log):
         found = observe(log, users)
     if args.record:
         EXPECTED.write_text('{\n' + ',\n'.join(

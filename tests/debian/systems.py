@@ -12,11 +12,14 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'deploy'))
-import machines  # noqa: E402
-from procs import Process  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
+# isort: split
+import machines
+from procs import Process
+
+ROOT = harness.ROOT
 SECONDS = int(os.environ.get('EDGELOG_PATIENCE', '300'))  # for anything to happen on a busy machine
 SUITES = {'12': 'bookworm', '13': 'trixie'}
 ENVIRONMENT = ['env', '-i', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin', 'HOME=/home/admin', 'LANG=C.UTF-8']
@@ -62,11 +65,7 @@ def prepare(base, release, packages, more, architectures=()):
 
 def until(what, condition, tell=lambda: ''):
     """Returns the condition's first value that is true."""
-    end = time.monotonic() + SECONDS
-    while not (value := condition()):
-        assert time.monotonic() < end, f'{what}: not within {SECONDS} s\n{tell()}'
-        time.sleep(0.5)
-    return value
+    return harness.until(condition, lambda: f'{what}\n{tell()}', SECONDS, pause=0.5)
 
 
 class System:

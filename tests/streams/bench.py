@@ -12,7 +12,6 @@ committed. The results of each side's last round are checked.
 interval join.
 """
 
-import argparse
 import itertools
 import json
 import math
@@ -25,6 +24,10 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
 from stage import ROOT, Stage, eventually, now
 
@@ -262,10 +265,7 @@ def compare(stage, args):
 
 
 def main():
-    parser = argparse.ArgumentParser(
-        prog='./run bench streams', description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument('--bin', help='directory of the programs; without it they are built')
+    parser = harness.parser(__doc__, './run bench streams', builds=True)
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--log', choices=logs.LOGS, default='cloud-broker')
     parser.add_argument('--records', type=int, default=1_000_000, help='of one round; a multiple of 100,000')

@@ -6,10 +6,14 @@ import sys
 import time
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+# isort: split
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/e2e'), str(ROOT / 'tests/compat')]
 import raw  # noqa: E402
 from procs import Process, get  # noqa: E402
@@ -20,10 +24,7 @@ def now():
 
 
 def eventually(look, wanted=True, seconds=120):
-    until = time.monotonic() + seconds
-    while (found := look()) != wanted:
-        assert time.monotonic() < until, f'expected {wanted}, got {str(found)[:1000]}'
-        time.sleep(0.2)
+    harness.until(lambda: look() == wanted, lambda: f'expected {wanted}, got {str(look())[:1000]}', seconds, pause=0.2)
 
 
 class Instance(Process):
