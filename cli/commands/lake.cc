@@ -1,5 +1,8 @@
 // edgelog lake erase.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
@@ -23,6 +26,7 @@ struct Erasure {
   bool anywhere = false;
   Duration patience = seconds(600);
   std::vector<std::string> lakes = {};
+  std::set<std::string> other_topics = {};  // Of those lakes.
 };
 
 Result<Erasure> read_erasure(const Call& call) {
@@ -41,22 +45,24 @@ Result<Erasure> read_erasure(const Call& call) {
 }
 
 // Each lake has a consumer group.
-Result<std::vector<std::string>> lakes_of(Cluster& cluster, const std::string& topic) {
+Status find_lakes(Cluster& cluster, Erasure& erasure) {
   std::vector<Group> groups;
   TRY(read_groups(cluster, groups));
-  std::vector<std::string> lakes;
   for (const Group& group : groups) {
     std::string_view name = group.name;
     if (!name.starts_with(lake::group_prefix) || !name.ends_with(lake::group_suffix)) continue;
     name.remove_prefix(lake::group_prefix.size());
     name.remove_suffix(lake::group_suffix.size());
-    if (std::ranges::find(group.positions, topic, &Position::topic) != group.positions.end()) lakes.emplace_back(name);
+    if (std::ranges::find(group.positions, erasure.topic, &Position::topic) == group.positions.end()) continue;
+    erasure.lakes.emplace_back(name);
+    for (const Position& position : group.positions)
+      if (position.topic != erasure.topic) erasure.other_topics.insert(position.topic);
   }
-  if (lakes.empty())
+  if (erasure.lakes.empty())
     return Error{Code::not_found, fmt::format("no lake keeps the topic {}, by the consumer groups that this user may "
                                               "see. If one has been stopped for long, name it with --lake",
-                                              topic)};
-  return lakes;
+                                              erasure.topic)};
+  return Ok{};
 }
 
 // Unlike the committed ends, these lie above the events that wait behind another producer's open transaction.
@@ -165,12 +171,16 @@ Status report_erasure(const Call& call, const Erasure& erasure, const LakeReplie
     for (const auto& [column, count] : reply.elsewhere) {
       elsewhere += count;
       const bool is_name = column == lake::column_names;
-      if (count > 0)
-        sentences.push_back(fmt::format("The value is still in {} of {}; --anywhere erases those too.",
-                                        is_name ? "a field's name" : "the column " + column, plural(count, "row")));
-      if (is_name) sentences.emplace_back("The value stays in the name of a column, since names are never erased.");
+      sentences.push_back(fmt::format("The value is still in {} of {}; --anywhere erases those too.",
+                                      is_name ? "a field's name" : "the column " + column, plural(count, "row")));
     }
   }
+  if (!erasure.other_topics.empty())
+    sentences.push_back(
+        fmt::format("The tables of other topics were not searched: {}.", fmt::join(erasure.other_topics, ", ")));
+  if (erasure.anywhere || text::lower_case(erasure.field) == "site")
+    sentences.emplace_back(
+        "The table edgelog.sites names each site and agent until `edgelog agent forget` removes the agent.");
   sentences.push_back(log.sentence);
   sentences.emplace_back(
       "Backups and a bucket with versioning keep their old copies. Events that arrive from now on are "
@@ -197,11 +207,7 @@ Status lake_erase(Call& call) {
                              erasure->topic)};
   std::vector<Topic> topic{*found};
   add_retention(cluster, topic);
-  if (erasure->lakes.empty()) {
-    auto lakes = lakes_of(cluster, erasure->topic);
-    if (!lakes) return lakes.error();
-    erasure->lakes = std::move(*lakes);
-  }
+  if (erasure->lakes.empty()) TRY(find_lakes(cluster, *erasure));
   TRY(call.confirmed(fmt::format(
       "This erases from the lake {} every row of {} {}. That cannot be undone.", joined(erasure->lakes), erasure->topic,
       erasure->anywhere ? fmt::format("that has the word \"{}\" anywhere", erasure->value)

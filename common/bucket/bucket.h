@@ -70,6 +70,9 @@ class Bucket {
   virtual Answer<Page> list(std::string_view prefix, std::string_view after = {}, const Limits& limits = {}) = 0;
   // Removing a missing object succeeds.
   virtual Answer<Ok> remove(std::string_view key, const Limits& limits = {}) = 0;
+  // Deletes the bytes of unfinished puts of keys that begin with `prefix`, whoever began them. A put that is still
+  // going on fails. Only a folder keeps such bytes.
+  virtual Answer<Ok> abandon_puts(std::string_view /*prefix*/, const Limits& /*limits*/) { return Ok{}; }
 
   // "s3://acme/log" or "/mnt/history", without a final slash.
   virtual const std::string& url() const = 0;

@@ -15,6 +15,7 @@
 #include <ctime>
 
 #include "common/bucket/adapters.h"
+#include "common/bucket/signature.h"
 #include "common/io/descriptor.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
@@ -111,6 +112,9 @@ Answer<OwnedDescriptor> lock_file(const std::string& path, const Limits& limits,
   return Failure{Kind::cancelled, fmt::format("lock {}: cancelled", path)};
 }
 
+// A draft's name begins with as much of its key as fits.
+std::string draft_stem(std::string_view key) { return percent_encode(key, false).substr(0, 200); }
+
 // It is another kind of lock than that of lock_file(), which the object that the draft becomes must not hold.
 bool lock_draft(const OwnedDescriptor& draft) {
   struct flock whole{};
@@ -151,7 +155,7 @@ class Folder final : public Bucket {
     TRY(admit(limits));
     const AsOwner owner(root_);
     remove_old_drafts();
-    const std::string draft = fmt::format("{}{}/{:016x}", root_, drafts_name, io::random_seed());
+    const std::string draft = fmt::format("{}{}/{}.{:016x}", root_, drafts_name, draft_stem(key), io::random_seed());
     OwnedDescriptor held;
     Answer<std::string> etag = write_draft(draft, bytes, held);
     if (etag)
@@ -212,6 +216,20 @@ class Folder final : public Bucket {
     while (path.size() > root_.size() && ::rmdir(path.c_str()) == 0);
     if (auto synced = sync_folder(path); !synced && !synced.failed_with(Kind::missing))
       return Failure{Kind::unknown_outcome, synced.error().cause, synced.error().remedy};
+    return Ok{};
+  }
+
+  Answer<Ok> abandon_puts(std::string_view prefix, const Limits& limits) override {
+    TRY(admit(limits));
+    const AsOwner owner(root_);
+    const std::string drafts = fmt::format("{}{}/", root_, drafts_name), stem = draft_stem(prefix);
+    const auto names = sorted_names(drafts);
+    if (!names) return names.error();
+    for (const std::string& name : *names) {
+      if (!name.starts_with(stem)) continue;
+      if (::unlink((drafts + name).c_str()) != 0 && errno != ENOENT) return file_failure("remove", drafts + name);
+      TRY(sync_folder(drafts));
+    }
     return Ok{};
   }
 

@@ -56,24 +56,31 @@ Result<Claims> SitesTable::load(std::vector<std::string> uuids) {
   const auto object = store_.get(agent_claims_key, {}, limits_);
   if (!object && !object.failed_with(bucket::Kind::missing)) return object.error();
   std::string_view text = object ? std::string_view(object->bytes) : "";
-  if (text::take_until(text, '\n') != first_line_) return claims;
+  const bool is_void = text::take_until(text, '\n') != first_line_;
   while (!text.empty()) {
     std::string_view line = text::take_until(text, '\n');
     const auto until = text::to_number<std::int64_t>(text::take_until(line, ' '));
     if (until) claims[std::string(line)].until = WallMillis{*until};
   }
-  return claims;
+  named_ = claims;
+  return is_void ? Claims() : claims;
 }
 
 Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now) {
   std::pair wanted{site_rows(claims), since};
-  if (stored_ == wanted) return Ok{};
-  TRY(lake::replace_rows(store_, sites_table.prefix(), site_columns, rows_of_sites(wanted.first, since, topics_), now,
-                         limits_));
+  const bool loses_name = std::ranges::any_of(named_, [&](const auto& earlier) {
+    const auto claim = claims.find(earlier.first);
+    return claim == claims.end() || (!earlier.second.site.empty() && earlier.second.site != claim->second.site);
+  });
+  if (stored_ == wanted && !loses_name) return Ok{};
+  TRY(lake::replace_rows(store_, sites_table.prefix(), site_columns, rows_of_sites(wanted.first, since, topics_),
+                         loses_name ? lake::History::ended : lake::History::kept, now, limits_));
   std::string text = first_line_ + '\n';
   for (const auto& [agent, claim] : claims) text += fmt::format("{} {}\n", claim.until.value(), agent);
+  if (loses_name) TRY(store_.abandon_puts(agent_claims_key, limits_));
   TRY(store_.put(agent_claims_key, text, {}, limits_));
   stored_ = std::move(wanted);
+  named_ = claims;
   return Ok{};
 }
 

@@ -182,7 +182,7 @@ def simulated_year(bin_dir: Path) -> None:
         return
     done = subprocess.run([test, '--gtest_filter=*AYear*'], capture_output=True, text=True, check=False)
     figures = [line for line in done.stdout.splitlines() if 'commit' in line and not line.startswith('[')]
-    goal = 'fewer than 200 files, and a last week with under 1.1 times the requests and 1.5 times the bytes of the second'
+    goal = 'fewer than 200 files, and as many requests for each commit as for the first'
     judge('simulated year', '; '.join(figures), goal, bool(figures) and not done.returncode)
 
 

@@ -29,13 +29,12 @@ bool read_whole(std::string_view file, const Columns& columns, Rows& rows) {
 }
 
 void write_and_compare(const Columns& columns, const Rows& rows) {
-  const auto used = parquet::used_columns(rows, {0, rows.count});
-  if (used.empty()) return;
-  parquet::Writer writer(columns, used);
+  if (rows.count == 0) return;
+  parquet::Writer writer(columns);
   writer.add(rows, {0, rows.count});
   Rows back;
   ASSERT(read_whole(writer.finish(), columns, back) && back.count == rows.count);
-  for (const std::size_t column : used) {
+  for (std::size_t column = 0; column < rows.columns.size(); ++column) {
     const Cells &before = rows.columns[column], &after = back.columns[column];
     ASSERT(before.rows == after.rows);
     for (std::size_t i = 0; i < before.rows.size(); ++i)
@@ -86,8 +85,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 1: fuzz_encodings(bytes); break;
     case 2: fuzz_records(bytes); break;
     default:
-      static_cast<void>(decode_manifest(bytes, true));
-      static_cast<void>(decode_manifest_list(bytes));
+      for (const Spec spec : {Spec::none, Spec::month, Spec::early}) static_cast<void>(decode_manifest(bytes, spec));
+      static_cast<void>(decode_manifest_list(bytes, true));
       static_cast<void>(decode_metadata(bytes, 2));
       static_cast<void>(decode_request("01", bytes));
   }

@@ -5,6 +5,7 @@ import json
 import shutil
 import signal
 import sys
+import urllib.parse
 
 from lakes import LakeTest, harness, lake_readers, numbered
 
@@ -130,7 +131,7 @@ class Erasing(LakeTest):
 
         parts = []
         for path in self.lake.rglob('*'):
-            if path.suffix == '.parquet':
+            if path.is_file() and path.read_bytes().startswith(b'PAR1'):
                 file = pyarrow.parquet.ParquetFile(path)
                 parts += [
                     repr(file.read().to_pylist()),
@@ -188,6 +189,10 @@ class Erasing(LakeTest):
         self.send('doors', [{'key': f'ams/{badge}'}, {'key': 'ams/door', 'value': f'{{"n":18,"note":"lost card {badge}"}}'}])
         self.await_rows('doors', 38)
         self.assertIn(badge, self.decoded())
+        # What a killed worker leaves of its uploads: a whole file that it never committed, and an unfinished one.
+        newest = max(self.lake.rglob('*.parquet'), key=lambda path: path.stat().st_mtime)
+        shutil.copy(newest, newest.with_name(newest.name[:9] + '1-9999-0.parquet'))
+        shutil.copy(newest, self.lake / '.drafts' / (urllib.parse.quote(str(newest.relative_to(self.lake)), safe='') + '.0'))
         refused = self.edgelog('lake', 'erase', 'doors', '--where', f'badge={badge}')
         self.assertEqual((refused.returncode != 0, self.total('doors')), (True, 38))
 
@@ -211,17 +216,20 @@ class Erasing(LakeTest):
 
     def test_it_says_where_the_value_remains_in_another_spelling(self):
         self.world.create('doors')
-        self.worker('doors')
-        values = [{'card': 'ab12'}, {'card': 'AB12'}, {'note': 'Karte „ab12“'}, {'note': '卡ab12号'}, {'ab12': 1}]
-        values.append({'note': 'éab12'})
-        self.send('doors', [*({'value': json.dumps(value)} for value in values), {'key': b'k\xf6ln/ab12', 'value': '{}'}])
+        self.world.create('climate')
+        self.worker('doors', 'climate')
+        values = [{'card': 'zq12'}, {'card': 'ZQ12'}, {'note': 'Karte „zq12“'}, {'note': '卡zq12号'}, {'zq12': 1}]
+        values.append({'note': 'ézq12', 'last': True})
+        self.send('doors', [*({'value': json.dumps(value)} for value in values), {'key': b'k\xf6ln/zq12', 'value': '{}'}])
         self.await_rows('doors', 7)
-        said = self.erase('--where', 'card=ab12')
+        said = self.erase('--where', 'card=zq12')
         for words in ('Erased 1 row', 'column card of 1 row', 'column note of 2 rows', "field's name of 1 row"):
             self.assertIn(words, said)
-        self.assertIn('Erased 1 row', self.erase('--where', 'device=ab12'))
-        self.assertIn('stays in the name of a column', self.erase('--where', 'card=ab12', '--anywhere'))
-        self.assertEqual(self.values('doors', 'note'), ['éab12'])
+        self.assertIn('Erased 1 row', self.erase('--where', 'device=zq12'))
+        self.assertIn('other topics were not searched: climate.', self.erase('--where', 'card=zq12', '--anywhere'))
+        self.assertEqual([(row['note'], row['last']) for row in self.rows('doors')], [('ézq12', True)])
+        self.assertEqual(lake_readers.duckdb_rows(self.place('doors'), 'SELECT * FROM {table}'), self.rows('doors'))
+        self.assertNotIn('zq12', self.decoded().lower().replace('ézq12', ''))
 
     def test_events_behind_an_open_transaction_are_erased_too(self):
         from confluent_kafka import Producer

@@ -9,6 +9,9 @@ set(lake_bin --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(lake.property LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/property_test.py ${lake_bin} --seeds 1)
 edgelog_script(lake.property.long LABEL full TIMEOUT 1800 ${lake_tools} --spark
   COMMAND ${PYTHON3} tests/lake/property_test.py ${lake_bin} --seeds 30 --spark)
+edgelog_script(lake.filters LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/filter_test.py ${lake_bin})
+edgelog_script(lake.filters.spark LABEL full TIMEOUT 900 ${lake_tools} --spark
+  COMMAND ${PYTHON3} tests/lake/filter_test.py ${lake_bin} --spark)
 edgelog_script(lake.writer LABEL e2e ${lake_tools}
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin} -k decodes -k restored -k lost_folder -k spelling -k behind)
 edgelog_script(lake.writer.long LABEL full TIMEOUT 1800 ${lake_tools} ${PYTHON3} tests/support/buckets.py

@@ -30,14 +30,14 @@ Result<Manifests> read_manifests(const Folder& folder, const Snapshot& snapshot,
                                  const std::set<std::string>& known) {
   const auto list_bytes = folder.get(snapshot.list);
   if (!list_bytes) return list_bytes.error();
-  auto list = decode_manifest_list(*list_bytes);
+  auto list = decode_manifest_list(*list_bytes, by_month);
   if (!list) return damaged_file(folder.url(snapshot.list));
   Manifests manifests;
   for (Manifest& manifest : *list) {
     if (known.contains(manifest.name)) continue;
     const auto bytes = folder.get(manifest.name);
     if (!bytes) return bytes.error();
-    auto files = decode_manifest(*bytes, by_month);
+    auto files = decode_manifest(*bytes, manifest.spec);
     if (!files || std::ssize(*bytes) != manifest.bytes) return damaged_file(folder.url(manifest.name));
     manifest.files = std::move(*files);
     manifests.push_back(std::make_shared<const Manifest>(std::move(manifest)));
@@ -83,7 +83,7 @@ Result<Contents> Folder::read_contents(const Metadata& metadata) const {
     names.insert(snapshot->list);
     for (const std::string& name : names)
       if (known.insert(name).second && !current) contents.retired[name] = snapshot->sequence;
-    if (current) contents.manifests = std::move(*manifests);
+    if (current) std::tie(contents.list, contents.manifests) = std::pair(snapshot->list, std::move(*manifests));
   }
   return contents;
 }
@@ -91,13 +91,13 @@ Result<Contents> Folder::read_contents(const Metadata& metadata) const {
 Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max) const {
   const auto objects = bucket::list_all(*bucket, key(""), limits);
   if (!objects) return objects.error();
-  const std::set<std::string> live = names_in(contents.manifests);
+  std::set<std::string> live = names_in(contents.manifests);
+  live.insert(contents.list);
   const std::string mark = table_mark(metadata);
   for (const bucket::Info& object : *objects) {
     const std::string name = object.key.substr(prefix.size() + 1), own_name = name.substr(name.rfind('/') + 1);
     if (!own_name.starts_with(mark) || text::number_in(own_name.substr(mark.size()), INT64_MAX) > writer_max) continue;
-    if (!live.contains(name) && !contents.retired.contains(name) && name != metadata.snapshots.back().list)
-      TRY(remove(name));
+    if (!live.contains(name) && !contents.retired.contains(name)) TRY(remove(name));
   }
   return Ok{};
 }

@@ -10,7 +10,8 @@ namespace edgelog::lake {
 
 // The files that a version's snapshots need.
 struct Contents {
-  Manifests manifests;                          // Of the current snapshot.
+  std::string list;  // The current snapshot's manifest list, and the manifests that it names.
+  Manifests manifests;
   std::map<std::string, std::int64_t> retired;  // What only earlier snapshots need, and the last of those.
 };
 

@@ -7,6 +7,7 @@
 
 #include "connect/lake/iceberg/avro.h"
 #include "connect/lake/rows/fixed_columns.h"
+#include "connect/lake/rows/order.h"
 
 namespace edgelog::lake {
 namespace {
@@ -37,9 +38,9 @@ std::string map_by_column(int key_id, std::string_view type) {
   return fmt::format(R"({{"type":"array","logicalType":"map","items":{}}})", entry);
 }
 
-std::string entry_schema(bool by_month) {
+std::string entry_schema(Spec spec) {
   std::vector<std::string> partition;
-  if (by_month) partition.push_back(optional_field(1000, "event_time_month", avro_int));
+  if (spec == Spec::month) partition.push_back(optional_field(1000, "event_time_month", avro_int));
   const std::string file = record_type(
       "r2", {required_field(134, "content", avro_int), required_field(100, "file_path", avro_string),
              required_field(101, "file_format", avro_string),
@@ -128,7 +129,8 @@ void put_entry(std::string& out, const Metadata& metadata, const DataFile& file,
   put_longs(out, {status, 1, file.sequence, 1, file.sequence, 1, file.sequence, content_data});
   avro::put_bytes(out, metadata.location + "/" + file.name);
   avro::put_bytes(out, "PARQUET");
-  if (metadata.by_month && avro::put_present(out, file.month.has_value())) put_signed(out, file.month.value_or(0));
+  if (spec_of(metadata, file) == Spec::month && avro::put_present(out, file.month.has_value()))
+    put_signed(out, file.month.value_or(0));
   put_longs(out, {file.rows, file.bytes});
   if (metadata.by_month) {
     put_counts(out, file.rows, file.rows);
@@ -140,17 +142,17 @@ void put_entry(std::string& out, const Metadata& metadata, const DataFile& file,
   put_bounds<1>(out, file);
 }
 
-DataFile take_entry(Cursor& from, bool by_month) {
+DataFile take_entry(Cursor& from, Spec spec) {
   DataFile file;
   from.take_signed();
   for (int i = 0; i < 3 && from.expect(avro::take_present(from)); ++i) file.sequence = from.take_signed();
   from.expect(from.take_signed() == content_data);
   file.name = relative_name(avro::take_bytes(from));
   from.expect(avro::take_bytes(from) == "PARQUET");
-  if (by_month && avro::take_present(from)) file.month = static_cast<std::int32_t>(from.take_signed());
+  if (spec == Spec::month && avro::take_present(from)) file.month = static_cast<std::int32_t>(from.take_signed());
   file.rows = from.take_signed();
   file.bytes = from.take_signed();
-  if (by_month) {
+  if (spec != Spec::none) {
     take_counts(from);
     file.rows_without_site = take_counts(from);
   } else {
@@ -158,6 +160,7 @@ DataFile take_entry(Cursor& from, bool by_month) {
   }
   take_bounds<0>(from, file);
   take_bounds<1>(from, file);
+  if (spec == Spec::early) file.month = month_of(file.times.first);
   return file;
 }
 
@@ -176,10 +179,10 @@ void put_list_entry(std::string& out, const Metadata& metadata, const Manifest& 
     has_null = has_null || !file.month;
   }
   avro::put_bytes(out, metadata.location + "/" + manifest.name);
-  put_longs(out, {manifest.bytes, 0, content_data, manifest.sequence, oldest, manifest.sequence});
+  put_longs(out, {manifest.bytes, spec_id(manifest.spec), content_data, manifest.sequence, oldest, manifest.sequence});
   put_longs(out, {added.files, existing.files, 0, added.rows, existing.rows, 0});
   avro::put_present(out, true);
-  if (metadata.by_month) {
+  if (manifest.spec == Spec::month) {
     put_signed(out, 1);
     out += static_cast<char>(has_null);
     for (const std::int32_t month : {first_month, last_month})
@@ -188,9 +191,11 @@ void put_list_entry(std::string& out, const Metadata& metadata, const Manifest& 
   put_signed(out, 0);
 }
 
-Manifest take_list_entry(Cursor& from) {
+Manifest take_list_entry(Cursor& from, bool by_month) {
   Manifest manifest{relative_name(avro::take_bytes(from)), from.take_signed()};
-  from.expect(from.take_signed() == 0 && from.take_signed() == content_data);
+  const std::int64_t id = from.take_signed();
+  if (by_month) manifest.spec = id == spec_id(Spec::early) ? Spec::early : Spec::month;
+  from.expect(id == spec_id(manifest.spec) && from.take_signed() == content_data);
   manifest.sequence = from.take_signed();
   for (int i = 0; i < 8; ++i) from.take_signed();  // These follow from the manifest's files.
   if (from.expect(avro::take_present(from)) && from.take_signed() == 1) {
@@ -216,19 +221,19 @@ std::string encode_manifest(const Metadata& metadata, const Manifest& manifest) 
   std::string entries;
   for (const DataFile& file : manifest.files)
     put_entry(entries, metadata, file, file.sequence == manifest.sequence ? status_added : status_existing);
-  return avro::container({{"avro.schema", entry_schema(metadata.by_month)},
+  return avro::container({{"avro.schema", entry_schema(manifest.spec)},
                           {"avro.codec", "null"},
                           {"format-version", "2"},
                           {"content", "data"},
                           {"schema", schema_json(metadata.columns)},
-                          {"schema-id", std::to_string(metadata.columns.size())},
-                          {"partition-spec", std::string(partition_fields_json(metadata.by_month))},
-                          {"partition-spec-id", "0"}},
+                          {"schema-id", std::to_string(schema_id(metadata.columns))},
+                          {"partition-spec", std::string(partition_fields_json(manifest.spec))},
+                          {"partition-spec-id", std::to_string(spec_id(manifest.spec))}},
                          manifest.files.size(), entries);
 }
 
-std::optional<std::vector<DataFile>> decode_manifest(std::string_view bytes, bool by_month) {
-  return decode_entries<DataFile>(bytes, [&](Cursor& from) { return take_entry(from, by_month); });
+std::optional<std::vector<DataFile>> decode_manifest(std::string_view bytes, Spec spec) {
+  return decode_entries<DataFile>(bytes, [&](Cursor& from) { return take_entry(from, spec); });
 }
 
 std::string encode_manifest_list(const Metadata& metadata, const Manifests& manifests) {
@@ -242,8 +247,8 @@ std::string encode_manifest_list(const Metadata& metadata, const Manifests& mani
                          manifests.size(), entries);
 }
 
-std::optional<std::vector<Manifest>> decode_manifest_list(std::string_view bytes) {
-  return decode_entries<Manifest>(bytes, take_list_entry);
+std::optional<std::vector<Manifest>> decode_manifest_list(std::string_view bytes, bool by_month) {
+  return decode_entries<Manifest>(bytes, [&](Cursor& from) { return take_list_entry(from, by_month); });
 }
 
 }  // namespace edgelog::lake

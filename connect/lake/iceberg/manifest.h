@@ -29,15 +29,21 @@ struct Manifest {
   std::string name;
   std::int64_t bytes = 0;
   std::int64_t sequence = 0;  // Of the snapshot that added it.
+  Spec spec = Spec::none;
   std::vector<DataFile> files = {};
 };
 using Manifests = std::vector<std::shared_ptr<const Manifest>>;
 
+inline Spec spec_of(const Metadata& metadata, const DataFile& file) {
+  if (!metadata.by_month) return Spec::none;
+  return file.month.value_or(0) < 0 ? Spec::early : Spec::month;
+}
+
 std::string encode_manifest(const Metadata& metadata, const Manifest& manifest);
-std::optional<std::vector<DataFile>> decode_manifest(std::string_view bytes, bool by_month);
+std::optional<std::vector<DataFile>> decode_manifest(std::string_view bytes, Spec spec);
 
 std::string encode_manifest_list(const Metadata& metadata, const Manifests& manifests);
 // The manifests come without their files.
-std::optional<std::vector<Manifest>> decode_manifest_list(std::string_view bytes);
+std::optional<std::vector<Manifest>> decode_manifest_list(std::string_view bytes, bool by_month);
 
 }  // namespace edgelog::lake

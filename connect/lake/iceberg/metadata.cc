@@ -41,6 +41,27 @@ std::optional<Column> column_in(JsonTree& tree, const JsonTree::Object& field) {
   return column;
 }
 
+// False if the schema is not one of ours.
+bool read_columns(JsonTree& tree, const JsonTree::Object& root, Columns& columns) {
+  constexpr std::int64_t column_id_max = 1 << 20;
+  const std::int64_t last_id = tree.integer(root, "last-column-id");
+  const auto schemas = tree.array(tree.text(root, "schemas"));
+  if (last_id < 1 || last_id > column_id_max || schemas.size() != 1) return false;
+  columns.resize(static_cast<std::size_t>(last_id));
+  for (const json::Value& item : tree.array(tree.text(tree.object(schemas[0].raw), "fields"))) {
+    const auto field = tree.object(item.raw);
+    const std::int64_t id = tree.integer(field, "id");
+    const auto column = column_in(tree, field);
+    if (!column || id < 1 || id > last_id) return false;
+    columns[static_cast<std::size_t>(id - 1)] = *column;
+  }
+  return true;
+}
+
+std::string spec_json(Spec spec) {
+  return JsonObject().integer("spec-id", spec_id(spec)).raw("fields", partition_fields_json(spec)).json();
+}
+
 std::string properties_json(const Metadata& metadata) {
   JsonObject positions, erased;
   for (const auto& [partition, at] : metadata.progress.positions)
@@ -86,7 +107,7 @@ std::string snapshot_json(const Metadata& metadata, const Snapshot& snapshot) {
   summary.text("total-files-size", std::to_string(snapshot.totals.bytes));
   json.integer("snapshot-id", snapshot.sequence).integer("sequence-number", snapshot.sequence);
   if (&snapshot != metadata.snapshots.data()) json.integer("parent-snapshot-id", (&snapshot - 1)->sequence);
-  json.integer("timestamp-ms", snapshot.at.value()).integer("schema-id", std::ssize(metadata.columns));
+  json.integer("timestamp-ms", snapshot.at.value()).integer("schema-id", schema_id(metadata.columns));
   return json.text("manifest-list", metadata.location + "/" + snapshot.list).raw("summary", summary.json()).json();
 }
 
@@ -103,15 +124,21 @@ Snapshot snapshot_in(JsonTree& tree, const JsonTree::Object& json) {
 
 }  // namespace
 
-// Columns are only appended, so their number identifies the schema, and the newest one reads every snapshot.
-std::string schema_json(const Columns& columns) {
-  std::vector<std::string> fields;
-  for (std::size_t i = 0; i < columns.size(); ++i) fields.push_back(column_json(columns[i], i));
-  return JsonObject().text("type", "struct").integer("schema-id", std::ssize(columns)).array("fields", fields).json();
+std::int64_t schema_id(const Columns& columns) {
+  return std::ssize(columns) + std::ranges::count_if(columns, &Column::dropped);
 }
 
-std::string_view partition_fields_json(bool by_month) {
-  return by_month ? R"([{"name":"event_time_month","transform":"month","source-id":1,"field-id":1000}])" : "[]";
+// The newest schema reads every snapshot, so no other is kept.
+std::string schema_json(const Columns& columns) {
+  std::vector<std::string> fields;
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    if (!columns[i].dropped()) fields.push_back(column_json(columns[i], i));
+  return JsonObject().text("type", "struct").integer("schema-id", schema_id(columns)).array("fields", fields).json();
+}
+
+std::string_view partition_fields_json(Spec spec) {
+  return spec == Spec::month ? R"([{"name":"event_time_month","transform":"month","source-id":1,"field-id":1000}])"
+                             : "[]";
 }
 
 std::string encode_metadata(const Metadata& metadata) {
@@ -125,9 +152,10 @@ std::string encode_metadata(const Metadata& metadata) {
   json.integer("format-version", 2).text("table-uuid", metadata.uuid).text("location", metadata.location);
   json.integer("last-sequence-number", current).integer("last-updated-ms", metadata.updated.value());
   json.integer("last-column-id", std::ssize(metadata.columns)).array("schemas", {schema_json(metadata.columns)});
-  json.integer("current-schema-id", std::ssize(metadata.columns)).integer("default-spec-id", 0);
-  json.raw("partition-specs",
-           fmt::format(R"([{{"spec-id":0,"fields":{}}}])", partition_fields_json(metadata.by_month)));
+  json.integer("current-schema-id", schema_id(metadata.columns)).integer("default-spec-id", 0);
+  std::vector specs{spec_json(metadata.by_month ? Spec::month : Spec::none)};
+  if (metadata.has_early_spec) specs.push_back(spec_json(Spec::early));
+  json.array("partition-specs", specs);
   json.integer("last-partition-id", metadata.by_month ? 1000 : 999).integer("default-sort-order-id", 0);
   json.raw("sort-orders", R"([{"order-id":0,"fields":[]}])").raw("properties", properties_json(metadata));
   json.integer("current-snapshot-id", current);
@@ -150,17 +178,12 @@ Result<Metadata> decode_metadata(std::string_view text, std::int64_t version) {
   metadata.clock = WallMillis{tree.integer(properties, "edgelog.clock-ms")};
   metadata.age_ms = tree.integer(properties, "edgelog.age-ms");
   metadata.by_month = tree.integer(root, "last-partition-id") == 1000;
-  bool whole = read_progress(tree, properties, metadata.progress);
-  for (const json::Value& schema : tree.array(tree.text(root, "schemas")))
-    for (const json::Value& field : tree.array(tree.text(tree.object(schema.raw), "fields"))) {
-      const auto column = column_in(tree, tree.object(field.raw));
-      whole = whole && column;
-      if (column) metadata.columns.push_back(*column);
-    }
+  metadata.has_early_spec = tree.array(tree.text(root, "partition-specs")).size() > 1;
+  const bool whole = read_progress(tree, properties, metadata.progress) && read_columns(tree, root, metadata.columns);
   for (const json::Value& snapshot : tree.array(tree.text(root, "snapshots")))
     metadata.snapshots.push_back(snapshot_in(tree, tree.object(snapshot.raw)));
   // Another engine copies our properties, so its version carries the number of an earlier one.
-  if (!whole || !tree.sound() || metadata.version != version || metadata.snapshots.empty() || metadata.columns.empty())
+  if (!whole || !tree.sound() || metadata.version != version || metadata.snapshots.empty())
     return Error{Code::corrupt,
                  "it is damaged, or another program wrote it. Only edgelog may write this table: delete that file, and "
                  "the table goes back to the version before it"};

@@ -61,11 +61,12 @@ struct Snapshot {
 struct Metadata {
   std::string uuid, location;
   std::int64_t version = 0;
-  std::int64_t writer = 0;  // The version with which its writer claimed the table.
-  WallMillis updated{};     // It never goes back, as Iceberg demands.
-  WallMillis clock{};       // What the writer's clock showed.
-  std::int64_t age_ms = 0;  // Retention and expiry count by it, so that a clock that jumps deletes little.
-  bool by_month = false;    // The table is partitioned by the month of its first column.
+  std::int64_t writer = 0;      // The version with which its writer claimed the table.
+  WallMillis updated{};         // It never goes back, as Iceberg demands.
+  WallMillis clock{};           // What the writer's clock showed.
+  std::int64_t age_ms = 0;      // Retention and expiry count by it, so that a clock that jumps deletes little.
+  bool by_month = false;        // The table is partitioned by the month of its first column.
+  bool has_early_spec = false;  // It has got rows from before 1970; see Spec.
   Columns columns;
   std::vector<Snapshot> snapshots;  // The oldest is first. A stored version has at least one.
   Progress progress;
@@ -77,7 +78,14 @@ std::string encode_metadata(const Metadata& metadata);
 // Code::corrupt unless edgelog wrote this version.
 Result<Metadata> decode_metadata(std::string_view text, std::int64_t version);
 std::string schema_json(const Columns& columns);
-std::string_view partition_fields_json(bool by_month);
+// It changes with each column that is added or dropped.
+std::int64_t schema_id(const Columns& columns);
+
+// How the files of a manifest are partitioned. A table by month keeps those from before 1970 without a partition:
+// DuckDB 1.5 and ClickHouse miscalculate negative months, and would skip files that a query needs.
+enum class Spec : unsigned char { none, month, early };
+inline std::int64_t spec_id(Spec spec) { return spec == Spec::early ? 1 : 0; }
+std::string_view partition_fields_json(Spec spec);
 
 inline std::string topic_prefix(std::string_view topic) { return "topics/" + std::string(topic); }
 // The table's absolute address: "s3://acme/lake/topics/climate" or "file:///srv/lake/topics/climate".

@@ -7,9 +7,11 @@
 
 namespace edgelog::lake {
 
+enum class History : bool { kept, ended };
+
 // Creates the table if it is missing, and expires its old versions. `columns` begin with those that it has.
 // Code::exists if another writer came between; calling again is always safe. Any thread may call it.
 Status replace_rows(bucket::Bucket& bucket, const std::string& prefix, const Columns& columns, const Rows& rows,
-                    WallMillis now, const bucket::Limits& limits = {});
+                    History history, WallMillis now, const bucket::Limits& limits = {});
 
 }  // namespace edgelog::lake

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
@@ -12,8 +13,9 @@ namespace edgelog::lake {
 namespace {
 
 constexpr std::string_view hint_name = "metadata/version-hint.text";
-// A manifest with so many files stays as it is. Each commit joins the smaller ones with its new files.
-constexpr std::size_t manifest_files_full = 100;
+// A commit joins its new files with the manifests that are not full. One that only appends takes far smaller ones for
+// full, so that it does not write the entries of earlier months again.
+constexpr std::size_t manifest_files_full = 100, appended_files_full = 10;
 constexpr std::int64_t age_step_max_ms = 2 * 86'400'000;
 
 Error overtaken(const Folder& folder) { return {Code::exists, folder.url("") + " has another writer"}; }
@@ -78,7 +80,7 @@ Status Table::take_over(WallMillis now) {
   // Iceberg's addresses are absolute, so a table that was moved or copied needs new manifests.
   if (metadata_.location != location_of(*folder_.bucket, folder_.prefix))
     TRY(commit({.same_rows = true, .ends_history = true}, now));
-  return sweep();
+  return delete_leftovers();
 }
 
 std::vector<const DataFile*> Table::files() const {
@@ -126,42 +128,49 @@ Status Table::commit(Change change, WallMillis now) {
     ++oldest;
   next.snapshots.erase(next.snapshots.begin(), oldest);
   TRY(publish(std::move(next)));
-  return delete_expired();
+  committed_uploads_ = uploads_;
+  return Ok{};
 }
 
 Status Table::add_snapshot(Metadata& next, Change& change) {
   const std::string operation(operation_of(change));
   const auto retire = [&](const std::string& name) { contents_.retired[name] = metadata_.snapshots.back().sequence; };
   const auto is_removed = [&](const DataFile& file) { return change.removed.contains(file.name); };
-  if (!metadata_.snapshots.empty()) retire(metadata_.snapshots.back().list);
-  std::vector<DataFile> files;
+  if (!metadata_.snapshots.empty()) retire(contents_.list);
+  std::map<Spec, std::vector<DataFile>> to_list;
+  for (DataFile& file : change.added) {
+    file.sequence = next.version;
+    to_list[spec_of(next, file)].push_back(std::move(file));
+  }
+  const std::size_t full = change.removed.empty() ? appended_files_full : manifest_files_full;
   std::erase_if(contents_.manifests, [&](const auto& manifest) {
-    if (manifest->files.size() >= manifest_files_full && next.location == metadata_.location &&
-        std::ranges::none_of(manifest->files, is_removed))
+    const bool is_joined = manifest->files.size() < full && to_list.contains(manifest->spec);
+    if (!is_joined && next.location == metadata_.location && std::ranges::none_of(manifest->files, is_removed))
       return false;
     retire(manifest->name);
-    for (const DataFile& file : manifest->files) is_removed(file) ? retire(file.name) : files.push_back(file);
+    for (const DataFile& file : manifest->files)
+      is_removed(file) ? retire(file.name) : to_list[manifest->spec].push_back(file);
     return true;
   });
-  for (DataFile& file : change.added) files.emplace_back(std::move(file)).sequence = next.version;
-  TRY(add_manifests(next, std::move(files)));
+  if (to_list.contains(Spec::early)) next.has_early_spec = true;
+  for (auto& [spec, files] : to_list) TRY(add_manifests(next, spec, std::move(files)));
 
   Totals totals;
   for (const DataFile* file : this->files())
     totals = {totals.files + 1, totals.rows + file->rows, totals.bytes + file->bytes};
-  const std::string list = fmt::format("metadata/{}-list.avro", file_stem(next, ++uploads_));
-  next.snapshots.push_back({next.version, next.updated, next.age_ms, operation, list, totals});
-  return folder_.put(list, encode_manifest_list(next, contents_.manifests));
+  contents_.list = fmt::format("metadata/{}-list.avro", file_stem(next, ++uploads_));
+  next.snapshots.push_back({next.version, next.updated, next.age_ms, operation, contents_.list, totals});
+  return folder_.put(contents_.list, encode_manifest_list(next, contents_.manifests));
 }
 
 // Large files go first, so the full manifests get the files that no merge is going to remove.
-Status Table::add_manifests(const Metadata& next, std::vector<DataFile> files) {
+Status Table::add_manifests(const Metadata& next, Spec spec, std::vector<DataFile> files) {
   std::ranges::sort(files, [](const DataFile& a, const DataFile& b) {
     return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
   });
   for (std::size_t from = 0; from < files.size(); from += manifest_files_full) {
     const auto part = std::span(files).subspan(from, std::min(manifest_files_full, files.size() - from));
-    Manifest manifest{fmt::format("metadata/{}-manifest.avro", file_stem(next, ++uploads_)), 0, next.version};
+    Manifest manifest{fmt::format("metadata/{}-manifest.avro", file_stem(next, ++uploads_)), 0, next.version, spec};
     manifest.files.assign(part.begin(), part.end());
     const std::string bytes = encode_manifest(next, manifest);
     manifest.bytes = std::ssize(bytes);
@@ -183,7 +192,7 @@ Status Table::publish(Metadata next) {
   return announce();
 }
 
-// Makes sure that the version just written counts (L2), points the hint at it, and deletes old versions.
+// Makes sure that the version just written counts (L2), and points the hint at it.
 Status Table::announce() {
   for (int tries = 0; tries < 3; ++tries) {
     if (!hint_) {
@@ -193,29 +202,42 @@ Status Table::announce() {
     }
     const auto versions = list_versions(*folder_.bucket, folder_.prefix, folder_.limits);
     if (!versions) return versions.error();
-    if (versions->empty() || versions->back() != metadata_.version) return overtaken(folder_);
-    if (metadata_.version > 1 && !std::ranges::binary_search(*versions, metadata_.version - 1)) {
-      TRY(folder_.bucket->remove(version_key(folder_.prefix, metadata_.version), folder_.limits));
-      // Only what this version added can be left. It would keep the next table from being created.
-      for (const DataFile* file : files())
-        if (file->sequence == metadata_.version) TRY(folder_.remove(file->name));
-      return Error{Code::exists, folder_.url("") + " was deleted, and begins again"};
-    }
+    TRY(check_is_newest(*versions));
     const auto tag =
         folder_.bucket->put(folder_.key(hint_name), std::to_string(metadata_.version), *hint_, folder_.limits);
     hint_.reset();
     if (tag.failed_with(bucket::Kind::condition_failed) || tag.failed_with(bucket::Kind::missing)) continue;
     if (!tag) return tag.error();
     hint_ = bucket::Condition::if_match(*tag);
-    for (const std::int64_t version : *versions)
-      if (version + versions_kept <= metadata_.version)
-        TRY(folder_.bucket->remove(version_key(folder_.prefix, version), folder_.limits));
+    expired_versions_.assign(versions->begin(), std::ranges::upper_bound(*versions, metadata_.version - versions_kept));
     return Ok{};
   }
   return overtaken(folder_);
 }
 
-Status Table::delete_expired() {
+// It takes back a version that continues nothing: one that had expired already, or one of a table that was deleted.
+Status Table::check_is_newest(const std::vector<std::int64_t>& versions) const {
+  if (versions.empty()) return overtaken(folder_);
+  const std::int64_t own = metadata_.version, newest = versions.back();
+  const bool continues = own == 1 || std::ranges::binary_search(versions, own - 1);
+  if (continues) return newest == own ? Status(Ok{}) : overtaken(folder_);
+  if (newest == own || newest >= own + versions_kept)
+    TRY(folder_.bucket->remove(version_key(folder_.prefix, own), folder_.limits));
+  if (newest != own) return overtaken(folder_);
+  // The files of this last commit would keep the next table from being created.
+  for (const DataFile* file : files())
+    if (file->sequence == own && uploads_ > committed_uploads_) TRY(folder_.remove(file->name));
+  return Error{Code::exists, folder_.url("") + " was deleted, and begins again"};
+}
+
+bool Table::has_expired_files() const {
+  const auto is_expired = [&](const auto& entry) { return entry.second < metadata_.snapshots.front().sequence; };
+  return !expired_versions_.empty() || std::ranges::any_of(contents_.retired, is_expired);
+}
+
+Status Table::delete_expired_files() {
+  for (const std::int64_t version : std::exchange(expired_versions_, {}))
+    TRY(folder_.bucket->remove(version_key(folder_.prefix, version), folder_.limits));
   for (auto entry = contents_.retired.begin(); entry != contents_.retired.end();) {
     const bool expired = entry->second < metadata_.snapshots.front().sequence;
     if (expired) TRY(folder_.remove(entry->first));
@@ -224,12 +246,33 @@ Status Table::delete_expired() {
   return Ok{};
 }
 
+// Unfinished puts go before the listing, so that none can become a file behind it.
+Status Table::delete_leftovers() {
+  TRY(folder_.bucket->abandon_puts(folder_.key(""), folder_.limits));
+  TRY(delete_expired_files());
+  return folder_.sweep(metadata_, contents_, metadata_.writer);
+}
+
+Status Table::sweep() {
+  TRY(announce());
+  return delete_leftovers();
+}
+
+Status Table::purge(WallMillis now) {
+  for (std::int64_t i = 0; i < versions_kept; ++i) TRY(publish(successor(now)));
+  return delete_leftovers();
+}
+
 Status Table::withdraw() const {
+  if (uploads_ == committed_uploads_) return Ok{};
   const auto newest = load_newest(*folder_.bucket, folder_.prefix, folder_.limits);
   if (!newest) return newest.error();
   const std::optional<Version>& version = *newest;
+  if (!version) return Ok{};
+  // A new table has taken this place, and its writer never deletes the files of another.
+  if (version->metadata.uuid != metadata_.uuid) return folder_.sweep(metadata_, {}, metadata_.writer);
   // While no later writer has come, a commit of ours may still be on its way.
-  if (!version || version->metadata.uuid != metadata_.uuid || version->metadata.writer <= metadata_.writer) return Ok{};
+  if (version->metadata.writer <= metadata_.writer) return Ok{};
   const auto contents = folder_.read_contents(version->metadata);
   if (!contents) return contents.error();
   return folder_.sweep(version->metadata, *contents, metadata_.writer);

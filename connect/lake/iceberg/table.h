@@ -10,7 +10,7 @@
 namespace edgelog::lake {
 
 struct Change {
-  std::optional<Columns> columns = {};  // They begin with those that the table has.
+  std::optional<Columns> columns = {};  // They begin with those that the table has, or with their empty places.
   std::optional<Progress> progress = {};
   std::vector<DataFile> added = {};
   std::set<std::string> removed = {};
@@ -41,10 +41,16 @@ class Table {
 
   // Gives `file` its name and size. `stored_ms` is the table's age when it got the newest of these rows.
   Result<DataFile> upload(std::string_view parquet, DataFile file, std::int64_t stored_ms);
-  // Also expires snapshots, and deletes the files that only those needed.
+  // Also expires snapshots. It deletes nothing, so it makes the same requests however old the table is.
   Status commit(Change change, WallMillis now);
-  // Deletes files that no snapshot needs. Call it only while no upload waits for its commit.
-  Status sweep() const { return folder_.sweep(metadata_, contents_, metadata_.writer); }
+
+  // The expired versions, and the files that only expired snapshots needed.
+  bool has_expired_files() const;
+  Status delete_expired_files();
+  // Also deletes what other writers have left behind. Call it only while no upload waits for its commit.
+  Status sweep();
+  // Sweeps after it has replaced every kept version with the present one, since those have the names of columns.
+  Status purge(WallMillis now);
   // Deletes the uploads of a writer that another has replaced, unless they were committed.
   Status withdraw() const;
 
@@ -54,16 +60,18 @@ class Table {
   Status take_over(WallMillis now);
   Metadata successor(WallMillis now) const;
   Status add_snapshot(Metadata& next, Change& change);
-  Status add_manifests(const Metadata& next, std::vector<DataFile> files);
+  Status add_manifests(const Metadata& next, Spec spec, std::vector<DataFile> files);
   Status publish(Metadata next);
   Status announce();
-  Status delete_expired();
+  Status check_is_newest(const std::vector<std::int64_t>& versions) const;
+  Status delete_leftovers();
 
   Folder folder_;
   Duration history_;
   Metadata metadata_;
   Contents contents_;
-  std::int64_t uploads_ = 0;
+  std::int64_t uploads_ = 0, committed_uploads_ = 0;
+  std::vector<std::int64_t> expired_versions_;
   std::optional<bucket::Condition> hint_;  // What version-hint.text was, before this writer was last seen to be ahead.
 };
 

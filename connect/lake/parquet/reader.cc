@@ -7,6 +7,7 @@
 #include "connect/lake/parquet/encodings.h"
 #include "connect/lake/parquet/format.h"
 #include "connect/lake/parquet/thrift.h"
+#include "connect/lake/rows/order.h"
 
 namespace edgelog::lake::parquet {
 namespace {
@@ -58,6 +59,15 @@ void take_indexed(Cursor& from, const std::vector<std::int64_t>& dictionary, std
       value = dictionary[static_cast<std::size_t>(value)];
 }
 
+// Appends the rows that have a cell. In a wide table most chunks have none, which one run says.
+void take_presence(Cursor& runs, Span span, std::vector<std::uint32_t>& present) {
+  if (Cursor run = runs; run.take_unsigned() == span.size() * 2 && run.take(1) == std::string_view("\0", 1)) return;
+  std::vector<std::int64_t> levels(span.size());
+  take_runs(runs, levels, 1);
+  for (std::size_t row = 0; row < levels.size(); ++row)
+    if (levels[row] != 0) present.push_back(static_cast<std::uint32_t>(span.from + row));
+}
+
 // The chunk holds the rows from `first_row` on.
 void take_chunk(Cursor& from, Type type, const Group& group, std::size_t first_row, Cells& cells,
                 std::size_t bytes_max) {
@@ -72,11 +82,8 @@ void take_chunk(Cursor& from, Type type, const Group& group, std::size_t first_r
   }
   if (!from.expect(page.type == data_page && page.count == group.rows)) return;
   Cursor body(page.body), runs(body.take(body.little<std::uint32_t>()));
-  std::vector<std::int64_t> levels(group.rows);
-  take_runs(runs, levels, 1);
   const std::size_t before = cells.rows.size();
-  for (std::size_t row = 0; row < levels.size(); ++row)
-    if (levels[row] != 0) cells.rows.push_back(static_cast<std::uint32_t>(first_row + row));
+  take_presence(runs, {first_row, first_row + group.rows}, cells.rows);
   cells.values.resize(cells.rows.size());
   const auto values = std::span(cells.values).subspan(before);
   if (page.encoding == rle_dictionary)
@@ -122,7 +129,7 @@ Result<Footer> read_footer(std::string_view tail, const Columns& columns) {
     if (field.id() == 4) name = field.text();
     if (field.id() != 9) return;
     const std::size_t index = static_cast<std::size_t>(field.integer()) - 1;
-    if (from.expect(index < columns.size() && physical == physical_of(columns[index].type) &&
+    if (from.expect(index < columns.size() && physical == physical_of(columns[index].type) && !name.empty() &&
                     name == columns[index].name && (footer.used.empty() || index > footer.used.back())))
       footer.used.push_back(index);
   };

@@ -53,15 +53,10 @@ struct Writer::Compressor {
   std::string packed;
 };
 
-std::vector<std::size_t> used_columns(const Rows& rows, Span span) {
-  std::vector<std::size_t> used;
-  for (std::size_t i = 0; i < rows.columns.size(); ++i)
-    if (rows.columns[i].first_from(span.from) < rows.columns[i].first_from(span.to)) used.push_back(i);
-  return used;
-}
-
-Writer::Writer(const Columns& columns, std::vector<std::size_t> used, std::size_t expected_bytes)
-    : columns_(columns), used_(std::move(used)), compressor_(std::make_unique<Compressor>()), file_(magic) {
+Writer::Writer(const Columns& columns, std::size_t expected_bytes)
+    : columns_(columns), compressor_(std::make_unique<Compressor>()), file_(magic) {
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    if (!columns[i].dropped()) used_.push_back(i);
   ZSTD_CCtx_setParameter(compressor_->context.get(), ZSTD_c_checksumFlag, 1);
   file_.reserve(expected_bytes);
 }

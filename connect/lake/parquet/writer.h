@@ -11,13 +11,11 @@
 
 namespace edgelog::lake::parquet {
 
-// The indexes of the columns that have a cell within `span`.
-std::vector<std::size_t> used_columns(const Rows& rows, Span span);
-
 class Writer {
  public:
-  // The file has only the `used` columns of the table; Iceberg's readers take the others for null.
-  Writer(const Columns& columns, std::vector<std::size_t> used, std::size_t expected_bytes = 0);
+  // The file gets every column that is not dropped, also one without a value: for `!=`, PyIceberg returns the rows of a
+  // file that lacks the column, and leaves out those of a file that has nulls.
+  explicit Writer(const Columns& columns, std::size_t expected_bytes = 0);
   ~Writer();
 
   // Appends one row group or more.
@@ -32,7 +30,7 @@ class Writer {
   std::size_t add_page(const std::string& body, std::size_t count, int encoding, bool is_dictionary);
 
   const Columns& columns_;
-  std::vector<std::size_t> used_;
+  std::vector<std::size_t> used_;  // The indexes of the file's columns.
   std::unique_ptr<Compressor> compressor_;
   std::string file_, groups_;
   std::size_t group_count_ = 0, row_count_ = 0;

@@ -33,7 +33,7 @@ struct Reply {
   std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they hold the value.
 };
 
-// In `elsewhere`, this stands for the columns whose name has the value. It is there even if none of their rows stays.
+// In `elsewhere`, this stands for the columns whose name has the value.
 inline constexpr const char* column_names = "";
 
 // The same for values that differ only in the case of ASCII letters. Nothing if the value has no such letter.

@@ -140,7 +140,6 @@ void Eraser::match_key(std::string_view key, Hits& hits) {
 Eraser::Hits Eraser::match_name(const Column& column) {
   Hits hits;
   match_text(column.field, {}, hits);
-  for (const Hit& hit : hits) found_[requests_[hit.request].id].elsewhere.try_emplace(column_names);
   return hits;
 }
 

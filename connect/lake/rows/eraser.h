@@ -22,6 +22,8 @@ class Eraser {
 
   // Returns how many rows it removed. `rows` have the fixed columns.
   std::size_t erase(const Columns& columns, Rows& rows);
+  // Whether the column's name has the value of a request.
+  bool names(const Column& column) { return !match_name(column).empty(); }
   // What erase() has found so far, by the request's id.
   const std::map<std::string, Reply>& found() const { return found_; }
 

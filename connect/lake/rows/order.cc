@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 #include <tuple>
+#include <utility>
 
 #include "common/text/iso8601.h"
 #include "connect/lake/rows/fixed_columns.h"
@@ -24,15 +25,14 @@ struct SortKey {
   }
 };
 
+std::int64_t day_of(std::int64_t time_us) { return time_us / day_us - (time_us % day_us < 0 ? 1 : 0); }
+
 void add_times(const Cells& times, std::vector<SortKey>& keys) {
   std::int64_t known_day = 0;
   std::int32_t month = 0;
   for (std::size_t i = 0; i < times.rows.size(); ++i) {
-    const std::int64_t time = times.values[i], day = time / day_us - (time % day_us < 0 ? 1 : 0);
-    if (day != known_day) {
-      const text::Date date = text::date_of(known_day = day);
-      month = static_cast<std::int32_t>((date.year - 1970) * 12 + date.month - 1);
-    }
+    const std::int64_t time = times.values[i], day = day_of(time);
+    if (std::exchange(known_day, day) != day) month = month_of(time);
     keys[times.rows[i]].month = month;
     keys[times.rows[i]].time = time;
   }
@@ -48,6 +48,11 @@ void add_sites(const Cells& sites, std::vector<SortKey>& keys) {
 }
 
 }  // namespace
+
+std::int32_t month_of(std::int64_t time_us) {
+  const text::Date date = text::date_of(day_of(time_us));
+  return static_cast<std::int32_t>((date.year - 1970) * 12 + date.month - 1);
+}
 
 std::vector<MonthSpan> sort_by_month(Rows& rows) {
   std::vector<SortKey> keys(rows.count);

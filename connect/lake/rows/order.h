@@ -18,6 +18,8 @@ struct MonthSpan {
   Span rows;
 };
 
+std::int32_t month_of(std::int64_t time_us);
+
 // Sorts rows that have the fixed columns. Rows that tie keep their order.
 std::vector<MonthSpan> sort_by_month(Rows& rows);
 

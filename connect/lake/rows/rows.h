@@ -16,11 +16,13 @@ enum class Type : unsigned char { boolean, integer, number, time, text, json, bi
 
 constexpr bool holds_bytes(Type type) { return type >= Type::text; }
 
-// Columns are only ever appended to a table. The id in Iceberg and Parquet is the index plus one.
+// The id in Iceberg and Parquet is the index plus one. So columns are only appended, and one that is dropped because
+// its name had to be erased keeps its place as an empty Column.
 struct Column {
   std::string name;
   Type type = Type::text;
   std::string field = {};  // The JSON field that it holds. It is empty for a column that the lake fills itself.
+  bool dropped() const { return name.empty(); }
   bool operator==(const Column&) const = default;
 };
 using Columns = std::vector<Column>;
@@ -63,6 +65,7 @@ struct Rows {
     if (column >= columns.size()) columns.resize(column + 1);
     return columns[column];
   }
+  bool uses(std::size_t column) const { return column < columns.size() && !columns[column].rows.empty(); }
   // Also for a time or a boolean.
   void set_integer(std::size_t column, std::int64_t value) {
     Cells& to = cells(column);

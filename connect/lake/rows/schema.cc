@@ -74,22 +74,24 @@ Schema::Field& Schema::entry(std::string_view name) {
 void Schema::append(const Column& column) {
   if (!column.field.empty())
     entry(column.field).columns[static_cast<std::size_t>(column.type)] = static_cast<std::uint32_t>(columns_.size());
-  by_folded_[folded_name(column.name)] = columns_.size();
+  if (!column.dropped()) by_folded_[folded_name(column.name)] = columns_.size();
   columns_.push_back(column);
 }
 
 std::optional<std::string> Schema::free_name(std::string_view field, Type type) const {
   if (field.empty() || field.size() > column_name_max || has_control_character(field)) return std::nullopt;
-  std::string folded = folded_name(field);
+  std::string name(field);
+  std::ranges::replace(name, '.', '_');  // Readers take a dot for a step into a nested field.
+  std::string folded = folded_name(name);
   const auto taken = by_folded_.find(folded);
-  if (taken == by_folded_.end() && std::ranges::find(reserved_names, folded) == reserved_names.end())
-    return std::string(field);
+  if (taken == by_folded_.end() && std::ranges::find(reserved_names, folded) == reserved_names.end()) return name;
   if (taken != by_folded_.end()) {
     const Column& holder = columns_[taken->second];
-    if (holder.name == holder.field && holder.field != field) return std::nullopt;  // They differ only in case.
+    const bool differ_only_in_case = holder.field != field && folded_name(holder.field) == folded_name(field);
+    if (differ_only_in_case) return std::nullopt;
   }
   if (by_folded_.contains(folded.append(sibling_suffix(type)))) return std::nullopt;
-  return std::string(field).append(sibling_suffix(type));
+  return name.append(sibling_suffix(type));
 }
 
 std::uint32_t Schema::column_for(std::string_view name, Type type) {
@@ -99,7 +101,7 @@ std::uint32_t Schema::column_for(std::string_view name, Type type) {
     if (declared && *declared != type) column_for(name, *declared);
     if (const std::uint32_t column = fields_[*index].column(type)) return column;
   }
-  if (columns_.size() >= fixed::count + field_columns_max) return 0;
+  if (by_folded_.size() >= fixed::count + field_columns_max) return 0;
   const auto column_name = free_name(name, type);
   if (!column_name) return 0;
   append({*column_name, type, std::string(name)});

@@ -16,8 +16,7 @@ constexpr std::size_t site_bound_bytes_max = 64;
 // A Parquet file, and what its manifest says of it.
 class FileMaker {
  public:
-  FileMaker(const Columns& columns, std::vector<std::size_t> used, std::size_t expected_bytes)
-      : writer_(columns, std::move(used), expected_bytes) {}
+  FileMaker(const Columns& columns, std::size_t expected_bytes) : writer_(columns, expected_bytes) {}
 
   void add(const Rows& rows, const MonthSpan& part) {
     writer_.add(rows, part.rows);
@@ -101,7 +100,7 @@ Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, 
   std::vector<DataFile> files;
   for (const MonthSpan& part : sort_by_month(rows)) {
     if (!going_on()) return stopping();
-    FileMaker maker(columns, parquet::used_columns(rows, part.rows), 0);
+    FileMaker maker(columns, 0);
     maker.add(rows, part);
     auto file = maker.upload(table, stored_ms);
     if (!file) return file.error();
@@ -116,23 +115,21 @@ Status read_file(const Table& table, const DataFile& file, Rows& rows, const std
   return read_groups(table, file, *open, rows, each);
 }
 
-Result<std::optional<DataFile>> rewrite(Table& table, const FileList& files, Eraser* eraser, const GoingOn& going_on) {
+Status rewrite(Table& table, const Columns& columns, const FileList& files, Eraser* eraser, const GoingOn& going_on,
+               Change& change) {
   std::vector<OpenFile> opened;
-  std::set<std::size_t> used;
   std::int64_t bytes = 0, stored_ms = 0;
   for (const DataFile* file : files) {
     auto open = open_file(table, *file);
     if (!open) return open.error();
-    used.insert(open->footer.used.begin(), open->footer.used.end());
     opened.push_back(std::move(*open));
     bytes += file->bytes;
     stored_ms = std::max(stored_ms, stored_ms_of(*file));
   }
-  const Columns& columns = table.metadata().columns;
-  FileMaker maker(columns, {used.begin(), used.end()}, static_cast<std::size_t>(bytes + bytes / 2));
+  FileMaker maker(columns, static_cast<std::size_t>(bytes + bytes / 2));
   Rows rows;
   const auto write_rows = [&] {
-    if (eraser != nullptr) eraser->erase(columns, rows);
+    if (eraser != nullptr) eraser->erase(table.metadata().columns, rows);
     for (const MonthSpan& part : sort_by_month(rows)) maker.add(rows, part);
     rows = {};
   };
@@ -142,10 +139,12 @@ Result<std::optional<DataFile>> rewrite(Table& table, const FileList& files, Era
   };
   for (std::size_t i = 0; i < files.size(); ++i) TRY(read_groups(table, *files[i], opened[i], rows, after_group));
   write_rows();
-  if (maker.empty()) return std::optional<DataFile>();
+  for (const DataFile* file : files) change.removed.insert(file->name);
+  if (maker.empty()) return Ok{};
   auto file = maker.upload(table, stored_ms);
   if (!file) return file.error();
-  return std::optional(std::move(*file));
+  change.added.push_back(std::move(*file));
+  return Ok{};
 }
 
 }  // namespace edgelog::lake

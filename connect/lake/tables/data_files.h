@@ -18,9 +18,11 @@ Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, 
 // Appends each row group to `rows` and calls `each`. Code::corrupt or Code::not_found if the file is of no use.
 Status read_file(const Table& table, const DataFile& file, Rows& rows, const std::function<Status()>& each);
 
-// One file with the rows of `files`, which are of one month, without those that `eraser` removes. There is none if no
-// row is left. Memory holds the new file and a few row groups, so the order of rows is kept only within those.
-Result<std::optional<DataFile>> rewrite(Table& table, const FileList& files, Eraser* eraser, const GoingOn& going_on);
+// Adds to `change` that one file with these `columns` replaces `files`, which are of one month. It lacks the rows that
+// `eraser` removes, and there is none if no row is left. Memory holds the new file and a few row groups, so the order
+// of rows is kept only within those.
+Status rewrite(Table& table, const Columns& columns, const FileList& files, Eraser* eraser, const GoingOn& going_on,
+               Change& change);
 
 inline Error stopping() { return {Code::closed, "the worker is stopping"}; }
 

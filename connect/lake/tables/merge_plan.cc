@@ -14,8 +14,11 @@ constexpr std::int64_t quiet_ms = 86'400'000;
 // The classes of size end here. A larger file is final.
 constexpr std::array<std::int64_t, 4> size_classes{32 << 10, 320 << 10, 3200 << 10, merged_bytes_max / 2};
 
+// Rows that compress to almost nothing still take time to merge, so they count too until a file is fairly large.
 std::size_t class_of(const DataFile& file) {
-  return static_cast<std::size_t>(std::ranges::upper_bound(size_classes, file.bytes) - size_classes.begin());
+  constexpr std::int64_t row_bytes = 32;
+  const std::int64_t size = std::max(file.bytes, std::min(file.rows * row_bytes, size_classes[1]));
+  return static_cast<std::size_t>(std::ranges::upper_bound(size_classes, size) - size_classes.begin());
 }
 
 // The first files that fit into one.

@@ -7,7 +7,7 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr std::int64_t upkeep_every_ms = 86'400'000, merge_again_ms = 600'000;
+constexpr std::int64_t store_age_every_ms = 86'400'000, sweep_every_ms = 3'600'000, merge_again_ms = 600'000;
 
 void add_findings(const Eraser& eraser, Progress& progress) {
   for (const auto& [id, found] : eraser.found()) {
@@ -15,6 +15,19 @@ void add_findings(const Eraser& eraser, Progress& progress) {
     erased.rows += found.rows;
     for (const auto& [column, rows] : found.elsewhere) erased.elsewhere[column] += rows;
   }
+}
+
+// The columns from `first` on that have no cell in `rows`, and an erased value in their name.
+std::set<std::size_t> columns_to_drop(Eraser& eraser, const Columns& columns, std::size_t first, const Rows& rows) {
+  std::set<std::size_t> indexes;
+  for (std::size_t i = first; i < columns.size(); ++i)
+    if (!rows.uses(i) && eraser.names(columns[i])) indexes.insert(i);
+  return indexes;
+}
+
+Columns without(Columns columns, const std::set<std::size_t>& dropped) {
+  for (const std::size_t index : dropped) columns[index] = {};
+  return columns;
 }
 
 }  // namespace
@@ -31,24 +44,21 @@ Result<std::unique_ptr<TopicTable>> TopicTable::open(Folder folder, const TableR
 
 TopicTable::TopicTable(Table table, const TableRules& rules, GoingOn going_on)
     : table_(std::move(table)),
-      retention_(rules.retention),
+      rules_(rules),
       going_on_(std::move(going_on)),
       schema_(table_.metadata().columns, rules.declared),
       pending_(committed()),
-      swept_ms_(table_.metadata().age_ms) {}
+      sweep_at_ms_(table_.metadata().age_ms + sweep_every_ms) {}
 
 void TopicTable::discard_pending() {
   rows_ = {};
   misfits_ = 0;
   pending_ = committed();
+  schema_ = Schema(table_.metadata().columns, rules_.declared);
 }
 
 Status TopicTable::commit(WallMillis now) {
-  if (!requests_.empty()) {
-    Eraser eraser(requests_, Eraser::Reach::below_ends);
-    eraser.erase(schema_.columns(), rows_);
-    add_findings(eraser, pending_);
-  }
+  if (!requests_.empty()) erase_from_pending(Counting::all);
   auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), table_.age_ms(now), going_on_);
   if (!files) return files.error();
   misfits_ = 0;
@@ -60,66 +70,89 @@ Status TopicTable::commit(WallMillis now) {
 Status TopicTable::obey(std::vector<Request> requests, WallMillis now) {
   requests_ = requests;
   std::erase_if(requests, [&](const Request& request) { return committed().erased.contains(request.id); });
-  return requests.empty() ? Ok{} : erase_from_files(requests, now);
+  if (requests.empty()) return Ok{};
+  erase_from_pending(Counting::erased_rows);  // A column may be left with no row at all.
+  return erase_from_files(requests, now);
+}
+
+void TopicTable::drop_columns(const std::set<std::size_t>& indexes) {
+  if (!indexes.empty()) schema_ = Schema(without(schema_.columns(), indexes), rules_.declared);
+}
+
+// The rows that stay are looked at again by each call, so only the last one before their commit counts them.
+void TopicTable::erase_from_pending(Counting counting) {
+  Eraser eraser(requests_, Eraser::Reach::below_ends);
+  eraser.erase(schema_.columns(), rows_);
+  if (counting == Counting::all)
+    add_findings(eraser, pending_);
+  else
+    for (const auto& [id, found] : eraser.found()) pending_.erased[id].rows += found.rows;
+  drop_columns(columns_to_drop(eraser, schema_.columns(), table_.metadata().columns.size(), rows_));
 }
 
 // Offsets do not limit this: the files may hold rows of a log that was since restored or recreated.
 Status TopicTable::erase_from_files(const std::vector<Request>& requests, WallMillis now) {
-  Eraser finder(requests, Eraser::Reach::all_rows), eraser = Eraser(requests, Eraser::Reach::all_rows);
-  Change change{.ends_history = true};
+  Eraser finder(requests, Eraser::Reach::all_rows), eraser(requests, Eraser::Reach::all_rows);
+  const Columns& stored = table_.metadata().columns;
+  std::set<std::size_t> dropped = columns_to_drop(finder, stored, fixed::count, rows_);
+  FileList affected;
   for (const DataFile* file : table_.files()) {
     Rows rows;
     std::size_t named = 0;
     TRY(read_file(table_, *file, rows, [&]() -> Status {
-      named += finder.erase(table_.metadata().columns, rows);
+      named += finder.erase(stored, rows);
+      std::erase_if(dropped, [&](std::size_t column) { return rows.uses(column); });
       rows = {};
       return going_on_() ? Status(Ok{}) : stopping();
     }));
-    if (named == 0) continue;
-    const auto rewritten = rewrite(table_, {file}, &eraser, going_on_);
-    if (!rewritten) return rewritten.error();
-    if (const std::optional<DataFile>& rest = *rewritten) change.added.push_back(*rest);
-    change.removed.insert(file->name);
+    if (named > 0) affected.push_back(file);
   }
+  if (!dropped.empty()) affected = table_.files();  // Each file has the names of all columns.
+  const Columns columns = without(stored, dropped);
+  Change change{.columns = columns, .ends_history = true};
+  for (const DataFile* file : affected) TRY(rewrite(table_, columns, {file}, &eraser, going_on_, change));
   for (Progress* progress : {&pending_, &change.progress.emplace(committed())}) {
-    for (const Request& request : requests) progress->erased[request.id] = {};
+    for (const Request& request : requests) progress->erased.try_emplace(request.id);
     add_findings(finder, *progress);
+    for (auto& [id, earlier] : progress->erased)
+      for (const std::size_t column : dropped) earlier.elsewhere.erase(stored[column].name);
   }
+  drop_columns(dropped);
   TRY(table_.commit(std::move(change), now));
   return table_.sweep();
 }
 
 Status TopicTable::merge(const FileList& files, WallMillis now) {
-  const auto merged = rewrite(table_, files, nullptr, going_on_);
+  Change change{.same_rows = true};
+  const Status merged = rewrite(table_, table_.metadata().columns, files, nullptr, going_on_, change);
   if (!merged && (merged.error().code == Code::corrupt || merged.error().code == Code::not_found)) {
     damage_ = merged.error().what;
     damage_ms_ = table_.age_ms(now);
     return Ok{};
   }
-  if (!merged) return merged.error();
+  TRY(merged);
   damage_.clear();
-  Change change{.same_rows = true};
-  if (const std::optional<DataFile>& file = *merged) change.added.push_back(*file);
-  for (const DataFile* file : files) change.removed.insert(file->name);
   return table_.commit(std::move(change), now);
 }
 
 Result<bool> TopicTable::tidy(WallMillis now) {
-  const Ages ages{table_.age_ms(now), to_millis(retention_)};
+  const Ages ages{table_.age_ms(now), to_millis(rules_.retention)};
   const FileList files = table_.files();
   Change expiry;
   for (const DataFile* file : past_retention(files, ages)) expiry.removed.insert(file->name);
   // Only a commit stores the age, and retention must go on while no row comes.
-  const bool ages_on = ages.retention_ms > 0 && ages.now_ms - table_.metadata().age_ms >= upkeep_every_ms;
+  const bool ages_on = ages.retention_ms > 0 && ages.now_ms - table_.metadata().age_ms >= store_age_every_ms;
   const bool may_merge = damage_.empty() || ages.now_ms - damage_ms_ >= merge_again_ms;
-  if (!expiry.removed.empty() || ages_on) {
+  if (table_.has_expired_files()) {
+    TRY(table_.delete_expired_files());
+  } else if (!expiry.removed.empty() || ages_on) {
     TRY(table_.commit(std::move(expiry), now));
   } else if (const FileList plan = may_merge ? plan_merge(files, ages) : FileList(); !plan.empty()) {
     TRY(merge(plan, now));
   } else if (table_.has_only_expired_history(now)) {
     TRY(table_.commit({}, now));
-  } else if (ages.now_ms - swept_ms_ >= upkeep_every_ms) {
-    swept_ms_ = ages.now_ms;
+  } else if (ages.now_ms >= sweep_at_ms_) {
+    sweep_at_ms_ = ages.now_ms + sweep_every_ms;
     TRY(table_.sweep());
   } else {
     return false;

@@ -38,9 +38,15 @@ class TopicTable {
   Status commit(WallMillis now);
 
   // Takes all requests for this topic that are not complete, before any commit of a record that is younger than one of
-  // them. When it returns, no file has a row that they name; commit() leaves such rows out.
+  // them. When it returns, no file has a row that they name, or an empty column whose name has their value;
+  // commit() leaves such rows and columns out.
   Status obey(std::vector<Request> requests, WallMillis now);
 
+  // Call it before a request is answered. Afterwards no version or unfinished upload has what was erased.
+  Status purge(WallMillis now) { return table_.purge(now); }
+
+  // Another worker may have woken or died, and left files.
+  void sweep_soon() { sweep_at_ms_ = 0; }
   // One step of retention, merging, expiry or sweeping. False if there was nothing to do.
   Result<bool> tidy(WallMillis now);
   // Why a merge failed on a damaged file. New rows are still committed.
@@ -49,10 +55,13 @@ class TopicTable {
  private:
   TopicTable(Table table, const TableRules& rules, GoingOn going_on);
   Status erase_from_files(const std::vector<Request>& requests, WallMillis now);
+  enum class Counting : bool { erased_rows, all };
+  void erase_from_pending(Counting counting);
+  void drop_columns(const std::set<std::size_t>& indexes);
   Status merge(const FileList& files, WallMillis now);
 
   Table table_;
-  Duration retention_;
+  TableRules rules_;
   GoingOn going_on_;
   Schema schema_;
   RowMaker maker_;
@@ -60,7 +69,7 @@ class TopicTable {
   std::size_t misfits_ = 0;
   Progress pending_;
   std::vector<Request> requests_;
-  std::int64_t swept_ms_ = 0;  // The table's age at that time.
+  std::int64_t sweep_at_ms_ = 0;  // By the table's age.
   std::string damage_;
   std::int64_t damage_ms_ = 0;
 };

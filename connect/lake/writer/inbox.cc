@@ -48,7 +48,6 @@ void Inbox::take(const rdkafka::Record& record) {
 
 Status Inbox::reply(const std::string& id, const Reply& reply) {
   const std::string key = reply_key(id, lake_);
-  if (replies_.contains(key)) return Ok{};
   if (!writer_) {
     auto writer = rdkafka::KafkaWriter::open(kafka_);
     if (!writer) return writer.error();

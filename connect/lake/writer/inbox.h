@@ -22,7 +22,9 @@ class Inbox {
   void forget();
   const std::map<std::string, Request>& requests() const { return requests_; }
 
-  // Does nothing if this lake has replied already.
+  bool awaits_reply(const std::string& id) const {
+    return requests_.contains(id) && !replies_.contains(reply_key(id, lake_));
+  }
   Status reply(const std::string& id, const Reply& reply);
 
  private:

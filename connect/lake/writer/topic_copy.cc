@@ -28,7 +28,7 @@ void TopicCopy::close() {
 void TopicCopy::settle(const Status& status) {
   if (status) return;
   const auto& [code, cause] = status.error();
-  if (code == Code::exists && table_) static_cast<void>(table_->table().withdraw());  // Or the next sweep does it.
+  if (table_) static_cast<void>(table_->table().withdraw());  // Or the next sweep does it.
   close();
   const Duration wait = backoff_.next();
   paused_until_ = io::boottime_now() + wait;
@@ -56,6 +56,7 @@ void TopicCopy::begin() {
   }
   if (!ends) return settle(ends.error());
   if (!stopped_.empty()) close();  // Somebody may have moved the table away.
+  if (table_) table_->sweep_soon();
   if (!table_) settle(open());
   if (table_) settle(follow_log());
 }
@@ -101,8 +102,7 @@ void TopicCopy::note(std::int32_t partition, const Position& stored, const Resum
   if (next.kind == Resumption::restored)
     LOG(warning,
         "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps the "
-        "rows "
-        "of the lost records",
+        "rows of the lost records",
         name, topic_, partition, stored.next, next.position.next - next.missing);
   if (next.missing > 0 || next.position.next > stored.next) table_->pending().missing_at = io::wall_now();
   if (next.missing == 0) return;
@@ -203,9 +203,11 @@ Status TopicCopy::obey_requests() {
 }
 
 Status TopicCopy::answer_requests() {
+  std::map<std::string, Reply> replies;
   for (const auto& [id, erased] : table_->committed().erased)
-    if (erased.complete && around_.inbox.requests().contains(id))
-      TRY(around_.inbox.reply(id, {erased.rows, erased.elsewhere}));
+    if (erased.complete && around_.inbox.awaits_reply(id)) replies[id] = {erased.rows, erased.elsewhere};
+  if (!replies.empty()) TRY(table_->purge(io::wall_now()));
+  for (const auto& [id, reply] : replies) TRY(around_.inbox.reply(id, reply));
   return Ok{};
 }
 

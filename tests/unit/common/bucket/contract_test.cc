@@ -1,11 +1,15 @@
 // What every bucket promises. The tests use a folder, or the store whose settings are in the file that
 // EDGELOG_TEST_BUCKET names; tests/e2e/bucket_test.py runs them against real servers.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <thread>
 
 #include "common/bucket/credentials.h"
@@ -165,6 +169,25 @@ TEST_F(Contract, AFolderDropsWhatAKilledWriterLeft) {
   std::ofstream(folder.url + "/.drafts/1") << "half an object";
   granted((*open(folder))->put("a", "1"));
   EXPECT_TRUE(std::filesystem::is_empty(folder.url + "/.drafts"));
+}
+
+TEST_F(Contract, AFolderAbandonsTheUnfinishedPutsBelowAPrefix) {
+  const Settings place{scratch + "/folder"};
+  granted(prepare(place));
+  const auto folder = *open(place);
+  granted(folder->put("a/b", "old"));
+  const int held = ::open((place.url + "/a/b").c_str(), O_RDWR);
+  ASSERT_EQ(::flock(held, LOCK_EX), 0);
+  auto put = std::async(std::launch::async, [&] { return folder->put("a/b", "new"); });
+  const auto has_draft = [&] { return !std::filesystem::is_empty(place.url + "/.drafts"); };
+  while (!has_draft()) ASSERT_EQ(put.wait_for(std::chrono::milliseconds(1)), std::future_status::timeout);
+  granted(folder->abandon_puts("ab/", {}));
+  EXPECT_TRUE(has_draft());
+  granted(folder->abandon_puts("a/", {}));
+  EXPECT_FALSE(has_draft());
+  ::close(held);
+  EXPECT_FALSE(put.get());
+  EXPECT_EQ(folder->get("a/b")->bytes, "old");
 }
 
 // tests/e2e/bucket_test.py runs each of these with the store or the fault that it needs.

@@ -78,6 +78,19 @@ inline void add_event(TopicTable& table, WallMillis at, std::string_view key, st
   table.add({0, table.pending().positions[0].next++, at.value(), key, value});
 }
 
+inline void commit_one(TopicTable& table, WallMillis now, std::string_view value = R"({"n":1})") {
+  add_event(table, now, "site/device", value);
+  ASSERT(table.commit(now));
+}
+
+inline void tidy_up(TopicTable& table, WallMillis now) {
+  for (bool busy = true; busy;) {
+    const auto step = table.tidy(now);
+    ASSERT(step);
+    busy = *step;
+  }
+}
+
 inline Status append_file(std::string_view file, const Columns& columns, Rows& rows) {
   const auto footer = parquet::read_footer(file, columns);
   if (!footer) return footer.error();

@@ -51,6 +51,12 @@ TEST(LakeColumns, ASecondTypeGetsASiblingAndTheRestAreMisfits) {
                                                    R"(misfits={"u":1} u=2 t_text_boolean=1)", "raw=21"));
 }
 
+TEST(LakeColumns, NoNameHasADot) {
+  const Sheet sheet({R"({"a.b":1,"a_b":2,"A.B":3})", R"({"a.b":"x","event.time":4})"});
+  EXPECT_THAT(sheet.fields(),
+              testing::ElementsAre(R"(misfits={"A.B":3} a_b=1 a_b_number=2)", "a_b_text=x event_time_number=4"));
+}
+
 TEST(LakeColumns, ADeclaredTypeHasTheFieldsOwnName) {
   const Sheet sheet(
       {R"({"badge":"none","code":7.0})", R"({"badge":9007199254740993})", R"({"badge":2.5})", R"({"badge":3.0})"},
@@ -156,7 +162,7 @@ const Columns each_type{
     {"a", Type::integer}, {"b", Type::time}, {"c", Type::number}, {"d", Type::text}, {"e", Type::boolean}};
 
 std::string file_of(const Rows& rows) {
-  parquet::Writer writer(each_type, parquet::used_columns(rows, {0, rows.count}));
+  parquet::Writer writer(each_type);
   writer.add(rows, {0, rows.count / 3});
   writer.add(rows, {rows.count / 3, rows.count});
   return writer.finish();

@@ -111,7 +111,9 @@ class SimulatedWriter : public bucket::Bucket {
     for (std::int64_t n = table.pending().positions[0].next; n < scene_.log_end; ++n)
       add_event(table, new_year + seconds(n % 9 == 0 ? -n : n), "site/door",
                 fmt::format(R"({{"badge":{}}})", n % badges));
+    const std::size_t obeyed = table.committed().erased.size();
     TRY(table.obey(scene_.requests, scene_.now));
+    if (table.committed().erased.size() > obeyed) TRY(table.purge(scene_.now));
     if (table.has_pending()) return table.commit(scene_.now);
     const auto busy = table.tidy(scene_.now);
     if (!busy) return busy.error();

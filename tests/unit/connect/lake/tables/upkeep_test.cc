@@ -1,5 +1,4 @@
-// What time does to a table: merging, expiry and retention, and what a commit costs after a year.
-#include <fmt/format.h>
+// What time does to a table: merging, expiry and retention.
 #include <gmock/gmock.h>
 
 #include "connect/lake/iceberg/small_table.h"
@@ -10,74 +9,6 @@ namespace edgelog::lake {
 namespace {
 
 using testing::HasSubstr;
-
-void tidy_up(TopicTable& table, WallMillis now) {
-  for (bool busy = true; busy;) {
-    const auto step = table.tidy(now);
-    ASSERT_TRUE(step) << step.error().what;
-    busy = *step;
-  }
-}
-
-void commit_one(TopicTable& table, WallMillis now) {
-  add_event(table, now, "site/device", R"({"n":1})");
-  ASSERT_TRUE(table.commit(now));
-}
-
-struct Costs {
-  std::int64_t commits = 0, requests = 0, bytes = 0;
-};
-
-// One site that is never quiet. Once a week another returns, with events of 40 days before.
-void simulate_days(std::int64_t days, std::int64_t commit_minutes) {
-  MemoryBucket store;
-  const auto table = open_table(store, new_year);
-  const std::int64_t each_day = 24 * 60 / commit_minutes;
-  std::vector<Costs> costs(static_cast<std::size_t>(days));
-  std::size_t objects_max = 0;
-  for (std::int64_t n = 0; n < days * each_day; ++n) {
-    const WallMillis now = new_year + seconds(n * commit_minutes * 60);
-    const Costs before{0, store.requests, store.bytes_written};
-    add_event(*table, now, "ams/hall", fmt::format(R"({{"temperature_c":{}}})", 18 + n % 7));
-    if (n % (7 * each_day) == 3) add_event(*table, now + seconds(-40 * 86'400), "late/hall", "{}");
-    ASSERT_TRUE(table->commit(now));
-    if (n == 0)
-      fmt::print("first commit: {} requests, {} bytes\n", store.requests - before.requests,
-                 store.bytes_written - before.bytes);
-    tidy_up(*table, now);
-    Costs& day = costs[static_cast<std::size_t>(n / each_day)];
-    day = {day.commits + 1, day.requests + store.requests - before.requests,
-           day.bytes + store.bytes_written - before.bytes};
-    objects_max = std::max(objects_max, store.objects.size());
-  }
-  for (const Costs* day : {&costs.front(), &costs.back()})
-    fmt::print("a commit on day {}, with merging and expiry: {:.1f} requests, {} bytes\n", day - costs.data() + 1,
-               static_cast<double>(day->requests) / static_cast<double>(day->commits), day->bytes / day->commits);
-  fmt::print("after {} commits: {} objects, {} of them current data files; never more than {} objects\n",
-             days * each_day, store.objects.size(), table->table().files().size(), objects_max);
-  EXPECT_LT(objects_max, 200U);
-  // The first ten commits have no old version to delete, and a week has one late site. So whole weeks are compared,
-  // the second with the last.
-  if (days >= 21) {
-    const auto week = [&](std::size_t first_day, std::int64_t Costs::* cost) {
-      std::int64_t sum = 0;
-      for (const Costs& day : std::span(costs).subspan(first_day, 7)) sum += day.*cost;
-      return sum;
-    };
-    EXPECT_LT(week(costs.size() - 7, &Costs::requests), week(7, &Costs::requests) * 11 / 10);
-    EXPECT_LT(week(costs.size() - 7, &Costs::bytes), week(7, &Costs::bytes) * 3 / 2);
-  }
-  const auto offsets = *offsets_in(store, table->table().metadata());
-  EXPECT_EQ(std::ssize(offsets), table->committed().positions.at(0).next);
-  EXPECT_EQ(std::set(offsets.begin(), offsets.end()).size(), offsets.size());
-}
-
-TEST(Upkeep, ACommitEachMinuteLeavesFewFiles) { simulate_days(2, 1); }
-
-TEST(Upkeep, AYearLeavesFewFilesAndCheapCommits) {
-  const char* const minutes = std::getenv("EDGELOG_LAKE_COMMIT_MINUTES");
-  simulate_days(365, minutes != nullptr ? std::stoll(minutes) : 120);
-}
 
 TEST(Upkeep, AQuietMonthBecomesOneFileAndItsHistoryGoes) {
   MemoryBucket store;
@@ -114,7 +45,8 @@ TEST(Upkeep, RetentionCountsFromStoringAndDistrustsAJumpOfTheClock) {
 TEST(Upkeep, ManyMonthsFillManifestsThatCommitsLeaveAlone) {
   MemoryBucket store;
   auto table = open_table(store, new_year);
-  for (std::int64_t month = 0; month < 250; ++month) add_event(*table, WallMillis{month * 2'700'000'000}, "a/b", "{}");
+  for (std::int64_t month = 0; month < 250; ++month)
+    add_event(*table, WallMillis{(month - 20) * 2'700'000'000}, "a/b", "{}");
   table->add({0, table->pending().positions[0].next++, -1, std::nullopt, std::nullopt});
   ASSERT_TRUE(table->commit(new_year));
   const std::int64_t first = std::exchange(store.bytes_written, 0);
@@ -175,7 +107,7 @@ TEST(Upkeep, ASmallTableKeepsOnlyItsLastRows) {
     Rows rows;
     rows.set_text(0, "ams");
     rows.end_row();
-    ASSERT_TRUE(replace_rows(store, "sites", columns, rows, new_year + seconds(60 * round)));
+    ASSERT_TRUE(replace_rows(store, "sites", columns, rows, History::kept, new_year + seconds(60 * round)));
   }
   EXPECT_EQ((*load_newest(store, "sites"))->metadata.totals().rows, 1);
   EXPECT_LT(store.objects.size(), 35U);
