@@ -87,7 +87,6 @@ void Orders::receive(std::string_view signed_text) {
 Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle) const {
   auto plan = make_plan(own_, running_, bundle);
   TRY(plan);
-  const std::vector<std::string> tested = tested_inputs(running_, *plan);
   Checked checked{std::move(*plan)};
   for (const InputConfig& input : checked.plan.inputs) {
     const Intake* const intake = ports_->inputs.intake(input.name);
@@ -96,7 +95,7 @@ Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle) const {
         replay(*intake, input.mapping, input.kind == "mqtt" ? filters_of(input) : std::vector<std::string>{},
                ports_->driver.now().wall);
     if (!result.failure.empty()) return Error{Code::invalid, fmt::format("input {}: {}", input.name, result.failure)};
-    if (listed(tested, input.name)) checked.replayed += result.mapped;
+    checked.replayed[input.name] = result.mapped;
   }
   return checked;
 }
@@ -168,10 +167,11 @@ void Orders::finish(const TrialResult& result) {
   if (!result.refusal.empty()) return revert(result.refusal);
   trial_->waits = backlog_in_the_way();
   if (!trial_->waits.empty()) return;
-  auto messages = static_cast<std::int64_t>(trial_->checked.replayed);
-  for (const std::string& name : tested_inputs(running_, trial_->checked.plan))
-    if (const Intake* const intake = ports_->inputs.intake(name))
-      messages += static_cast<std::int64_t>(intake->trial_result().mapped);
+  MessagesByInput mapped = trial_->checked.replayed;
+  for (const InputConfig& input : trial_->checked.plan.inputs)
+    if (const Intake* const intake = ports_->inputs.intake(input.name))
+      mapped[input.name] += intake->trial_result().mapped;
+  const auto messages = static_cast<std::int64_t>(testing_messages(running_, trial_->checked.plan, mapped));
   if (const Status stored = book_.succeed(messages); !stored) return revert(stored.error().what);
   LOG(info, "order {} is applied, after {} messages", book_.last()->order.serial, messages);
   running_ = std::move(trial_->checked.plan);

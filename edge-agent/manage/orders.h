@@ -37,7 +37,7 @@ class Orders {
 
   struct Checked {
     Plan plan;
-    std::uint64_t replayed = 0;  // kept messages of its tested_inputs(), of which it makes events
+    MessagesByInput replayed = {};  // the kept messages of which it makes events
   };
   // All that can be known without a trial.
   Result<Checked> check(const fleet::Bundle& bundle) const;

@@ -251,16 +251,18 @@ Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundl
   return mapping;
 }
 
-std::vector<std::string> tested_inputs(const Plan& running, const Plan& next) {
-  std::vector<std::string> all, changed;
+std::uint64_t testing_messages(const Plan& running, const Plan& next, const MessagesByInput& mapped) {
+  std::uint64_t all = 0;
+  std::optional<std::uint64_t> fewest;
   for (const InputConfig& input : next.inputs) {
     const auto before = std::ranges::find(running.inputs, input.name, &InputConfig::name);
     const bool same = before != running.inputs.end() && before->mapping_source == input.mapping_source &&
                       before->filters == input.filters && before->time_zone == input.time_zone;
-    all.push_back(input.name);
-    if (!same) changed.push_back(input.name);
+    const std::uint64_t messages = mapped.contains(input.name) ? mapped.at(input.name) : 0;
+    all += messages;
+    if (!same) fewest = std::min(fewest.value_or(messages), messages);
   }
-  return changed.empty() ? all : changed;
+  return fewest.value_or(all);
 }
 
 Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle) {

@@ -22,8 +22,11 @@ inline Plan own_plan(const AgentConfig& own) { return {own.inputs, own.core.stre
 // refuses, and why.
 Result<Plan> make_plan(const AgentConfig& own, const Plan& running, const fleet::Bundle& bundle);
 
-// The inputs whose messages put `next` to the test: those that it adds or changes, or else all.
-std::vector<std::string> tested_inputs(const Plan& running, const Plan& next);
+using MessagesByInput = std::map<std::string, std::uint64_t>;
+
+// How many messages have put `next` to the test: the fewest at any input that it adds or changes, since a busy input
+// proves nothing about an idle one. If it changes no input, all messages count.
+std::uint64_t testing_messages(const Plan& running, const Plan& next, const MessagesByInput& mapped);
 
 // The mapping `name`, which ships or is a file of the bundle, as it would replace `input`'s. It keeps the secrets.
 Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundle, const std::string& name);

@@ -65,7 +65,8 @@ fleet::Answer Questions::look(const fleet::Question& question) const {
   if (question.what != fleet::ask::check) return {0, false, "", "this version of the agent cannot answer that"};
   const auto checked = orders.check(question.bundle);
   if (!checked) return {0, false, "", checked.error().what};
-  return {0, true, "", fmt::format("{} messages mapped", checked->replayed)};
+  const std::uint64_t messages = testing_messages(orders.running(), checked->plan, checked->replayed);
+  return {0, true, "", fmt::format("{} messages mapped", messages)};
 }
 
 fleet::Answer Questions::try_mapping(const fleet::Question& question) const {

@@ -80,7 +80,7 @@ class Rollouts(ManagedWorld):
         self.until(site.ready, 'the input has subscribed')
         self.publish(self.device(), 'events/doors/front', {'count': 1})
         self.await_events('doors', 1)
-        for name, messages in (('web', 0), ('site', 1)):
+        for name, messages in (('site', 1), ('web', 0)):
             self.write_fleet([site], OWN.replace('site', name), own=RENAMES)
             self.apply(0)
             self.assertEqual(site.last_order()['messages'], messages)

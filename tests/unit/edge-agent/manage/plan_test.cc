@@ -124,6 +124,17 @@ TEST_F(PlanTest, AnInputOfTheSiteCannotTakeAnothersTopics) {
   EXPECT_EQ(refusal(second + "filters = ['#']"), "accepted");
 }
 
+TEST_F(PlanTest, ABundleIsTestedOnlyAsFarAsItsLeastBusyChangedInput) {
+  const MessagesByInput mapped{{"site", 40}, {"web", 2}};
+  Plan next = running;
+  EXPECT_EQ(testing_messages(running, next, mapped), 42U);
+  next.inputs[0].time_zone = "Europe/Amsterdam";
+  EXPECT_EQ(testing_messages(running, next, mapped), 40U);
+  next.inputs[1].time_zone = "Europe/Amsterdam";
+  EXPECT_EQ(testing_messages(running, next, mapped), 2U);
+  EXPECT_EQ(testing_messages(running, next, {{"site", 40}}), 0U);
+}
+
 TEST_F(PlanTest, ACellIsReadAsSpreadsheetsSaveItOrNamed) {
   const auto with = [this](const std::string& cell) {
     const auto made = make_plan(own, running, {"b", "[[input]]\nname = 'site'\nport = '${hub}'", {}, {{"hub", cell}}});
