@@ -1,5 +1,6 @@
 #pragma once
 // Where things lie in the data directory (docs/formats.md, "Broker's data directory"). Pure functions.
+#include <bit>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -13,7 +14,16 @@ namespace edgelog::broker {
 struct PartitionId {
   Uuid topic{};
   PartitionIndex index{};
-  auto operator<=>(const PartitionId&) const = default;
+  // The default operators would call memcmp() at each step of every search in a map.
+  bool operator==(const PartitionId& other) const { return std::is_eq(*this <=> other); }
+  std::strong_ordering operator<=>(const PartitionId& other) const {
+    static_assert(std::endian::native == std::endian::little);
+    using Halves = std::array<std::uint64_t, 2>;
+    const auto mine = std::bit_cast<Halves>(topic), theirs = std::bit_cast<Halves>(other.topic);
+    if (mine[0] != theirs[0]) return __builtin_bswap64(mine[0]) <=> __builtin_bswap64(theirs[0]);
+    if (mine[1] != theirs[1]) return __builtin_bswap64(mine[1]) <=> __builtin_bswap64(theirs[1]);
+    return index <=> other.index;
+  }
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.topic);
