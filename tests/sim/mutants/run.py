@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""run.py [--kind edge|broker|cluster|transactions] [--seeds N] [--jobs N] [--tree DIR] [NAME...]: are deliberately wrong variants caught?
+"""run.py [--kind KIND] [--seeds N] [--jobs N] [--tree DIR] [NAME...]: are deliberately wrong variants caught?
 
 Keeps a copy of the tree (build/mutants) with the simulator built in it, and for each tests/sim/mutants/*.patch:
 applies it, builds what changed, runs seeds of its kind until one fails, takes it back. A patch named
@@ -8,7 +8,6 @@ does not apply or build."""
 import argparse, os, pathlib, shutil, subprocess, sys, time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-CONFIGURE = ['cmake', '--preset', 'sim', '-DCMAKE_CXX_FLAGS_SIM=-O1']  # builds weigh more than seeds
 
 END = 600  # seconds for a chunk of seeds: a decision that never ends
 
@@ -37,8 +36,22 @@ def copy_tree(to):
             path.unlink()
 
 
+def configure(tree, strict):
+    return run(['cmake', '--preset', 'release', f'-DEDGELOG_WERROR={"ON" if strict else "OFF"}'], tree)
+
+
+def is_strict(tree):
+    """Whether warnings are errors in its release build."""
+    cache = tree / 'build/release/CMakeCache.txt'
+    return cache.exists() and 'EDGELOG_WERROR:BOOL=ON' in cache.read_text()
+
+
 def build(tree, jobs):
-    return run(['cmake', '--build', 'build/sim', '-j', str(jobs), '--target', 'edgelog-sim'], tree)
+    """A variant may cause warnings. Allowing them recompiles everything, so that waits until one does."""
+    built = run(['cmake', '--build', 'build/release', '-j', str(jobs), '--target', 'edgelog-sim'], tree)
+    if built.returncode and '[-Werror' in built.stdout and is_strict(tree) and configure(tree, False).returncode == 0:
+        return build(tree, jobs)
+    return built
 
 
 def failures(text):
@@ -48,10 +61,10 @@ def failures(text):
 
 def hunt(tree, kind, seeds, jobs):
     """The first chunk of seeds in which one fails: (seed, why), or nothing. Chunks grow: most fall early."""
-    first, chunk = 1, 20
+    first, chunk = 1, 4
     while first <= seeds:
         last = min(first + chunk - 1, seeds)
-        seeds_of = ['build/sim/bin/edgelog-sim', kind, '--seeds', f'{first}..{last}', '--jobs', str(jobs)]
+        seeds_of = ['build/release/bin/edgelog-sim', kind, '--seeds', f'{first}..{last}', '--jobs', str(jobs)]
         try:
             done = run(seeds_of, tree, timeout=END)
         except subprocess.TimeoutExpired:
@@ -104,7 +117,7 @@ def main():
     tree.mkdir(parents=True, exist_ok=True)
     began = time.monotonic()
     copy_tree(tree)
-    ready = run(CONFIGURE, tree)
+    ready = configure(tree, is_strict(ROOT))  # With the same flags, ccache has every object of the release build.
     if ready.returncode == 0:
         ready = build(tree, options.jobs)
     if ready.returncode:
