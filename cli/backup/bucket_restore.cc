@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/backup/bucket_objects.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
 #include "common/text/iso8601.h"
@@ -142,10 +143,33 @@ Status BucketRestore::prepare(bool take_over) {
     if (!newest) return newest.error();
     TRY(adopt(std::move(*newest)));
   }
-  auto inherited = inherit_histories(*bucket_, generation_.name, wishes());
-  if (!inherited) return inherited.error();
-  histories_ = std::move(*inherited);
-  return Ok{};
+  return inherit();
+}
+
+Status BucketRestore::inherit() {
+  auto loaded = load_histories(*bucket_, generation_.name, wishes());
+  if (!loaded) return loaded.error();
+  histories_ = std::move(*loaded);
+  bool has_lost = std::ranges::any_of(histories_, [](const auto& each) {
+    return !each.second.damage.empty() || !each.second.producers_damage.empty();
+  });
+  if (!has_file_) {
+    auto rollbacks = roll_back_torn(*bucket_, outline_.controller, heading_.at, histories_);
+    if (!rollbacks) return rollbacks.error();
+    rollbacks_ = std::move(*rollbacks);
+    has_lost = has_lost || !rollbacks_.doubtful.empty();
+  }
+  if (has_lost && backup_) TRY(check_losses());
+  return store_histories(*bucket_, histories_);
+}
+
+// An object that the newest backup names is lost for good. That of an older one may only have been swept.
+Status BucketRestore::check_losses() const {
+  const auto newest = read_generation(*bucket_, backup_->generation.name);
+  if (!newest) return newest.error();
+  if (newest->backup && newest->backup->key == backup_->key) return Ok{};
+  return Error{Code::not_found,
+               "the original cluster still runs, and has replaced objects meanwhile; run the restore again"};
 }
 
 // A file's own manifests have usually been replaced since. The newest names the same records, and later ones.
@@ -194,10 +218,15 @@ Status BucketRestore::build(LogBuilder& builder, const std::function<void(std::i
       TRY(builder.begin_behind(id, manifest.start, manifest.end, manifest.epochs, history.producers));
       continue;
     }
-    TRY(read_whole_copy(*bucket_, partition, history, [&](const Batches& frame) {
+    Status added = Ok{};
+    const Status read = read_whole_copy(*bucket_, partition, history, [&](const Batches& frame) {
       progress(bytes += static_cast<std::int64_t>(frame.batches.size()));
-      return builder.add(frame);
-    }));
+      return added = builder.add(frame);
+    });
+    if (read) continue;
+    if (!added || !is_lost(read.error())) return read;
+    TRY(check_losses());
+    cut_short_.push_back(fmt::format("{}: {}", name_of(partition), read.error().what));
   }
   return Ok{};
 }
@@ -243,13 +272,8 @@ void BucketRestore::finish(LogBuilder& builder) const {
   builder.add_last(tier::encode(generation_));
 }
 
-std::string BucketRestore::name_of(const TierKey& partition) const {
-  const broker::Topic* const topic = outline_.controller.find(partition.first);
-  return fmt::format("{}-{}", topic != nullptr ? topic->name : "?", partition.second.value());
-}
-
 std::vector<std::string> BucketRestore::report() const {
-  std::vector<std::string> lines, ends, empty, shortened;
+  std::vector<std::string> lines, ends, empty, shortened, unlisted, unrecognised;
   if (bucket_) lines.push_back(fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_.name));
   for (const auto& [name, topic] : outline_.controller.topics()) {
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
@@ -257,7 +281,12 @@ std::vector<std::string> BucketRestore::report() const {
       const History* const history = history_of(partition);
       const auto held = outline_.held.find(partition);
       if (!has_file_ && history == nullptr && !name.starts_with("__")) empty.push_back(name_of(partition));
-      if (!has_file_ && history != nullptr && history->tier.append_ms >= 0 && name != broker::transaction_topic)
+      if (history != nullptr && !history->damage.empty())
+        unlisted.push_back(fmt::format("{}: below offset {}, since {}", name_of(partition), history->tier.end.value(),
+                                       history->damage));
+      if (history != nullptr && !history->producers_damage.empty())
+        unrecognised.push_back(fmt::format("{}: {}", name_of(partition), history->producers_damage));
+      if (!has_file_ && history != nullptr && history->tier.append_ms >= 0)
         ends.push_back(fmt::format("{}: after {}, from offset {}", name_of(partition),
                                    text::format_iso8601(WallMillis{history->tier.append_ms}),
                                    history->tier.end.value()));
@@ -275,6 +304,12 @@ std::vector<std::string> BucketRestore::report() const {
   add_list(lines, "Lost: all events of these partitions, which are not tiered or had uploaded nothing.",
            std::move(empty));
   add_list(lines, "Lost: these records are neither in the file nor, any longer, in the bucket.", std::move(shortened));
+  add_list(lines, "Lost: these records cannot be found without their manifest.", std::move(unlisted));
+  add_list(lines, "Lost: the records of these compacted partitions from a damaged object on.", cut_short_);
+  add_list(lines, "Batches that producers repeat may be stored twice in these partitions.", std::move(unrecognised));
+  add_list(lines, "Lost: these transactions were aborted, since the bucket may lack a part of them.",
+           rollbacks_.aborted);
+  add_list(lines, "These transactions may be there in part.", rollbacks_.doubtful);
   return lines;
 }
 

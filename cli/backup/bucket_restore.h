@@ -3,8 +3,8 @@
 // in a backup file. Unless the restore takes over, it writes only below a new generation and removes nothing.
 #include <memory>
 
-#include "cli/backup/histories.h"
 #include "cli/backup/log_builder.h"
+#include "cli/backup/rollbacks.h"
 #include "common/bucket/open.h"
 
 namespace edgelog::backup {
@@ -49,11 +49,13 @@ class BucketRestore {
 
  private:
   Status adopt(FoundGeneration found);
+  Status inherit();
+  Status check_losses() const;
   std::vector<HistoryWish> wishes() const;
   bool is_tiered(const broker::TierKey& partition) const;
   const History* history_of(const broker::TierKey& partition) const;
   Status begin_partition(LogBuilder& builder, const broker::PartitionId& id);
-  std::string name_of(const broker::TierKey& partition) const;
+  std::string name_of(const broker::TierKey& partition) const { return partition_name(outline_.controller, partition); }
 
   std::shared_ptr<bucket::Bucket> bucket_;
   bool has_file_ = false;
@@ -63,6 +65,8 @@ class BucketRestore {
   std::optional<broker::tier::Backup> backup_;  // To restore, or the newest that continues the file.
   broker::tier::Generation generation_;
   Histories histories_;
+  Rollbacks rollbacks_;
+  std::vector<std::string> cut_short_;  // Lines about compacted partitions.
   std::set<broker::PartitionId> begun_;
 };
 

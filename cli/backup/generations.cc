@@ -35,10 +35,10 @@ bool was_rehearsal(const FoundGeneration& generation, const std::vector<FoundGen
   });
 }
 
-std::string generation_line(const FoundGeneration& generation) {
-  if (!generation.backup) return fmt::format("\n  {}: {}", generation.name, generation.damage);
+std::string generation_text(const FoundGeneration& generation) {
+  if (!generation.backup) return fmt::format("{} ({})", generation.name, generation.damage);
   const tier::Backup& backup = *generation.backup;
-  return fmt::format("\n  {}: cluster {}, backup of {}{}", generation.name, backup.cluster_id,
+  return fmt::format("{} (cluster {}, backup of {}{})", generation.name, backup.cluster_id,
                      text::format_iso8601(backup.at),
                      backup.generation.borrowed.empty() ? "" : ", restored without --take-over");
 }
@@ -102,7 +102,7 @@ Result<FoundGeneration> choose_generation(const std::vector<FoundGeneration>& al
   std::string choices;
   for (const FoundGeneration& each : all) {
     if (!has_backup(each)) continue;
-    choices += generation_line(each);
+    choices += (choices.empty() ? "" : "; ") + generation_text(each);
     if (wanted.empty() ? !is_taken_over(each, all) && !was_rehearsal(each, all) : each.name == wanted)
       candidates.push_back(&each);
   }
@@ -110,7 +110,7 @@ Result<FoundGeneration> choose_generation(const std::vector<FoundGeneration>& al
     return Error{Code::not_found,
                  "there is no backup. Expected the url under [remote] of a cluster that had a tiered topic"};
   if (candidates.size() != 1)
-    return Error{Code::invalid, "choose the cluster to restore with --generation NAME:" + choices};
+    return Error{Code::invalid, "choose the cluster to restore with --generation: " + choices};
   if (!candidates.front()->backup) return Error{Code::corrupt, candidates.front()->damage};
   return *candidates.front();
 }

@@ -4,9 +4,8 @@
 
 #include <thread>
 
-#include "cloud-broker/tier/keys.h"
-#include "cloud-broker/tier/object.h"
-#include "common/io/process.h"
+#include "cli/backup/bucket_objects.h"
+#include "cloud-broker/tier/edits.h"
 #include "common/record/check.h"
 
 namespace edgelog::backup {
@@ -14,77 +13,80 @@ namespace {
 
 namespace tier = broker::tier;
 
-Result<std::string> fetch_object(bucket::Bucket& bucket, const std::string& key) {
-  auto object = persistently([&] { return bucket.get(key); });
-  if (object.failed_with(bucket::Kind::missing))
-    return Error{Code::not_found,
-                 fmt::format("{}/{} is missing. If the original cluster still runs, it has replaced that object "
-                             "meanwhile; run the restore again",
-                             bucket.url(), key)};
-  if (!object) return object.error();
-  return std::move(object->bytes);
-}
-
-Result<tier::Manifest> fetch_manifest(bucket::Bucket& bucket, const std::string& key) {
-  const auto stored = fetch_object(bucket, key);
-  if (!stored) return stored.error();
-  return tier::decode_manifest(as_bytes(*stored), key);
+// Each partition takes a few round trips, and there may be thousands.
+Status in_parallel(std::size_t count, const std::function<Status(std::size_t)>& work) {
+  constexpr std::size_t threads_max = 32;
+  std::vector<Status> outcomes(count, Ok{});
+  std::atomic<std::size_t> next{0};
+  const auto serve = [&] {
+    for (std::size_t index = next++; index < count; index = next++)
+      if (outcomes[index] = work(index); !outcomes[index]) next = count;
+  };
+  {
+    std::vector<std::jthread> threads;
+    while (threads.size() < std::min(threads_max, count)) threads.emplace_back(serve);
+  }
+  for (Status& outcome : outcomes) TRY(std::move(outcome));
+  return Ok{};
 }
 
 // Ends the manifest at `end`, which lies between two batches.
 Status shorten(bucket::Bucket& bucket, tier::Manifest& manifest, Offset end) {
-  const auto is_beyond = [end](const tier::Entry& entry) { return entry.base >= end; };
-  std::erase_if(manifest.entries, is_beyond);
-  ASSERT(!manifest.entries.empty());
-  if (manifest.entries.back().page && manifest.entries.back().end > end) {
-    const auto page = fetch_manifest(bucket, manifest.entries.back().key);
-    if (!page) return page.error();
-    manifest.entries.pop_back();
-    manifest.entries.insert(manifest.entries.end(), page->entries.begin(), page->entries.end());
-    std::erase_if(manifest.entries, is_beyond);
-  }
-  manifest.end = manifest.entries.back().end = end;
+  const bool splits_entry = std::ranges::count(manifest.entries, end, &tier::Entry::end) == 0;
+  tier::cut_at(manifest, end);
   std::erase_if(manifest.epochs, [end](const auto& epoch) { return epoch.start >= end; });
-  manifest.producers.clear();
+  if (!splits_entry || !manifest.entries.back().page) return Ok{};
+  const auto page = fetch_manifest(bucket, manifest.entries.back().key);
+  if (!page) return is_lost(page.error()) ? Status(Ok{}) : page.error();
+  tier::open_page(manifest, manifest.entries.size() - 1, *page);
   return Ok{};
 }
 
-Result<std::optional<History>> inherit(bucket::Bucket& bucket, const std::string& generation, const HistoryWish& wish) {
+// What one partition has lost must not prevent the restore of all others.
+Result<std::optional<History>> load(bucket::Bucket& bucket, const std::string& generation, const HistoryWish& wish) {
   if (wish.source.manifest.empty()) return std::optional<History>();
-  auto manifest = fetch_manifest(bucket, wish.source.manifest);
-  if (!manifest) return manifest.error();
-  Offset end = std::min(manifest->end, wish.end_max);
-  for (const auto& epoch : manifest->epochs)
-    if (epoch.epoch > wish.epoch_max) end = std::min(end, epoch.start);
-  if (end < manifest->end && (end <= manifest->start || manifest->entries.empty())) return std::optional<History>();
-  if (end < manifest->end) TRY(shorten(bucket, *manifest, end));
-
-  History history{wish.source, std::move(*manifest), {}};
+  auto fetched = fetch_manifest(bucket, wish.source.manifest);
+  if (!fetched && !is_lost(fetched.error())) return fetched.error();
+  History history{wish.source, fetched ? *fetched : tier::stand_in(wish.source, wish.source.end)};
+  if (!fetched) history.damage = fetched.error().what;
   history.tier.folder = tier::folder_name(generation, wish.partition, Offset{0});
-  const auto put = [&](std::string& key, tier::KeyKind kind, const auto& encode) {
-    key = tier::next_key(history.tier, io::random_seed(), kind);
-    const Buffer bytes = encode();
-    return persistently([&] { return bucket.put(key, as_text(bytes)); });
-  };
-  if (std::string& key = history.manifest.producers; !key.empty()) {
-    const auto stored = fetch_object(bucket, key);
-    if (!stored) return stored.error();
-    auto snapshot = tier::decode_producers(as_bytes(*stored), key);
-    if (!snapshot) return snapshot.error();
-    history.producers = std::move(*snapshot);
-    TRY(put(key, tier::KeyKind::producers, [&] { return tier::encode_producers(history.producers, end); }));
+  history.tier.epoch = std::min(wish.source.epoch, wish.epoch_max);
+
+  tier::Manifest& manifest = history.manifest;
+  Offset end = std::min(manifest.end, wish.end_max);
+  for (const auto& epoch : manifest.epochs)
+    if (epoch.epoch > wish.epoch_max) end = std::min(end, epoch.start);
+  if (end < manifest.end && (end <= manifest.start || manifest.entries.empty())) return std::optional<History>();
+  if (end < manifest.end) TRY(shorten(bucket, manifest, end));
+  if (!fetched && wish.source.whole) tier::drop_below(manifest, end);  // It would have to be read now.
+
+  if (const std::string key = std::exchange(manifest.producers, {}); !key.empty()) {
+    auto snapshot = fetch_producers(bucket, key);
+    if (!snapshot && !is_lost(snapshot.error())) return snapshot.error();
+    if (snapshot)
+      history.producers = std::move(*snapshot);
+    else
+      history.producers_damage = snapshot.error().what;
   }
-  TRY(put(history.manifest.key, tier::KeyKind::manifest, [&] { return tier::encode(history.manifest); }));
-  history.tier = tier::successor(history.tier, history.manifest, std::min(wish.source.epoch, wish.epoch_max));
   return std::optional(std::move(history));
+}
+
+Status store(bucket::Bucket& bucket, History& history) {
+  tier::Manifest& manifest = history.manifest;
+  if (!history.producers.empty()) {
+    manifest.producers = fresh_key(history.tier, tier::KeyKind::producers);
+    TRY(store_object(bucket, manifest.producers, tier::encode_producers(history.producers, manifest.end)));
+  }
+  manifest.key = fresh_key(history.tier, tier::KeyKind::manifest);
+  for (const std::string& copy : {manifest.key, tier::spare_key(manifest.key)})
+    TRY(store_object(bucket, copy, tier::encode(manifest)));
+  history.tier = tier::successor(history.tier, manifest, history.tier.epoch);
+  return Ok{};
 }
 
 Status read_object(bucket::Bucket& bucket, const tier::Entry& entry, Offset from, Batches& frame,
                    const std::function<Status(const Batches&)>& take) {
-  const auto stored = fetch_object(bucket, entry.key);
-  if (!stored) return stored.error();
-  const Bytes bytes = as_bytes(*stored);
-  const auto reader = tier::ObjectReader::open(entry, Buffer(bytes.begin(), bytes.end()));
+  const auto reader = fetch_batches(bucket, entry);
   if (!reader) return reader.error();
   for (std::size_t block = 0; block < reader->blocks(); ++block) {
     const auto run = reader->run(block, from);
@@ -101,26 +103,30 @@ Status read_object(bucket::Bucket& bucket, const tier::Entry& entry, Offset from
 
 }  // namespace
 
-Result<Histories> inherit_histories(bucket::Bucket& bucket, const std::string& generation,
-                                    const std::vector<HistoryWish>& wishes) {
-  // Each partition takes four round trips, and there may be thousands.
-  constexpr std::size_t threads_max = 32;
-  std::vector<Result<std::optional<History>>> results(wishes.size(), std::optional<History>());
-  std::atomic<std::size_t> next{0};
-  const auto work = [&] {
-    for (std::size_t index = next++; index < wishes.size(); index = next++)
-      if (results[index] = inherit(bucket, generation, wishes[index]); !results[index]) next = wishes.size();
-  };
-  {
-    std::vector<std::jthread> threads;
-    while (threads.size() < std::min(threads_max, wishes.size())) threads.emplace_back(work);
-  }
+std::string partition_name(const broker::Controller& controller, const broker::TierKey& partition) {
+  const broker::Topic* const topic = controller.find(partition.first);
+  return fmt::format("{}-{}", topic != nullptr ? topic->name : "?", partition.second.value());
+}
+
+Result<Histories> load_histories(bucket::Bucket& bucket, const std::string& generation,
+                                 const std::vector<HistoryWish>& wishes) {
+  std::vector<std::optional<History>> loaded(wishes.size());
+  TRY(in_parallel(wishes.size(), [&](std::size_t index) -> Status {
+    auto history = load(bucket, generation, wishes[index]);
+    if (!history) return history.error();
+    loaded[index] = std::move(*history);
+    return Ok{};
+  }));
   Histories histories;
-  for (std::size_t index = 0; index < wishes.size(); ++index) {
-    if (!results[index]) return results[index].error();
-    if (auto& history = *results[index]) histories.emplace(wishes[index].partition, std::move(*history));
-  }
+  for (std::size_t index = 0; index < wishes.size(); ++index)
+    if (auto& history = loaded[index]) histories.emplace(wishes[index].partition, std::move(*history));
   return histories;
+}
+
+Status store_histories(bucket::Bucket& bucket, Histories& histories) {
+  std::vector<History*> all;
+  for (auto& [partition, history] : histories) all.push_back(&history);
+  return in_parallel(all.size(), [&](std::size_t index) { return store(bucket, *all[index]); });
 }
 
 Status read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,

@@ -6,6 +6,7 @@
 
 #include "cli/backup/archive.h"
 #include "cli/backup/generations.h"
+#include "cloud-broker/controller/controller.h"
 #include "cloud-broker/tier/manifest.h"
 
 namespace edgelog::backup {
@@ -13,7 +14,9 @@ namespace edgelog::backup {
 struct History {
   broker::Tier tier;
   broker::tier::Manifest manifest;
-  Buffer producers;  // A snapshot as of the manifest's end, or empty.
+  Buffer producers = {};    // A snapshot as of the manifest's end, or empty.
+  std::string damage = {};  // Why the manifest is lost. A stand-in has taken its place.
+  std::string producers_damage = {};
 };
 
 // What a restore wants of one partition.
@@ -26,8 +29,12 @@ struct HistoryWish {
 
 // A partition is absent from the result if the bucket has none of the wanted records.
 using Histories = std::map<broker::TierKey, History>;
-Result<Histories> inherit_histories(bucket::Bucket& bucket, const std::string& generation,
-                                    const std::vector<HistoryWish>& wishes);
+Result<Histories> load_histories(bucket::Bucket& bucket, const std::string& generation,
+                                 const std::vector<HistoryWish>& wishes);
+// Writes each manifest as the next version of its `tier`.
+Status store_histories(bucket::Bucket& bucket, Histories& histories);
+
+std::string partition_name(const broker::Controller& controller, const broker::TierKey& partition);  // "doors-3"
 
 // Gives the batches of a compacted topic's whole copy, in order.
 Status read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,

@@ -126,7 +126,10 @@ void list_metrics(MetricList& list, ShardLoop& node, const Durations& syncs) {
 
 void watch_readiness(Shard& shard, http::Readiness& readiness) {
   readiness.note("transactions", shard.notes());
-  readiness.note("bucket", shard.tier().notes());
+  std::vector<std::string> bucket_notes = shard.tier().notes();
+  std::erase(bucket_notes, shard.tier().overdue());
+  readiness.note("bucket", std::move(bucket_notes));
+  readiness.report("uploads", shard.tier().overdue());
   readiness.note("limits", shard.limit_notes());
   readiness.report("disk", shard.store().full() ? "full: appends are refused until space returns. Add space, shorten a "
                                                   "retention with `edgelog topic set`, or delete a topic."

@@ -11,11 +11,12 @@ namespace {
 
 constexpr unsigned transfer_threads = 24;  // at 50 ms a request, reading 100 MB/s takes five of them
 constexpr unsigned computing_threads = 2;
-constexpr int computing_niceness = 10;
+constexpr int helper_niceness = 10;
 
-// Acknowledgements must not wait for compression where processors are few. Linux keeps a priority for each thread.
+// Acknowledgements must not wait for compression and hashing where processors are few. Linux keeps a priority for each
+// thread.
 void yield_to_the_loop() {
-  thread_local const int lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), computing_niceness);
+  thread_local const int lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), helper_niceness);
   static_cast<void>(lowered);
 }
 
@@ -34,6 +35,7 @@ template <class T, class Call, class Convert>
 void ThreadedBucket::transfer(Call call, Convert convert, Done<T> done) {
   transfers_.run(port::Urgency::round, [this, call = std::move(call), convert, done = std::move(done)]() mutable {
     if (stopping_) return;
+    yield_to_the_loop();
     auto answer = call();
     if (answer.failed_with(bucket::Kind::missing_bucket) && may_prepare_ && !bucket::is_s3(settings_)) {
       const auto prepared = bucket::prepare(settings_);

@@ -109,7 +109,8 @@ Listener::Events Cluster::listener_events() {
       [this](ConnectionId connection) { state_->followers.closed(connection); },
       [this](NodeId from, const ReachRequest& request) { return reach(from, request.broker); },
       [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); },
-      [this](const TierRequest& request) { state_->events.uploaded(request.partition, request.next); }};
+      [this](const TierRequest& request) { state_->events.uploaded(request.partition, request.next); },
+      [this](const WitnessRequest& request) { state_->events.witnessed(request.generation); }};
 }
 
 Replicas::Events Cluster::replica_events() {
@@ -429,6 +430,15 @@ void Cluster::report_upload(const PartitionId& partition, const Tier& next) {
   state_->peers.at(controller)
       .control->call<TierRequest, TierResponse>({partition, next}, ports_.timer.now() + forward_timeout,
                                                 [](const TierResponse*) {});
+}
+
+void Cluster::report_witness(const std::string& generation) {
+  const NodeId controller = leader(state_->metadata_id).node;
+  if (controller == self_.node) return state_->events.witnessed(generation);
+  if (!state_->peers.heard(controller)) return;
+  state_->peers.at(controller)
+      .control->call<WitnessRequest, WitnessResponse>({generation}, ports_.timer.now() + forward_timeout,
+                                                      [](const WitnessResponse*) {});
 }
 
 void Cluster::leave(std::function<void()> done) {

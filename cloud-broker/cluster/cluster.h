@@ -42,6 +42,7 @@ class Cluster final : public Replication, public Service {
   void forward(const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
   void report_upload(const PartitionId& partition, const Tier& next) override;
+  void report_witness(const std::string& generation) override;
   void set_removed(const std::set<NodeId>& removed) override;
   bool disk_full(NodeId node) const override;
   bool supports(NodeId peer, std::string_view feature) const override;

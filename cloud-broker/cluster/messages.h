@@ -28,6 +28,7 @@ inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
 inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 1};
 inline constexpr wire::Api tier_api{.key = 1011, .name = "Tier", .first = 0, .last = 0};
+inline constexpr wire::Api witness_api{.key = 1012, .name = "Witness", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -373,6 +374,18 @@ struct TierRequest {
 
 struct TierResponse {
   static constexpr const wire::Api& api = tier_api;
+  static void describe(auto&, auto&) {}
+};
+
+// To the controller: the sender ran in this generation of the bucket, and still runs. So the cluster is no copy.
+struct WitnessRequest {
+  static constexpr const wire::Api& api = witness_api;
+  std::string generation;
+  static void describe(auto& v, auto& m) { v.field(m.generation); }
+};
+
+struct WitnessResponse {
+  static constexpr const wire::Api& api = witness_api;
   static void describe(auto&, auto&) {}
 };
 

@@ -20,21 +20,21 @@ constexpr int backup_failures_tolerated = 2;
 
 }  // namespace
 
-BucketBackups::BucketBackups(World& world, InternalLog& log, TierService& tier, Duration interval, std::uint64_t seed)
-    : world_(world), log_(log), tier_(tier), interval_(interval), prng_(seed) {
-  tier_.await_backups();
-}
+BucketBackups::BucketBackups(World& world, InternalLog& log, Replication* cluster, TierService& tier, Duration interval,
+                             std::uint64_t seed)
+    : world_(world), log_(log), cluster_(cluster), tier_(tier), interval_(interval), prng_(seed) {}
 
 void BucketBackups::stop() {
   stopped_ = true;
   term_.reset();
 }
 
-void BucketBackups::end_of_turn(At at) {
+void BucketBackups::end_of_turn(At at, bool current) {
   at_ = at;
   if (stopped_ || tier_.bucket() == nullptr) return;
   follow();
   instruct_tier();
+  if (cluster_ != nullptr) bear_witness(current);
   const Partition& metadata = world_.metadata.partition();
   const bool in_charge = world_.cluster.leading(metadata.id()) == Leading::yes && !unreadable_ &&
                          world_.controller.features().contains(wire::tiered_feature);
@@ -86,13 +86,33 @@ void BucketBackups::instruct_tier() {
   else if (!generation_.successor.empty())
     why = fmt::format(
         "a restored cluster has taken over {0}. Stop this cluster; or, if that was a mistake, stop the other and "
-        "delete "
-        "{0}/{1}",
+        "delete {0}/{1}",
         tier_.bucket()->name(), tier::successor_key(generation_.name, generation_.successor));
   else if (lacks_generation())
     why = "the controller has yet to begin a generation in the bucket";
   if (!generation_.name.empty()) tier_.set_generation(generation_.name);
   if (why != halted_) tier_.halt(halted_ = std::move(why));
+}
+
+// One directory that was moved, or put back from a copy, makes the epochs of all brokers leap. A process that ran
+// before and after the leap proves that this is still the same cluster, and no copy of it.
+void BucketBackups::bear_witness(bool current) {
+  if (generation_.borrowed.empty()) {
+    if (current && generation_.epoch != witnessed_.epoch && !lacks_generation()) witnessed_ = generation_;
+    return;
+  }
+  if (at_.now < testify_at_ || witnessed_.name.empty()) return;
+  testify_at_ = at_.now + backup_retry_pause;
+  const disklog::EpochStart* const leap = last_leap(world_.metadata.partition().epochs());
+  if (leap != nullptr && leap->epoch > witnessed_.epoch)
+    cluster_->report_witness(witnessed_.name);
+  else
+    witnessed_ = {};  // The controller found another cluster's backup, so this one may be a copy after all.
+}
+
+void BucketBackups::witnessed(const std::string& generation) {
+  if (!stopped_ && std::ranges::count(generation_.borrowed, generation) > 0)
+    take_over([](wire::ErrorCode, const std::string&) {});  // The witness repeats itself until that is committed.
 }
 
 bool BucketBackups::lacks_generation() const {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 
+#include "cloud-broker/server/replication.h"
 #include "cloud-broker/server/world.h"
 #include "cloud-broker/tier/backup.h"
 #include "cloud-broker/tier/bucket.h"
@@ -21,14 +22,18 @@ class TierService;
 class BucketBackups {
  public:
   // `interval` is the longest time for which a change waits for its backup.
-  BucketBackups(World& world, InternalLog& log, TierService& tier, Duration interval, std::uint64_t seed);
+  BucketBackups(World& world, InternalLog& log, Replication* cluster, TierService& tier, Duration interval,
+                std::uint64_t seed);
 
-  void end_of_turn(At at);  // before the tier's
+  // Comes before the tier's turn. `current`: this broker has all committed metadata.
+  void end_of_turn(At at, bool current);
   Instant deadline() const { return term_ && !term_->busy && applied_ >= appended_ ? term_->due : never; }
   void stop();
 
   // On the controller: this cluster is no rehearsal, and may delete what earlier generations left.
   void take_over(MetadataLog::Done done);
+  // On the controller: a broker has been running since the cluster wrote to that generation.
+  void witnessed(const std::string& generation);
 
   std::vector<std::string> notes() const;
   const tier::Generation& generation() const { return generation_; }
@@ -55,6 +60,7 @@ class BucketBackups {
 
   void follow();
   void instruct_tier();
+  void bear_witness(bool current);
   bool lacks_generation() const;
   bool has_gone_back() const;
   bool renew_generation();
@@ -77,6 +83,7 @@ class BucketBackups {
 
   World& world_;
   InternalLog& log_;
+  Replication* const cluster_;
   TierService& tier_;
   const Duration interval_;
   Prng prng_;
@@ -89,6 +96,10 @@ class BucketBackups {
   Tiers tiers_;
   tier::Generation generation_;
   bool unreadable_ = false;  // A newer version wrote the generation's record.
+
+  // The latest generation that this process has seen in use, by a cluster that owned all its history.
+  tier::Generation witnessed_;
+  Instant testify_at_{};
 
   Offset appended_{0};  // The end of this broker's last record of a generation.
   std::shared_ptr<Term> term_;

@@ -29,6 +29,7 @@ class Replication : public ClusterView {
     std::function<void(const PartitionId&)> old_copy;
     std::function<void(NodeId from, const TransactionMail&)> transactions;
     std::function<void(const PartitionId&, const Tier& next)> uploaded;  // on the controller: report_upload()
+    std::function<void(const std::string& generation)> witnessed;        // on the controller: report_witness()
     std::function<std::string(const PartitionId&)> name;                 // for operators, such as doors-3
     std::function<void()> turn_soon;
   };
@@ -58,6 +59,9 @@ class Replication : public ClusterView {
   virtual void send(NodeId to, const TransactionMail& mail) = 0;
   // Asks the controller to commit a manifest. Lost if there is none, or it is unreachable.
   virtual void report_upload(const PartitionId& partition, const Tier& next) = 0;
+  // Tells the controller, just as unreliably, that this broker has been running since the cluster wrote to that
+  // generation of its bucket.
+  virtual void report_witness(const std::string& generation) = 0;
   // These are no members any more, although the settings name them. They cease to vote in the metadata.
   virtual void set_removed(const std::set<NodeId>& removed) = 0;
   virtual bool disk_full(NodeId node) const = 0;  // or it hangs; of another broker, when it last answered

@@ -250,6 +250,10 @@ Status Shard::join_cluster() {
     state.tier->uploaded(partition, next);
     state.ports.turn_soon();
   };
+  events.witnessed = [&state](const std::string& generation) {
+    state.tier->witnessed(generation);
+    state.ports.turn_soon();
+  };
   events.name = [&state](const PartitionId& partition) -> std::string {
     if (partition.topic == metadata_topic_id) return metadata_topic;
     const Topic* const topic = state.controller.find(partition.topic);

@@ -13,23 +13,19 @@ constexpr std::size_t folder_changes_max = 1'000;  // of one turn
 
 bool TierFolders::controls() const { return world_.cluster.leading(world_.metadata.partition().id()) == Leading::yes; }
 
-// A restore aborts all open transactions, so their coordinators' log is not copied.
-TierFolders::Use TierFolders::use_of(const Topic& topic) const {
+TierFolders::Use TierFolders::use_of(const Topic& topic) {
   if (wants_tiering(topic.config)) return Use::history;
-  const bool is_compacted = config_holds(topic.config, "cleanup.policy", "compact");
-  const bool is_coordinators = topic.name == transaction_topic && world_.controller.is_internal(topic.name);
-  return is_compacted && !is_coordinators ? Use::copy : Use::none;
+  return config_holds(topic.config, "cleanup.policy", "compact") ? Use::copy : Use::none;
 }
 
-void TierFolders::align(const std::string& generation, WallMillis wall) {
+void TierFolders::align(bool works, const std::string& generation, WallMillis wall) {
   if (!controls()) {
     aligned_at_ = Offset{-1};
     return obstacle_.clear();
   }
   if (world_.metadata.partition().end() == aligned_at_) return;
   obstacle_.clear();
-  if (close_unused(wall) && !generation.empty() && open_missing(generation, wall))
-    aligned_at_ = world_.metadata.partition().end();
+  if (close_unused(wall) && works && open_missing(generation, wall)) aligned_at_ = world_.metadata.partition().end();
 }
 
 bool TierFolders::close_unused(WallMillis wall) {
@@ -50,15 +46,13 @@ bool TierFolders::open_missing(const std::string& generation, WallMillis wall) {
   const auto tiered =
       std::ranges::find_if(controller.topics(), [](const auto& each) { return wants_tiering(each.second.config); });
   if (tiered != controller.topics().end()) {
-    const bool was_enabled = controller.features().contains(wire::tiered_feature);
     if (const Status enabled = gate_.enable(wire::tiered_feature, wall); !enabled) {
       obstacle_ = "Topic " + tiered->first + " is not tiered yet: " + enabled.error().what + ".";
       return false;
     }
-    // The feature makes the controller begin a generation. No sweep would find uploads into a folder outside it.
-    if (!was_enabled) return false;
   }
   if (!controller.features().contains(wire::tiered_feature)) return true;
+  if (generation.empty()) return false;  // The feature makes the controller begin one.
   std::size_t opened = 0;
   for (const auto& [name, topic] : controller.topics()) {
     const Use use = use_of(topic);

@@ -11,14 +11,14 @@ class TierFolders {
  public:
   TierFolders(World& world, const Replication* cluster) : world_(world), gate_(world, cluster) {}
   bool controls() const;
-  // Brings the TierRecords in line with the topics. An empty `generation` opens no folder.
-  void align(const std::string& generation, WallMillis wall);
+  // Brings the TierRecords in line with the topics. Folders open only if the bucket `works`, and in a generation.
+  void align(bool works, const std::string& generation, WallMillis wall);
   void commit(const PartitionId& partition, const Tier& next, WallMillis wall);
   const std::string& obstacle() const { return obstacle_; }  // why a topic is not tiered although it asks to be
 
  private:
   enum class Use : std::uint8_t { none, history, copy };
-  Use use_of(const Topic& topic) const;
+  static Use use_of(const Topic& topic);
   bool close_unused(WallMillis wall);
   bool open_missing(const std::string& generation, WallMillis wall);
 

@@ -6,6 +6,7 @@
 #include "cloud-broker/server/tier_state.h"
 #include "common/base/log.h"
 #include "common/wire/features.h"
+#include "common/wire/reserved_topics.h"
 
 namespace edgelog::broker {
 
@@ -91,10 +92,19 @@ void TierService::State::drop_histories() {
       drop_history(*partition, partition->local_start());
 }
 
-void TierService::State::sweep() {
-  if (!awaits_backups && folders.controls() && has_current_metadata() && std::exchange(baseline_at, applied) != applied)
-    sweeper.set_baseline({applied, tiers, generation.empty() ? world.store.identity().cluster_id : generation});
-  sweeper.tick(halted.empty() && folders.controls());
+// A restore may abort the newest transactions. It needs their decisions, and the values that they replaced.
+void TierService::State::delay_compactions() {
+  constexpr std::int64_t upload_intervals = 3;
+  const std::int64_t delay_ms = upload_intervals * to_millis(world.settings.tier.upload_interval);
+  for (const auto& [key, tier] : tiers) {
+    Partition* const partition = tier.whole ? environment.whole_replica(tier::id_of(key)) : nullptr;
+    if (partition == nullptr) continue;
+    if (key.first != wire::transaction_topic_id && partition->producers().transactions().empty()) continue;
+    TopicSettings settings = partition->settings();
+    settings.min_compaction_lag_ms =
+        std::max(settings.min_compaction_lag_ms, std::min(delay_ms, settings.max_compaction_lag_ms));
+    partition->set_settings(settings);
+  }
 }
 
 void TierService::State::tick() {
@@ -103,12 +113,12 @@ void TierService::State::tick() {
   knew_metadata = knew_metadata || current;
   bucket.expect_empty(current && std::ranges::all_of(tiers, [](const auto& each) { return each.second.version == 0; }));
   drop_histories();
-  const std::string& named = generation.empty() ? world.store.identity().cluster_id : generation;
-  folders.align(works ? named : std::string(), environment.wall);
+  delay_compactions();
+  folders.align(works, generation, environment.wall);
   crowded = !tiers.empty() && is_crowded();
   if (works && knew_metadata) trims.tick(crowded);
   if (works) scrub.tick();
-  if (bucket.configured()) sweep();
+  sweeper.tick(works && folders.controls());
   cold_reads.tick();
 }
 
@@ -116,7 +126,7 @@ TierService::TierService(World& world, InternalLog& log, Replication* cluster, t
                          std::function<void()> turn_soon)
     : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {
   const Duration interval = std::min(seconds(60), world.settings.tier.upload_interval);
-  if (bucket != nullptr) state_->backups.emplace(world, log, *this, interval, seed + 1);
+  if (bucket != nullptr) state_->backups.emplace(world, log, cluster, *this, interval, seed + 1);
 }
 
 TierService::~TierService() = default;
@@ -129,7 +139,7 @@ void TierService::end_of_turn(At at) {
   const Offset applied = state.applied;
   state.follow_metadata();
   state.bucket.end_of_turn();
-  if (state.backups) state.backups->end_of_turn(at);
+  if (state.backups) state.backups->end_of_turn(at, state.has_current_metadata());
   const bool ticks = state.tick_at <= at.now;
   if (ticks) {
     state.tick_at = at.now + std::min(seconds(1), Duration{state.world.settings.tier.upload_interval.value() / 4});
@@ -169,6 +179,10 @@ void TierService::uploaded(const PartitionId& partition, const Tier& next) {
   if (!state_->stopped && state_->halted.empty()) state_->folders.commit(partition, next, state_->environment.wall);
 }
 
+void TierService::witnessed(const std::string& generation) {
+  if (state_->backups) state_->backups->witnessed(generation);
+}
+
 const Tier* TierService::history(const PartitionId& partition) const {
   const Tier* const tier = state_->environment.tier(partition);
   return tier != nullptr && !tier->whole ? tier : nullptr;
@@ -179,7 +193,6 @@ tier::Bucket* TierService::bucket() { return state_->bucket.configured() ? &stat
 const Tiers& TierService::committed() const { return state_->tiers; }
 Offset TierService::committed_end() const { return state_->applied; }
 void TierService::set_generation(std::string generation) { state_->generation = std::move(generation); }
-void TierService::await_backups() { state_->awaits_backups = true; }
 void TierService::backed_up(tier::Baseline baseline) { state_->sweeper.set_baseline(std::move(baseline)); }
 void TierService::halt(std::string why) { state_->halted = std::move(why); }
 const tier::Metrics& TierService::metrics() const { return state_->metrics; }

@@ -30,6 +30,8 @@ class TierService {
   void stop();  // nothing is appended or called back from now on
   // On the controller: a leader asks to commit a manifest.
   void uploaded(const PartitionId& partition, const Tier& next);
+  // On the controller: Replication::report_witness().
+  void witnessed(const std::string& generation);
 
   // ---- For handlers.
   const Tier* history(const PartitionId& partition) const;  // null: none of its records are read from the bucket
@@ -41,11 +43,9 @@ class TierService {
   // The committed TierRecords, as of the metadata below committed_end().
   const Tiers& committed() const;
   Offset committed_end() const;
-  // New folders go into this generation, which is one part of a key. It is the cluster's id until another is set.
+  // New folders go into this generation, which is one part of a key.
   void set_generation(std::string generation);
-  // From now on nothing is deleted but by what backed_up() was told. Before that, committed metadata is the baseline.
-  void await_backups();
-  // On the controller: a backup with this state is whole in the bucket.
+  // On the controller: a backup with this state is whole in the bucket. Nothing is deleted but by such a state.
   void backed_up(tier::Baseline baseline);
   // Unless `why` is empty, this broker neither uploads, nor trims, nor deletes, and tells operators why.
   void halt(std::string why);
@@ -54,6 +54,8 @@ class TierService {
   // On the controller: this cluster was restored, and is no rehearsal.
   void take_over(MetadataLog::Done done);
   const std::vector<std::string>& notes() const;
+  // Not empty: records have waited for more than two upload intervals, so this broker is not ready.
+  const std::string& overdue() const;
   std::string state_text() const;    // common/wire/operator_configs.h, tier_state
   std::string trouble_text() const;  // and tier_trouble_state
   const tier::Metrics& metrics() const;

@@ -24,8 +24,8 @@ struct TierService::State {
   bool is_crowded() const;
   bool drop_history(Partition& partition, Offset end);
   void drop_histories();
+  void delay_compactions();
   void tick();
-  void sweep();
 
   // tier_status.cc
   struct Sizes {
@@ -53,9 +53,7 @@ struct TierService::State {
   tier::ColdReads cold_reads;
   std::optional<BucketBackups> backups;  // if there is a bucket
 
-  std::string generation;  // empty: the cluster's id
-  bool awaits_backups = false;
-  Offset baseline_at{-1};  // of the metadata, where that is the baseline itself
+  std::string generation;  // empty: there is none yet
   std::string halted;
   bool knew_metadata = false;  // it has been current since the start
   bool crowded = false;
@@ -64,6 +62,7 @@ struct TierService::State {
 
   std::map<std::string, Sizes> sizes;  // by topic, of the tiered partitions that are led here
   std::vector<std::string> notes;
+  std::string overdue;
 };
 
 }  // namespace edgelog::broker

@@ -75,6 +75,7 @@ void TierService::State::survey() {
         "but the disk fills.",
         name_of(worst.first), stuck > 1 ? fmt::format(" and {} more partitions", stuck - 1) : "",
         waiting_text(all.pending_ms), worst.second.trouble.empty() ? why_behind(worst.first) : worst.second.trouble));
+  overdue = all.pending_ms >= late_ms ? notes.back() : std::string();
   add_tier_notes(notes, {halted, folders.obstacle(), trims.trouble(), sweeper.trouble()});
   if (backups) add_tier_notes(notes, backups->notes());
   add_tier_notes(notes, cold_reads.troubles());
@@ -82,6 +83,7 @@ void TierService::State::survey() {
 }
 
 const std::vector<std::string>& TierService::notes() const { return state_->notes; }
+const std::string& TierService::overdue() const { return state_->overdue; }
 
 std::string TierService::state_text() const {
   std::string text;

@@ -102,7 +102,7 @@ Offset retained_start(const Manifest& manifest, const Retention& retention) {
   for (const Entry& entry : manifest.entries) bytes += entry.bytes;
   Offset start = manifest.start;
   for (const Entry& entry : manifest.entries) {
-    if (entry.page || !retention.takes({entry.base, entry.end, entry.bytes, entry.last_append_ms}, bytes)) break;
+    if (!retention.takes({entry.base, entry.end, entry.bytes, entry.last_append_ms}, bytes)) break;
     bytes -= entry.bytes;
     start = entry.end;
   }

@@ -40,7 +40,7 @@ struct Retention {
   std::int64_t span_ms(const Settings& settings) const;
   std::uint64_t span_bytes(const Settings& settings) const;
 };
-// Where the log starts once retention has taken what it may, up to the first page.
+// Where the log starts once retention has taken what it may. A page goes only as a whole.
 Offset retained_start(const Manifest& manifest, const Retention& retention);
 // The oldest small objects of one period that is over, if merging them is worth it.
 std::optional<Stretch> mergeable(const Manifest& manifest, const Retention& retention, const Settings& settings);

@@ -13,6 +13,7 @@ namespace edgelog::broker::tier {
 
 namespace {
 constexpr std::array<std::string_view, 4> key_endings{"batches", "manifest", "page", "producers"};
+constexpr std::string_view spare_ending = ".spare";
 }  // namespace
 
 std::string data_prefix(std::string_view generation) { return fmt::format("{}/data/", generation); }
@@ -27,7 +28,10 @@ std::string next_key(const Tier& latest, std::uint64_t random, KeyKind kind) {
                      key_endings.at(static_cast<std::size_t>(kind)));
 }
 
+std::string spare_key(std::string_view key) { return fmt::format("{}{}", key, spare_ending); }
+
 std::optional<ParsedKey> parse_key(std::string_view key) {
+  if (key.ends_with(spare_ending)) key.remove_suffix(spare_ending.size());
   std::string_view rest = key;
   const std::string_view generation = text::take_until(rest, '/');
   if (text::take_until(rest, '/') != "data") return std::nullopt;

@@ -21,6 +21,9 @@ std::string folder_name(std::string_view generation, const TierKey& partition, O
 // The key of an object that the successor of `latest` shall name.
 std::string next_key(const Tier& latest, std::uint64_t random, KeyKind kind);
 
+// Manifests and pages are stored twice, since the loss of one would hide all that it lists.
+std::string spare_key(std::string_view key);
+
 struct ParsedKey {
   std::string generation, folder;
   TierKey partition;

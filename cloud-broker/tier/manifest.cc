@@ -27,6 +27,18 @@ Result<Buffer> decode_producers(Bytes stored, const std::string& key) {
   return std::move(sealed->payload);
 }
 
+Manifest stand_in(const Tier& lost, Offset end) {
+  Manifest manifest{{}, std::min(lost.start, end), end, {}, {}, {}};
+  if (end <= lost.start) return manifest;
+  const auto share_of = [&](std::uint64_t bytes) {
+    return bytes / static_cast<std::uint64_t>(lost.end - lost.start) * static_cast<std::uint64_t>(end - lost.start);
+  };
+  // Its timestamps are unknown. Taking them for append times lets searches for later times pass it.
+  manifest.entries.push_back({lost.manifest, true, lost.start, end, share_of(lost.bytes), share_of(lost.stored_bytes),
+                              0, lost.append_ms, lost.oldest.append_ms, lost.append_ms});
+  return manifest;
+}
+
 Tier successor(const Tier& latest, const Manifest& manifest, LeaderEpoch epoch) {
   Tier next{latest.folder, latest.whole, latest.version + 1, manifest.key, manifest.start, manifest.end};
   next.epoch = std::max(latest.epoch, epoch);

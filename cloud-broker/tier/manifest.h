@@ -8,6 +8,7 @@
 
 #include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/log/manifest.h"
+#include "cloud-broker/tier/writers.h"
 
 namespace edgelog::broker::tier {
 
@@ -39,9 +40,10 @@ struct Entry {
 struct Manifest {
   std::string key;  // its own
   Offset start{0}, end{0};
-  std::vector<Entry> entries;               // the first one is never a page
+  std::vector<Entry> entries;               // the first one is a page only while that cannot be read
   std::vector<disklog::EpochStart> epochs;  // that begin below `end`
   std::string producers;                    // the key of the producers as they were at `end`; empty: there are none
+  Writers writers = {};
   static void describe(auto& v, auto& m) {
     v.field(m.key);
     v.field(m.start);
@@ -49,6 +51,7 @@ struct Manifest {
     v.field(m.entries);
     v.field(m.epochs);
     v.field(m.producers);
+    v.field(m.writers);
   }
 };
 
@@ -59,6 +62,10 @@ Result<Manifest> decode_manifest(Bytes stored, const std::string& key);
 // The object that Manifest::producers names holds a Producers::snapshot() without open or aborted transactions.
 Buffer encode_producers(Bytes snapshot, Offset end);
 Result<Buffer> decode_producers(Bytes stored, const std::string& key);
+
+// Takes the place of a manifest that is lost, up to `end`. It names the lost one as a page, so nothing that this listed
+// is swept, and all is readable again if an operator puts it back.
+Manifest stand_in(const Tier& lost, Offset end);
 
 // The record that commits `manifest` as the successor of `latest`. `epoch`: that of the leader which made it.
 Tier successor(const Tier& latest, const Manifest& manifest, LeaderEpoch epoch);

@@ -111,9 +111,10 @@ Result<Buffer> decode_block(const std::string& key, const Block& block, Bytes st
   };
   if (stored.size() != block.stored_bytes) return damaged("cut short");
   if (record::crc32c(stored) != block.crc) return damaged("checksum does not match");
-  Buffer batches(block.bytes);
-  if (block.bytes == 0) return batches;
-  const auto plain = record::Decompressor().decompress(record::Codec::zstd, stored, block.bytes + 1, batches);
+  if (block.bytes == 0) return Buffer();
+  // The decompressor wants a byte beyond its limit, and growing for it would double the buffer.
+  Buffer batches(std::size_t{block.bytes} + 1);
+  const auto plain = record::Decompressor().decompress(record::Codec::zstd, stored, block.bytes, batches);
   if (!plain || plain->size() != block.bytes) return damaged("it cannot be decompressed");
   batches.resize(block.bytes);
   return batches;

@@ -74,6 +74,23 @@ groups:
           cause: "The retention keeps more than the disk holds. A full broker refuses writes."
           remedy: "Add space, or shorten the retention of the largest topics with `edgelog topic set`."
 
+      - alert: EdgelogUploadsBehind
+        expr: edgelog_broker_tier_pending_seconds > 1260
+        labels: {severity: warning}
+        annotations:
+          summary: "Records on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for the bucket"
+          cause: "The bucket fails or is slow, or a transaction stays open. The disks fill, and a restore would lack them."
+          remedy: "`edgelog status` names the cause."
+
+      - alert: EdgelogHistoryDamaged
+        expr: edgelog_broker_tier_damaged_objects > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} objects in the bucket are damaged or missing"
+          cause: "Something other than the brokers has changed or deleted them, such as a lifecycle rule."
+          remedy: "`edgelog status` names the offsets. Put the objects back from a copy of the bucket."
+
       - alert: EdgelogEventsOverdue
         expr: edgelog_topic_overdue_events > 0
         for: 10m

@@ -13,6 +13,7 @@ from texts import ETC
 BROKER, GATEWAY = ETC / 'broker.toml', ETC / 'gateway.toml'
 FILES = {'credentials_file': ETC / 'broker/bucket.credentials', 'ca_file': ETC / 'broker/bucket-ca.pem'}
 DROP_IN = Path('/etc/systemd/system/edgelog-broker.service.d/bucket.conf')
+HIDDEN = '/home', '/root', '/tmp', '/var/tmp', '/run/user'  # from the service
 
 Remote = dict[str, str]  # as the table [remote], but with the text of each file in place of its path
 
@@ -55,7 +56,7 @@ def present() -> Remote:
 
 def open_folder(folder: Path, user: pwd.struct_passwd) -> None:
     """The service may otherwise write only to its data directory."""
-    if any(folder.is_relative_to(hidden) for hidden in ('/home', '/root', '/tmp', '/var/tmp', '/run/user')):
+    if any(folder.is_relative_to(hidden) for hidden in HIDDEN):
         raise Trouble(f'The broker cannot see {folder}. Choose a folder elsewhere, such as /mnt/history.')
     if not folder.parent.is_dir():
         raise Trouble(f'There is no folder {folder.parent}. Mount the shared folder first.')

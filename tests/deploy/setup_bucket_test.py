@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import io
+import json
 import os
 import subprocess
 import sys
@@ -19,10 +20,9 @@ import bucket
 import machine
 
 
-class SetupBucket(harness.TestCase):
+class Setup(harness.TestCase):
     def setUp(self):
         super().setUp()
-        self.store = self.enterContext(buckets.Garage(self.folder))
         self.enterContext(contextlib.redirect_stderr(io.StringIO()))
         self.enterContext(mock.patch.multiple(
             bucket, ETC=self.folder, BROKER=self.folder / 'broker.toml', GATEWAY=self.folder / 'gateway.toml',
@@ -36,14 +36,22 @@ class SetupBucket(harness.TestCase):
         bucket.BROKER.write_text(f'data = "{self.folder}/data"\n[group]\npartitions = 2\n')
         bucket.GATEWAY.write_text('brokers = ["127.0.0.1:1"]\n')
 
+    def wanted(self, *words):
+        parser = argparse.ArgumentParser()
+        bucket.add_arguments(parser)
+        return bucket.wanted(parser.parse_args(words))
+
+
+class SetupBucket(Setup):
+    def setUp(self):
+        super().setUp()
+        self.store = self.enterContext(buckets.Garage(self.folder))
+
     def configure(self, secret=buckets.SECRET_KEY, url='s3://edgelog/log'):
         keys = self.folder / 'keys.txt'
         keys.write_text(f'aws_access_key_id={buckets.ACCESS_KEY}\r\naws_secret_access_key={secret}\r\n', encoding='utf-16')
-        parser = argparse.ArgumentParser()
-        bucket.add_arguments(parser)
-        bucket.configure_broker(bucket.wanted(parser.parse_args([
-            '--bucket', url, '--bucket-endpoint', self.store.endpoint, '--bucket-region', self.store.region,
-            '--bucket-credentials', os.fspath(keys)])))
+        bucket.configure_broker(self.wanted('--bucket', url, '--bucket-endpoint', self.store.endpoint, '--bucket-region',
+                                            self.store.region, '--bucket-credentials', os.fspath(keys)))
         bucket.configure_gateway()
 
     def test_only_a_bucket_that_works_is_configured_and_it_stays(self):
@@ -61,6 +69,33 @@ class SetupBucket(harness.TestCase):
         self.assertIn('s3://edgelog/log stores', checked.stdout)
         self.assertIn('tiered = true', self.call('edgelog-gateway', '--config', bucket.GATEWAY, '--print-config').stdout)
         self.assertIn(buckets.SECRET_KEY, bucket.present()['credentials_file'])
+
+    def test_a_joining_server_gets_the_same_bucket(self):
+        self.configure()
+        bundle, first = json.dumps(bucket.present()), bucket.BROKER.read_text()
+        bucket.BROKER.write_text(first.partition('\n[remote]')[0])
+        bucket.FILES['credentials_file'].unlink()
+        bucket.configure_broker(json.loads(bundle))
+        self.assertEqual(bucket.BROKER.read_text(), first)
+        self.assertEqual(self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config').returncode, 0)
+
+
+class SetupFolder(Setup):
+    def test_a_folder_is_opened_to_the_service(self):
+        with self.assertRaisesRegex(machine.Trouble, 'cannot see'):
+            bucket.configure_broker(self.wanted('--bucket', '/tmp/history'))
+        self.enterContext(mock.patch.multiple(bucket, HIDDEN=(), DROP_IN=self.folder / 'units/bucket.conf'))
+        self.enterContext(mock.patch.multiple(machine, run=mock.Mock(), shutil=mock.Mock()))
+        self.enterContext(mock.patch.object(os, 'chown'))
+        with self.assertRaisesRegex(machine.Trouble, 'Mount the shared folder'):
+            bucket.configure_broker(self.wanted('--bucket', f'{self.folder}/unmounted/history'))
+        folder = self.folder / '100% history'
+        for url in (f'file://{folder}', f'{folder}/'):
+            bucket.configure_broker(self.wanted('--bucket', url))
+        self.assertIn('100%% history"', bucket.DROP_IN.read_text())
+        self.assertEqual(bucket.present(), {'url': str(folder)})
+        checked = self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config')
+        self.assertEqual(checked.returncode, 0, checked.stderr)
 
 
 if __name__ == '__main__':

@@ -251,8 +251,9 @@ class LostDisks(restore.Pipeline):
         say(f'  the looks of the sites took {rounds:.0f} rounds\n{report}')
 
 
+class OneBroker(Base):
+    """A broker with a folder as its bucket, and the tiered topic `history`."""
 
-class Restores(Base):
     def setUp(self):
         super().setUp()
         self.bucket = self.folder / 'bucket'
@@ -260,10 +261,10 @@ class Restores(Base):
         self.bootstrap = self.original.address
         self.create('history', 1, *TIERED, *SHORT_TAIL)
 
-    def launch(self, name):
+    def launch(self, name, remote=None):
         address, admin = (f'127.0.0.1:{port}' for port in buckets.distinct_ports(2))
         broker = self.start(name, self.bin / 'edgelog-broker', '--data', self.folder / name, '--listen', address, '--admin',
-                            admin, '--remote-url', self.bucket, '--remote-upload-interval=1s')
+                            admin, *remote_flags(remote or {'url': self.bucket}), '--remote-upload-interval=1s')
         broker.address, broker.admin = address, f'http://{admin}'
         wait_until(lambda: ready(broker.admin), f'{name} is ready', PATIENCE, [broker])
         return broker
@@ -295,6 +296,8 @@ class Restores(Base):
         wait_until(lambda: sum(path.stat().st_size for path in (self.folder / name).glob('partitions/*/*.log')
                                if path.exists()) < 3 << 20, 'the disk holds only the tail', PATIENCE)
 
+
+class Restores(OneBroker):
     def test_a_rehearsal_harms_nothing_and_a_take_over_stops_the_original(self):
         self.create('states', 1, 'cleanup.policy=compact')
         self.write(self.original, range(5), 'states')
@@ -337,7 +340,7 @@ class Restores(Base):
         write_text(self.folder / 'root/etc/edgelog/broker.toml', f'[remote]\nurl = "{self.bucket}"\n')
         self.edgelog('backup', self.folder / 'file', '--root', self.folder / 'root')
         self.assertLess((self.folder / 'file').stat().st_size, 4 << 20)
-        manifests = self.objects('.manifest')
+        manifests = self.objects(('.manifest', '.manifest.spare'))
         self.write(self.original, range(310, 500))
         self.await_backup_of(500)
         self.original.stop()
@@ -375,8 +378,13 @@ class Restores(Base):
         producer.produce('history', b'open', '0')
         self.assertEqual(producer.flush(PATIENCE), 0)
         self.await_note(self.original, 'the open transaction at offset 0 holds them back')
+        self.assertEqual(get(f'{self.original.admin}/readyz')[0], 503)
+        status = self.call('edgelog', 'status', '--brokers', self.bootstrap)
+        self.assertEqual(status.returncode, 1)
+        self.assertRegex(status.stdout, r'(?s)The bucket needs attention.*Uploads of history-0 are behind')
         producer.commit_transaction(PATIENCE)
         self.await_backup_of(2)
+        wait_until(lambda: ready(self.original.admin), 'it is ready again', PATIENCE)
 
     def test_check_config_names_a_folder_that_is_not_mounted(self):
         self.write(self.original, range(10))

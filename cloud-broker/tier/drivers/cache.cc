@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "cloud-broker/tier/keys.h"
+
 namespace edgelog::broker::tier {
 
 namespace {
@@ -33,7 +35,7 @@ Cache::Found<Footer> Cache::footer(const PartitionId& partition, const Entry& ob
 
 Cache::Found<Buffer> Cache::block(const PartitionId& partition, const std::string& key, const Block& block, Need need) {
   const auto decode = [key, block](Bytes stored) { return as_content<Content>(decode_block(key, block, stored)); };
-  return find<Buffer>({partition, {key, block.position}, block.range(), block.bytes, decode}, need);
+  return find<Buffer>({partition, {key, block.position}, block.range(), block.bytes, decode, true}, need);
 }
 
 template <class T>
@@ -53,7 +55,7 @@ Cache::Found<T> Cache::find(const Request& request, Need need) {
 Cache::Item* Cache::want(const Request& request, Need need) {
   auto found = items_.find(request.key);
   if (found == items_.end()) {
-    if (need == Need::ahead && !may_load(request.bytes, need)) return nullptr;
+    if (need == Need::ahead && !may_load(request, need)) return nullptr;
     found = items_.try_emplace(request.key).first;
     found->second.wanted_since = environment_.now;
     found->second.read_ahead = need == Need::ahead;
@@ -61,17 +63,23 @@ Cache::Item* Cache::want(const Request& request, Need need) {
   Item& item = found->second;
   item.wanted_last = environment_.now;
   if (item.content || item.loading || item.retry_at > environment_.now) return &item;
-  if (may_load(request.bytes, need))
+  if (may_load(request, need)) {
     load(request, item);
-  else if (item.failures == 0 && loading_ < loads_max)
-    item.wanted_since = environment_.now;  // it waits for other readers, not for the bucket
+  } else if (loading_ < loads_max) {
+    if (item.failures == 0) item.wanted_since = environment_.now;  // It waits for other readers, not for the bucket.
+    if (need == Need::now) ahead_paused_until_ = environment_.now + protection;
+  }
   return &item;
 }
 
-bool Cache::may_load(std::uint64_t bytes, Need need) const {
+// A large block waits for room, which reading ahead must not take. Once it is here, it may have evicted the manifest
+// and the footer that lead to it, so these never wait.
+bool Cache::may_load(const Request& request, Need need) const {
   const std::uint64_t quarter = environment_.settings.cache_bytes / 4;
-  if (need == Need::ahead) return loading_ < loads_ahead_max && protected_bytes_ + bytes <= 2 * quarter;
-  return loading_ < loads_max && (protected_bytes_ + bytes <= 3 * quarter || protected_bytes_ == 0);
+  const std::uint64_t wanted = protected_bytes_ + request.bytes;
+  if (need == Need::ahead)
+    return loading_ < loads_ahead_max && wanted <= 2 * quarter && ahead_paused_until_ <= environment_.now;
+  return loading_ < loads_max && (!request.is_block || wanted <= 3 * quarter || protected_bytes_ == 0);
 }
 
 void Cache::load(const Request& request, Item& item) {
@@ -82,7 +90,9 @@ void Cache::load(const Request& request, Item& item) {
   bytes_ += item.bytes;
   protected_bytes_ += item.bytes;
   evict();
-  environment_.bucket.get(request.key.first, request.range, [this, request](Result<Buffer> got) {
+  const bool tries_spare = !request.range && item.failures % 2 == 1;  // Only manifests and pages are read whole.
+  const std::string key = tries_spare ? spare_key(request.key.first) : request.key.first;
+  environment_.bucket.get(key, request.range, [this, request](Result<Buffer> got) {
     if (!got) return arrived(request, std::move(got).error(), 0);
     const std::uint64_t bytes = std::max<std::uint64_t>(request.bytes, got->size());
     const auto content = std::make_shared<Result<Content>>(Content(std::move(*got)));

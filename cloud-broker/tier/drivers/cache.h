@@ -43,6 +43,7 @@ class Cache {
     std::optional<ByteRange> range;
     std::uint64_t bytes = 0;  // in memory, as far as that is known
     std::function<Result<Content>(Bytes)> decode;
+    bool is_block = false;
   };
   struct Item {
     std::shared_ptr<const Content> content;
@@ -58,7 +59,7 @@ class Cache {
   template <class T>
   Found<T> find(const Request& request, Need need);
   Item* want(const Request& request, Need need);
-  bool may_load(std::uint64_t bytes, Need need) const;
+  bool may_load(const Request& request, Need need) const;
   void load(const Request& request, Item& item);
   void arrived(const Request& request, Result<Content> content, std::uint64_t bytes);
   void unprotect(Item& item);
@@ -70,6 +71,7 @@ class Cache {
   std::list<Key> order_;  // the least recently used first
   std::uint64_t bytes_ = 0, protected_bytes_ = 0;
   std::size_t loading_ = 0;
+  Instant ahead_paused_until_{};
 };
 
 }  // namespace edgelog::broker::tier

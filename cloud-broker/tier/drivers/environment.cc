@@ -3,12 +3,22 @@
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/tier/keys.h"
 
 namespace edgelog::broker::tier {
 
-void get_manifest(Bucket& bucket, const std::string& key, Bucket::Done<Manifest> done) {
-  bucket.get(key, std::nullopt, [key, done = std::move(done)](Result<Buffer> stored) {
+void get_manifest_copy(Bucket& bucket, const std::string& key, const std::string& copy, Bucket::Done<Manifest> done) {
+  bucket.get(copy, std::nullopt, [key, done = std::move(done)](Result<Buffer> stored) {
     done(stored ? decode_manifest(*stored, key) : Result<Manifest>(std::move(stored).error()));
+  });
+}
+
+void get_manifest(Bucket& bucket, const std::string& key, Bucket::Done<Manifest> done) {
+  get_manifest_copy(bucket, key, key, [&bucket, key, done = std::move(done)](Result<Manifest> first) {
+    if (first || !is_damage(first.error())) return done(std::move(first));
+    get_manifest_copy(bucket, key, spare_key(key), [done, damage = first.error()](Result<Manifest> spare) {
+      done(spare || !is_damage(spare.error()) ? std::move(spare) : Result<Manifest>(damage));
+    });
   });
 }
 

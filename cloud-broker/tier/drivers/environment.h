@@ -53,7 +53,14 @@ struct Environment {
 
 inline PartitionId id_of(const TierKey& key) { return {key.first, key.second}; }
 
-// Downloads a manifest or a page, and checks it.
+// Whether the bucket answered, and lacks the object or has other bytes. Bits also flip on the way, and the sweep may
+// have taken an object that was replaced, so only several such answers in a row count.
+inline bool is_damage(const Error& error) { return error.code == Code::corrupt || error.code == Code::not_found; }
+inline constexpr int damage_confirmations = 3;
+
+// Downloads the copy of a manifest or a page that is stored as `copy`, and checks it.
+void get_manifest_copy(Bucket& bucket, const std::string& key, const std::string& copy, Bucket::Done<Manifest> done);
+// The same for whichever of its two copies is whole.
 void get_manifest(Bucket& bucket, const std::string& key, Bucket::Done<Manifest> done);
 // The topic's retention as it applies to this tier. The partition must outlive the result.
 Retention retention_of(Partition& partition, const Tier& tier, WallMillis wall);

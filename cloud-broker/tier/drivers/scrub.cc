@@ -10,7 +10,6 @@ namespace edgelog::broker::tier {
 
 namespace {
 
-constexpr int damage_confirmations = 3;     // bits also flip on the way, and a merge may have replaced the object
 constexpr std::size_t damaged_max = 1'000;  // of one partition
 
 Status verify_object(const Entry& object, Buffer stored) {
@@ -77,14 +76,30 @@ void Scrub::begin(Probe probe) {
 void Scrub::descend(Probe probe) {
   if (!probe.entry.page) return verify(probe);
   const std::string key = probe.entry.key;
-  get_manifest(environment_.bucket, key, [this, probe = std::move(probe)](const Result<Manifest>& listed) mutable {
-    if (!listed) return failed(probe, listed.error());
-    const auto holding = entry_holding(*listed, probe.offset);
-    running_ = holding.has_value();  // or it was deleted meanwhile
-    if (!holding) return;
-    probe.entry = listed->entries[*holding];
-    descend(probe);
+  get_manifest_copy(environment_.bucket, key, key, [this, key, probe = std::move(probe)](Result<Manifest> first) {
+    get_manifest_copy(
+        environment_.bucket, key, spare_key(key),
+        [this, probe, first = std::move(first)](const Result<Manifest>& spare) { compare(probe, first, spare); });
   });
+}
+
+void Scrub::compare(Probe probe, const Result<Manifest>& first, const Result<Manifest>& spare) {
+  const Result<Manifest>& better = first ? first : spare;
+  if (const Result<Manifest>& worse = first ? spare : first; !worse) {
+    if (!better && !is_damage(better.error())) return failed(probe, better.error());
+    if (!better || !is_damage(worse.error()) || probe.attempts + 1 < damage_confirmations)
+      return failed(probe, worse.error());
+    LOG(warning, "{}: one of the two copies of a list of objects is damaged, and both are written again: {}",
+        environment_.name(probe.partition), worse.error().what);
+    uploads_.repair(probe.partition, probe.offset);
+  }
+  const auto holding = entry_holding(*better, probe.offset);
+  running_ = holding.has_value();  // or it was deleted meanwhile
+  if (!holding) return;
+  const Offset end = probe.entry.end;
+  probe.entry = better->entries[*holding];
+  probe.entry.end = std::min(probe.entry.end, end);
+  descend(std::move(probe));
 }
 
 void Scrub::verify(const Probe& probe) {
@@ -101,7 +116,7 @@ void Scrub::verify(const Probe& probe) {
 }
 
 void Scrub::failed(Probe probe, const Error& error) {
-  if (error.code != Code::corrupt && error.code != Code::not_found) {
+  if (!is_damage(error)) {
     running_ = false;
     paced_until_ = environment_.now + environment_.settings.retry_pause_max;
   } else if (++probe.attempts < damage_confirmations) {
@@ -136,11 +151,13 @@ void Scrub::ended(const Probe& probe, const std::string& damage) {
   if (damage.empty() || cursors.damaged.size() >= damaged_max) return;
   const Offset base = std::max(entry.base, partition->log_start());
   const bool is_here = base >= partition->local_start();
-  cursors.damaged[base] = {entry.end, damage, now + (is_here ? settings.retry_pause_max : settings.upload_interval)};
+  const bool heals = is_here || (!known && entry.key == tier->manifest);
+  cursors.damaged[base] = {entry.end, damage, now + (heals ? settings.retry_pause_max : settings.upload_interval)};
   if (!known)
     LOG(error, "{}: offsets {} to {} are damaged in the bucket{}: {}", environment_.name(probe.partition), base.value(),
         entry.end.value() - 1, is_here ? ", and are uploaded again" : "", damage);
-  if (is_here) uploads_.repair(probe.partition, probe.offset);
+  // A lost manifest is replaced, even if only a part of its records can be uploaded again.
+  if (is_here || entry.key == tier->manifest) uploads_.repair(probe.partition, probe.offset);
 }
 
 std::vector<std::string> Scrub::troubles() const {

@@ -39,6 +39,7 @@ class Scrub {
   std::optional<Offset> due(const Partition& partition, const Tier& tier);
   void begin(Probe probe);
   void descend(Probe probe);
+  void compare(Probe probe, const Result<Manifest>& first, const Result<Manifest>& spare);
   void verify(const Probe& probe);
   void failed(Probe probe, const Error& error);
   void ended(const Probe& probe, const std::string& damage);

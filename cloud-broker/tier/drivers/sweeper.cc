@@ -87,8 +87,9 @@ void Sweeper::advance() {
       turn_to(parsed->partition);
       continue;
     }
-    if (parsed && search.unknown) search.unfinished.insert(parsed->folder);
-    if (parsed && !search.unknown && is_garbage(*search.baseline, search.named, search.keys.front())) {
+    const bool unknown = parsed && parsed->version <= search.unknown_through;
+    if (unknown) search.unfinished.insert(parsed->folder);
+    if (parsed && !unknown && is_garbage(*search.baseline, search.named, search.keys.front())) {
       if (requests_ >= removals_running_max) return;
       remove(search.keys.front());
     }
@@ -128,7 +129,7 @@ void Sweeper::turn_to(const TierKey& partition) {
   search.baseline = baseline_;
   search.partition = partition;
   search.named.clear();
-  search.unknown = false;
+  search.unknown_through = -1;
   const auto tier = baseline_->tiers.find(partition);
   if (tier != baseline_->tiers.end() && !tier->second.manifest.empty()) search.unread = {tier->second.manifest};
 }
@@ -138,17 +139,17 @@ void Sweeper::read_names() {
   get_manifest(environment_.bucket, search_->unread.back(), [this](const Result<Manifest>& manifest) {
     --requests_;
     Search& search = *search_;
+    const auto read = parse_key(search.unread.back());
     search.unread.pop_back();
     if (manifest) {
-      search.named.insert({manifest->key, manifest->producers});
+      search.named.insert({manifest->key, spare_key(manifest->key), manifest->producers});
       for (const Entry& entry : manifest->entries) {
         search.named.insert(entry.key);
         if (entry.page) search.unread.push_back(entry.key);
       }
     } else {
       failed(manifest.error());
-      search.unread.clear();
-      search.unknown = true;  // T5
+      search.unknown_through = std::max(search.unknown_through, read ? read->version : INT64_MAX);  // T5
     }
     advance();
   });

@@ -33,9 +33,9 @@ class Sweeper {
     std::shared_ptr<const Baseline> baseline;  // for the keys of `partition`
     std::optional<TierKey> partition;
     std::set<std::string> named;
-    std::vector<std::string> unread;   // manifests and pages whose names are still missing from `named`
-    bool unknown = false;              // one of them could not be read, so nothing of the partition goes
-    std::set<std::string> unfinished;  // folders that have to be searched again
+    std::vector<std::string> unread;    // manifests and pages whose names are still missing from `named`
+    std::int64_t unknown_through = -1;  // One of this version could not be read, so no older object goes.
+    std::set<std::string> unfinished;   // folders that have to be searched again
   };
 
   void plan();

@@ -1,4 +1,5 @@
-// The steps of an upload that concern its manifest. Each object is stored before anything that names it (T5).
+// The steps of an upload, from the latest manifest to the next. Each object is stored before anything that names it
+// (T5).
 #include "cloud-broker/tier/drivers/upload.h"
 
 #include <utility>
@@ -24,16 +25,9 @@ void Upload::put(const std::string& key, Buffer bytes, std::function<void()> the
   });
 }
 
-// The manifest is read from the bucket each time, so a broker with another bucket than its predecessor adds nothing.
 void Upload::start() {
-  const Partition& log = *environment_.led_replica(order_.partition);
-  epoch_ = log.leader_epoch();
-  if (order_.latest.manifest.empty() || order_.task == Task::rebuild) return expire();
-  get_manifest(environment_.bucket, order_.latest.manifest, [self = shared_from_this()](Result<Manifest> latest) {
-    if (!latest) return self->fail(std::move(latest).error());
-    self->manifest_ = std::move(*latest);
-    self->expire();
-  });
+  epoch_ = environment_.led_replica(order_.partition)->leader_epoch();
+  order_.latest.manifest.empty() || order_.task == Task::rebuild ? expire() : load_latest();
 }
 
 void Upload::expire() {
@@ -44,18 +38,12 @@ void Upload::expire() {
   const Offset retained = retained_start(manifest_, retention_of(*log, order_.latest, environment_.wall));
   log->delete_records(std::min(retained, log->last_stable()));
   drop_below(manifest_, log->log_start());
-  if (!manifest_.entries.empty() && manifest_.entries.front().page) return open(0);
-  const auto damaged = entry_holding(manifest_, order_.damaged);
-  if (damaged && manifest_.entries[*damaged].page) return open(*damaged);
+  for (const Offset needed : {manifest_.start, order_.damaged}) {
+    const auto entry = entry_holding(manifest_, needed);
+    if (entry && manifest_.entries[*entry].page && !lost_pages_.contains(manifest_.entries[*entry].key))
+      return open(*entry);
+  }
   choose(*log);
-}
-
-void Upload::open(std::size_t page) {
-  get_manifest(environment_.bucket, manifest_.entries[page].key, [self = shared_from_this(), page](auto listed) {
-    if (!listed) return self->fail(std::move(listed).error());
-    open_page(self->manifest_, page, *listed);
-    self->expire();
-  });
 }
 
 void Upload::choose(Partition& log) {
@@ -81,7 +69,7 @@ void Upload::choose(Partition& log) {
       if (const auto damaged = entry_holding(manifest_, order_.damaged)) old = Stretch{*damaged, 1};
       break;
   }
-  if (!old) return store_pages();
+  if (!old || entries[old->first].page) return store_pages();
   replaced_ = *old;
   until_ = entries[old->first + old->count - 1].end;
   begin_object(std::max(entries[old->first].base, manifest_.start));
@@ -112,7 +100,7 @@ void Upload::store_producers() {
 void Upload::store_pages() {
   const auto page = fold_page(manifest_, environment_.settings, fresh_key(KeyKind::page));
   if (!page) return store_manifest();
-  put(page->key, encode(*page), [self = shared_from_this()] { self->store_pages(); });
+  put_twice(*page, [self = shared_from_this()] { self->store_pages(); });
 }
 
 void Upload::store_manifest() {
@@ -121,14 +109,16 @@ void Upload::store_manifest() {
   const Retention retention = retention_of(*log, order_.latest, environment_.wall);
   outcome_.mergeable = mergeable(manifest_, retention, environment_.settings).has_value();
   const Tier& latest = order_.latest;
-  if (outcome_.stored_bytes == 0 && manifest_.start == latest.start && manifest_.end == latest.end)
+  if (outcome_.stored_bytes == 0 && !reshaped_ && manifest_.start == latest.start && manifest_.end == latest.end)
     return done_(outcome_);
   manifest_.key = fresh_key(KeyKind::manifest);
   manifest_.epochs.clear();
   for (const disklog::EpochStart& epoch : log->epochs())
     if (epoch.start < manifest_.end || manifest_.epochs.empty()) manifest_.epochs.push_back(epoch);
   outcome_.next = successor(latest, manifest_, epoch_);
-  put(manifest_.key, encode(manifest_), [self = shared_from_this()] { self->done_(self->outcome_); });
+  add_markers(manifest_.writers, log->producers().transactions(), manifest_.end);
+  forget_writers(manifest_.writers, outcome_.next->empty() ? environment_.wall.value() : outcome_.next->append_ms);
+  put_twice(manifest_, [self = shared_from_this()] { self->done_(self->outcome_); });
 }
 
 }  // namespace edgelog::broker::tier

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "cloud-broker/tier/drivers/environment.h"
 #include "cloud-broker/tier/keys.h"
@@ -17,7 +18,7 @@ enum class Task : std::uint8_t {
   append,   // the next stable records
   rewrite,  // the first object, without its deleted records
   merge,    // small objects into one
-  repair,   // a damaged object, from this broker's disk
+  repair,   // an object that is damaged, or is listed by a manifest or page with a damaged copy
   rebuild,  // everything from this broker's disk, without a look at the latest manifest
 };
 
@@ -49,11 +50,17 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void put(const std::string& key, Buffer bytes, std::function<void()> then);
   std::string fresh_key(KeyKind kind) { return next_key(order_.latest, environment_.prng.next(), kind); }
   void expire();
-  void open(std::size_t page);
   void choose(Partition& partition);
   void store_producers();
   void store_pages();
   void store_manifest();
+
+  // upload_manifests.cc
+  void load(const std::string& key, Bucket::Done<Manifest> done, int attempt = 1);
+  void load_latest();
+  void replace_lost(const Error& damage);
+  void open(std::size_t page);
+  void put_twice(const Manifest& manifest, std::function<void()> then);
 
   // upload_objects.cc
   void begin_object(Offset base);
@@ -65,12 +72,14 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void store_object();
 
   Environment& environment_;
-  const Order order_;
+  Order order_;
   const Done done_;
   LeaderEpoch epoch_{-1};
   Manifest manifest_;
-  Stretch replaced_;  // by the object that is being built; none where it is appended
-  Offset until_;      // where the objects of this attempt end at the latest
+  std::set<std::string> lost_pages_;
+  bool reshaped_ = false;  // The first page was opened.
+  Stretch replaced_;       // by the object that is being built; none where it is appended
+  Offset until_;           // where the objects of this attempt end at the latest
   std::optional<ObjectBuilder> builder_;
   Run run_;
   Producers producers_;  // of the batches that were appended

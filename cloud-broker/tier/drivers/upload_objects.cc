@@ -95,7 +95,9 @@ void Upload::pack_run() {
   const auto packed = std::make_shared<Status>(Ok{});
   const auto pack = [self = shared_from_this(), packed] {
     *packed = self->builder_->add(self->run_);
-    if (*packed && self->replaced_.count == 0) apply_sequences(self->producers_, self->run_.batches);
+    if (!*packed || self->replaced_.count > 0) return;
+    apply_sequences(self->producers_, self->run_.batches);
+    follow_writers(self->manifest_.writers, self->run_.batches);
   };
   environment_.bucket.compute(pack, [self = shared_from_this(), packed] {
     if (!*packed) return self->fail(packed->error());

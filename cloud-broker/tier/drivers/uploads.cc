@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t uploads_running_max = 8;
 constexpr std::uint64_t large_uploads_max = 2;
-constexpr int failures_before_rebuild = 3;  // a manifest may have been damaged only on its way here
+constexpr int failures_before_trouble = 3;
 constexpr int reports_before_trouble = 10;
 
 Offset uploaded_end(const Partition& partition, const Tier& tier) {
@@ -108,9 +108,7 @@ bool Uploads::is_append_due(Partition& partition, const Tier& tier, const Progre
 
 std::optional<Task> Uploads::due(Partition& partition, const Tier& tier, const Progress& progress, bool crowded) const {
   const bool all_here = partition.local_start() == partition.log_start() && partition.last_stable() >= tier.end;
-  const bool unreadable =
-      progress.failures >= failures_before_rebuild && progress.failure && progress.failure->code == Code::corrupt;
-  if (all_here && (unreadable || (tier.whole && progress.damaged))) return Task::rebuild;
+  if (all_here && tier.whole && progress.damaged) return Task::rebuild;
   if (progress.damaged) return Task::repair;
   if (progress.tidy_at <= environment_.now && !tier.empty() && partition.log_start() < tier.oldest.end) {
     if (partition.log_start() > tier.oldest.base) return Task::rewrite;
@@ -157,13 +155,13 @@ void Uploads::ended(const PartitionId& id, Task task, WallMillis began, Result<U
   if (!outcome) {
     progress.state = Idle{environment_.retry_time(++progress.failures)};
     if (outcome.error().code == Code::closed) return;
-    if (progress.failures == failures_before_rebuild)
+    if (progress.failures == failures_before_trouble)
       LOG(warning, "{}: the upload failed and is retried; its records stay on disk: {}", environment_.name(id),
           outcome.error().what);
     progress.failure = std::move(outcome).error();
     return;
   }
-  if (std::exchange(progress.failures, 0) >= failures_before_rebuild)
+  if (std::exchange(progress.failures, 0) >= failures_before_trouble)
     LOG(info, "{}: uploads work again", environment_.name(id));
   progress.failure.reset();
   progress.mergeable = outcome->mergeable;
@@ -175,7 +173,7 @@ void Uploads::ended(const PartitionId& id, Task task, WallMillis began, Result<U
   if (outcome->next)
     progress.state = Reported{std::move(*outcome->next)};
   else
-    progress.state = Idle{environment_.retry_time(failures_before_rebuild)};
+    progress.state = Idle{environment_.retry_time(failures_before_trouble)};
 }
 
 void Uploads::repair(const PartitionId& partition, Offset damaged) { progress_[partition].damaged = damaged; }
@@ -187,7 +185,7 @@ Uploads::Backlog Uploads::backlog(Partition& partition, const Tier& tier) const 
   const Progress& progress = found->second;
   if (progress.waiting_since)
     backlog.age_ms = std::max<std::int64_t>(0, to_millis(environment_.wall - *progress.waiting_since));
-  const bool lasts = progress.failures >= failures_before_rebuild || std::holds_alternative<Reported>(progress.state);
+  const bool lasts = progress.failures >= failures_before_trouble || std::holds_alternative<Reported>(progress.state);
   if (progress.failure && lasts) backlog.trouble = progress.failure->what;
   return backlog;
 }

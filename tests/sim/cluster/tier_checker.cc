@@ -81,7 +81,7 @@ void TierChecker::take_commit(const PartitionId& partition, const Tier& tier) {
 }
 
 std::vector<tier::Entry> TierChecker::objects_of(const std::string& key, std::set<std::string>& named) {
-  named.insert(key);
+  named.insert({key, tier::spare_key(key)});
   if (!bucket_.objects.contains(key)) return {};
   const tier::Manifest manifest = *tier::decode_manifest(bucket_.objects.at(key), key);
   if (!manifest.producers.empty()) named.insert(manifest.producers);
@@ -188,9 +188,10 @@ std::string TierChecker::unfinished(Node& node, edgelog::broker::Partition& part
   if (!settings.tiered && !node.shard().tier().committed().contains({id.topic, id.index})) return {};
   Seen& seen = seen_[id];
   if (settings.tiered || !seen.goal) seen.goal = partition.committed();  // groups go on committing offsets
-  if (std::max(seen.tier.end, seen.log_start) < *seen.goal) return folder_text(id) + " is not uploaded";
+  // Both checks go by the start that each replica has now, since a leader may have raised it and lost that before
+  // anybody was told. Check::deleted holds it at or above every deletion that was acknowledged.
+  if (std::max(seen.tier.end, partition.log_start()) < *seen.goal) return folder_text(id) + " is not uploaded";
   if (settings.tiered || !seen.goal_version) seen.goal_version = seen.tier.version;
-  // Not the highest start ever seen: a leader may have raised it and lost that before anybody was told.
   if (!seen.tier.empty() && seen.tier.oldest.base < partition.log_start())
     return folder_text(id) + " has deleted records in the bucket";
   if (settings.local_retention_ms >= 0 && partition.size_bytes() > 0)

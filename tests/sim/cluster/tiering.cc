@@ -131,7 +131,7 @@ void World::add_tiering() {
 void World::end_tiering() {
   TierChecker& tiers = tiering_->checker();
   const auto unfinished = [&] {
-    // An old disk makes the epochs leap as a restore does. The cluster then keeps its old objects until it is told.
+    // An old disk makes the epochs leap as a restore does. If all other brokers have restarted too, none is a witness.
     for (const auto& node : nodes_)
       if (old_disk_ && node->running() && node->shard().tier().trouble_text().find("--take-over") != std::string::npos)
         node->shard().tier().take_over([](wire::ErrorCode, const std::string&) {});

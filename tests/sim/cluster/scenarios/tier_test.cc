@@ -1,5 +1,6 @@
 #include "cloud-broker/server/tier_service.h"
 #include "cloud-broker/tier/drivers/environment.h"
+#include "cloud-broker/tier/keys.h"
 #include "common/record/check.h"
 #include "common/wire/delete_topics.h"
 #include "common/wire/fetch.h"
@@ -69,15 +70,23 @@ class Tiered : public OnePartition {
     request.topics.back().partitions.emplace_back().timestamp = timestamp;
     return cluster.call<wire::ListOffsetsResponse>(*leader(), request, 9).topics.at(0).partitions.at(0).offset.value();
   }
-  std::vector<std::string> keys(std::string_view ending) {
+  std::vector<std::string> keys(std::string_view ending) { return keys_in(cluster.bucket(), ending); }
+  static std::vector<std::string> keys_in(const SimBucket& bucket, std::string_view ending) {
     std::vector<std::string> found;
-    for (const auto& [key, bytes] : cluster.bucket().objects)
+    for (const auto& [key, bytes] : bucket.objects)
       if (key.find("/data/") != std::string::npos && key.ends_with(ending)) found.push_back(key);
     return found;
   }
   static ::testing::AssertionResult notes(Node* node, std::string_view about) {
     const std::string text = node->shard().tier().trouble_text();
     return ::testing::AssertionResult(text.find(about) != std::string::npos) << text;
+  }
+
+  std::string latest_manifest() { return leader()->shard().tier().history(id)->manifest; }
+  std::string all_troubles() {
+    std::string all;
+    for (Node* const node : {first, second, third}) all += node->shard().tier().trouble_text();
+    return all;
   }
 
   std::int64_t written = 0;
@@ -145,6 +154,7 @@ TEST_F(Tiered, ADeadBucketCostsNoRecordAndResetsNoConsumer) {
   EXPECT_EQ(log(first).local_start(), tail);
   EXPECT_TRUE(notes(first, "Uploads of events-0 are behind"));
   EXPECT_TRUE(notes(first, "s3://simulated does not answer"));
+  EXPECT_NE(first->shard().tier().overdue(), "");
   EXPECT_GE(first->shard().tier().metrics().pending_seconds.value(), 19);
   expect_readable_from(tail.value());
   Offset next{0};
@@ -167,6 +177,13 @@ TEST_F(Tiered, ABrokerWithAnotherBucketKeepsItsRecordsAndSaysWhy) {
   EXPECT_GT(log(second).local_start(), Offset{0});
   EXPECT_EQ(log(third).local_start(), Offset{0});
   EXPECT_TRUE(notes(third, "All brokers need the same `url`"));
+
+  cluster.move(topic, {third->id(), first->id(), second->id()});
+  cluster.pass(seconds(30));
+  ASSERT_EQ(leader(), third);
+  write_and_wait(2, seconds(20));
+  EXPECT_TRUE(notes(third, "has nothing below")) << "it must not take the manifest for lost";
+  EXPECT_TRUE(keys_in(cluster.other_bucket(), ".batches").empty());
 }
 
 TEST_F(Tiered, ACrowdedDiskIsTrimmedWithoutALocalRetention) {
@@ -179,17 +196,13 @@ TEST_F(Tiered, ACrowdedDiskIsTrimmedWithoutALocalRetention) {
 
 TEST_F(Tiered, AFailingBackupIsNamedThoughNoUploadWaits) {
   create_tiered();
-  const auto troubles = [this] {
-    std::string all;
-    for (Node* const node : {first, second, third}) all += node->shard().tier().trouble_text();
-    return all;
-  };
   cluster.bucket().set(BucketFault::dead, 100);
   cluster.pass(seconds(30));
-  EXPECT_NE(troubles().find("not being backed up to the bucket: s3://simulated does not answer"), std::string::npos);
+  EXPECT_NE(all_troubles().find("not being backed up to the bucket: s3://simulated does not answer"),
+            std::string::npos);
   cluster.bucket().set(BucketFault::dead, 0);
   cluster.pass(seconds(30));
-  EXPECT_EQ(troubles(), "");
+  EXPECT_EQ(all_troubles(), "");
 }
 
 TEST_F(Tiered, TurningItOffAndOnAtOnceLeavesNoGap) {
@@ -262,6 +275,98 @@ TEST_F(Tiered, TheScrubUploadsAgainWhatIsOnDiskAndNamesTheRest) {
   cluster.pass(seconds(10));
   EXPECT_EQ(first->shard().tier().trouble_text(), "");
   expect_readable_from(0);
+}
+
+TEST_F(Tiered, ALostCopyOfAManifestOrPageCostsNothingAndIsWrittenAgain) {
+  create_tiered();
+  write_and_wait(60, seconds(30));
+  ASSERT_FALSE(keys(".page").empty());
+  for (const std::string& key : keys(".page")) cluster.bucket().objects.at(key).back() ^= std::byte{1};
+  const std::string lost = latest_manifest();
+  cluster.bucket().objects.erase(lost);
+  expect_readable_from(0);
+  cluster.pass(seconds(120));
+  EXPECT_NE(latest_manifest(), lost);
+  for (const std::string& key : keys(".page"))
+    EXPECT_EQ(cluster.bucket().objects.at(key), cluster.bucket().objects.at(tier::spare_key(key)));
+  EXPECT_EQ(all_troubles(), "");
+}
+
+TEST_F(Tiered, UploadsGoOnWithoutALostManifestAndWhatItListedIsNamedAndKept) {
+  create_tiered();
+  write_and_wait(20);
+  const std::int64_t tail = log(first).local_start().value();
+  const std::string lost = latest_manifest();
+  const Buffer copy = cluster.bucket().objects.extract(lost).mapped();
+  cluster.bucket().objects.at(tier::spare_key(lost)).back() ^= std::byte{1};
+  write_and_wait(20, seconds(60));
+  EXPECT_EQ(offset_at(-5), 39);
+  EXPECT_GT(log(third).local_start(), Offset{30});
+  EXPECT_TRUE(notes(first, "Offsets 0 to " + std::to_string(tail - 1) + " of events-0 are damaged in the bucket"));
+  EXPECT_EQ(offset_at(-2), 0);
+  expect_readable_from(tail);
+
+  cluster.bucket().objects[lost] = copy;
+  write_and_wait(2, seconds(60));
+  expect_readable_from(0);
+  EXPECT_EQ(all_troubles(), "");
+}
+
+TEST_F(Tiered, ALostManifestOfAQuietPartitionIsReplacedAndRetentionTakesWhatItListed) {
+  create_tiered();
+  write_and_wait(20);
+  const std::string lost = latest_manifest();
+  for (const std::string& copy : {lost, tier::spare_key(lost)}) cluster.bucket().objects.erase(copy);
+  cluster.pass(seconds(60));
+  EXPECT_NE(latest_manifest(), lost);
+  ASSERT_EQ(alter({{"retention.ms", "1000"}}), ErrorCode::none);
+  cluster.pass(seconds(90));
+  EXPECT_EQ(keys(".batches").size(), 0U);
+  EXPECT_EQ(all_troubles(), "");
+}
+
+TEST_F(Tiered, ReadingAheadDoesNotStarveABlockThatFillsTheCache) {
+  for (int each = 0; each < brokers; ++each) {
+    cluster.at(each).kill(false);
+    cluster.at(each).tier_settings.cache_bytes = 100'000;
+    cluster.at(each).start();
+  }
+  cluster.pass(seconds(5));
+  cluster.reconnect();
+  cluster.create_topic(topic, 1, {{"remote.storage.enable", "true"}, {"local.retention.ms", "1000"}});
+  cluster.pass(seconds(15));
+  locate();
+  write_and_wait(3);
+  ASSERT_EQ(produce({.value_bytes = 95'000, .timestamp = 1'000 + written++}).error_code, ErrorCode::none);
+  for (int round = 0; round < 10; ++round) write_and_wait(1, seconds(3));
+  ASSERT_GT(log(leader()).local_start(), Offset{10});
+  Offset next{0};
+  EXPECT_EQ(consume(next, 60), ErrorCode::none);
+  EXPECT_EQ(next.value(), written);
+}
+
+TEST_F(Tiered, OneCopiedDirectoryDoesNotMakeTheClusterACopy) {
+  create_tiered();
+  for (Node* const node : {first, second, third}) {
+    write_and_wait(4);
+    node->kill(false);
+    node->back_up();
+    ASSERT_TRUE(node->return_disk());
+    node->start();
+    cluster.pass(seconds(30));
+    cluster.reconnect();
+    EXPECT_EQ(all_troubles(), "");
+  }
+  expect_readable_from(0);
+
+  for (Node* const node : {first, second, third}) {
+    node->kill(false);
+    node->back_up();
+    ASSERT_TRUE(node->return_disk());
+  }
+  for (Node* const node : {first, second, third}) node->start();
+  cluster.pass(seconds(30));
+  EXPECT_TRUE(notes(first, "--take-over"));
 }
 
 TEST_F(Tiered, TurningItOffMustSayWhatBecomesOfTheHistory) {

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "cloud-broker/controller/records.h"
+#include "cloud-broker/tier/backup.h"
 #include "cloud-broker/tier/garbage.h"
 #include "cloud-broker/tier/object.h"
 #include "tests/support/batches.h"
@@ -71,11 +72,14 @@ TEST(TierObject, RefusesADamagedBatch) {
 
 TEST(TierFormats, KeepTheirBytes) {
   const Entry entry{"o", false, Offset{1}, Offset{9}, 500, 200, 90, 1'000, 70, 77};
-  const Manifest manifest{"m", Offset{2}, Offset{9}, {entry}, {{LeaderEpoch{3}, Offset{0}, {NodeId{1}}}}, "p"};
+  const Writer writer{ProducerId{5}, ProducerEpoch{6}, Offset{1}, Offset{8}, 76, {LeaderEpoch{2}, Offset{40}}, true};
+  const Manifest manifest{"m", Offset{2}, Offset{9}, {entry}, {{LeaderEpoch{3}, Offset{0}, {NodeId{1}}}},
+                          "p", {writer}};
   EXPECT_EQ(testing::to_hex(encode(manifest)),
-            "454c4f4754010000b39e2a57000000000000000000000000000000000000007200016d000000000000000200000000000000"
+            "454c4f4754010000dc3dd1b100000000000000000000000000000000000000a500016d000000000000000200000000000000"
             "090000000100016f000000000000000001000000000000000900000000000001f400000000000000c80000005a0000000000"
-            "0003e80000000000000046000000000000004d000000010000000300000000000000000000000100000001000170");
+            "0003e80000000000000046000000000000004d00000001000000030000000000000000000000010000000100017000000001"
+            "0000000000000005000600000000000000010000000000000008000000000000004c00000002000000000000002801");
   EXPECT_EQ(decode_manifest(encode(manifest), "m")->entries, manifest.entries);
 
   const TierRecord record{{Uuid{std::byte{7}}, PartitionIndex{3}}, successor({"f/"}, manifest, LeaderEpoch{4})};
@@ -85,6 +89,30 @@ TEST(TierFormats, KeepTheirBytes) {
             "010002662f00000000000000000100016d000000000000000200000000000000090000000400000000000001f40000000000"
             "0000c8000000000000004d0000000000000001000000000000000900000000000001f4000000000000004d");
   EXPECT_EQ(decode_metadata(stored.key, *stored.value), MetadataRecord{record});
+}
+
+TEST(TierFormats, ABackupKeepsItsBytes) {
+  const Generation generation{"g", LeaderEpoch{2}, {"b"}, {"o"}, "s"};
+  const Backup backup{"k",
+                      WallMillis{77},
+                      "c",
+                      {NodeId{1}},
+                      LeaderEpoch{3},
+                      {{WallMillis{10}, WallMillis{20}}},
+                      generation,
+                      {{{std::byte{1}}, {std::byte{2}}}}};
+  EXPECT_EQ(testing::to_hex(encode(backup)),
+            "454c4f474201000095680728000000000000000000000000000000000000005400016b000000000000004d00016300000001"
+            "000000010000000300000001000000000000000a000000000000001400016700000002000000010001620000000100016f00"
+            "01730000000100000001010000000102");
+  EXPECT_EQ(encode(*decode_backup(encode(backup), "k")), encode(backup));
+  EXPECT_EQ(backup_key("g", {Offset{9}, LeaderEpoch{3}}, WallMillis{77}, std::uint64_t{0xab} << 32),
+            "g/backups/0000000000000009-3-00000000000077-000000ab.backup");
+
+  const EncodedMetadata record = encode(generation);
+  EXPECT_EQ(testing::to_hex(record.key), "010a");
+  EXPECT_EQ(testing::to_hex(*record.value), "0100016700000002000000010001620000000100016f000173");
+  EXPECT_EQ(decode_generation(*record.value), generation);
 }
 
 TEST(TierGarbage, IsOnlyWhatNoManifestWillEverName) {

@@ -1,0 +1,80 @@
+// The steps of an upload that read and write manifests and pages, and go on where the bucket has lost one.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "cloud-broker/tier/drivers/upload.h"
+#include "common/base/log.h"
+
+namespace edgelog::broker::tier {
+
+// NOLINTNEXTLINE(misc-no-recursion): each call comes from the bucket's completion, not from the one before.
+void Upload::load(const std::string& key, Bucket::Done<Manifest> done, int attempt) {
+  get_manifest(environment_.bucket, key, [self = shared_from_this(), key, done, attempt](Result<Manifest> loaded) {
+    if (loaded) return done(std::move(loaded));
+    if (!is_damage(loaded.error())) return self->fail(std::move(loaded).error());
+    attempt < damage_confirmations ? self->load(key, done, attempt + 1) : done(std::move(loaded));
+  });
+}
+
+// The manifest is read from the bucket each time, so a broker with another bucket than its predecessor adds nothing.
+// A manifest counts as lost only in a bucket that has other objects of its folder.
+void Upload::load_latest() {
+  load(order_.latest.manifest, [self = shared_from_this()](Result<Manifest> latest) {
+    if (latest) {
+      self->manifest_ = std::move(*latest);
+      return self->expire();
+    }
+    const std::string& key = self->order_.latest.manifest;
+    const std::string folder = key.substr(0, key.rfind('/') + 1);
+    self->environment_.bucket.list(folder, "", [self, folder, damage = latest.error()](const Result<Listing>& listing) {
+      if (!listing) return self->fail(listing.error());
+      if (!listing->keys.empty()) return self->replace_lost(damage);
+      self->fail({Code::not_found,
+                  fmt::format("{} has nothing below {}. Correct `url` under [remote], or put the objects back. If they "
+                              "are lost, turn the topic's tiering off with remote.log.delete.on.disable=true, and on "
+                              "again",
+                              self->environment_.bucket.name(), folder)});
+    });
+  });
+}
+
+// What this broker still has is uploaded again. The scrub names the rest.
+void Upload::replace_lost(const Error& damage) {
+  const Partition* const log = partition();
+  if (log == nullptr) return;
+  const Tier& lost = order_.latest;
+  const Tier* const committed = environment_.tier(order_.partition);
+  if (committed == nullptr || committed->manifest != lost.manifest)
+    return fail({Code::closed, "another upload was committed meanwhile"});
+  const Offset end = agreed_end(lost, log->epochs());
+  if (log->last_stable() < end) return fail(damage);
+  const Offset kept_from = std::min(log->local_start(), end);
+  LOG(error, "{}: the bucket has lost the manifest, so the records from offset {} are uploaded again: {}",
+      environment_.name(order_.partition), kept_from.value(), damage.what);
+  manifest_ = stand_in(lost, kept_from);
+  lost_pages_.insert(lost.manifest);
+  order_.task = Task::rebuild;
+  expire();
+}
+
+// A page that is lost stays in the manifest until retention takes it.
+void Upload::open(std::size_t page) {
+  load(manifest_.entries[page].key, [self = shared_from_this(), page](const Result<Manifest>& listed) {
+    if (listed)
+      open_page(self->manifest_, page, *listed);
+    else
+      self->lost_pages_.insert(self->manifest_.entries[page].key);
+    self->reshaped_ = self->reshaped_ || (listed && page == 0);
+    self->expire();
+  });
+}
+
+void Upload::put_twice(const Manifest& manifest, std::function<void()> then) {
+  put(spare_key(manifest.key), encode(manifest),
+      [self = shared_from_this(), key = manifest.key, bytes = encode(manifest), then = std::move(then)] {
+        self->put(key, bytes, then);
+      });
+}
+
+}  // namespace edgelog::broker::tier

@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+"""What a restore from the bucket makes of transactions and of lost objects, and the ways to reach a bucket.
+
+Transactions  consumers see all of a transaction or nothing, whenever the cluster was lost
+LostObjects   what one partition has lost is named, and the rest is restored
+Tls           an S3 server with a private CA, and a restore that has only flags
+Upgrade       no topic is tiered while a broker runs the released version
+"""
+import collections
+import contextlib
+import itertools
+import re
+import select
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import buckets
+import harness
+from harness import wait_until
+
+# isort: split
+from brokers import Brokers
+from confluent_kafka import Consumer, Producer, TopicPartition
+from procs import get
+from tiered import PATIENCE, TIERED, Base, OneBroker, keys_in, remote_flags
+from upgrading import build_release
+
+
+class Transactions(OneBroker):
+    def setUp(self):
+        super().setUp()
+        self.create('copies', 2, *TIERED)
+        self.create('states', 1, 'cleanup.policy=compact')
+
+    def producer(self, name):
+        producer = Producer({'bootstrap.servers': self.bootstrap, 'transactional.id': name, 'log_level': 0,
+                             'transaction.timeout.ms': 600_000, 'retry.backoff.ms': 10})
+        producer.init_transactions(PATIENCE)
+        return producer
+
+    def consumer(self, group, address):
+        return contextlib.closing(Consumer({'bootstrap.servers': address, 'group.id': group, 'log_level': 0}))
+
+    def transact(self, producer, key, places, group=None, commit=True):
+        producer.begin_transaction()
+        for topic, partition in places:
+            producer.produce(topic, b'x', str(key), partition=partition)
+        if group:
+            producer.send_offsets_to_transaction([TopicPartition('history', 0, key)], group, PATIENCE)
+        self.assertEqual(producer.flush(PATIENCE), 0)
+        (producer.commit_transaction if commit else producer.abort_transaction)(PATIENCE)
+
+    def rehearse(self, name):
+        """The report; empty if the original has moved on meanwhile."""
+        shutil.rmtree(self.folder / name, ignore_errors=True)
+        done = self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'root', '--data', self.folder / name)
+        self.assertTrue(done.returncode == 0 or re.search('run the restore again|no backup', done.stderr), done.stderr)
+        return done.stdout
+
+    def test_a_transaction_that_one_partition_lacks_is_aborted_everywhere(self):
+        everywhere = [('history', 0), ('copies', 0), ('states', 0)]
+        teller, clerk, blocker = map(self.producer, ('teller', 'clerk', 'blocker'))
+        with self.consumer('billing', self.bootstrap) as consumer:
+            group = consumer.consumer_group_metadata()
+            self.transact(teller, 1, everywhere, group)
+            self.await_backup_of(2)
+            blocker.begin_transaction()
+            blocker.produce('copies', b'x', '0', partition=0)  # Nothing behind it is uploaded.
+            self.assertEqual(blocker.flush(PATIENCE), 0)
+            self.transact(teller, 2, everywhere, group)
+            self.transact(teller, 3, everywhere, commit=False)
+            self.transact(clerk, 100, [('history', 0), ('copies', 1)])
+            self.transact(teller, 4, [('history', 0)], group)
+        expected = r'were aborted.*\n  teller: 2 commits from \S+ on, in (\S+ from offset \d+(, |\n)){3}(?!  |These)'
+        wait_until(lambda: re.search(expected, report := self.rehearse('restored')) and 'clerk' not in report,
+                   'only the two commits of teller are aborted', PATIENCE)
+
+        restored = self.launch('restored')
+        self.write(restored, [7])
+        self.assertEqual(keys_in(restored.address, 'history'), {0: [1, 100, 7]})
+        self.assertEqual(keys_in(restored.address, 'copies'), {0: [1], 1: [100]})
+        self.assertEqual(keys_in(restored.address, 'states'), {0: [1]})
+        with self.consumer('billing', restored.address) as consumer:
+            self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
+
+    def test_busy_producers_leave_no_part_of_a_transaction(self):
+        places, stopping = [('history', 0), ('copies', 0), ('copies', 1)], threading.Event()
+
+        def work(name, keys):
+            producer = self.producer(name)
+            for key in itertools.takewhile(lambda _: not stopping.is_set(), keys):
+                self.transact(producer, key, places, commit=key % 5 != 0)
+        with ThreadPoolExecutor(2) as threads:
+            working = [threads.submit(work, f'writer-{first}', itertools.count(first, 2)) for first in (1, 2)]
+            try:
+                for name in ('first', 'second'):
+                    wait_until(lambda name=name: re.search(r'writer-\d: \d+ commit', self.rehearse(name)),
+                               'a restore finds a torn transaction', PATIENCE)
+                    time.sleep(1.3)
+            finally:
+                stopping.set()
+            for each in working:
+                each.result()
+        for name in ('first', 'second'):
+            restored = self.launch(name)
+            found = [keys_in(restored.address, topic).get(partition, []) for topic, partition in places]
+            self.assertEqual(set(collections.Counter(itertools.chain(*found)).values()) - {len(places)}, set())
+            self.assertFalse([key for key in found[0] if key % 5 == 0])
+            restored.stop()
+        self.assertTrue(found[0])
+
+
+class LostObjects(OneBroker):
+    def test_a_lost_manifest_costs_only_its_partition(self):
+        self.create('other', 1, *TIERED)
+        self.write(self.original, range(3), 'other')
+        wait_until(lambda: self.objects('.manifest'), 'the first topic is uploaded', PATIENCE)
+        folder = self.objects('.manifest').pop().parent
+        self.write(self.original, range(5))
+        self.await_backup_of(5)
+        self.original.stop()
+        for path in self.objects('.manifest'):
+            path.write_bytes(b'damaged')
+        self.assertNotIn('without their manifest', self.restore('whole', self.bucket))
+
+        for path in folder.glob('*.spare'):
+            path.unlink()
+        self.assertRegex(self.restore('restored', self.bucket), r'without their manifest.*\n  other-0: below offset 3, since')
+        restored = self.launch('restored')
+        self.assertEqual(keys_in(restored.address, 'history'), {0: [*range(5)]})
+
+
+class Tls(OneBroker):
+    def setUp(self):
+        harness.TestCase.setUp(self)
+        self.store, self.ca = self.enterContext(buckets.Garage(self.folder)), self.folder / 'ca.pem'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj',
+                        '/CN=bucket', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', self.folder / 'key.pem', '-out',
+                        self.ca], capture_output=True, check=True)
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(self.ca, self.folder / 'key.pem')
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        threading.Thread(target=self.accept, args=(listener,), daemon=True).start()
+        self.remote = {**self.store.settings('log'), 'endpoint': f'https://127.0.0.1:{listener.getsockname()[1]}'}
+        self.bucket = self.remote['url']
+
+    def accept(self, listener):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.relay, args=(listener.accept()[0],), daemon=True).start()
+
+    def relay(self, plain):
+        with (contextlib.suppress(OSError), self.context.wrap_socket(plain, server_side=True) as client,
+              socket.create_connection(('127.0.0.1', self.store.port)) as server):
+            while True:
+                source = client if client.pending() else select.select([client, server], [], [])[0][0]
+                if not (piece := source.recv(1 << 16)):
+                    return
+                (server if source is client else client).sendall(piece)
+
+    def test_a_private_ca_is_needed_and_is_enough(self):
+        refused = self.call('edgelog-broker', '--check-config', '--data', self.folder / 'x', *remote_flags(self.remote))
+        self.assertRegex(refused.stderr, r'certificate.*ca_file')
+        trusted = {**self.remote, 'ca_file': self.ca}
+        self.original = self.launch('original', trusted)
+        self.bootstrap = self.original.address
+        self.create('history', 1, *TIERED)
+        self.write(self.original, range(100))
+        flags = [flag.replace('--remote-', '--') for flag in remote_flags(trusted) if not flag.startswith('--remote-url')]
+        self.await_backup_of(100, *flags)
+        self.original.stop()
+
+        unknown = self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'x', *flags, '--generation', 'none')
+        generation = re.search(r'--generation: (\S+) \(cluster', unknown.stderr)[1]
+        self.restore('restored', self.bucket, *flags, '--generation', generation, '--take-over')
+        self.assertEqual(keys_in(self.launch('restored', trusted).address, 'history'), {0: [*range(100)]})
+
+
+class Upgrade(Base):
+    def switch(self, index, programs, *flags):
+        process = self.cluster.processes[index]
+        process.stop()
+        process.command = [str(programs / 'edgelog-broker'), *self.arguments[index], *flags]
+        return process.start()
+
+    def test_history_moves_once_the_last_broker_is_upgraded(self):
+        released = self.args.old or build_release() or self.skipTest('needs the release in git, or --old')
+        self.cluster = Brokers(released, self.folder, self.folder / 'logs', 28_492)
+        self.addCleanup(self.cluster.stop)
+        self.bootstrap = self.cluster.start().bootstrap
+        self.arguments = [process.command[1:] for process in self.cluster.processes]
+        self.create('history', 1, *TIERED)  # The release accepts and ignores that.
+        subprocess.run(['kcat', '-b', self.bootstrap, '-P', '-t', 'history', '-K:'], input=b'1:a\n2:b\n', check=True)
+        bucket = self.folder / 'bucket'
+        remote = f'--remote-url={bucket}', '--remote-upload-interval=1s'
+        for index in (0, 1):
+            self.switch(index, self.bin, *remote)
+            self.cluster.await_ready(index)
+
+        def is_named():
+            if any('history is not tiered yet: broker 3' in get(f'{admin}/readyz')[1] for admin in self.cluster.admins()):
+                return True
+            self.switch(2, released)  # Only an upgraded controller can say so.
+            self.cluster.await_ready(2)
+            return False
+        harness.until(is_named, '/readyz names the old broker', PATIENCE, 2)
+        self.assertFalse(list(bucket.glob('*/data')))
+
+        self.switch(2, self.bin, *remote)
+        wait_until(lambda: list(bucket.glob('*/data/*/*.batches')), 'the records are uploaded', PATIENCE)
+        self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [1, 2]})
+        wait_until(lambda: 'tiered' in (self.cluster.directory(2) / 'meta').read_text(), 'the feature is stored', PATIENCE)
+        self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main(lambda parser: parser.add_argument('--old', type=Path, help='the released programs; built if absent')))
