@@ -46,7 +46,8 @@ class Filters(LakeTest):
             for condition, column, holds in conditions()
         }
         query = ' UNION ALL '.join(
-            f'SELECT {number} AS question, kafka_offset FROM {{table}} WHERE {condition}' for number, condition in enumerate(expected)
+            f'SELECT {number} AS question, kafka_offset FROM {{table}} WHERE {condition}'
+            for number, condition in enumerate(expected)
         )
         answers = {'DuckDB': lake_readers.duckdb_rows(place, query)}
         if spark:

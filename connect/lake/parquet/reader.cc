@@ -3,6 +3,7 @@
 #include <zstd.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "connect/lake/parquet/encodings.h"
 #include "connect/lake/parquet/format.h"
@@ -24,6 +25,12 @@ struct Page {
   std::string body;
 };
 
+// Making a context takes longer than unpacking a small page.
+ZSTD_DCtx* decompressor() {
+  thread_local const std::unique_ptr<ZSTD_DCtx, std::size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(), ZSTD_freeDCtx);
+  return context.get();
+}
+
 Page take_page(Cursor& from, std::size_t bytes_max) {
   Page page;
   std::uint64_t plain_size = 0, packed_size = 0;
@@ -42,7 +49,8 @@ Page take_page(Cursor& from, std::size_t bytes_max) {
                    ZSTD_getFrameContentSize(packed.data(), packed.size()) == plain_size))
     return {};
   page.body.resize(plain_size);
-  from.expect(ZSTD_decompress(page.body.data(), plain_size, packed.data(), packed.size()) == plain_size);
+  from.expect(ZSTD_decompressDCtx(decompressor(), page.body.data(), plain_size, packed.data(), packed.size()) ==
+              plain_size);
   return page;
 }
 

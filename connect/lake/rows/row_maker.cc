@@ -116,7 +116,8 @@ void RowMaker::add_fields(Schema& schema, Rows& rows) {
   const auto index_from = [&](std::size_t first) {
     last_use_.resize(schema.field_count());
     for (std::size_t i = first; i < fields_.size(); ++i) {
-      const auto index = indexes_[i] = schema.index_of(fields_[i].name);
+      // Most records have their fields in the order of the record before.
+      const auto index = indexes_[i] = schema.index_of(fields_[i].name, indexes_[i].value_or(0));
       if (index) last_use_[*index] = i;
     }
   };

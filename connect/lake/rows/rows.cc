@@ -1,11 +1,16 @@
 #include "connect/lake/rows/rows.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace edgelog::lake {
 namespace {
 
 constexpr std::uint32_t dropped = UINT32_MAX;
+
+std::uint32_t short_hash(std::string_view text) {
+  return static_cast<std::uint32_t>(std::hash<std::string_view>{}(text));
+}
 
 void rearrange_full(Cells& cells, std::span<const std::uint32_t> order) {
   std::vector<std::int64_t> values(order.size());
@@ -28,30 +33,40 @@ void rearrange_sparse(Cells& cells, const std::vector<std::uint32_t>& new_row) {
 
 }  // namespace
 
-std::size_t Dictionary::slot_of(std::string_view text) const {
+std::size_t Dictionary::slot_of(std::string_view text, std::uint32_t hash) const {
   const std::size_t mask = slots_.size() - 1;
-  std::size_t slot = std::hash<std::string_view>{}(text)&mask;
-  while (slots_[slot] != 0 && at(slots_[slot] - 1) != text) slot = (slot + 1) & mask;
+  std::size_t slot = hash & mask;
+  while (slots_[slot].number != 0 && (slots_[slot].hash != hash || at(slots_[slot].number - 1) != text))
+    slot = (slot + 1) & mask;
   return slot;
 }
 
+void Dictionary::grow() {
+  const std::size_t mask = std::max<std::size_t>(8, 2 * slots_.size()) - 1;
+  for (const Slot& entry : std::exchange(slots_, std::vector<Slot>(mask + 1))) {
+    if (entry.number == 0) continue;
+    std::size_t slot = entry.hash & mask;
+    while (slots_[slot].number != 0) slot = (slot + 1) & mask;
+    slots_[slot] = entry;
+  }
+}
+
 std::optional<std::uint32_t> Dictionary::find(std::string_view text) const {
-  const std::uint32_t entry = slots_.empty() ? 0 : slots_[slot_of(text)];
-  return entry == 0 ? std::nullopt : std::optional(entry - 1);
+  const std::uint32_t number = slots_.empty() ? 0 : slots_[slot_of(text, short_hash(text))].number;
+  return number == 0 ? std::nullopt : std::optional(number - 1);
 }
 
 std::uint32_t Dictionary::add(std::string_view text) {
-  if (2 * size() >= slots_.size()) {
-    slots_.assign(std::max<std::size_t>(8, 2 * slots_.size()), 0);
-    for (std::uint32_t index = 0; index < size(); ++index) slots_[slot_of(at(index))] = index + 1;
-  }
-  std::uint32_t& entry = slots_[slot_of(text)];
-  if (entry == 0) {
+  if (has_at(last_added_, text)) return last_added_;
+  if (2 * size() >= slots_.size()) grow();
+  const std::uint32_t hash = short_hash(text);
+  Slot& slot = slots_[slot_of(text, hash)];
+  if (slot.number == 0) {
     bytes_.append(text);
     starts_.push_back(static_cast<std::uint32_t>(bytes_.size()));
-    entry = static_cast<std::uint32_t>(size());
+    slot = {hash, static_cast<std::uint32_t>(size())};
   }
-  return entry - 1;
+  return last_added_ = slot.number - 1;
 }
 
 std::size_t Cells::first_from(std::size_t row) const {

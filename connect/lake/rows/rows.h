@@ -35,15 +35,23 @@ class Dictionary {
   std::string_view at(std::size_t index) const {
     return {bytes_.data() + starts_[index], starts_[index + 1] - starts_[index]};
   }
+  bool has_at(std::size_t index, std::string_view text) const { return index < size() && at(index) == text; }
   std::size_t size() const { return starts_.size() - 1; }
-  std::size_t bytes() const { return bytes_.size() + 4 * (starts_.size() + slots_.size()); }
+  std::size_t bytes() const { return bytes_.size() + 4 * starts_.size() + sizeof(Slot) * slots_.size(); }
 
  private:
-  std::size_t slot_of(std::string_view text) const;
+  // With the hash at hand, neither a search nor growing the table reads other texts, which would miss the cache.
+  struct Slot {
+    std::uint32_t hash = 0;
+    std::uint32_t number = 0;  // The index plus one, or 0 in a free slot.
+  };
+  std::size_t slot_of(std::string_view text, std::uint32_t hash) const;
+  void grow();
 
   std::string bytes_;
   std::vector<std::uint32_t> starts_{0};
-  std::vector<std::uint32_t> slots_;  // An open hash table of index + 1. Its size is a power of two.
+  std::vector<Slot> slots_;  // An open hash table. Its size is a power of two.
+  std::uint32_t last_added_ = 0;
 };
 
 struct Cells {

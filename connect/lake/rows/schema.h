@@ -29,8 +29,10 @@ class Schema {
   // The fields whose declared type came too late.
   const std::vector<std::string>& undeclared() const { return undeclared_; }
 
-  // Only fields that have a column, or are declared, have an index.
-  std::optional<std::uint32_t> index_of(std::string_view name) const { return names_.find(name); }
+  // Only fields that have a column, or are declared, have an index. A right `guess` saves the search.
+  std::optional<std::uint32_t> index_of(std::string_view name, std::uint32_t guess = 0) const {
+    return names_.has_at(guess, name) ? guess : names_.find(name);
+  }
   const Field& field(std::uint32_t index) const { return fields_[index]; }
   std::size_t field_count() const { return fields_.size(); }
 

@@ -1,6 +1,7 @@
 #include "connect/lake/writer/lake.h"
 
 #include <fmt/format.h>
+#include <malloc.h>
 
 #include <algorithm>
 
@@ -72,6 +73,12 @@ class Lake {
   rdkafka::Positions stored_;  // The last that is known of each partition, also while its table is closed.
   std::vector<rdkafka::Record> records_;
 };
+
+// Each commit frees the memory that the next rows need. By default, glibc returns it to the kernel in between.
+void keep_freed_memory() {
+  ::mallopt(M_TRIM_THRESHOLD, 2 * waiting_bytes_max);
+  ::mallopt(M_MMAP_THRESHOLD, 8 << 20);
+}
 
 // While the group is rebalancing, the writer of before goes on.
 void Lake::keep_membership(Duration wait) {
@@ -272,6 +279,7 @@ Status run_lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, r
   if (!reader) return reader.error();
   auto log = SideReader::open(kafka, stop);
   if (!log) return log.error();
+  keep_freed_memory();
   Lake lake(settings, kafka, **bucket, member, **reader, *log, report, stop);
   while (!stop) {
     for (const Status& usable : {member.usable(), (*reader)->usable(), log->usable()}) TRY(usable);
