@@ -3,6 +3,7 @@ import ipaddress
 import json
 import os
 import pwd
+import re
 import shutil
 import socket
 import subprocess
@@ -11,6 +12,7 @@ import time
 import tomllib
 import urllib.error
 import urllib.request
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -120,7 +122,14 @@ def reasons_in(answer: str) -> str:
     try:
         return ' '.join(json.loads(answer)['reasons'].values())
     except (ValueError, KeyError, TypeError, AttributeError):
-        return answer.strip()
+        return 'another program answers on its port.' if answer.lstrip().startswith('<') else answer.strip()
+
+
+def port_holder(port: int) -> str:
+    """Names the program that listens there. Empty if there is none, or if ss is not installed."""
+    listed = run('ss', '-Hltnp', f'sport = :{port}') if shutil.which('ss') else ''
+    found = re.search(r'"([^"]+)",pid=(\d+)', listed)
+    return f'{found[1]} (process {found[2]})' if found else ''
 
 
 def readiness(admin: str) -> tuple[bool, str]:
@@ -135,8 +144,9 @@ def readiness(admin: str) -> tuple[bool, str]:
 
 
 class Service:
-    def __init__(self, name: str) -> None:
-        self.name, self.unit = name, f'edgelog-{name}.service'
+    def __init__(self, name: str, ports: Sequence[int] = ()) -> None:
+        """`ports` is for a program whose log does not say which of its ports is in use."""
+        self.name, self.unit, self.ports = name, f'edgelog-{name}.service', ports
 
     def show(self, what: str) -> str:
         return run('systemctl', 'show', '--value', '--property', what, self.unit).strip()
@@ -166,7 +176,10 @@ class Service:
         follows each reason that it gives."""
         if self.show('UnitFileState') != 'enabled':
             run('systemctl', 'enable', self.unit)
-        run('systemctl', 'start', self.unit)
+        try:
+            run('systemctl', 'start', self.unit)
+        except Trouble as refusal:
+            raise self.failure('does not start:' if self.log().strip() else f'does not start: {refusal}') from None
         restarts, last, told = self.show('NRestarts'), '', ''
         changed = reported = time.monotonic()
         while admin and not (state := readiness(admin))[0]:
@@ -174,7 +187,7 @@ class Service:
             if state[1] != last:
                 last, changed = state[1], now
             if self.show('ActiveState') == 'failed' or self.show('NRestarts') != restarts or now > changed + READY_SECONDS:
-                raise Trouble(f'{self.unit} is not ready: {last} {hint}\n{self.log()}Correct that and run this command again.')
+                raise self.failure(f'is not ready: {last} {hint}')
             if now > reported + REPORT_SECONDS * (6 if last == told else 1):
                 say(f'  {self.name}: still waiting' if last == told else f'  {self.name}: {last} {hint}'.rstrip())
                 reported, told = now, last
@@ -185,7 +198,19 @@ class Service:
         restarts = self.show('NRestarts')
         time.sleep(STEADY_SECONDS)
         if self.show('ActiveState') != 'active' or self.show('NRestarts') != restarts:
-            raise Trouble(f'{self.unit} does not stay up:\n{self.log()}Correct that and run this command again.')
+            raise self.failure('does not stay up:')
+
+    def taken_ports(self, more: Sequence[int] = ()) -> str:
+        """A line for each of its ports on which another program listens."""
+        own = f'(process {self.show("MainPID")})'
+        return ''.join(f'Port {port} belongs to another program: {holder}.\n' for port in sorted({*self.ports, *more})
+                       if (holder := port_holder(port)) and not holder.endswith(own))
+
+    def failure(self, what: str) -> Trouble:
+        log = self.log()
+        named = [int(port) for port in re.findall(r':(\d+)\b[^:\n]*: Address already in use', log)]
+        cause = self.taken_ports(named) if 'Address already in use' in log else ''
+        return Trouble(f'{self.unit} {what}\n{log}{cause}Correct that and run this command again.')
 
     def log(self) -> str:
         return run('journalctl', '--unit', self.unit, '--lines', '10', '--output', 'cat', '--no-pager')

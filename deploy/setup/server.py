@@ -19,6 +19,7 @@ from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
 ENROL = Path('/var/lib/edgelog-enrol')
+MOSQUITTO = Path('/var/lib/edgelog-mosquitto')
 BROKER_DATA = Path('/var/lib/edgelog-broker')
 EARLIER_MOSQUITTO = ETC / 'mosquitto'  # of deploy/mosquitto.py
 BROKER, GATEWAY, CLIENT = ETC / 'broker.toml', ETC / 'gateway.toml', ETC / 'client.toml'
@@ -72,7 +73,7 @@ def make_directories() -> None:
     for name in ('broker', 'gateway', 'console', 'watch'):
         machine.directory(ETC / name, 'root', Service(name).group(), 0o750)
     machine.directory(ENROL, 'edgelog-enrol', 'edgelog-enrol', 0o700)
-    machine.directory(Path('/var/lib/edgelog-mosquitto'), 'edgelog-enrol', 'edgelog-mosquitto', 0o2750)
+    machine.directory(MOSQUITTO, 'edgelog-enrol', 'edgelog-mosquitto', 0o2750)
 
 
 def create_private(path: Path, text: str) -> None:
@@ -95,6 +96,12 @@ def site_addresses() -> tuple[str, str]:
     return service, max(own, key=lambda fact: int(fact['at'][0]))['mqtt'][0] if own else ''
 
 
+def mqtt_service() -> Service:
+    conf = MOSQUITTO / 'mosquitto.conf'
+    listeners = re.findall(r'^\s*listener\s+(\d+)', conf.read_text() if conf.exists() else '', re.M)
+    return Service('mqtt', [int(port) for port in listeners])
+
+
 def make_site_ca(host: str, names: list[str]) -> None:
     """Where setup has run before, sites keep a name that `edgelog-enrol init` has given them since."""
     earlier = (EARLIER_MOSQUITTO / 'mosquitto.conf').exists() and not (ENROL / 'server').exists()
@@ -105,7 +112,12 @@ def make_site_ca(host: str, names: list[str]) -> None:
     given = site_addresses()[0].rpartition(':')[0].strip('[]')
     if given not in ('', host, former_host(host)) and has_our_logins():
         host, names = given, [host, *names]
-    run('edgelog-enrol', 'init', host, *names_flag(names), *(['--import', str(EARLIER_MOSQUITTO)] if earlier else []))
+    try:
+        run('edgelog-enrol', 'init', host, *names_flag(names), *(['--import', str(EARLIER_MOSQUITTO)] if earlier else []))
+    except Trouble as refusal:  # it takes whatever listens on Mosquitto's ports for Mosquitto
+        mqtt = mqtt_service()
+        taken = '' if earlier or mqtt.show('ActiveState') == 'active' else mqtt.taken_ports()
+        raise Trouble(f'{refusal}\n{taken}'.rstrip()) from None
 
 
 def join(code: str, host: str, names: list[str]) -> Place:
@@ -264,8 +276,9 @@ def retire_earlier_mosquitto() -> None:
 
 def start_site_services() -> None:
     retire_earlier_mosquitto()
-    Service('mqtt').start()
-    Service('mqtt').check_steady()
+    mqtt = mqtt_service()
+    mqtt.start()
+    mqtt.check_steady()
     Service('enrol').start(ADMINS['enrol'])
 
 

@@ -96,6 +96,19 @@ class Setup(harness.TestCase):
             server.check_cluster_port(joiner)  # that broker is down, which its /readyz will tell
         self.assertEqual(machine.reasons_in('{"ready":false,"reasons":{"cluster":"No leader."}}'), 'No leader.')
 
+    def test_a_port_that_another_program_has_is_named_with_that_program(self):
+        taken = self.enterContext(socket.create_server(('127.0.0.1', 0))).getsockname()[1]
+        for ports, line in (([harness.free_port(), taken], 'Error'), ([], f'listen on 127.0.0.1:{taken} (console)')):
+            def answer(*command, line=line):
+                if command[:2] == ('systemctl', 'start'):
+                    raise machine.Trouble('Job failed')
+                listed = f'LISTEN 0 5 127.0.0.1:{taken} *:* users:(("nginx",pid=77,fd=3))' * (f':{taken}' in command[-1])
+                return {'journalctl': f'{line}: Address already in use\n', 'systemctl': '0', 'ss': listed}[command[0]]
+            with mock.patch.object(machine, 'run', answer), mock.patch('shutil.which'):
+                self.assertRaisesRegex(machine.Trouble, rf'in use\nPort {taken} belongs to another program: nginx \(process 77',
+                                       machine.Service('mqtt', ports).start)
+        self.assertIn('another program', machine.reasons_in('<!DOCTYPE HTML>'))
+
     def test_a_purge_that_took_the_ca_is_noticed(self):
         server.BROKER.unlink()
         self.assertFalse(server.has_lost_kafka_ca())
