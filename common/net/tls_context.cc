@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cstring>
 #include <span>
 
 #include "common/base/assert.h"
@@ -86,7 +87,10 @@ std::string load_files(SSL_CTX* context, const TlsOptions& options, TlsSide side
   if (options.certificate_file.empty() != options.key_file.empty())
     return "certificate_file and key_file: expected both or none";
   const auto unreadable = [](const std::string& what, const std::string& file, const std::string& expected) {
-    return fmt::format("{} {}: {}; expected {} in PEM format", what, file, tls_error(), expected);
+    // Of a file that cannot be opened, only the first error has the cause; the last one says "system lib".
+    const unsigned long first = ERR_peek_error();
+    const std::string cause = ERR_SYSTEM_ERROR(first) ? std::strerror(ERR_GET_REASON(first)) : tls_error();
+    return fmt::format("{} {}: {}; expected {} in PEM format", what, file, cause, expected);
   };
   ERR_clear_error();
   if (options.ca_file.empty() ? side == TlsSide::client && SSL_CTX_set_default_verify_paths(context) != 1

@@ -71,7 +71,8 @@ std::string handshake_trouble(const ssl_st* session, const std::string& host, co
   if (alert < 0 || alert > UINT8_MAX) return certificate != nullptr ? "" : std::string(server_without_tls);
   if (options.certificate_file.empty())
     return fmt::format("the server ended the TLS handshake ({}): it may want a client certificate", tls_error());
-  const char* const remedy = alert == SSL_AD_CERTIFICATE_REVOKED   ? "it is revoked: get a new one"
+  const char* const remedy = alert == SSL_AD_CERTIFICATE_REVOKED
+                                 ? "it is revoked: get a new one, for a site with `edgelog agent invite`"
                              : alert == SSL_AD_CERTIFICATE_EXPIRED ? "it has expired: renew it"
                                                                    : "use a certificate that its CA signed";
   return fmt::format("the server does not accept {} ({}): {}", options.certificate_file, tls_error(), remedy);
