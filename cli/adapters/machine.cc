@@ -2,11 +2,15 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <grp.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -37,7 +41,29 @@ bool give_to_sudo_user(int file, const std::string& path) {
   return std::to_string(folder.st_uid) != user || ::fchown(file, folder.st_uid, folder.st_gid) == 0;
 }
 
+// Empty without systemd, without that service, or if it names no user.
+std::string user_of(std::string_view service) {
+  const std::string command = fmt::format("systemctl show --value --property User {} 2>/dev/null", service);
+  FILE* const answer = ::popen(command.c_str(), "re");
+  if (answer == nullptr) return "";
+  std::array<char, 256> line{};
+  const std::string user = std::fgets(line.data(), line.size(), answer) != nullptr ? line.data() : "";
+  ::pclose(answer);
+  return user.substr(0, user.find('\n'));
+}
+
 }  // namespace
+
+Result<std::string> become_user_of(std::string_view service) {
+  const std::string name = ::geteuid() == 0 ? user_of(service) : "";
+  const passwd* const user = name.empty() ? nullptr : ::getpwnam(name.c_str());
+  if (user == nullptr || user->pw_uid == 0) return std::string();
+  const uid_t id = user->pw_uid;
+  const gid_t group = user->pw_gid;
+  if (::initgroups(name.c_str(), group) != 0 || ::setgid(group) != 0 || ::setuid(id) != 0)
+    return system_error("become user", name);
+  return name;
+}
 
 Status create_secret_file(const std::string& path, std::string_view secret) {
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);

@@ -33,10 +33,14 @@ std::map<std::string, std::int64_t> failed_gateways(const std::vector<Agent>& ag
   return silent;
 }
 
+bool any_connected(const std::vector<Agent>& agents) { return std::ranges::any_of(agents, &Agent::connected); }
+
 bool cannot_be_known(const Snapshot& snapshot, const Finding& finding) {
   const std::string& kind = finding.kind;
   if (kind == "unreadable") return false;
   if (!snapshot.unreadable.empty()) return true;
+  if (kind == "no_gateway") return gateways_of(snapshot) == Gateways::unknown && !any_connected(snapshot.agents);
+  if (kind == "gateway") return gateways_of(snapshot) == Gateways::gone;
   if (is_among(kind, {"connector", "query"})) return !snapshot.silent_workers.empty();
   if (is_among(kind, {"disk", "disk_full", "overdue", "group_lag", "group_overtaken"}))
     return !std::ranges::all_of(snapshot.nodes, &Node::online);
@@ -57,7 +61,9 @@ Observation observe(const Snapshot& snapshot) {
   for (const auto& [name, agents] : gateways) seen.findings.push_back({"gateway", name, plural(agents, "agent")});
   const Topic* fleet = find_named(snapshot.topics, uplink::fleet_topic);
   const bool fleet_is_old = fleet != nullptr && fleet->sum(&Partition::offline) > 0;
+  const bool no_gateway = gateways_of(snapshot) == Gateways::gone;
   std::erase_if(seen.findings, [&](const Finding& finding) {
+    if (no_gateway && is_among(finding.kind, {"silent", "gateway"})) return true;
     if (fleet_is_old && is_about_sites(finding.kind)) return true;
     return finding.kind == "silent" && gateways.contains(find_named(snapshot.agents, finding.subject)->report->gateway);
   });

@@ -125,6 +125,10 @@ Status ArchiveWriter::begin() {
   if (!may_replace(path_))
     return Error{Code::exists, path_ + " exists and is not an earlier backup; name another file, or remove it"};
   io::OwnedDescriptor file(::open(partial_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
+  // It is not created: where a disk is not mounted, the backup would lie beside what it is to protect.
+  if (!file && errno == ENOENT)
+    return Error{Code::not_found,
+                 "there is no folder " + std::filesystem::path(path_).parent_path().string() + ": create or mount it"};
   if (!file) return io::system_error("create", partial_);
   if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) return Error{Code::locked, "another backup is writing " + partial_};
   // What an interrupted backup left is used again, unless somebody else could read it.

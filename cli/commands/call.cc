@@ -64,13 +64,13 @@ Status Call::connect(const std::string& topic) {
   const auto timeout = config::parse_duration(text("timeout", "10s"));
   if (!timeout || *timeout < milliseconds(100) || *timeout > seconds(3600))
     return Error{Code::invalid, fmt::format("--timeout: expected 100ms to 1h, got \"{}\"", text("timeout"))};
-  const auto options = cluster_options({text("brokers"), *timeout, text("kafka-config"), true});
+  const ClusterSettings settings{text("brokers"), *timeout, text("kafka-config"), true};
+  const auto options = cluster_options(settings);
   if (!options) return options.error();
   for (const std::string& warning : options->security.warnings) tell("edgelog: " + warning);
   cluster_ = std::make_unique<Cluster>(*options);
   if (const Status reached = cluster_->refresh(topic); !reached)
-    return Error{Code::io, reached.error().what +
-                               " (the address is from --brokers or EDGELOG_BROKERS, the login from --kafka-config)"};
+    return Error{Code::io, fmt::format("{} ({})", reached.error().what, connection_advice(settings))};
   if (!topic.empty()) TRY(cluster_->topic(topic));
   return Ok{};
 }

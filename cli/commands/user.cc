@@ -180,8 +180,8 @@ Status user_password(Call& call) {
   if (!password) return password.error();
   TRY(set_password(call.cluster(), call.words[0], *password));
   if (given)
-    return call.done(fmt::format(
-        "User {} has the password that was already in {}; for a new one, delete that file first", call.words[0], file));
+    return call.done(fmt::format("Set the password of {} to the one in {}; for a random one, delete that file first",
+                                 call.words[0], file));
   return print_outcome(call, "Changed the password of " + call.words[0], *password);
 }
 

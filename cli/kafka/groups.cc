@@ -184,6 +184,7 @@ Status read_groups(Cluster& cluster, std::vector<Group>& groups) {
     for (const auto& row : listed->groups) {
       Group& group = by_name[row.group_id] = {row.group_id, state_of(row.group_state)};
       if (!row.group_type.empty()) group.type = row.group_type;
+      group.of_gateways = row.protocol_type == "edgelog-gateway";
       if (row.group_type == "share") continue;  // has no offsets
       if (const Status described = describe_group(cluster, node, group); !described) status = described;
     }

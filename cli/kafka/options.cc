@@ -15,6 +15,7 @@ namespace edgelog::cli {
 namespace {
 
 constexpr const char* local_login_file = "/etc/edgelog/client.toml";
+constexpr const char* local_broker_file = "/etc/edgelog/broker.toml";
 
 std::string or_environment(const std::string& given, const char* variable) {
   const char* value = std::getenv(variable);
@@ -78,6 +79,21 @@ std::vector<Address> workers_in_use(std::vector<Address> workers, const std::str
            !exists("/etc/systemd/system/multi-user.target.wants/edgelog-" + name + ".service");
   });
   return workers;
+}
+
+std::string connection_advice(const ClusterSettings& settings) {
+  const auto found = find_login_file(settings);
+  const std::string file = found ? *found : "";
+  std::string address = "the address is the default, so give --brokers";
+  if (!settings.brokers.empty())
+    address = "the address is from --brokers";
+  else if (!or_environment("", "EDGELOG_BROKERS").empty())
+    address = "the address is from EDGELOG_BROKERS";
+  else if (!file.empty() && !list_in(file, "brokers").empty())
+    address = "the address is from " + file;
+  if (std::error_code ignored; file == local_login_file && std::filesystem::exists(local_broker_file, ignored))
+    return address + "; if this server's broker is down, `sudo journalctl -u edgelog-broker -n 20` says why";
+  return address + (file.empty() ? "; for TLS and a login, give --kafka-config" : "; the login is from " + file);
 }
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings) {

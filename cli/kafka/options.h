@@ -13,6 +13,8 @@ struct ClusterSettings {
 };
 
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings);
+// For a broker that cannot be reached: where its address and the login came from, and where to look next.
+std::string connection_advice(const ClusterSettings& settings);
 
 // `workers` in the file that has the login, where `edgelog setup` registers those of its machine.
 Result<std::vector<Address>> registered_workers(const ClusterSettings& settings);

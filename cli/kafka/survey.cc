@@ -36,6 +36,8 @@ Result<Snapshot> Survey::take() {
   if (parts_.groups)
     if (const Status read = read_groups(cluster_, snapshot.groups); !read)
       snapshot.unreadable.push_back("consumer groups: " + read.error().what);
+  snapshot.had_gateways = had_gateways_;
+  had_gateways_ = had_gateways_ || std::ranges::any_of(snapshot.groups, &Group::of_gateways);
   snapshot.at_ms = io::wall_now().value();
   add_offsets(cluster_, snapshot.topics);
   lag_.measure(snapshot.groups, snapshot.topics, snapshot.at_ms);

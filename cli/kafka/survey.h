@@ -32,6 +32,7 @@ class Survey {
 
   Cluster& cluster_;
   const SurveyParts parts_;
+  bool had_gateways_ = false;
   Progress progress_;
   Reader reader_{cluster_};
   LagMeter lag_{cluster_};

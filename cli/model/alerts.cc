@@ -20,6 +20,9 @@ struct Rule {
 constexpr Rule critical_rules[] = {
     {"log_down", "The log does not answer", "", "",
      "Start the brokers, or correct the address or login that is used for them. Sites keep their events."},
+    {"no_gateway", "No gateway carries events to the log", "", "",
+     "Start edgelog-gateway and edgelog-mqtt; if both run, the gateway's /readyz names the cause. "
+     "Sites keep their events meanwhile."},
     {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
      "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
     {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
@@ -33,7 +36,7 @@ constexpr Rule critical_rules[] = {
     {"blocked", "{} blocked", "agent", "agents?show=attention",
      "Check that the topic exists and is in the gateway's `topics`; the gateway's log names the cause."},
     {"unwell", "Trouble at {}", "agent", "agents?show=attention",
-     "The site names the cause. `edgelog agent logs` shows its recent log."},
+     "The site names the cause. Its journal has more, or `edgelog agent logs NAME` if it is managed."},
     {"twin", "Two machines use the name of {}", "agent", "agents?show=attention",
      "An enrolled image was cloned. Stop the copy, empty its data folder and enrol it under a name of its own."},
     {"lost_events", "Events lost in the last 24 h", "", "losses?show=lost",
@@ -44,9 +47,9 @@ constexpr Rule critical_rules[] = {
 constexpr Rule warning_rules[] = {
     {"unreadable", "Figures are incomplete", "", "", "Check the brokers."},
     {"offline", "{} offline", "agent", "agents?show=offline",
-     "Check the site's link and power. `edgelog agent forget` removes a site that has closed."},
+     "Check the site's link and power, and whether it was revoked. `edgelog agent forget` removes a closed site."},
     {"silent", "No heartbeat from {}", "agent", "agents?show=offline",
-     "Check the gateways and their MQTT server, and this machine's clock."},
+     "Check the site's link and any firewall on it, the gateways and their MQTT server, and this machine's clock."},
     {"site_silent", "No events from the devices of {}", "site", "devices?show=site_silent",
      "The agent is well, but all its devices fell silent together. Check their hub or their MQTT server."},
     {"devices", "Too many devices at {}", "site", "devices",
@@ -54,7 +57,7 @@ constexpr Rule warning_rules[] = {
     {"watch", "Alerts or devices are not watched", "", "",
      "See the log of `edgelog watch`. `edgelog alert test` tries the destinations of alerts."},
     {"catching_up", "Backlog at {}", "agent", "agents?show=backlog",
-     "If it does not drain, the site's link is too slow for its events."},
+     "If it does not drain and no other alert says why, the site's link is too slow for its events."},
     {"order", "New settings failed at {}", "agent", "agents?show=attention",
      "The site runs its earlier settings. Correct the bundle and run `edgelog fleet apply` again."},
     {"throttled", "{} held to the site rate", "agent", "agents?show=attention",
@@ -131,6 +134,8 @@ void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) 
 }
 
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {
+  if (!snapshot.agents.empty() && gateways_of(snapshot) == Gateways::gone)
+    findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
   for (const Agent& agent : snapshot.agents) examine_agent(agent, snapshot.at_ms, findings);
   constexpr std::int64_t day_ms = 86'400'000;
   for (const Loss& loss : snapshot.losses)
@@ -187,6 +192,16 @@ void add_alert(const Rule& rule, bool critical, const Findings& findings, std::i
 
 std::string Finding::text() const {
   return subject.empty() || note.empty() ? subject + note : fmt::format("{} ({})", subject, note);
+}
+
+Gateways gateways_of(const Snapshot& snapshot) {
+  bool known = snapshot.had_gateways;
+  for (const Group& group : snapshot.groups) {
+    if (!group.of_gateways) continue;
+    if (group.state != "empty") return group.members.empty() ? Gateways::unknown : Gateways::present;
+    known = true;
+  }
+  return known && snapshot.unreadable.empty() ? Gateways::gone : Gateways::unknown;  // a group may be missing
 }
 
 bool is_critical(std::string_view kind) {

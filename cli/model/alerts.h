@@ -14,6 +14,11 @@ struct Finding {
   std::string text() const;  // "subject (note)"
 };
 
+// A gateway leaves its group when it stops or loses its MQTT server, and the log expels one that has crashed. That
+// shows long before heartbeats are missed. Unknown: their group has never been seen, or cannot be read.
+enum class Gateways : std::uint8_t { unknown, present, gone };
+Gateways gateways_of(const Snapshot& snapshot);
+
 std::vector<Finding> findings_of(const Snapshot& snapshot);
 bool is_critical(std::string_view kind);
 

@@ -117,6 +117,7 @@ struct Group {
   std::string_view trend = "steady";  // or growing, shrinking; only the console watches long enough to tell
   std::string type = "classic";       // the protocol of its members; or consumer (KIP-848), and on Apache Kafka others
   std::string assignor = {};          // empty: unknown
+  bool of_gateways = false;           // by the protocol type that its present or last members joined with
 
   // Gateways and workers use groups without offsets, to share their work.
   bool internal() const {

@@ -42,6 +42,7 @@ struct Snapshot {
   std::vector<Alert> alerts;
   std::vector<SiteDevices> sites;  // by name
   WatchState watch;
+  bool had_gateways = false;  // an earlier snapshot had their group; the log drops it minutes after it ran empty
 };
 
 struct Totals {

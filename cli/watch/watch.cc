@@ -8,6 +8,7 @@
 #include <set>
 #include <thread>
 
+#include "cli/adapters/machine.h"
 #include "cli/adapters/terminal.h"
 #include "cli/kafka/options.h"
 #include "cli/model/format.h"
@@ -151,12 +152,26 @@ int run_alert_test(int argc, const char* const* argv) {
   if (std::error_code ignored;
       std::ranges::none_of(words, names_file) && std::filesystem::exists(packaged_file, ignored))
     words.insert(words.end(), {"--config", packaged_file});
+  // Root can read a password file that the service cannot, and would pass a test that the service fails.
+  const auto is_packaged = [](std::string_view word) {
+    return word == packaged_file || word == fmt::format("--config={}", packaged_file);
+  };
+  const auto user = std::ranges::any_of(words, is_packaged) ? become_user_of("edgelog-watch") : std::string();
+  if (!user) {
+    tell("edgelog: " + user.error().what);
+    return 1;
+  }
   WatchSettings w;
   const auto code = read_watch_settings(
       {"edgelog alert test",
        "Sends a message to each destination in the settings of `edgelog watch`, by default /etc/edgelog/watch.toml.",
        {"sudo edgelog alert test", "edgelog alert test --config watch.toml"}},
       static_cast<int>(words.size()), words.data(), w);
+  if (code == config::exit_bad_config && !user->empty())
+    tell(
+        fmt::format("edgelog: like the service, this test runs as the user {0}. To let it read a file: "
+                    "sudo chgrp {0} FILE; sudo chmod 640 FILE",
+                    *user));
   if (code) return *code;
   if (w.config.destinations.empty()) {
     tell(

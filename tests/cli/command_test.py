@@ -40,9 +40,15 @@ class Arguments(unittest.TestCase):
                 ('topic create a/b', 2, 'letters'), ('topic create x --retention 7', 2, '90d'),
                 ('topic create x --replicas 9', 1, 'REPLICATION'), ('topic create x no.such=1', 1, 'no.such'),
                 ('consume absent', 1, 'no topic'), ('produce absent', 1, 'no topic'), ('group describe absent', 1, 'no group'),
-                (f'--brokers 127.0.0.1:{BASE + 9} status', 1, 'EDGELOG_BROKERS')):
+                (f'--brokers 127.0.0.1:{BASE + 9} status', 1, 'the address is from --brokers; for TLS'),
+                (f'backup {world.folder}/absent/file', 1, f'there is no folder {world.folder}/absent: create or mount it')):
             self.assertIn(text, world.run(*line.split(), code=code).stderr)
         self.assertNotIn('absent', world.run('topic', 'list').stdout)
+
+    def test_a_ca_that_was_not_copied_is_called_missing(self):
+        login = world.folder / 'copied.toml'
+        login.write_text('[kafka]\n"security.protocol" = "ssl"\n"ssl.ca.location" = "absent.pem"\n')
+        self.assertIn('absent.pem: No such file', world.run('topic', 'list', '--kafka-config', login, code=2).stderr)
 
     def test_bash_completes_commands_flags_and_names(self):
         world.topic('completed')

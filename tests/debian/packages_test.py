@@ -109,6 +109,33 @@ def check_secured(server, site):
     assert server.type('systemd-analyze verify /lib/systemd/system/edgelog-* 2>&1') == ''
 
 
+def check_slips(server, site, events):
+    """What operators do by mistake is either harmless or refused at once."""
+    site.type('sudo sed -i "1i retension = 1" /etc/edgelog/agent.toml')
+    site.refusal('sudo systemctl restart edgelog-agent')
+    site.type('sudo sed -i 1d /etc/edgelog/agent.toml; sudo systemctl restart edgelog-agent')
+
+    server.type('sudo systemctl stop edgelog-broker')
+    assert 'journalctl -u edgelog-broker' in server.refusal('sudo edgelog status')
+    server.type('sudo systemd-run --unit by-root edgelog-broker --config /etc/edgelog/broker.toml')
+    await_ready(server, 9292)
+    server.type('sudo edgelog topic create by-root; sudo systemctl stop by-root; sudo systemctl start edgelog-broker')
+    await_ready(server, 9292)
+
+    server.type('sudo cp -p /etc/edgelog/watch.toml /root; sudo install -m 600 /etc/hostname /etc/edgelog/watch/hook.password')
+    server.type('sudo tee -a /etc/edgelog/watch.toml',
+                '[[notify]]\nurl = "http://127.0.0.1:8090/"\npassword_file = "watch/hook.password"\n')
+    assert 'chgrp edgelog-watch' in server.refusal('sudo edgelog alert test')
+    server.type('sudo cp -p /root/watch.toml /etc/edgelog')
+
+    await_ready(server, 9392)
+    server.type('sudo systemctl stop edgelog-gateway')
+    until('status misses the gateway', lambda: 'No gateway' in server.attempt('sudo edgelog status').stdout)
+    events.send(site)
+    server.type('sudo systemctl start edgelog-gateway')
+    events.check(server)
+
+
 def check_copyright(system):
     for package in system.type("dpkg-query -W -f '${db:Status-Status} ${Package}\\n' 'edgelog*'").splitlines():
         if package.startswith('installed '):
@@ -151,6 +178,7 @@ def quick_start(base, packages):
         events.send(site)
         site.link('up')
         events.check(server)
+        check_slips(server, site, events)
 
         server.type('echo "# mine" | sudo tee -a /etc/edgelog/gateway.toml')
         before = server.type(FINGERPRINT)

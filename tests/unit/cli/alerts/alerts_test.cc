@@ -113,6 +113,27 @@ TEST(Alerts, AFailedGatewayIsToldInsteadOfItsSites) {
   EXPECT_EQ(office.titles(), Titles{"No heartbeats through 1 gateway: one"});
 }
 
+TEST(Alerts, TheLastGatewayThatLeavesIsToldInsteadOfASingleSite) {
+  const Group left{.name = "earlier", .state = "empty", .of_gateways = true};
+  const Group joined{.name = "present", .state = "stable", .members = {{}}, .of_gateways = true};
+  const auto seen = [](AgentState state, const std::vector<Group>& groups) {
+    return [=](std::int64_t) { return Snapshot{.groups = groups, .agents = {agent_in(state)}}; };
+  };
+  EXPECT_EQ(alerts_of(seen(online, {left})(0)).at(0).kind, "no_gateway") << "it waits for missing heartbeats";
+  EXPECT_TRUE(alerts_of(seen(online, {left, joined})(0)).empty());
+  EXPECT_TRUE(alerts_of(seen(online, {{.name = "billing", .state = "empty"}})(0)).empty());
+  EXPECT_TRUE(alerts_of(Snapshot{.groups = {left}}).empty()) << "a log without sites needs no gateway";
+
+  Office office;
+  office.watch(minute, seen(online, {left}));
+  office.watch(11 * minute, [](std::int64_t) { return Snapshot{.agents = {agent_in(silent)}, .had_gateways = true}; });
+  EXPECT_EQ(office.titles(), Titles{"No gateway carries events to the log"});
+  office.watch(12 * minute, seen(silent, {}));  // after a restart, which forgets the dropped group
+  for (const Message& message : office.messages) EXPECT_TRUE(message.news.resolved.empty()) << message.title;
+  office.watch(12 * minute, seen(online, {joined}));
+  EXPECT_EQ(office.messages.back().news.resolved.size(), 2U);
+}
+
 TEST(Alerts, AMessageThatWasNotMarkedIsRepeatedWithItsId) {
   Office office;
   office.reachable = false;
