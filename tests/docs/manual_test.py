@@ -53,6 +53,17 @@ class Links(harness.TestCase):
             self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
 
 
+class Troubleshooting(harness.TestCase):
+    def test_the_programs_say_what_the_symptoms_quote(self):
+        """A reader searches the page for the words on the screen."""
+        sources = ''.join(file.read_text() for folder in ('cli', 'common', 'edge-agent', 'gateway')
+                          for ending in ('cc', 'h') for file in (harness.ROOT / folder).rglob(f'*.{ending}'))
+        symptoms = re.findall(r'^\| [^|]* says (`[^|]*)\|', (harness.ROOT / 'docs/troubleshooting.md').read_text(), re.M)
+        quoted = {words for symptom in symptoms for words in re.findall(r'`([^`]+)`', symptom)}
+        self.assertIn('no answer in time', quoted)
+        self.assertEqual({words for words in quoted if words not in sources}, {'Address already in use'})  # the C library's
+
+
 class Checkout(harness.TestCase):
     """The test's folder stands for a checkout whose programs are built."""
 
