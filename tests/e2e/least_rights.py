@@ -55,7 +55,7 @@ def users(log, folder):
     assert log.edgelog(*add) == 'Updated user billing: 0 rights added, 0 removed\n' and file.read_text() == password
     assert 'billing\tyes\tmeters, site-*\t-\tbilling*\n' in log.edgelog('user', 'list')
 
-    assert 'already in' in log.edgelog('user', 'password', 'billing', '--password-file', log.password_file('billing'))
+    assert 'to the one in' in log.edgelog('user', 'password', 'billing', '--password-file', log.password_file('billing'))
     assert 'lacks the right' in log.edgelog('produce', 'meters', user='billing', lines='1\n', code=1)
     assert 'may not manage users' in log.edgelog('user', 'list', user='billing', code=1)
     replaced = log.edgelog('user', 'add', 'billing', '--role', 'writer', '--topics', 'meters', '--replace')
