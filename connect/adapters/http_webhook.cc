@@ -12,10 +12,14 @@
 namespace edgelog::connect {
 namespace {
 
+struct KeptBody {
+  std::size_t bytes_max;
+  std::string bytes = {};
+};
+
 std::size_t keep_start_of_body(char* data, std::size_t, std::size_t size, void* body) {
-  constexpr std::size_t bytes_max = 4096;
-  auto& kept = *static_cast<std::string*>(body);
-  kept.append(data, std::min(size, bytes_max - kept.size()));
+  auto& kept = *static_cast<KeptBody*>(body);
+  kept.bytes.append(data, std::min(size, kept.bytes_max - kept.bytes.size()));
   return size;
 }
 
@@ -97,7 +101,8 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
   for (const auto& [name, value] : headers)
     curl_slist_append(list.get(), (name + (value.empty() ? ";" : ": " + value)).c_str());
   CURL* curl = curl_.get();
-  std::string phrase, answer;
+  std::string phrase;
+  KeptBody answer{answer_bytes_max_};
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer);
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, list.get());
   curl_easy_setopt(curl, CURLOPT_HEADERDATA, &phrase);
@@ -114,7 +119,7 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
             fmt::format("webhook: {}", code == CURLE_OUT_OF_MEMORY ? "a header is too long" : curl_easy_strerror(code)),
             {}};
   return {static_cast<int>(status), std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400)),
-          std::move(answer)};
+          std::move(answer.bytes)};
 }
 
 }  // namespace edgelog::connect

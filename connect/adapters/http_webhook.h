@@ -22,6 +22,7 @@ class HttpWebhook : public Webhook {
   HttpWebhook(const std::string& url, std::string headers_file, Duration timeout, const std::atomic<bool>& stop,
               std::string content_type = "application/json");
   Reply post(std::string_view body, const std::vector<Header>& headers) override;
+  void keep_answers_up_to(std::size_t bytes) { answer_bytes_max_ = bytes; }
 
  private:
   static int on_progress(void* self, std::int64_t, std::int64_t, std::int64_t, std::int64_t);
@@ -30,6 +31,7 @@ class HttpWebhook : public Webhook {
   std::string headers_file_, content_type_;
   std::optional<std::vector<std::string>> own_;  // its lines
   const std::atomic<bool>& stop_;
+  std::size_t answer_bytes_max_ = 4096;
   Instant abandon_ = never;
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/log.h"
 #include "common/text/numbers.h"
 
 namespace edgelog::connect {
@@ -60,18 +61,40 @@ Status InfluxSink::deliver_records(const std::atomic<bool>& stop) {
   return Ok{};
 }
 
+Result<std::string> InfluxSink::lines_of(std::vector<const Record*>& points) {
+  std::string body;
+  for (const Record*& record : points)
+    if (const Status appended = append(*record, body); !appended)
+      TRY(give_up(*std::exchange(record, nullptr), "VALUE_CONVERTER", appended.error().what));
+  std::erase(points, nullptr);
+  return body;
+}
+
+Status InfluxSink::ask_for_types() {
+  const Webhook::Reply reply = queries_.post(field_keys_query(topics_), {});
+  if (reply.status == 0) return Error{Code::io, reply.reason};
+  const std::string complaint = fmt::format("the database answered {} {}", reply.status, complaint_in(reply));
+  if (reply.status == 429 || (reply.status >= 500 && reply.status != 501)) return Error{Code::io, complaint};
+  if (reply.status != 200 && !std::exchange(has_warned_, true))
+    LOG(warning, "{}: SHOW FIELD KEYS: {}; let this login read, or a restart may move a field whose type changes",
+        name_, complaint);
+  lines_.learn_field_keys(reply.body);
+  return Ok{};
+}
+
 Status InfluxSink::write(std::vector<const Record*> points, const std::atomic<bool>& stop) {
   constexpr int lessons_max = 20;  // A field may have another type in each of InfluxDB's shards.
   std::string complaint;
   for (int lessons = 0; lessons == 0 || (lessons < lessons_max && lines_.learn_from(complaint)); ++lessons) {
     if (stop) return Error{Code::closed, "stopping"};
-    std::string body;
-    for (const Record*& record : points)
-      if (const Status appended = append(*record, body); !appended)
-        TRY(give_up(*std::exchange(record, nullptr), "VALUE_CONVERTER", appended.error().what));
-    std::erase(points, nullptr);
+    auto body = lines_of(points);
+    if (body && lessons == 0 && lines_.is_unsure()) {
+      TRY(ask_for_types());
+      body = lines_of(points);
+    }
+    if (!body) return body.error();
     if (points.empty()) return Ok{};
-    const Webhook::Reply reply = webhook_.post(body, {});
+    const Webhook::Reply reply = webhook_.post(*body, {});
     if (reply.status == 204) {
       report_.records.add(points.size());
       return Ok{};

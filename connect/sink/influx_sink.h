@@ -8,9 +8,9 @@ namespace edgelog::connect {
 
 class InfluxSink final : public WebhookSink {
  public:
-  // The further arguments are those of a WebhookSink.
-  explicit InfluxSink(bool numbers_only, auto&&... rest)
-      : WebhookSink(std::forward<decltype(rest)>(rest)...), lines_(numbers_only) {}
+  // `queries` posts to query_url(). The further arguments are those of a WebhookSink.
+  InfluxSink(bool numbers_only, Webhook& queries, auto&&... rest)
+      : WebhookSink(std::forward<decltype(rest)>(rest)...), lines_(numbers_only), queries_(queries) {}
 
  private:
   std::size_t records_at_once() const override { return 5000; }  // as InfluxDB's manual advises
@@ -19,7 +19,13 @@ class InfluxSink final : public WebhookSink {
   // Halves a refused batch until the records at fault stand alone. Those become dead letters.
   Status write(std::vector<const Record*> points, const std::atomic<bool>& stop);
 
+  // Records that make no line become dead letters, and leave `points`.
+  Result<std::string> lines_of(std::vector<const Record*>& points);
+  Status ask_for_types();
+
   LineProtocol lines_;
+  Webhook& queries_;
+  bool has_warned_ = false;
 };
 
 }  // namespace edgelog::connect

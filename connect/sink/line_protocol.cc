@@ -1,7 +1,9 @@
 #include "connect/sink/line_protocol.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <set>
 
 #include "common/text/numbers.h"
@@ -72,10 +74,13 @@ std::optional<std::string_view> take_through(std::string_view& rest, std::string
 
 std::string LineProtocol::name_for(std::string_view topic, std::string name, std::string_view type) {
   if (numbers_only_) return name;
-  if (types_.size() >= field_types_max) types_.clear();  // The server's complaints teach them again.
-  while (types_.try_emplace(fmt::format("{} {}", topic, name), type).first->second != type)
+  if (types_.size() >= field_types_max) types_.clear();  // The server teaches them again.
+  while (true) {
+    const auto [known, added] = types_.try_emplace(fmt::format("{} {}", topic, name), type);
+    is_unsure_ = is_unsure_ || added;
+    if (known->second == type) return name;
     name += type == "float" ? "_number" : type == "string" ? "_text" : "_flag";
-  return name;
+  }
 }
 
 Status LineProtocol::append(const LineEvent& event, std::string& lines) {
@@ -118,7 +123,51 @@ bool LineProtocol::learn_from(std::string_view complaint) {
   if (!field || !topic || !take_through(complaint, "already exists as type ")) return false;
   const std::string_view type = text::take_until(complaint, ' ');
   std::string& known = types_[fmt::format("{} {}", *topic, *field)];
+  is_unsure_ = true;  // It may hold for one shard only.
   return std::exchange(known, type) != type;
+}
+
+// {"results":[{"series":[{"name":"rooms","columns":["fieldKey","fieldType"],"values":[["t","float"]]}]}]}
+void LineProtocol::learn_field_keys(std::string_view answer) {
+  is_unsure_ = false;
+  reader_.clear(answer.size(), 1);
+  const auto member = [&](std::string_view object, std::string_view name) {
+    std::vector<json::Field> fields;
+    const auto found =
+        reader_.read(object, fields) ? std::ranges::find(fields, name, &json::Field::name) : fields.end();
+    return found == fields.end() ? std::string_view() : found->value.text;
+  };
+  const auto items = [&](std::string_view array) {
+    std::vector<json::Value> values;
+    return reader_.read_array(array, values) ? values : std::vector<json::Value>();
+  };
+  std::map<std::string, std::string> told;
+  for (const json::Value& result : items(member(answer, "results")))
+    for (const json::Value& series : items(member(result.raw, "series"))) {
+      const std::string_view topic = member(series.raw, "name");
+      for (const json::Value& row : items(member(series.raw, "values"))) {
+        const auto cells = items(row.raw);
+        if (cells.size() != 2) continue;
+        std::string& type = told[fmt::format("{} {}", topic, cells[0].text)];
+        if (type != "float") type = cells[1].text;  // Of several types, queries return the float.
+      }
+    }
+  for (auto& [field, type] : told) types_[field] = std::move(type);
+}
+
+std::string field_keys_query(const std::vector<std::string>& topics) {
+  return fmt::format("q=SHOW+FIELD+KEYS+FROM+%22{}%22", fmt::join(topics, "%22,%22"));
+}
+
+// InfluxDB 2 answers the queries of InfluxDB 1 too, and takes a bucket for a database.
+std::string query_url(std::string_view write_url) {
+  std::string_view path = text::take_until(write_url, '?');
+  for (const std::string_view end : {"/", "/write", "/api/v2"})
+    if (path.ends_with(end)) path.remove_suffix(end.size());
+  std::vector<std::string> parameters = text::split(write_url, '&');
+  for (std::string& parameter : parameters)
+    if (parameter.starts_with("bucket=")) parameter.replace(0, sizeof "bucket" - 1, "db");
+  return fmt::format("{}/query?{}", path, fmt::join(parameters, "&"));
 }
 
 }  // namespace edgelog::connect

@@ -32,14 +32,24 @@ class LineProtocol {
   // A field has one type, at first that of its first value. Values of other types go to NAME_number, NAME_text or
   // NAME_flag. Returns whether the server's complaint told a field's type that was not known.
   bool learn_from(std::string_view complaint);
+  // Whether a field has got its type from a value or a complaint since learn_field_keys().
+  bool is_unsure() const { return is_unsure_; }
+  // Takes the answer to field_keys_query(), which may be empty. InfluxDB checks types only within a week's shard, so
+  // without it a restart could move a series to another field.
+  void learn_field_keys(std::string_view answer);
 
  private:
   std::string name_for(std::string_view topic, std::string name, std::string_view type);
 
   const bool numbers_only_;
   std::map<std::string, std::string, std::less<>> types_;  // InfluxDB's name of the type, by "TOPIC FIELD"
+  bool is_unsure_ = false;
   json::Reader reader_;
   std::vector<json::Field> fields_;
 };
+
+// The form that asks for the types of these topics' fields, and where to post it, given the URL for writing.
+std::string field_keys_query(const std::vector<std::string>& topics);
+std::string query_url(std::string_view write_url);
 
 }  // namespace edgelog::connect

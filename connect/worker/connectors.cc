@@ -54,8 +54,11 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
       return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
     if (config.format != "json") {
       HttpWebhook database(config.webhook, config.headers_file, config.timeout, stop, "text/plain; charset=utf-8");
-      return InfluxSink(config.format == "victoriametrics", config.name, config.topics, reader, dead_letters, database,
-                        report, io::boottime_now)
+      HttpWebhook queries(query_url(config.webhook), config.headers_file, config.timeout, stop,
+                          "application/x-www-form-urlencoded");
+      queries.keep_answers_up_to(4 << 20);
+      return InfluxSink(config.format == "victoriametrics", queries, config.name, config.topics, reader, dead_letters,
+                        database, report, io::boottime_now)
           .run(stop);
     }
     HttpWebhook webhook(config.webhook, config.headers_file, config.timeout, stop);

@@ -114,6 +114,20 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         )
         self.assertEqual([key[:4] for key, _ in self.world.dead_letters('charts')], ['a/b', 'a/xx'])
 
+    def test_a_restart_moves_no_series_to_another_field(self):
+        """InfluxDB checks a field's type only within the shard of a week."""
+        self.query('CREATE DATABASE building')
+        self.world.create('rooms')
+        worker = self.sink('rooms')
+        for week, values in enumerate([[20], ['unavailable', 22]]):
+            headers = AT_NOON | {'edgelog.time': str(NOON + week * 7 * 86_400_000)}
+            self.world.produce('rooms', [('a/b', {'t': t}) for t in values], headers=headers)
+            worker.start()
+            self.world.expect(lambda: len(self.query('SELECT * FROM rooms')), 1 + 2 * week)
+            worker.process.stop()
+        self.assertEqual([(point.get('t'), point.get('t_text')) for point in self.query('SELECT * FROM rooms')],
+                         [(20, None), (None, 'unavailable'), (22, None)])
+
     def test_a_wrong_url_gives_no_record_up(self):
         self.world.create('doors')
         self.world.produce('doors', [('a/b', {'open': True})])
