@@ -84,11 +84,12 @@ Result<std::string> read_input() {
 }
 
 std::string local_time_text(std::int64_t ms) {
-  const std::time_t second = ms / 1000;
+  const std::int64_t fraction = (ms % 1000 + 1000) % 1000;
+  const std::time_t second = ms / 1000 - (ms % 1000 < 0 ? 1 : 0);
   std::tm t{};
-  if (ms < 0 || !::localtime_r(&second, &t)) return "-";
+  if (ms == -1 || !::localtime_r(&second, &t)) return "-";
   return fmt::format("{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", t.tm_year + 1900, t.tm_mon + 1, t.tm_mday, t.tm_hour,
-                     t.tm_min, t.tm_sec, ms % 1000);
+                     t.tm_min, t.tm_sec, fraction);
 }
 
 std::int64_t from_local_time(std::int64_t ms) {

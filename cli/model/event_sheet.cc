@@ -20,9 +20,9 @@ std::string_view header_of_event(const Event& event, std::string_view wanted) {
 }
 
 std::int64_t header_ms(const Event& event, std::string_view header, std::int64_t otherwise) {
-  constexpr std::int64_t year_10000_ms = 253'402'300'800'000;
+  constexpr std::int64_t year_1_ms = -62'135'596'800'000, year_10000_ms = 253'402'300'800'000;
   const auto ms = text::to_number<std::int64_t>(header_of_event(event, header));
-  return ms && *ms >= 0 && *ms < year_10000_ms ? *ms : otherwise;
+  return ms && *ms >= year_1_ms && *ms < year_10000_ms ? *ms : otherwise;
 }
 
 // When the agent took the event, which the record's timestamp no longer says once it was stamped again.

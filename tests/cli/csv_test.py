@@ -54,6 +54,10 @@ class Csv(unittest.TestCase):
         self.assertEqual(export('rooms', '--key', 'nobody'), [])
         self.assertIn('cannot be combined', world.run('consume', 'rooms', '--csv', '--json', code=2).stderr)
 
+    def test_a_time_before_1970_stays(self):
+        world.topic('archive', [{'value': '{}', 'headers': {'edgelog.time': '-34559999750', 'edgelog.clock': 'ok'}}])
+        self.assertRegex(export('archive')[0]['event_time'], r'^1968-11-27 0\d:00:00.250$')
+
     def test_no_cell_is_a_formula_whichever_separator_the_spreadsheet_expects(self):
         world.topic('formulas', [{'key': f'{text}/{text}', 'value': json.dumps({'text': text, text: 1})} for text in FORMULAS]
                     + [{'value': text} for text in FORMULAS])
