@@ -72,7 +72,7 @@ Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now)
     const auto claim = claims.find(earlier.first);
     return claim == claims.end() || (!earlier.second.site.empty() && earlier.second.site != claim->second.site);
   });
-  if (stored_ == wanted && !loses_name) return Ok{};
+  if (stored_ == wanted && !loses_name && now >= stored_at_) return Ok{};
   TRY(lake::replace_rows(store_, sites_table.prefix(), site_columns, rows_of_sites(wanted.first, since, topics_),
                          loses_name ? lake::History::ended : lake::History::kept, now, limits_));
   std::string text = first_line_ + '\n';
@@ -80,6 +80,7 @@ Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now)
   if (loses_name) TRY(store_.abandon_puts(agent_claims_key, limits_));
   TRY(store_.put(agent_claims_key, text, {}, limits_));
   stored_ = std::move(wanted);
+  stored_at_ = now;
   named_ = claims;
   return Ok{};
 }

@@ -17,13 +17,15 @@ class SitesTable {
   // for every store() that follows.
   Result<Claims> load(std::vector<std::string> uuids);
   // `since`: events from before it may be missing, because retention took them before the lake did. 0: none are.
-  // Nothing is written if nothing has changed. The name of an agent or a site that is gone is left in no file.
+  // Nothing is written if nothing has changed and the clock has not gone back. The name of an agent or a site that is
+  // gone is left in no file.
   Status store(const Claims& claims, WallMillis since, WallMillis now);
 
  private:
   bucket::Bucket& store_;
   std::string topics_, first_line_;
   bucket::Limits limits_;
+  WallMillis stored_at_{};
   Claims named_;  // The agents and sites that the table's earlier snapshots may name.
   std::optional<std::pair<std::vector<SiteRow>, WallMillis>> stored_;
 };

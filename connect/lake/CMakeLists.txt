@@ -1,4 +1,4 @@
-edgelog_library(connect/lake/requests HOT DEPENDS common_json common_sasl)
+edgelog_library(connect/lake/requests HOT DEPENDS common_json common_sasl PkgConfig::UTF8PROC)
 edgelog_library(connect/lake/rows HOT DEPENDS connect_lake_requests PkgConfig::UTF8PROC)
 edgelog_library(connect/lake/parquet HOT DEPENDS connect_lake_rows PkgConfig::ZSTD)
 edgelog_library(connect/lake/iceberg DEPENDS connect_lake_parquet common_bucket)

@@ -52,7 +52,7 @@ void fuzz_file(std::string_view file) {
 void fuzz_encodings(std::string_view bytes) {
   Cursor head(bytes);
   const unsigned width = head.little<std::uint8_t>();
-  std::vector<std::int64_t> values(head.little<std::uint16_t>());
+  std::vector<std::int64_t> values(head.little<std::uint16_t>() % 2048);  // More would only slow the fuzzer.
   Cursor runs = head, deltas = head, packed = head;
   take_runs(runs, values, width);
   take_deltas(deltas, values);

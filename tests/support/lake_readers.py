@@ -155,7 +155,8 @@ def sql_text(text: object) -> str:
 def duckdb_preamble() -> str:
     """Returns the statements that load the extensions from .cache and keep DuckDB from downloading any."""
     files = [next((python_packages() / 'extensions').rglob(f'{name}.duckdb_extension')) for name in EXTENSIONS]
-    return 'SET autoinstall_known_extensions = false; ' + ''.join(f'LOAD {sql_text(file)}; ' for file in files)
+    settings = 'SET autoinstall_known_extensions = false; SET allow_community_extensions = false; '
+    return settings + ''.join(f'LOAD {sql_text(file)}; ' for file in files)
 
 
 def shell_with_duckdb(command: str, home: Path, typed: str = '') -> str:

@@ -99,6 +99,15 @@ bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress&
   return true;
 }
 
+// DuckDB reads the newest snapshot from before its own clock, and fails if there is none. So the oldest of a topic's
+// table is dated back by as much as the catalog lets a clock differ. That of the sites is not: it could then show a
+// claim together with an earlier snapshot of the events.
+std::int64_t backdating_ms(const Metadata& metadata) { return metadata.by_month ? 15 * 60'000L : 0; }
+
+std::int64_t stamp_of(const Metadata& metadata, const Snapshot& snapshot) {
+  return snapshot.at.value() - (&snapshot == metadata.snapshots.data() ? backdating_ms(metadata) : 0);
+}
+
 std::string snapshot_json(const Metadata& metadata, const Snapshot& snapshot) {
   JsonObject summary, json;
   summary.text("operation", snapshot.operation).text("edgelog.age-ms", std::to_string(snapshot.age_ms));
@@ -107,7 +116,7 @@ std::string snapshot_json(const Metadata& metadata, const Snapshot& snapshot) {
   summary.text("total-files-size", std::to_string(snapshot.totals.bytes));
   json.integer("snapshot-id", snapshot.sequence).integer("sequence-number", snapshot.sequence);
   if (&snapshot != metadata.snapshots.data()) json.integer("parent-snapshot-id", (&snapshot - 1)->sequence);
-  json.integer("timestamp-ms", snapshot.at.value()).integer("schema-id", schema_id(metadata.columns));
+  json.integer("timestamp-ms", stamp_of(metadata, snapshot)).integer("schema-id", schema_id(metadata.columns));
   return json.text("manifest-list", metadata.location + "/" + snapshot.list).raw("summary", summary.json()).json();
 }
 
@@ -145,7 +154,8 @@ std::string encode_metadata(const Metadata& metadata) {
   std::vector<std::string> snapshots, log;
   for (const Snapshot& snapshot : metadata.snapshots) {
     snapshots.push_back(snapshot_json(metadata, snapshot));
-    log.push_back(fmt::format(R"({{"snapshot-id":{},"timestamp-ms":{}}})", snapshot.sequence, snapshot.at.value()));
+    log.push_back(
+        fmt::format(R"({{"snapshot-id":{},"timestamp-ms":{}}})", snapshot.sequence, stamp_of(metadata, snapshot)));
   }
   const std::int64_t current = metadata.snapshots.back().sequence;
   JsonObject json;
@@ -187,6 +197,8 @@ Result<Metadata> decode_metadata(std::string_view text, std::int64_t version) {
     return Error{Code::corrupt,
                  "it is damaged, or another program wrote it. Only edgelog may write this table: delete that file, and "
                  "the table goes back to the version before it"};
+  WallMillis& oldest = metadata.snapshots.front().at;
+  oldest = WallMillis{std::min(oldest.value(), INT64_MAX / 2) + backdating_ms(metadata)};
   return metadata;
 }
 

@@ -62,7 +62,7 @@ struct Metadata {
   std::string uuid, location;
   std::int64_t version = 0;
   std::int64_t writer = 0;      // The version with which its writer claimed the table.
-  WallMillis updated{};         // It never goes back, as Iceberg demands.
+  WallMillis updated{};         // No snapshot is later, as Iceberg demands.
   WallMillis clock{};           // What the writer's clock showed.
   std::int64_t age_ms = 0;      // Retention and expiry count by it, so that a clock that jumps deletes little.
   bool by_month = false;        // The table is partitioned by the month of its first column.

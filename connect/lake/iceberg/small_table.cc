@@ -7,7 +7,7 @@ namespace edgelog::lake {
 
 Status replace_rows(bucket::Bucket& bucket, const std::string& prefix, const Columns& columns, const Rows& rows,
                     History history, WallMillis now, const bucket::Limits& limits) {
-  constexpr Duration query_max = seconds(300);  // No query of a small table runs longer.
+  constexpr Duration query_max = seconds(900);  // An analyst's clock may be so far behind.
   auto table = Table::claim({&bucket, prefix, limits}, {columns, false, fresh_uuid(), query_max}, now);
   if (!table) return table.error();
   Change change{.columns = columns, .ends_history = history == History::ended};

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
@@ -13,9 +12,6 @@ namespace edgelog::lake {
 namespace {
 
 constexpr std::string_view hint_name = "metadata/version-hint.text";
-// A commit joins its new files with the manifests that are not full. One that only appends takes far smaller ones for
-// full, so that it does not write the entries of earlier months again.
-constexpr std::size_t manifest_files_full = 100, appended_files_full = 10;
 constexpr std::int64_t age_step_max_ms = 2 * 86'400'000;
 
 Error overtaken(const Folder& folder) { return {Code::exists, folder.url("") + " has another writer"}; }
@@ -24,12 +20,6 @@ std::string month_folder(std::optional<std::int32_t> month) {
   if (!month) return "undated";
   const std::int32_t since_year_0 = *month + 1970 * 12;
   return fmt::format("{:04}-{:02}", since_year_0 / 12, since_year_0 % 12 + 1);
-}
-
-std::string_view operation_of(const Change& change) {
-  if (change.same_rows) return "replace";
-  if (change.removed.empty()) return "append";
-  return change.added.empty() ? "delete" : "overwrite";
 }
 
 }  // namespace
@@ -102,6 +92,13 @@ Metadata Table::successor(WallMillis now) const {
   Metadata next = metadata_;
   ++next.version;
   next.updated = std::max(now, metadata_.updated + milliseconds(1));
+  // DuckDB ignores snapshots from the future, so a clock that was once ahead would hide all rows until then.
+  if (is_ahead_of(now)) {
+    next.updated = now;
+    WallMillis latest = now;
+    for (auto snapshot = next.snapshots.rbegin(); snapshot != next.snapshots.rend(); ++snapshot)
+      latest = snapshot->at = std::min(snapshot->at, latest + milliseconds(-1));
+  }
   next.clock = now;
   next.age_ms = age_ms(now);
   return next;
@@ -129,54 +126,6 @@ Status Table::commit(Change change, WallMillis now) {
   next.snapshots.erase(next.snapshots.begin(), oldest);
   TRY(publish(std::move(next)));
   committed_uploads_ = uploads_;
-  return Ok{};
-}
-
-Status Table::add_snapshot(Metadata& next, Change& change) {
-  const std::string operation(operation_of(change));
-  const auto retire = [&](const std::string& name) { contents_.retired[name] = metadata_.snapshots.back().sequence; };
-  const auto is_removed = [&](const DataFile& file) { return change.removed.contains(file.name); };
-  if (!metadata_.snapshots.empty()) retire(contents_.list);
-  std::map<Spec, std::vector<DataFile>> to_list;
-  for (DataFile& file : change.added) {
-    file.sequence = next.version;
-    to_list[spec_of(next, file)].push_back(std::move(file));
-  }
-  const std::size_t full = change.removed.empty() ? appended_files_full : manifest_files_full;
-  std::erase_if(contents_.manifests, [&](const auto& manifest) {
-    const bool is_joined = manifest->files.size() < full && to_list.contains(manifest->spec);
-    if (!is_joined && next.location == metadata_.location && std::ranges::none_of(manifest->files, is_removed))
-      return false;
-    retire(manifest->name);
-    for (const DataFile& file : manifest->files)
-      is_removed(file) ? retire(file.name) : to_list[manifest->spec].push_back(file);
-    return true;
-  });
-  if (to_list.contains(Spec::early)) next.has_early_spec = true;
-  for (auto& [spec, files] : to_list) TRY(add_manifests(next, spec, std::move(files)));
-
-  Totals totals;
-  for (const DataFile* file : this->files())
-    totals = {totals.files + 1, totals.rows + file->rows, totals.bytes + file->bytes};
-  contents_.list = fmt::format("metadata/{}-list.avro", file_stem(next, ++uploads_));
-  next.snapshots.push_back({next.version, next.updated, next.age_ms, operation, contents_.list, totals});
-  return folder_.put(contents_.list, encode_manifest_list(next, contents_.manifests));
-}
-
-// Large files go first, so the full manifests get the files that no merge is going to remove.
-Status Table::add_manifests(const Metadata& next, Spec spec, std::vector<DataFile> files) {
-  std::ranges::sort(files, [](const DataFile& a, const DataFile& b) {
-    return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
-  });
-  for (std::size_t from = 0; from < files.size(); from += manifest_files_full) {
-    const auto part = std::span(files).subspan(from, std::min(manifest_files_full, files.size() - from));
-    Manifest manifest{fmt::format("metadata/{}-manifest.avro", file_stem(next, ++uploads_)), 0, next.version, spec};
-    manifest.files.assign(part.begin(), part.end());
-    const std::string bytes = encode_manifest(next, manifest);
-    manifest.bytes = std::ssize(bytes);
-    TRY(folder_.put(manifest.name, bytes));
-    contents_.manifests.push_back(std::make_shared<const Manifest>(std::move(manifest)));
-  }
   return Ok{};
 }
 
@@ -228,54 +177,6 @@ Status Table::check_is_newest(const std::vector<std::int64_t>& versions) const {
   for (const DataFile* file : files())
     if (file->sequence == own && uploads_ > committed_uploads_) TRY(folder_.remove(file->name));
   return Error{Code::exists, folder_.url("") + " was deleted, and begins again"};
-}
-
-bool Table::has_expired_files() const {
-  const auto is_expired = [&](const auto& entry) { return entry.second < metadata_.snapshots.front().sequence; };
-  return !expired_versions_.empty() || std::ranges::any_of(contents_.retired, is_expired);
-}
-
-Status Table::delete_expired_files() {
-  for (const std::int64_t version : std::exchange(expired_versions_, {}))
-    TRY(folder_.bucket->remove(version_key(folder_.prefix, version), folder_.limits));
-  for (auto entry = contents_.retired.begin(); entry != contents_.retired.end();) {
-    const bool expired = entry->second < metadata_.snapshots.front().sequence;
-    if (expired) TRY(folder_.remove(entry->first));
-    entry = expired ? contents_.retired.erase(entry) : std::next(entry);
-  }
-  return Ok{};
-}
-
-// Unfinished puts go before the listing, so that none can become a file behind it.
-Status Table::delete_leftovers() {
-  TRY(folder_.bucket->abandon_puts(folder_.key(""), folder_.limits));
-  TRY(delete_expired_files());
-  return folder_.sweep(metadata_, contents_, metadata_.writer);
-}
-
-Status Table::sweep() {
-  TRY(announce());
-  return delete_leftovers();
-}
-
-Status Table::purge(WallMillis now) {
-  for (std::int64_t i = 0; i < versions_kept; ++i) TRY(publish(successor(now)));
-  return delete_leftovers();
-}
-
-Status Table::withdraw() const {
-  if (uploads_ == committed_uploads_) return Ok{};
-  const auto newest = load_newest(*folder_.bucket, folder_.prefix, folder_.limits);
-  if (!newest) return newest.error();
-  const std::optional<Version>& version = *newest;
-  if (!version) return Ok{};
-  // A new table has taken this place, and its writer never deletes the files of another.
-  if (version->metadata.uuid != metadata_.uuid) return folder_.sweep(metadata_, {}, metadata_.writer);
-  // While no later writer has come, a commit of ours may still be on its way.
-  if (version->metadata.writer <= metadata_.writer) return Ok{};
-  const auto contents = folder_.read_contents(version->metadata);
-  if (!contents) return contents.error();
-  return folder_.sweep(version->metadata, *contents, metadata_.writer);
 }
 
 }  // namespace edgelog::lake

@@ -38,6 +38,8 @@ class Table {
   // The time that the table has counted. Between two commits it counts at most two days.
   std::int64_t age_ms(WallMillis now) const;
   bool has_only_expired_history(WallMillis now) const;
+  // The clock has gone back since the last commit. The next one corrects the times of the snapshots.
+  bool is_ahead_of(WallMillis now) const { return metadata_.updated > now + seconds(1); }
 
   // Gives `file` its name and size. `stored_ms` is the table's age when it got the newest of these rows.
   Result<DataFile> upload(std::string_view parquet, DataFile file, std::int64_t stored_ms);

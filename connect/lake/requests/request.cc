@@ -1,6 +1,11 @@
 #include "connect/lake/requests/request.h"
 
+#include <utf8proc.h>
+
 #include <algorithm>
+#include <cstdlib>
+#include <memory>
+#include <set>
 
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
@@ -9,9 +14,24 @@
 #include "connect/lake/requests/json_tree.h"
 
 namespace edgelog::lake {
+namespace {
+
+// Bytes that are not UTF-8 come back as they are.
+std::string normal_form(std::string_view value, int options) {
+  utf8proc_uint8_t* mapped = nullptr;
+  const auto size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(value.data()), std::ssize(value), &mapped,
+                                 static_cast<utf8proc_option_t>(options | UTF8PROC_STABLE));
+  const std::unique_ptr<void, void (*)(void*)> owner(mapped, std::free);
+  return size < 0 ? std::string(value)
+                  : std::string(reinterpret_cast<const char*>(mapped), static_cast<std::size_t>(size));
+}
+
+}  // namespace
 
 // The first byte occurs in no UTF-8, so the result is never a value as it was typed.
 std::optional<std::string> caseless(std::string_view value) {
+  if (std::ranges::any_of(value, [](unsigned char c) { return c >= 0x80; }))
+    return '\xff' + normal_form(value, UTF8PROC_COMPOSE | UTF8PROC_CASEFOLD);
   const bool has_letter = std::ranges::any_of(value, [](char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; });
   return has_letter ? std::optional('\xff' + text::lower_case(value)) : std::nullopt;
 }
@@ -21,11 +41,13 @@ std::string salted_hash(std::string_view salt, std::string_view value) {
 }
 
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value) {
-  std::vector<Digest> digests{{value.size(), salted_hash(salt, value)}};
-  if (const auto folded = caseless(value)) digests.push_back({value.size(), salted_hash(salt, *folded)});
-  if (!text::is_json_number(value)) return digests;
-  if (const std::string plain = plain_number(value); plain != value)
-    digests.push_back({plain.size(), salted_hash(salt, plain)});
+  std::set spellings{std::string(value), normal_form(value, UTF8PROC_COMPOSE), normal_form(value, UTF8PROC_DECOMPOSE)};
+  if (text::is_json_number(value)) spellings.insert(plain_number(value));
+  std::vector<Digest> digests;
+  for (const std::string& spelling : spellings) {
+    digests.push_back({spelling.size(), salted_hash(salt, spelling)});
+    if (const auto folded = caseless(spelling)) digests.push_back({spelling.size(), salted_hash(salt, *folded)});
+  }
   return digests;
 }
 

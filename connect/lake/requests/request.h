@@ -13,7 +13,8 @@ namespace edgelog::lake {
 inline constexpr const char* erasures_topic = "edgelog.connect.erasures";
 inline constexpr std::string_view group_prefix = "connect-", group_suffix = ".lake";
 
-// The value as it was typed, or as plain_number() or caseless() spell it. The length saves hashing most cells.
+// The value as it was typed, in a normal form of Unicode, or as plain_number() or caseless() spell it. The length saves
+// hashing most cells.
 struct Digest {
   std::size_t length = 0;
   std::string hash;
@@ -36,7 +37,7 @@ struct Reply {
 // In `elsewhere`, this stands for the columns whose name has the value.
 inline constexpr const char* column_names = "";
 
-// The same for values that differ only in the case of ASCII letters. Nothing if the value has no such letter.
+// The same for values that differ only in case, or in how their accents are encoded. Nothing if it has no letter.
 std::optional<std::string> caseless(std::string_view value);
 std::string salted_hash(std::string_view salt, std::string_view value);
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value);

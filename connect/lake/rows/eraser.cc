@@ -8,6 +8,7 @@
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
+#include "common/text/utf8.h"
 #include "connect/lake/requests/exact_numbers.h"
 #include "connect/lake/rows/fixed_columns.h"
 
@@ -107,8 +108,29 @@ std::string Eraser::unquoted(std::string_view token) {
   return std::string(json_.read_array("[" + std::string(token) + "]", values) ? values[0].text : token);
 }
 
-// It does not recurse, and reads each byte once however deep the JSON is.
-void Eraser::match_json(std::string_view json, std::string path, Hits& hits) {
+// Bridges often pass a payload on as JSON within a string, whose escapes would hide the value.
+// NOLINTNEXTLINE(misc-no-recursion): `depth` limits it.
+void Eraser::match_string(std::string_view text, const std::string& path, int depth, Hits& hits) {
+  constexpr int depth_max = 4;
+  match_text(text, path, hits);
+  const std::string_view json = text::trim(text);
+  const bool is_json = (json.starts_with('{') && json.ends_with('}')) ||
+                       (json.starts_with('[') && json.ends_with(']')) || (json.starts_with('"') && json.ends_with('"'));
+  if (is_json && depth < depth_max) match_json(json, path, depth + 1, hits);
+}
+
+// Bytes that are not UTF-8 are most often Latin-1.
+void Eraser::match_bytes(std::string_view bytes, const std::string& path, Hits& hits) {
+  match_text(bytes, path, hits);
+  if (text::is_utf8(bytes)) return;
+  std::string converted;
+  for (const unsigned char byte : bytes) text::append_utf8(converted, byte);
+  match_text(converted, path, hits);
+}
+
+// It reads each byte once however deep the objects and lists are.
+// NOLINTNEXTLINE(misc-no-recursion): see match_string().
+void Eraser::match_json(std::string_view json, std::string path, int depth, Hits& hits) {
   std::vector<std::size_t> outer_paths;  // Their lengths, for each open object.
   while (!json.empty()) {
     const std::string_view token = first_token(json);
@@ -124,7 +146,7 @@ void Eraser::match_json(std::string_view json, std::string path, Hits& hits) {
     const std::size_t next = json.find_first_not_of(" \t\r\n");
     const bool is_name = next != std::string_view::npos && json[next] == ':' && !outer_paths.empty();
     const std::string word = unquoted(token);
-    match_text(word, is_name ? std::string() : path, hits);
+    match_string(word, is_name ? std::string() : path, depth, hits);
     if (is_name) path.replace(outer_paths.back(), std::string::npos, text::lower_case(word) + ".");
     if (!is_name && path == ".misfits.kafka_key_base64.") match_key(text::from_base64(word).value_or(""), hits);
   }
@@ -132,8 +154,8 @@ void Eraser::match_json(std::string_view json, std::string path, Hits& hits) {
 
 // A key that is not UTF-8 has the same parts as any other.
 void Eraser::match_key(std::string_view key, Hits& hits) {
-  if (key.find('/') != std::string_view::npos) match_text(text::take_until(key, '/'), ".site.", hits);
-  match_text(key, ".device.", hits);
+  if (key.find('/') != std::string_view::npos) match_bytes(text::take_until(key, '/'), ".site.", hits);
+  match_bytes(key, ".device.", hits);
 }
 
 // A device may use the value as a field's name, as in {"4711":"present"}.
@@ -151,11 +173,11 @@ Eraser::Hits Eraser::match_cell(const Column& column, const Cells& cells, std::i
   switch (column.type) {
     case Type::boolean: match_whole(value != 0 ? "true" : "false", path, hits); break;
     case Type::number: match_whole(plain_number(std::bit_cast<double>(value)), path, hits); break;
-    case Type::json: match_json(cells.text(value), path, hits); break;
-    case Type::text: match_text(cells.text(value), path, hits); break;
+    case Type::json: match_json(cells.text(value), path, 0, hits); break;
+    case Type::text: match_string(cells.text(value), path, 0, hits); break;
     case Type::binary:
-      match_text(cells.text(value), path, hits);
-      match_json(cells.text(value), path, hits);  // It may be a JSON array, or a string with escapes.
+      match_bytes(cells.text(value), path, hits);
+      match_json(cells.text(value), path, 0, hits);  // It may be a JSON array, or a string with escapes.
       break;
     default: match_whole(std::to_string(value), path, hits);
   }

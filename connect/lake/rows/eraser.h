@@ -1,8 +1,8 @@
 #pragma once
 // Removes the rows that requests to erase name. A request names a row that has the value as the whole of its field: in
-// the field's column, a sibling or `misfits`, and at any depth of nested JSON. A record without fields, such as a
-// tombstone, is named if the value is a word of its key or of `raw`. The value as a word elsewhere, in other letter
-// case or in a field's name is counted, and erased by a request for `anywhere`. One thread.
+// the field's column, a sibling or `misfits`, and at any depth of nested JSON, also within a string. A record without
+// fields, such as a tombstone, is named if the value is a word of its key or of `raw`. The value as a word elsewhere,
+// in other letter case or in a field's name is counted, and erased by a request for `anywhere`. One thread.
 #include <map>
 #include <set>
 #include <string>
@@ -39,7 +39,9 @@ class Eraser {
   const Holders& requests_for(std::string_view value);
   void match_whole(std::string_view value, const std::string& path, Hits& hits);
   void match_text(std::string_view text, const std::string& path, Hits& hits);
-  void match_json(std::string_view json, std::string path, Hits& hits);
+  void match_string(std::string_view text, const std::string& path, int depth, Hits& hits);
+  void match_bytes(std::string_view bytes, const std::string& path, Hits& hits);
+  void match_json(std::string_view json, std::string path, int depth, Hits& hits);
   void match_key(std::string_view key, Hits& hits);
   std::string unquoted(std::string_view token);
   Hits match_name(const Column& column);

@@ -149,7 +149,7 @@ Result<bool> TopicTable::tidy(WallMillis now) {
     TRY(table_.commit(std::move(expiry), now));
   } else if (const FileList plan = may_merge ? plan_merge(files, ages) : FileList(); !plan.empty()) {
     TRY(merge(plan, now));
-  } else if (table_.has_only_expired_history(now)) {
+  } else if (table_.has_only_expired_history(now) || table_.is_ahead_of(now)) {
     TRY(table_.commit({}, now));
   } else if (ages.now_ms >= sweep_at_ms_) {
     sweep_at_ms_ = ages.now_ms + sweep_every_ms;

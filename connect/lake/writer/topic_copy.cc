@@ -1,18 +1,13 @@
 #include "connect/lake/writer/topic_copy.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 
-#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/io/loop.h"
 
 namespace edgelog::lake {
 namespace {
 
-constexpr Duration look_again = seconds(10);
 // Reading a backlog comes before merging, until so many commits have left their files.
 constexpr std::int64_t backlog_records = 100'000;
 constexpr int untidy_commits_max = 100;
@@ -72,72 +67,6 @@ Status TopicCopy::open() {
     LOG(warning, "{}: columns.{} does not apply to {}, which has a column of another type; columns are never retyped",
         settings.name, field, topic_);
   return Ok{};
-}
-
-Status TopicCopy::follow_log() {
-  table_->discard_pending();
-  TablePositions& positions = table_->pending().positions;
-  const auto facts = around_.log.facts(topic_, positions);
-  if (!facts) return facts.error();
-  std::vector<std::int32_t> replaced;
-  for (const auto& [partition, log] : *facts) {
-    const auto stored = positions.contains(partition) ? std::optional(positions[partition]) : std::nullopt;
-    const Resumption next = resume(stored, log);
-    if (next.kind == Resumption::waits)
-      return Error{Code::timeout, fmt::format("{}-{}: a transaction is open since the restore", topic_, partition)};
-    if (next.kind == Resumption::replaced) {
-      replaced.push_back(partition);
-      continue;
-    }
-    note(partition, stored.value_or(Position{}), next);
-    positions[partition] = next.position;
-    first_ends_[partition] = log.end;
-  }
-  decide_on_replaced(replaced, *facts);
-  return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
-}
-
-void TopicCopy::note(std::int32_t partition, const Position& stored, const Resumption& next) {
-  const std::string& name = around_.settings.name;
-  if (next.kind == Resumption::restored)
-    LOG(warning,
-        "{}: {}-{}: the log was restored and went back from offset {} to {}; continuing there. The table keeps the "
-        "rows of the lost records",
-        name, topic_, partition, stored.next, next.position.next - next.missing);
-  if (next.missing > 0 || next.position.next > stored.next) table_->pending().missing_at = io::wall_now();
-  if (next.missing == 0) return;
-  around_.report.missing.add(static_cast<std::uint64_t>(next.missing));
-  LOG(warning, "{}: {}-{}: offsets {} to {} are gone: the topic's retention removed them before they were read", name,
-      topic_, partition, next.position.next - next.missing, next.position.next - 1);
-}
-
-// The word that lets the table go on depends on the positions, so it works once and may stay in the settings.
-void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
-                                   const std::map<std::int32_t, LogFacts>& facts) {
-  const std::string before = std::exchange(stopped_, {});
-  if (replaced.empty()) return;
-  TablePositions& positions = table_->pending().positions;
-  std::string state;
-  for (const std::int32_t partition : replaced)
-    state += fmt::format("{} {} {} ", partition, positions[partition].next, positions[partition].hash);
-  const std::string word = fmt::format("{}:{:08x}", topic_, fnv1a(state) >> 32);
-  if (std::ranges::find(around_.settings.start_over, word) == around_.settings.start_over.end()) {
-    stopped_ = fmt::format(
-        "{0}, partition {1}: the log does not have the records that the table has read: was the topic deleted, or is "
-        "this another log? To keep the rows and add the topic from its start, set start_over = [\"{2}\"] in [lake.{3}] "
-        "and restart. To begin a new table, move {4} away",
-        topic_, fmt::join(replaced, ", "), word, around_.settings.name, table_->table().folder().url(""));
-    if (stopped_ != before) LOG(error, "{}: {}", around_.settings.name, stopped_);
-    retry_ = io::boottime_now() + std::max(look_again, around_.settings.commit_every);
-    return;
-  }
-  LOG(info, "{}: {}: start_over adds partition {} from its start", around_.settings.name, topic_,
-      fmt::join(replaced, ", "));
-  table_->pending().missing_at = io::wall_now();  // The old topic may have had records that were not read.
-  for (const std::int32_t partition : replaced) {
-    positions[partition] = resume(std::nullopt, facts.at(partition)).position;
-    first_ends_[partition] = facts.at(partition).end;
-  }
 }
 
 std::string TopicCopy::needs_person() const { return !table_ ? "" : stopped_.empty() ? table_->damage() : stopped_; }
@@ -208,22 +137,6 @@ Status TopicCopy::answer_requests() {
     if (erased.complete && around_.inbox.awaits_reply(id)) replies[id] = {erased.rows, erased.elsewhere};
   if (!replies.empty()) TRY(table_->purge(io::wall_now()));
   for (const auto& [id, reply] : replies) TRY(around_.inbox.reply(id, reply));
-  return Ok{};
-}
-
-// A topic that is recreated and filled quickly gives its readers no error, so the last committed records are compared.
-Status TopicCopy::check_log_is_same() {
-  TablePositions moved;
-  for (const auto& [partition, position] : table_->committed().positions)
-    if (position != table_->pending().positions[partition]) moved[partition] = position;
-  if (moved.empty()) return Ok{};
-  const auto facts = around_.log.facts(topic_, moved);
-  if (!facts) return facts.error();
-  for (const auto& [partition, position] : moved) {
-    if (!facts->contains(partition) || resume(position, facts->at(partition)).kind != Resumption::goes_on)
-      return Error{Code::io, fmt::format("{}-{}: the log has changed under the table", topic_, partition)};
-    table_->pending().positions[partition].epoch = facts->at(partition).epoch;
-  }
   return Ok{};
 }
 

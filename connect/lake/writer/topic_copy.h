@@ -56,6 +56,8 @@ class TopicCopy {
   std::string needs_person() const;                        // Why a part is not copied, or a file is of no use.
 
  private:
+  static constexpr Duration look_again = seconds(10);
+
   Status open();
   Status follow_log();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);

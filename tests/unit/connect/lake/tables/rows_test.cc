@@ -139,6 +139,18 @@ TEST(LakeEraser, FindsAWordInAnyScriptCaseOrName) {
   EXPECT_EQ(left_after(mails, "mail", "zoe@b.nl", true), Texts{});
 }
 
+TEST(LakeEraser, FindsAValueInAnyEncoding) {
+  const Texts others{R"({"name":"Jose"})", "Jos\xe9phine"},
+      elsewhere{R"({"name":"JOSÉ"})", R"({"a":"[\"x\\nJosé\"]"})"};
+  Texts all{R"({"name":"Jose\u0301"})", R"({"who":"{\"name\":\"Jos\\u00e9\"}"})",
+            R"({"a":{"b":"{\"name\":\"Jos\\u00e9\"}"}})", "{\"name\":\"Jos\xe9\"}"};
+  Texts stay = others;
+  stay.insert(stay.end(), elsewhere.begin(), elsewhere.end());
+  all.insert(all.end(), stay.begin(), stay.end());
+  EXPECT_EQ(left_after(all, "name", "José"), stay);
+  EXPECT_EQ(left_after(all, "name", "José", true), others);
+}
+
 Rows random_rows(Prng& chance, const Columns& columns, std::size_t count) {
   Rows rows;
   for (std::size_t column = 0; column < columns.size(); ++column) {

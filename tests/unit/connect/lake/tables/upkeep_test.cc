@@ -42,6 +42,27 @@ TEST(Upkeep, RetentionCountsFromStoringAndDistrustsAJumpOfTheClock) {
   EXPECT_THAT(*offsets_in(store, table->table().metadata()), testing::ElementsAre(2));
 }
 
+TEST(Upkeep, AClockThatWasAheadLeavesNoSnapshotInTheFuture) {
+  for (const bool gets_rows : {false, true}) {
+    MemoryBucket store;
+    const auto table = open_table(store, new_year);
+    for (int n = 0; n < 3; ++n) commit_one(*table, new_year + seconds(365 * 86'400));
+    const WallMillis now = new_year + one_minute;
+    gets_rows ? commit_one(*table, now) : tidy_up(*table, now);
+    const Metadata stored = (*load_newest(store, "t"))->metadata;
+    EXPECT_EQ(stored.updated, now);
+    EXPECT_LE(stored.snapshots.back().at, now);
+    EXPECT_TRUE(std::ranges::is_sorted(stored.snapshots, {}, &Snapshot::at));
+  }
+}
+
+TEST(Upkeep, AReaderWithASlowClockFindsASnapshot) {
+  MemoryBucket store;
+  for (int claims = 0; claims < 3; ++claims) open_table(store, new_year);
+  EXPECT_THAT((*load_newest(store, "t"))->json,
+              HasSubstr("\"timestamp-ms\":" + std::to_string(new_year.value() - 900'000)));
+}
+
 TEST(Upkeep, ManyMonthsFillManifestsThatCommitsLeaveAlone) {
   MemoryBucket store;
   auto table = open_table(store, new_year);
@@ -103,14 +124,14 @@ TEST(Upkeep, ATableThatIsDeletedUnderItsWriterBeginsAgain) {
 TEST(Upkeep, ASmallTableKeepsOnlyItsLastRows) {
   MemoryBucket store;
   const Columns columns{{"site", Type::text}};
-  for (int round = 0; round < 30; ++round) {
+  for (int round = 0; round < 60; ++round) {
     Rows rows;
     rows.set_text(0, "ams");
     rows.end_row();
     ASSERT_TRUE(replace_rows(store, "sites", columns, rows, History::kept, new_year + seconds(60 * round)));
   }
   EXPECT_EQ((*load_newest(store, "sites"))->metadata.totals().rows, 1);
-  EXPECT_LT(store.objects.size(), 35U);
+  EXPECT_LT(store.objects.size(), 65U);
 }
 
 TEST(Resume, FollowsRetentionAndRestoresButNoOtherLog) {
