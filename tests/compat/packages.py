@@ -2,8 +2,10 @@
 """Clients that come from npm, PyPI and the Go module proxy, kept in .cache like Apache Kafka's jars.
 
     packages.py          fetches and builds them all, so that the tests can run where there is no network
+    packages.py NAME COMMAND...   fetches one, such as confluent_kafka, if it can, and then runs the command
 
 Who cannot reach a registry gets kafka.Unavailable, and decides."""
+import os
 import shutil
 import subprocess
 import sys
@@ -112,6 +114,11 @@ def confluent_kafka():
 if __name__ == '__main__':
     try:
         for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams, artemis):
-            print(get())
+            if sys.argv[1:2] in ([], [get.__name__]):
+                print(get(), flush=True)
     except kafka.Unavailable as why:
-        sys.exit(str(why))
+        if not sys.argv[2:]:
+            sys.exit(str(why))
+        print(why, file=sys.stderr)
+    if sys.argv[2:]:
+        os.execvp(sys.argv[2], sys.argv[2:])

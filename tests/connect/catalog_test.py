@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 import ssl
-import subprocess
 import sys
 import time
 from datetime import UTC, datetime
@@ -17,6 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
 
 # isort: split
+import buckets
 import certificates
 import lake_readers
 from lake_readers import Catalog
@@ -73,37 +73,19 @@ certificate_file = "{self.folder}/server.pem"\nkey_file = "{self.folder}/server.
     def place(self, table, token=ALL):
         return Catalog(f'https://127.0.0.1:{self.port}', token, table, self.authority)
 
-    def ask(self, path, token=ALL, method='GET'):
+    def ask(self, path, token=ALL, method='GET', headers=()):
         trust = ssl.create_default_context(cafile=self.authority)
         with contextlib.closing(http.client.HTTPSConnection('127.0.0.1', self.port, context=trust, timeout=60)) as connection:
-            connection.request(method, path, headers={'Authorization': f'Bearer {token}'} if token else {})
+            connection.request(method, path, headers={'Authorization': f'Bearer {token}'} if token else dict(headers))
             reply = connection.getresponse()
             return reply.status, reply.read()
 
-    def fetch(self, location, config, *flags):
-        """curl signs, independently of the product. Returns the status and the body."""
-        answer = subprocess.check_output(
-            [
-                'curl',
-                '-s',
-                '--noproxy',
-                '*',
-                '--path-as-is',
-                '--cacert',
-                self.authority,
-                '--aws-sigv4',
-                'aws:amz:us-east-1:s3',
-                '-w',
-                '%{http_code}',
-                '-H',
-                'x-amz-content-sha256: UNSIGNED-PAYLOAD',
-                '--user',
-                f'{config["s3.access-key-id"]}:{config["s3.secret-access-key"]}',
-                *flags,
-                config['s3.endpoint'] + location.removeprefix('s3:/'),
-            ]
-        )
-        return int(answer[-3:]), answer[:-3]
+    def fetch(self, location, config, part=None):
+        """Returns the status and the body."""
+        self.assertEqual(config['s3.endpoint'], f'https://127.0.0.1:{self.port}')
+        path, keys = location.removeprefix('s3:/'), (config['s3.access-key-id'], config['s3.secret-access-key'])
+        headers = buckets.signed_headers('GET', self.port, path, keys)
+        return self.ask(path, token='', headers=headers | ({'Range': f'bytes={part}'} if part else {}))
 
 
 class Catalogs(Lake):
@@ -126,8 +108,8 @@ class Catalogs(Lake):
         location, content = f'{root}/{data.relative_to(stored)}', data.read_bytes()
         self.assertEqual(self.fetch(location, keys), (200, content))
         for wanted, part in (('4-9', content[4:10]), ('-8', content[-8:]), ('7-', content[7:]), ('7-999999999', content[7:])):
-            self.assertEqual(self.fetch(location, keys, '-r', wanted), (206, part))
-        self.assertEqual(self.fetch(location, keys, '-r', '999999999-')[0], 416)
+            self.assertEqual(self.fetch(location, keys, wanted), (206, part))
+        self.assertEqual(self.fetch(location, keys, '999999999-')[0], 416)
         self.assertEqual(self.fetch(f'{root}/data/none.parquet', keys)[0], 404)
         self.assertEqual(self.fetch(location, keys | {'s3.secret-access-key': 'wrong'})[0], 403)
         self.assertEqual(self.ask(location.removeprefix('s3:/'))[0], 403)

@@ -1,5 +1,6 @@
-set(consumers ${CMAKE_SOURCE_DIR}/tests/alone.sh ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --consumers)
-edgelog_script(compat.consumers LABEL compat TIMEOUT 600 COMMAND ${consumers})
+set(consumers ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --consumers)
+edgelog_script(compat.consumers LABEL compat TIMEOUT 600 THROUGH ${PYTHON3} tests/compat/packages.py confluent_kafka
+  COMMAND ${CMAKE_SOURCE_DIR}/tests/alone.sh ${consumers})
 edgelog_script(compat.consumers.all LABEL full TIMEOUT 3600 COMMAND ${consumers} --full --target both)
 edgelog_script(e2e.consumer_groups LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/consumer_groups.py --bin ${CMAKE_BINARY_DIR}/bin)

@@ -74,8 +74,22 @@ def distinct_ports(count: int) -> list[int]:
     return list(ports)
 
 
+def signed_headers(method: str, port: int, path: str, keys: tuple[str, str], *, query: str = '', body: bytes = b'',
+                   region: str = 'us-east-1') -> dict[str, str]:
+    """Signs a request to loopback, independently of the product's signer. The path and the query are already quoted."""
+    stamp, digest = time.strftime('%Y%m%dT%H%M%SZ', time.gmtime()), hashlib.sha256(body).hexdigest()
+    headers = {'host': f'127.0.0.1:{port}', 'x-amz-content-sha256': digest, 'x-amz-date': stamp}
+    names, scope = ';'.join(headers), f'{stamp[:8]}/{region}/s3/aws4_request'
+    canonical = '\n'.join([method, path, query, *(f'{n}:{v}' for n, v in headers.items()), '', names, digest])
+    signature = f'AWS4{keys[1]}'.encode()
+    for part in [*scope.split('/'), f'AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}']:
+        signature = hmac.digest(signature, part.encode(), 'sha256')
+    authorization = f'AWS4-HMAC-SHA256 Credential={keys[0]}/{scope}, SignedHeaders={names}, Signature={signature.hex()}'
+    return headers | {'authorization': authorization}
+
+
 class Endpoint:
-    """Where a client finds the bucket, and a small client with a signer that is independent of the product's."""
+    """Where a client finds the bucket, and a small client."""
 
     bucket = 'edgelog'
     region = 'us-east-1'
@@ -103,15 +117,8 @@ class Endpoint:
     def request(self, method: str, key: str = '', body: bytes = b'', query: dict[str, str] | None = None) -> tuple[int, bytes]:
         path = urllib.parse.quote(f'/{self.bucket}/{key}'.rstrip('/'))
         asked = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
-        stamp, digest = time.strftime('%Y%m%dT%H%M%SZ', time.gmtime()), hashlib.sha256(body).hexdigest()
-        headers = {'host': f'127.0.0.1:{self.port}', 'x-amz-content-sha256': digest, 'x-amz-date': stamp}
-        names, scope = ';'.join(headers), f'{stamp[:8]}/{self.region}/s3/aws4_request'
-        canonical = '\n'.join([method, path, asked, *(f'{n}:{v}' for n, v in headers.items()), '', names, digest])
-        signature = f'AWS4{self.secret_key}'.encode()
-        for part in [*scope.split('/'), f'AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}']:
-            signature = hmac.digest(signature, part.encode(), 'sha256')
-        headers['authorization'] = (f'AWS4-HMAC-SHA256 Credential={self.access_key}/{scope}, SignedHeaders={names}, '
-                                    f'Signature={signature.hex()}')
+        headers = signed_headers(method, self.port, path, (self.access_key, self.secret_key), query=asked, body=body,
+                                 region=self.region)
         with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=60)) as connection:
             connection.request(method, f'{path}?{asked}' if asked else path, body, headers)
             reply = connection.getresponse()

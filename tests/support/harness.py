@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 import unittest
 from collections.abc import Callable
 from pathlib import Path
@@ -51,8 +52,10 @@ def until(probe: Callable[[], Found], what: object, seconds: float = 120, pause:
 
 
 def skip(reason: str) -> NoReturn:
-    """Ends the whole script as skipped. In CI, tests/skips.toml must list the reason."""
+    """Ends the running test as skipped, or else the whole script. In CI, tests/skips.toml must list the reason."""
     print(f'SKIPPED: {reason}', flush=True)
+    if any(frame.f_globals['__name__'].startswith('unittest.') for frame, _ in traceback.walk_stack(None)):
+        raise unittest.SkipTest(reason)  # unittest would count an exit as an error
     sys.exit(SKIPPED)
 
 

@@ -114,6 +114,9 @@ TEST_F(ReasonTest, AnotherClientOfTheSameId) {
       "mqtt://127.0.0.1:{}: each session ends at once, without a reason: either a firewall or proxy cuts the "
       "connection, or another client uses the id \"site-1\"; the server's log tells which",
       server.port());
+  // Newer versions of Mosquitto say why, unless the connection closes before their last packet is read.
+  const std::string told = fmt::format(
+      "mqtt://127.0.0.1:{} ended the session: another client uses the id \"site-1\"; give each its own", server.port());
   std::string why;
   std::unique_ptr<MqttClient> first, second;
   MqttHandlers handlers;
@@ -124,14 +127,14 @@ TEST_F(ReasonTest, AnotherClientOfTheSameId) {
   };
   handlers.disconnected = [&](const std::string& reason) {
     why = reason;
-    if (why == expected) loop.stop();
+    if (why == expected || why == told) loop.stop();
   };
   first = std::make_unique<MqttClient>(loop, options(server.port()), handlers);
   first->start();
   Alarm guard(loop, [&] { loop.stop(); });
   guard.wake_at(boottime_now() + seconds(60));
   loop.run();
-  EXPECT_EQ(why, expected);
+  EXPECT_THAT(why, ::testing::AnyOf(expected, told));
 }
 
 }  // namespace
