@@ -1,5 +1,6 @@
 #include "cloud-broker/adapters/threaded_bucket.h"
 
+#include <malloc.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -27,7 +28,9 @@ ThreadedBucket::ThreadedBucket(io::Loop& loop, bucket::Settings settings, std::s
       settings_(std::move(settings)),
       store_(std::move(store)),
       transfers_(transfer_threads),
-      computations_(computing_threads) {}
+      computations_(computing_threads) {
+  mallopt(M_ARENA_MAX, 4);  // Otherwise each thread keeps the memory of its largest transfers.
+}
 
 ThreadedBucket::~ThreadedBucket() { stopping_ = true; }
 
