@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/backup/bucket_objects.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
 #include "common/text/iso8601.h"
@@ -151,7 +150,7 @@ Status BucketRestore::inherit() {
   if (!loaded) return loaded.error();
   histories_ = std::move(*loaded);
   bool has_lost = std::ranges::any_of(histories_, [](const auto& each) {
-    return !each.second.damage.empty() || !each.second.producers_damage.empty();
+    return !each.second.damage.empty() || !each.second.producers_damage.empty() || !each.second.losses.empty();
   });
   if (!has_file_) {
     auto rollbacks = roll_back_torn(*bucket_, outline_.controller, heading_.at, histories_);
@@ -218,15 +217,13 @@ Status BucketRestore::build(LogBuilder& builder, const std::function<void(std::i
       TRY(builder.begin_behind(id, manifest.start, manifest.end, manifest.epochs, history.producers));
       continue;
     }
-    Status added = Ok{};
-    const Status read = read_whole_copy(*bucket_, partition, history, [&](const Batches& frame) {
+    auto losses = read_whole_copy(*bucket_, partition, history, [&](const Batches& frame) {
       progress(bytes += static_cast<std::int64_t>(frame.batches.size()));
-      return added = builder.add(frame);
+      return builder.add(frame);
     });
-    if (read) continue;
-    if (!added || !is_lost(read.error())) return read;
-    TRY(check_losses());
-    cut_short_.push_back(fmt::format("{}: {}", name_of(partition), read.error().what));
+    if (!losses) return losses.error();
+    if (!losses->empty()) TRY(check_losses());
+    histories_.at(partition).losses = std::move(*losses);
   }
   return Ok{};
 }
@@ -284,6 +281,8 @@ std::vector<std::string> BucketRestore::report() const {
       if (history != nullptr && !history->damage.empty())
         unlisted.push_back(fmt::format("{}: below offset {}, since {}", name_of(partition), history->tier.end.value(),
                                        history->damage));
+      for (const std::string& loss : history != nullptr ? history->losses : Losses())
+        unlisted.push_back(fmt::format("{}: {}", name_of(partition), loss));
       if (history != nullptr && !history->producers_damage.empty())
         unrecognised.push_back(fmt::format("{}: {}", name_of(partition), history->producers_damage));
       if (!has_file_ && history != nullptr && history->tier.append_ms >= 0)
@@ -304,8 +303,7 @@ std::vector<std::string> BucketRestore::report() const {
   add_list(lines, "Lost: all events of these partitions, which are not tiered or had uploaded nothing.",
            std::move(empty));
   add_list(lines, "Lost: these records are neither in the file nor, any longer, in the bucket.", std::move(shortened));
-  add_list(lines, "Lost: these records cannot be found without their manifest.", std::move(unlisted));
-  add_list(lines, "Lost: the records of these compacted partitions from a damaged object on.", cut_short_);
+  add_list(lines, "Lost: the bucket no longer has these records, or their manifest.", std::move(unlisted));
   add_list(lines, "Batches that producers repeat may be stored twice in these partitions.", std::move(unrecognised));
   add_list(lines, "Lost: these transactions were aborted, since the bucket may lack a part of them.",
            rollbacks_.aborted);

@@ -66,7 +66,6 @@ class BucketRestore {
   broker::tier::Generation generation_;
   Histories histories_;
   Rollbacks rollbacks_;
-  std::vector<std::string> cut_short_;  // Lines about compacted partitions.
   std::set<broker::PartitionId> begun_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <set>
 #include <thread>
 
 #include "cli/backup/bucket_objects.h"
@@ -42,6 +43,43 @@ Status shorten(bucket::Bucket& bucket, tier::Manifest& manifest, Offset end) {
   return Ok{};
 }
 
+Status note_loss(Losses& losses, const tier::Entry& entry, const Error& error) {
+  if (!is_lost(error)) return error;
+  losses.push_back(fmt::format("offsets {} to {}, since {}", entry.base.value(), entry.end.value() - 1, error.what));
+  return Ok{};
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): only a manifest that stands in for a page has pages of its own.
+Status visit_objects(bucket::Bucket& bucket, const tier::Manifest& manifest, Losses& losses,
+                     const std::function<Status(const tier::Entry&)>& visit) {
+  for (const tier::Entry& entry : manifest.entries) {
+    if (!entry.page) {
+      TRY(visit(entry));
+    } else if (auto page = fetch_manifest(bucket, entry.key)) {
+      tier::cut_at(*page, entry.end);
+      TRY(visit_objects(bucket, *page, losses, visit));
+    } else {
+      TRY(note_loss(losses, entry, page.error()));
+    }
+  }
+  return Ok{};
+}
+
+// Reading years of history would take too long, so this only looks whether each object exists.
+Status find_missing(bucket::Bucket& bucket, History& history) {
+  std::set<std::string> folders, listed;
+  return visit_objects(bucket, history.manifest, history.losses, [&](const tier::Entry& entry) -> Status {
+    if (const std::string folder = entry.key.substr(0, entry.key.rfind('/') + 1); folders.insert(folder).second) {
+      const auto objects = persistently([&] { return bucket::list_all(bucket, folder, {}, SIZE_MAX); });
+      if (!objects) return objects.error();
+      for (const bucket::Info& object : *objects) listed.insert(object.key);
+    }
+    if (listed.contains(entry.key)) return Ok{};
+    const auto object = fetch_batches(bucket, entry);  // The listing may be stale.
+    return object ? Status(Ok{}) : note_loss(history.losses, entry, object.error());
+  });
+}
+
 // What one partition has lost must not prevent the restore of all others.
 Result<std::optional<History>> load(bucket::Bucket& bucket, const std::string& generation, const HistoryWish& wish) {
   if (wish.source.manifest.empty()) return std::optional<History>();
@@ -59,6 +97,7 @@ Result<std::optional<History>> load(bucket::Bucket& bucket, const std::string& g
   if (end < manifest.end && (end <= manifest.start || manifest.entries.empty())) return std::optional<History>();
   if (end < manifest.end) TRY(shorten(bucket, manifest, end));
   if (!fetched && wish.source.whole) tier::drop_below(manifest, end);  // It would have to be read now.
+  if (fetched && !wish.source.whole) TRY(find_missing(bucket, history));
 
   if (const std::string key = std::exchange(manifest.producers, {}); !key.empty()) {
     auto snapshot = fetch_producers(bucket, key);
@@ -84,12 +123,10 @@ Status store(bucket::Bucket& bucket, History& history) {
   return Ok{};
 }
 
-Status read_object(bucket::Bucket& bucket, const tier::Entry& entry, Offset from, Batches& frame,
+Status read_object(const tier::ObjectReader& reader, Offset from, Batches& frame,
                    const std::function<Status(const Batches&)>& take) {
-  const auto reader = fetch_batches(bucket, entry);
-  if (!reader) return reader.error();
-  for (std::size_t block = 0; block < reader->blocks(); ++block) {
-    const auto run = reader->run(block, from);
+  for (std::size_t block = 0; block < reader.blocks(); ++block) {
+    const auto run = reader.run(block, from);
     if (!run) return run.error();
     const auto first = record::parse_header(run->batches);
     if (!first) continue;
@@ -129,20 +166,16 @@ Status store_histories(bucket::Bucket& bucket, Histories& histories) {
   return in_parallel(all.size(), [&](std::size_t index) { return store(bucket, *all[index]); });
 }
 
-Status read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,
-                       const std::function<Status(const Batches&)>& take) {
+Result<Losses> read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,
+                               const std::function<Status(const Batches&)>& take) {
   const Offset start = history.manifest.start;
   Batches frame{{partition.first, partition.second}, start, 0, {}};
-  for (const tier::Entry& entry : history.manifest.entries) {
-    if (!entry.page) {
-      TRY(read_object(bucket, entry, start, frame, take));
-      continue;
-    }
-    const auto page = fetch_manifest(bucket, entry.key);
-    if (!page) return page.error();
-    for (const tier::Entry& listed : page->entries) TRY(read_object(bucket, listed, start, frame, take));
-  }
-  return Ok{};
+  Losses losses;
+  TRY(visit_objects(bucket, history.manifest, losses, [&](const tier::Entry& entry) -> Status {
+    const auto reader = fetch_batches(bucket, entry);
+    return reader ? read_object(*reader, start, frame, take) : note_loss(losses, entry, reader.error());
+  }));
+  return losses;
 }
 
 }  // namespace edgelog::backup

@@ -11,12 +11,15 @@
 
 namespace edgelog::backup {
 
+using Losses = std::vector<std::string>;  // "offsets 0 to 99, since ..."
+
 struct History {
   broker::Tier tier;
   broker::tier::Manifest manifest;
   Buffer producers = {};    // A snapshot as of the manifest's end, or empty.
   std::string damage = {};  // Why the manifest is lost. A stand-in has taken its place.
   std::string producers_damage = {};
+  Losses losses = {};
 };
 
 // What a restore wants of one partition.
@@ -36,8 +39,8 @@ Status store_histories(bucket::Bucket& bucket, Histories& histories);
 
 std::string partition_name(const broker::Controller& controller, const broker::TierKey& partition);  // "doors-3"
 
-// Gives the batches of a compacted topic's whole copy, in order.
-Status read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,
-                       const std::function<Status(const Batches&)>& take);
+// Gives the batches of a compacted topic's whole copy, in order. It passes over the objects that are lost.
+Result<Losses> read_whole_copy(bucket::Bucket& bucket, const broker::TierKey& partition, const History& history,
+                               const std::function<Status(const Batches&)>& take);
 
 }  // namespace edgelog::backup

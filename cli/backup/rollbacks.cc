@@ -6,7 +6,7 @@
 #include <set>
 
 #include "cli/backup/bucket_objects.h"
-#include "cli/backup/torn_transactions.h"
+#include "cli/backup/dependents.h"
 #include "cli/model/format.h"
 #include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/tier/edits.h"
@@ -110,9 +110,14 @@ void abort_in(tier::Run& run, const Undos& undos, Offset end) {
   for (const auto& [producer, undo] : undos) abort_in(run, producer, undo, end);
 }
 
-Status rewrite(bucket::Bucket& bucket, History& history, const Undos& undos) {
+Offset first_of(const Undos& undos) {
   Offset first{INT64_MAX};
   for (const auto& [producer, undo] : undos) first = std::min(first, undo.first);
+  return first;
+}
+
+Status rewrite(bucket::Bucket& bucket, History& history, const Undos& undos) {
+  const Offset first = first_of(undos);
   for (tier::Entry& entry : history.manifest.entries) {
     if (entry.end <= first) continue;
     const auto object = fetch_batches(bucket, entry);
@@ -131,18 +136,22 @@ Status rewrite(bucket::Bucket& bucket, History& history, const Undos& undos) {
 }
 
 // Untiered and paused topics lose their records anyway, which must not undo what the others have.
-TornTransactions::Holds holds_in(const broker::Controller& controller, const Histories& histories) {
-  return [&](const auto& participant, ProducerId producer, tier::Decision decision, WallMillis decided) {
+TornTransactions::Holds holds_in(const broker::Controller& controller, const Histories& histories,
+                                 WallMillis backup_at) {
+  return [&, backup_at](const auto& participant, ProducerId producer, tier::Decision decision, WallMillis decided) {
     const broker::TierKey partition{participant.topic, participant.index};
     const broker::Topic* const topic = controller.find(participant.topic);
     if (topic == nullptr || !controller.tiers().contains(partition) ||
         broker::config_flag(topic->config, "remote.log.copy.disable"))
       return true;
     const auto found = histories.find(partition);
-    if (found == histories.end()) return false;
+    // Retention may have taken an old transaction's records, and with them all memory of it.
+    const bool is_old = decided.value() + tier::writer_memory_ms < backup_at.value();
+    if (found == histories.end()) return is_old;
     const History& history = found->second;
     const tier::Writer* const writer = tier::find_writer(history.manifest.writers, producer);
     return (writer != nullptr && writer->decision >= decision) || !history.damage.empty() ||
+           (is_old && history.tier.empty()) ||
            decided.value() + tier::writer_memory_ms < history.tier.append_ms + 60'000;
   };
 }
@@ -154,6 +163,40 @@ Undos undos_of(const History& history, const TornTransactions& torn) {
     if (auto rollback = torn.rollback_of(writer, leap != nullptr && writer.last < leap->start))
       undos.emplace(writer.producer, Undo{std::move(*rollback), writer});
   return undos;
+}
+
+// True: `torn` now aborts more.
+Result<bool> abort_dependents_in(bucket::Bucket& bucket, History& history, TornTransactions& torn) {
+  Undos undos = undos_of(history, torn);
+  TRY(search(bucket, history.manifest, undos));
+  for (const auto& [producer, undo] : undos)
+    if (!undo.commits.empty() && !torn.aborts(producer, undo.commits.begin()->first))
+      torn.abort_from(producer, undo.rollback.from);  // It is newer than the copy of the coordinators' log.
+  const Offset first = first_of(undos);
+  Dependents dependents(torn);
+  for (const tier::Entry& entry : history.manifest.entries) {
+    if (entry.end <= first) continue;
+    const auto object = fetch_batches(bucket, entry);
+    if (!object) return object.error();
+    for (std::size_t block = 0; block < object->blocks(); ++block) {
+      const auto run = object->run(block, first);
+      if (!run) return run.error();
+      TRY(dependents.add(run->batches));
+    }
+  }
+  return dependents.found();
+}
+
+// Lost objects are named later.
+Status abort_dependents(bucket::Bucket& bucket, Histories& histories, TornTransactions& torn) {
+  for (bool again = true; std::exchange(again, false);) {
+    for (auto& [partition, history] : histories) {
+      const auto found = history.tier.whole ? abort_dependents_in(bucket, history, torn) : Result<bool>(false);
+      if (!found && !is_lost(found.error())) return found.error();
+      again = again || (found && *found);
+    }
+  }
+  return Ok{};
 }
 
 struct Aborted {
@@ -174,20 +217,21 @@ std::string aborted_line(const std::string& producer, const Aborted& aborted) {
 Result<Rollbacks> roll_back_torn(bucket::Bucket& bucket, const broker::Controller& controller, WallMillis backup_at,
                                  Histories& histories) {
   Rollbacks outcome;
-  TornTransactions torn(backup_at, holds_in(controller, histories));
+  TornTransactions torn(backup_at, holds_in(controller, histories, backup_at));
   const auto is_coordinators = [](const auto& each) { return each.first.first == wire::transaction_topic_id; };
   const auto doubt = [&](const broker::TierKey& partition, const std::string& why) {
     outcome.doubtful.push_back(fmt::format("those of {}: {}", partition_name(controller, partition), why));
   };
   for (const auto& each : histories) {
     if (!is_coordinators(each)) continue;
-    const Status read = read_whole_copy(bucket, each.first, each.second,
+    const auto losses = read_whole_copy(bucket, each.first, each.second,
                                         [&torn](const Batches& frame) { return torn.add(frame.batches); });
-    if (!read && !is_lost(read.error())) return read.error();
-    if (!read) doubt(each.first, read.error().what);
+    if (!losses) return losses.error();
+    for (const std::string& loss : *losses) doubt(each.first, loss);
     torn.end_partition();
   }
   std::erase_if(histories, is_coordinators);
+  TRY(abort_dependents(bucket, histories, torn));
 
   std::map<std::string, Aborted> by_producer;
   for (auto& [partition, history] : histories) {
@@ -199,6 +243,9 @@ Result<Rollbacks> roll_back_torn(bucket::Bucket& bucket, const broker::Controlle
     std::erase_if(undos, [](const auto& each) {
       return each.second.first == Offset{INT64_MAX} || (each.second.commits.empty() && !each.second.writer.open);
     });
+    if (history.tier.whole && first_of(undos) < history.manifest.compacted)
+      outcome.doubtful.push_back(fmt::format("{} may lack the earlier values of the keys that were aborted there",
+                                             partition_name(controller, partition)));
     TRY(rewrite(bucket, history, undos));
     for (const auto& [producer, undo] : undos) {
       Aborted& aborted =

@@ -67,6 +67,16 @@ void TornTransactions::end_partition() {
   compacted_below_ = Offset{-1};
 }
 
+bool TornTransactions::aborts(ProducerId producer, tier::Decision decision) const {
+  const auto found = known_.find(producer);
+  return found != known_.end() && decision >= found->second.rollback.from;
+}
+
+void TornTransactions::abort_from(ProducerId producer, tier::Decision decision) {
+  Rollback& rollback = known_[producer].rollback;
+  rollback = {rollback.id, decision, reach_ms_};
+}
+
 std::optional<Rollback> TornTransactions::rollback_of(const tier::Writer& writer, bool settled) const {
   if (const auto found = known_.find(writer.producer); found != known_.end()) {
     const Rollback& rollback = found->second.rollback;

@@ -34,6 +34,9 @@ class TornTransactions {
 
   // `settled`: the writer's records are from before an earlier restore, which did not keep the coordinators' log.
   std::optional<Rollback> rollback_of(const broker::tier::Writer& writer, bool settled) const;
+  // Only for a producer that the copy knows, or that abort_from() was told of.
+  bool aborts(ProducerId producer, broker::tier::Decision decision) const;
+  void abort_from(ProducerId producer, broker::tier::Decision decision);
   // The transactional ids whose earlier transactions may stay torn, and the time until which that is so.
   const std::map<std::string, WallMillis>& doubts() const { return doubts_; }
 

@@ -33,7 +33,7 @@ struct TierService::State {
     std::int64_t pending_ms = 0;
   };
   std::string name_of(const PartitionId& partition) const;
-  std::string why_behind(const PartitionId& partition) const;
+  std::string obstacle_of(const PartitionId& partition) const;
   void survey();
 
   World& world;

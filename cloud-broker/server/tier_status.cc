@@ -30,13 +30,13 @@ std::string TierService::State::name_of(const PartitionId& partition) const {
                           : disklog::partition_name(partition);
 }
 
-// Where no upload has failed.
-std::string TierService::State::why_behind(const PartitionId& partition) const {
+// What holds its uploads up although none has failed. Empty: they go on, as when a large topic has just been tiered.
+std::string TierService::State::obstacle_of(const PartitionId& partition) const {
   if (!bucket.configured() || !halted.empty()) return "this broker uploads nothing";
   const Partition& log = *environment.led_replica(partition);
   if (log.last_stable() < log.committed() && log.last_stable() <= environment.tier(partition)->end)
     return fmt::format("the open transaction at offset {} holds them back", log.last_stable().value());
-  return bucket.name() + " takes them too slowly";
+  return {};
 }
 
 void TierService::State::survey() {
@@ -49,7 +49,7 @@ void TierService::State::survey() {
     Partition* const partition = environment.led_replica(tier::id_of(key));
     const Topic* const topic = world.controller.find(key.first);
     if (partition == nullptr || topic == nullptr) continue;
-    const tier::Uploads::Backlog backlog = uploads.backlog(*partition, tier);
+    tier::Uploads::Backlog backlog = uploads.backlog(*partition, tier);
     const bool paused = partition->settings().uploads_paused;
     const auto add_to = [&, &tier = tier](Sizes& sum) {
       sum = {sum.tiered + tier.bytes, sum.stored + tier.stored_bytes, sum.pending + backlog.bytes,
@@ -58,6 +58,7 @@ void TierService::State::survey() {
     add_to(all);
     if (!tier.whole) add_to(sizes[topic->name]);
     if (backlog.trouble.empty() && (paused || backlog.age_ms < late_ms)) continue;
+    if (backlog.trouble.empty()) backlog.trouble = obstacle_of(partition->id());
     const auto rank = [](const auto& each) { return std::pair(!each.trouble.empty(), each.age_ms); };
     if (++stuck == 1 || rank(backlog) > rank(worst.second)) worst = {partition->id(), backlog};
   }
@@ -74,8 +75,10 @@ void TierService::State::survey() {
         "Uploads of {}{} are behind, and the oldest record that is only on disk has waited {}: {}. Nothing is lost, "
         "but the disk fills.",
         name_of(worst.first), stuck > 1 ? fmt::format(" and {} more partitions", stuck - 1) : "",
-        waiting_text(all.pending_ms), worst.second.trouble.empty() ? why_behind(worst.first) : worst.second.trouble));
-  overdue = all.pending_ms >= late_ms ? notes.back() : std::string();
+        waiting_text(all.pending_ms),
+        worst.second.trouble.empty() ? bucket.name() + " takes them too slowly" : worst.second.trouble));
+  const bool is_overdue = !worst.second.trouble.empty() && worst.second.age_ms >= late_ms && all.pending_ms >= late_ms;
+  overdue = is_overdue ? notes.back() : std::string();
   add_tier_notes(notes, {halted, folders.obstacle(), trims.trouble(), sweeper.trouble()});
   if (backups) add_tier_notes(notes, backups->notes());
   add_tier_notes(notes, cold_reads.troubles());

@@ -44,6 +44,7 @@ struct Manifest {
   std::vector<disklog::EpochStart> epochs;  // that begin below `end`
   std::string producers;                    // the key of the producers as they were at `end`; empty: there are none
   Writers writers = {};
+  Offset compacted{0};  // Values may be missing for the sake of records below this offset.
   static void describe(auto& v, auto& m) {
     v.field(m.key);
     v.field(m.start);
@@ -52,6 +53,7 @@ struct Manifest {
     v.field(m.epochs);
     v.field(m.producers);
     v.field(m.writers);
+    v.field(m.compacted);
   }
 };
 

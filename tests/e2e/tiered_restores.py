@@ -3,12 +3,14 @@
 
 Transactions  consumers see all of a transaction or nothing, whenever the cluster was lost
 LostObjects   what one partition has lost is named, and the rest is restored
+Erasure       what compaction erases also leaves the bucket
 Tls           an S3 server with a private CA, and a restore that has only flags
 Upgrade       no topic is tiered while a broker runs the released version
 """
 import collections
 import contextlib
 import itertools
+import os
 import re
 import select
 import shutil
@@ -91,6 +93,24 @@ class Transactions(OneBroker):
         with self.consumer('billing', restored.address) as consumer:
             self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
 
+    def test_a_successor_in_the_group_goes_back_with_its_predecessor(self):
+        former, successor, blocker = map(self.producer, ('former', 'successor', 'blocker'))
+        with self.consumer('billing', self.bootstrap) as consumer:
+            group = consumer.consumer_group_metadata()
+            self.transact(former, 1, [('history', 0), ('copies', 0)], group)
+            self.await_backup_of(2)
+            blocker.begin_transaction()
+            blocker.produce('copies', b'x', '0', partition=0)
+            self.assertEqual(blocker.flush(PATIENCE), 0)
+            self.transact(former, 2, [('history', 0), ('copies', 0)], group)
+            self.transact(successor, 3, [('history', 0)], group)
+        time.sleep(4)  # Until the bucket has all that it can get, the successor is aborted for other reasons.
+        wait_until(lambda: 'successor: 1 commit' in self.rehearse('restored'), 'the successor is aborted', PATIENCE)
+        restored = self.launch('restored')
+        self.assertEqual(keys_in(restored.address, 'history'), {0: [1]})
+        with self.consumer('billing', restored.address) as consumer:
+            self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
+
     def test_busy_producers_leave_no_part_of_a_transaction(self):
         places, stopping = [('history', 0), ('copies', 0), ('copies', 1)], threading.Event()
 
@@ -129,13 +149,45 @@ class LostObjects(OneBroker):
         self.original.stop()
         for path in self.objects('.manifest'):
             path.write_bytes(b'damaged')
-        self.assertNotIn('without their manifest', self.restore('whole', self.bucket))
+        self.assertNotIn('no longer has', self.restore('whole', self.bucket))
 
         for path in folder.glob('*.spare'):
             path.unlink()
-        self.assertRegex(self.restore('restored', self.bucket), r'without their manifest.*\n  other-0: below offset 3, since')
+        self.assertRegex(self.restore('restored', self.bucket), r'or their manifest.*\n  other-0: below offset 3, since')
         restored = self.launch('restored')
         self.assertEqual(keys_in(restored.address, 'history'), {0: [*range(5)]})
+
+    def test_a_missing_object_is_named_and_the_later_ones_are_restored(self):
+        self.create('states', 1, 'cleanup.policy=compact')
+        for keys in ([1], [2]):
+            earlier = self.objects()
+            self.write(self.original, keys, 'states')
+            self.write(self.original, keys)
+            wait_until(lambda keys=keys: len(self.objects()) == 2 * keys[0], 'both are uploaded', PATIENCE)
+        self.write(self.original, [3])
+        self.await_backup_of(3)
+        self.original.stop()
+        for path in earlier:
+            path.unlink()
+        self.assertRegex(self.restore('restored', self.bucket),
+                         r'no longer has.*\n  history-0: offsets 0 to 0, since .*\n  states-0: offsets 0 to 0, since')
+        self.assertEqual(keys_in(self.launch('restored').address, 'states'), {0: [2]})
+
+
+class Erasure(OneBroker):
+    def test_what_compaction_erases_leaves_the_copy_of_a_quiet_topic(self):
+        self.create('people', 1, 'cleanup.policy=compact', 'max.compaction.lag.ms=6000', 'delete.retention.ms=1')
+        secret, producer = os.urandom(1000), Producer({'bootstrap.servers': self.bootstrap, 'log_level': 0})
+
+        def is_in_the_bucket():
+            with contextlib.suppress(FileNotFoundError):
+                return any(secret[100:900] in path.read_bytes() for path in self.objects())
+            return is_in_the_bucket()
+        producer.produce('people', secret, '1')
+        producer.produce('people', None, '1')
+        self.assertEqual(producer.flush(PATIENCE), 0)
+        wait_until(is_in_the_bucket, 'the value is uploaded', PATIENCE)
+        wait_until(lambda: not is_in_the_bucket(), 'the value is gone', PATIENCE)
 
 
 class Tls(OneBroker):

@@ -2,6 +2,7 @@
 // What the tier's drivers share. The service that owns it keeps the time current. Shard thread only.
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <string>
 
 #include "cloud-broker/partition/store.h"
@@ -32,6 +33,7 @@ struct Environment {
   std::function<void(const PartitionId&, const Tier& next)> report;
   Instant now{};
   WallMillis wall{};
+  std::multimap<Instant, std::function<void()>> paused = {};  // steps of uploads, which Uploads::tick() resumes
 
   // The replica here, unless there is none or it is damaged.
   Partition* whole_replica(const PartitionId& id) const {

@@ -48,6 +48,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
   Partition* partition() const;  // null: the attempt is over, and the caller was told
   void fail(Error error) const { done_(std::move(error)); }
   void put(const std::string& key, Buffer bytes, std::function<void()> then);
+  void put_patiently(const std::string& key, const std::shared_ptr<Buffer>& bytes, const std::function<void()>& then,
+                     int attempt);
   std::string fresh_key(KeyKind kind) { return next_key(order_.latest, environment_.prng.next(), kind); }
   void expire();
   void choose(Partition& partition);
@@ -58,6 +60,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   // upload_manifests.cc
   void load(const std::string& key, Bucket::Done<Manifest> done, int attempt = 1);
   void load_latest();
+  bool is_outdated(const Manifest& latest) const;
   void replace_lost(const Error& damage);
   void open(std::size_t page);
   void put_twice(const Manifest& manifest, std::function<void()> then);

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "cloud-broker/partition/partition_log.h"
 #include "cloud-broker/tier/drivers/upload.h"
 #include "common/base/log.h"
 
@@ -22,7 +23,10 @@ void Upload::load(const std::string& key, Bucket::Done<Manifest> done, int attem
 void Upload::load_latest() {
   load(order_.latest.manifest, [self = shared_from_this()](Result<Manifest> latest) {
     if (latest) {
-      self->manifest_ = std::move(*latest);
+      if (self->is_outdated(*latest))
+        self->order_.task = Task::rebuild;
+      else
+        self->manifest_ = std::move(*latest);
       return self->expire();
     }
     const std::string& key = self->order_.latest.manifest;
@@ -37,6 +41,13 @@ void Upload::load_latest() {
                               self->environment_.bucket.name(), folder)});
     });
   });
+}
+
+// The copy of a compacted log must not keep the values that compaction has erased since.
+bool Upload::is_outdated(const Manifest& latest) const {
+  Partition* const log = environment_.led_replica(order_.partition);
+  return order_.latest.whole && order_.task == Task::append && log != nullptr && log->last_stable() >= latest.end &&
+         log->log().compacting_through() > latest.compacted;
 }
 
 // What this broker still has is uploaded again. The scrub names the rest.

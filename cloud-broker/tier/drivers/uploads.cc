@@ -26,6 +26,8 @@ bool is_copy_outdated(Partition& partition, const Tier& tier) {
 }  // namespace
 
 void Uploads::tick(bool crowded, bool halted) {
+  for (auto& paused = environment_.paused; !paused.empty() && paused.begin()->first <= environment_.now;)
+    paused.extract(paused.begin()).mapped()();
   news_ = false;
   std::erase_if(progress_, [this](const auto& each) {
     return !std::holds_alternative<Running>(each.second.state) &&
@@ -110,6 +112,10 @@ std::optional<Task> Uploads::due(Partition& partition, const Tier& tier, const P
   const bool all_here = partition.local_start() == partition.log_start() && partition.last_stable() >= tier.end;
   if (all_here && tier.whole && progress.damaged) return Task::rebuild;
   if (progress.damaged) return Task::repair;
+  // What compaction has erased must also leave the copy of a log that gets no more records.
+  if (all_here && tier.whole && progress.tidy_at <= environment_.now && tier.bytes > partition.size_bytes() &&
+      partition.settings().cleanup_compact && !partition.settings().uploads_paused)
+    return Task::rebuild;
   if (progress.tidy_at <= environment_.now && !tier.empty() && partition.log_start() < tier.oldest.end) {
     if (partition.log_start() > tier.oldest.base) return Task::rewrite;
     if (progress.mergeable) return Task::merge;
@@ -135,7 +141,7 @@ bool Uploads::begin(Partition& partition, const Tier& tier, Task task, Progress&
   ++running_;
   reserved_bytes_ += reserved;
   progress.state = Running{};
-  if (task == Task::rewrite || task == Task::merge) {
+  if (task == Task::rewrite || task == Task::merge || task == Task::rebuild) {
     const std::int64_t span_ms = retention_of(partition, tier, environment_.wall).span_ms(settings);
     progress.tidy_at = environment_.now + std::min(settings.upload_interval, milliseconds(span_ms));
   }

@@ -325,6 +325,16 @@ TEST_F(Tiered, ALostManifestOfAQuietPartitionIsReplacedAndRetentionTakesWhatItLi
   EXPECT_EQ(all_troubles(), "");
 }
 
+TEST_F(Tiered, AnUploadOfAWholeLogEndsAlthoughSomeRequestsFail) {
+  create_tiered({});
+  write_and_wait(400, seconds(30));
+  const std::string lost = latest_manifest();
+  for (const std::string& copy : {lost, tier::spare_key(lost)}) cluster.bucket().objects.erase(copy);
+  cluster.bucket().set(BucketFault::throttled, 20);
+  write_and_wait(1, seconds(60));
+  EXPECT_EQ(offset_at(-5), 400);
+}
+
 TEST_F(Tiered, ReadingAheadDoesNotStarveABlockThatFillsTheCache) {
   for (int each = 0; each < brokers; ++each) {
     cluster.at(each).kill(false);
