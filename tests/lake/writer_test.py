@@ -287,14 +287,21 @@ class Buckets(LakeTest):
         worker = self.worker('doors', store=relay.toml('lake'))
         self.await_state(worker, 'running')
         relay.fail_share = 0.05
-        for step in range(1, 15):
-            self.send('doors', numbered(range(step * 100, step * 100 + 100)))
-        self.world.wait(lambda: 'retrying in' in worker.process.tail(1000), 'a fault')
+        sent = 100
+
+        def send_until_faults():
+            """Most faults hit the survey's requests, so the writer has to keep committing."""
+            nonlocal sent
+            self.send('doors', numbered(range(sent, sent + 100)))
+            sent += 100
+            return worker.process.tail(1000).count('the events wait in the log') >= 2
+
+        self.world.wait(send_until_faults, 'two faults of the writer', 180)
         relay.fail_share = 0
         self.world.wait(lambda: (worker.state('test'), worker.metric('lag_records', 'test')) == ('running', 0), 'the end', 180)
         self.assertIn('Erased 1 row', self.edgelog('lake', 'erase', 'doors', '--where', 'n=0', '--yes').stdout)
         place = lake_readers.Bucket('s3://edgelog/lake/topics/doors', store.endpoint, store.access_key, store.secret_key)
-        self.assertEqual(sorted(lake_readers.pyiceberg_table(place).scan().to_arrow()['n'].to_pylist()), list(range(1, 1500)))
+        self.assertEqual(sorted(lake_readers.pyiceberg_table(place).scan().to_arrow()['n'].to_pylist()), list(range(1, sent)))
 
     def test_a_store_that_ignores_conditions_is_refused(self):
         store = self.enterContext(buckets.Garage(self.folder / 's3'))
