@@ -58,7 +58,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void store_manifest();
 
   // upload_manifests.cc
-  void load(const std::string& key, Bucket::Done<Manifest> done, int attempt = 1);
+  void load(const std::string& key, const Bucket::Done<Manifest>& done, int attempt = 1);
   void load_latest();
   bool is_outdated(const Manifest& latest) const;
   void replace_lost(const Error& damage);

@@ -10,7 +10,7 @@
 namespace edgelog::broker::tier {
 
 // NOLINTNEXTLINE(misc-no-recursion): each call comes from the bucket's completion, not from the one before.
-void Upload::load(const std::string& key, Bucket::Done<Manifest> done, int attempt) {
+void Upload::load(const std::string& key, const Bucket::Done<Manifest>& done, int attempt) {
   get_manifest(environment_.bucket, key, [self = shared_from_this(), key, done, attempt](Result<Manifest> loaded) {
     if (loaded) return done(std::move(loaded));
     if (!is_damage(loaded.error())) return self->fail(std::move(loaded).error());
