@@ -115,7 +115,7 @@ def joined(code: str, place: Place, names: list[str]) -> Place:
     return place
 
 
-def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
+def make_server(place: Place, names: list[str], remote: bucket.Remote, *, with_lake: bool) -> None:
     say('Starting Mosquitto and the enrolment of sites')
     server.make_site_ca(place.host, names)
     server.start_site_services()
@@ -129,7 +129,7 @@ def make_server(place: Place, names: list[str], remote: bucket.Remote) -> None:
     server.make_gateway(place, tiered=bool(remote))
     server.make_console(place)
     server.make_watch(place)
-    workers.make_workers(place)
+    workers.make_workers(place, with_lake=with_lake)
 
 
 def report(place: Place) -> None:
@@ -167,7 +167,7 @@ def setup(args: argparse.Namespace) -> None:
     if server.has_lost_kafka_ca():
         say(f'Warning: this server has events from before, but no CA for its broker, so it gets a new one. Give applications '
             f'the new {texts.KAFKA_CA}: they will refuse the broker until then.')
-    make_server(place, args.names, remote)
+    make_server(place, args.names, remote, with_lake=bool(args.lake))
     lake.make_lake(place, args.lake)
     if wanted != place:
         say('Restarting the broker as the first of a cluster')

@@ -19,8 +19,8 @@ def installed() -> list[str]:
     return [name for name in DEFAULT_ADMINS if shutil.which(f'edgelog-{name}') and Service(name).installed()]
 
 
-def configure(place: Place, name: str) -> None:
-    """It has nothing to do yet, so the operator starts it."""
+def configure(place: Place, name: str, *, gets_work: bool) -> None:
+    """Unless setup is about to give it work, the operator starts it."""
     service, config = Service(name), ETC / f'{name}.toml'
     machine.directory(ETC / name, 'root', service.group(), 0o750)
     table = server.make_login(place, name)
@@ -29,7 +29,8 @@ def configure(place: Place, name: str) -> None:
     if not config.exists():
         create(config, texts.worker(name, place, table), service.group())
         what = f'queries to {ETC}/queries' if name == 'streams' else f'connectors to {config}'
-        say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
+        if not gets_work:
+            say(f'Add {what}, then: sudo systemctl enable --now edgelog-{name}')
 
 
 def admin_address(name: str) -> str:
@@ -55,11 +56,11 @@ def register(config: Path, addresses: list[str]) -> bool:
     return after != before
 
 
-def make_workers(place: Place) -> None:
+def make_workers(place: Place, *, with_lake: bool = False) -> None:
     names = installed()
     if server.has_our_logins():
         for name in names:
-            configure(place, name)
+            configure(place, name, gets_work=with_lake and name == 'connect')
     addresses = [address for name in names if (address := admin_address(name))]
     register(server.CLIENT, addresses)
     if register(ETC / 'console.toml', addresses):

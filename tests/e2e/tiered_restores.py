@@ -111,6 +111,21 @@ class Transactions(OneBroker):
         with self.consumer('billing', restored.address) as consumer:
             self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
 
+    def test_a_key_whose_earlier_value_was_compacted_is_named(self):
+        self.edgelog('topic', 'set', 'states', 'segment.ms=1000', 'min.cleanable.dirty.ratio=0.01', '--yes')
+        places = [('states', 0), ('copies', 0)]
+        teller, blocker = map(self.producer, ('teller', 'blocker'))
+        self.transact(teller, 1, [('history', 0), *places])
+        self.await_backup_of(2)
+        blocker.begin_transaction()
+        blocker.produce('copies', b'x', '0', partition=0)
+        self.assertEqual(blocker.flush(PATIENCE), 0)
+
+        def is_named():
+            self.transact(teller, 1, places)
+            return 'states-0 may lack the earlier values' in self.rehearse('restored')
+        harness.until(is_named, 'the restore names the partition', PATIENCE, pause=1)
+
     def test_busy_producers_leave_no_part_of_a_transaction(self):
         places, stopping = [('history', 0), ('copies', 0), ('copies', 1)], threading.Event()
 
