@@ -14,14 +14,15 @@ import time
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(Path(__file__).resolve().parent)]
-import certificates  # noqa: E402
-import mosquitto  # noqa: E402
-from mosquitto_test import Server, free_port  # noqa: E402
-from procs import get, wait_until  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
 
-BIN = None
+# isort: split
+import certificates
+import mosquitto
+from mosquitto_test import Server, free_port
+from procs import get, wait_until
+
 SECONDS = 60
 
 
@@ -32,7 +33,7 @@ class Program:
     """Runs until the test ends; its log lines are there to be waited for."""
 
     def __init__(self, case, name, *flags, stdin=subprocess.DEVNULL):
-        self.child = subprocess.Popen([BIN / name, *map(str, flags)], stderr=subprocess.PIPE, stdin=stdin,
+        self.child = subprocess.Popen([harness.TestCase.bin / name, *map(str, flags)], stderr=subprocess.PIPE, stdin=stdin,
                                       stdout=subprocess.DEVNULL, text=True)
         self.lines = []
         self.reader = threading.Thread(target=lambda: self.lines.extend(iter(self.child.stderr.readline, '')))
@@ -251,12 +252,5 @@ class Messages(unittest.TestCase):
 
 if __name__ == '__main__':
     if not shutil.which('mosquitto'):
-        print('SKIPPED: mosquitto is not installed')
-        sys.exit(77)
-    at = sys.argv.index('--bin') if '--bin' in sys.argv else sys.exit(__doc__)
-    BIN = Path(sys.argv[at + 1]).absolute()
-    del sys.argv[at:at + 2]
-    if missing := [name for name in ('edgelog-agent', 'edgelog-gateway', 'edgelog-broker') if not (BIN / name).exists()]:
-        print(f'SKIPPED: not built: {", ".join(missing)}')
-        sys.exit(77)
-    unittest.main()
+        harness.skip('mosquitto is not installed')
+    sys.exit(harness.main())

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """topics_test.py --bin DIR: topic settings, cold reads and deletion on three real brokers."""
+import contextlib
 import os
 import random
 import sys
@@ -7,13 +8,15 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/compat')]
-from batches import batch  # noqa: E402
-from brokers import Brokers  # noqa: E402
-from confluent_kafka import Producer  # noqa: E402
-from procs import metrics, wait_until  # noqa: E402
-from raw import Connection  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+sys.path.append(str(harness.ROOT / 'tests/compat'))
+from batches import batch
+from brokers import Brokers
+from confluent_kafka import Producer
+from procs import metrics, wait_until
+from raw import Connection
 
 PORT, SECONDS = 23_400, 90
 NOT_ENOUGH_REPLICAS, INVALID_CONFIG, POLICY_VIOLATION = 19, 40, 44
@@ -46,7 +49,7 @@ class Topics(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         data = Path(cls.enterClassContext(tempfile.TemporaryDirectory(dir='/var/tmp')))
-        cls.brokers = cls.enterClassContext(Brokers(Path(sys.argv[2]).absolute(), data, data / 'logs', PORT))
+        cls.brokers = cls.enterClassContext(Brokers(harness.TestCase.bin, data, data / 'logs', PORT))
 
     def files(self, broker=0):
         return [Path(folder, name) for part in ('partitions', 'trash')
@@ -60,7 +63,7 @@ class Topics(unittest.TestCase):
 
     def drop_caches(self):
         for path in self.files():
-            with open(path, 'rb') as file:
+            with contextlib.suppress(FileNotFoundError), open(path, 'rb') as file:  # The broker replaces snapshots.
                 os.fsync(file.fileno())
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
@@ -75,7 +78,7 @@ class Topics(unittest.TestCase):
     def test_every_setting_is_documented(self):
         create('documented')
         settings = call('DescribeConfigs', 1, resources=[{'type': 2, 'name': 'documented'}])['resources'][0]['configs']
-        section = (ROOT / 'docs/protocol.md').read_text().split('### Topic settings')[1].split('\n#')[0]
+        section = (harness.ROOT / 'docs/protocol.md').read_text().split('### Topic settings')[1].split('\n#')[0]
         self.assertGreater(len(settings), 30)
         self.assertEqual([each['name'] for each in settings if f'`{each["name"]}`' not in section], [])
 
@@ -146,4 +149,4 @@ class Topics(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    sys.exit(harness.main())
