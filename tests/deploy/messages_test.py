@@ -26,7 +26,8 @@ from procs import get, wait_until
 SECONDS = 60
 
 
-CUT = 'each session ends at once, without a reason: either a firewall or proxy cuts the connection, or another client uses the id'
+# A newer Mosquitto gives this as its reason; with an older one it is one of two possible causes.
+TWIN = 'another client uses the id'
 
 
 class Program:
@@ -139,8 +140,7 @@ class Messages(unittest.TestCase):
         first = self.agent(self.port, *password)
         first.says('uplink connected')
         self.agent(self.port, *password)
-        expected = f'mqtt://127.0.0.1:{self.port}: {CUT} "a1"; the server\'s log tells which'
-        self.assertIn(expected, first.says(expected))
+        self.assertRegex(first.says(TWIN), rf'mqtt://127.0.0.1:{self.port}\b.* {TWIN} "a1"; ')
 
     def site_input(self, port, password):
         """An agent that subscribes at a site's server."""
@@ -155,9 +155,9 @@ class Messages(unittest.TestCase):
                 (nobody, '', f'mqtt://127.0.0.1:{nobody}: connection refused: nothing listens there; check host and port'),
                 (self.tls_port, '', f'mqtt://127.0.0.1:{self.tls_port}: the server expects TLS on this port')):
             self.assertIn(f'input site: {text}', self.site_input(port, secret).says(f'input site: {text}'))
-        text = f'mqtt://127.0.0.1:{self.port}: {CUT} "a1-site"; the server\'s log tells which'
         self.site_input(self.port, password)
-        self.assertIn(f'input site: {text}\n', self.site_input(self.port, password).says(text))
+        self.assertRegex(self.site_input(self.port, password).says(TWIN),
+                         rf'input site: mqtt://127.0.0.1:{self.port}\b.* {TWIN} "a1-site"; ')
 
     def test_a_wrong_ca(self):
         ca = certificates.make_ca(self.own)

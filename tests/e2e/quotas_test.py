@@ -131,8 +131,10 @@ class Limits(Brokers):
             self.addCleanup(consumer.close)
             consumer.subscribe(['doors'])
             return consumer
-        for number in range(4):
-            member(f'made-up-{number}', 'flood')
+        for number in range(4):  # These are processes, because librdkafka 2.8 can hang while it closes such a consumer.
+            flood = self.start(f'flood-{number}', 'kcat', '-b', self.bootstrap, '-X', 'client.id=flood', '-G',
+                               f'made-up-{number}', 'doors')
+            self.addCleanup(flood.kill)
         harness.wait_until(lambda: 'flood' in get(self.admin(1) + '/readyz')[1], 'a group is refused', 120)
         self.assertEqual(member('billing', 'billing').poll(120).value(), b'open')
         self.assert_named('group.groups_max')
