@@ -1,6 +1,6 @@
 edgelog_library(cli/model DEPENDS common_csv common_fleet common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
 edgelog_library(cli/devices HOT DEPENDS cli_model)
-edgelog_library(cli/alerts DEPENDS cli_devices)
+edgelog_library(cli/watch/alerts DEPENDS cli_devices)
 edgelog_library(cli/kafka DEPENDS cli_devices common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
 edgelog_library(cli/backup DEPENDS cli_kafka common_bucket cloud-broker_cluster common_enrol)
@@ -9,7 +9,7 @@ edgelog_library(cli/commands DEPENDS cli_fleet cli_adapters cli_backup connect_l
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 
 # The page's files as one source file: see web_assets() in console/console.h.
-file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/web/*)
+file(GLOB web_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/console/web/*)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${web_files})
 set(assets "")
 foreach(path ${web_files})
@@ -30,5 +30,5 @@ add_library(cli_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
 target_link_libraries(cli_web PUBLIC edgelog_flags)
 
 edgelog_library(cli/console DEPENDS cli_adapters cli_web ${CCTZ_LIBRARY})
-edgelog_library(cli/watch DEPENDS cli_adapters cli_alerts common_worker PkgConfig::CURL)
+edgelog_library(cli/watch DEPENDS cli_adapters cli_watch_alerts common_worker PkgConfig::CURL)
 edgelog_program(edgelog cli/main.cc DEPENDS cli_commands cli_console cli_watch)

@@ -9,8 +9,9 @@ add_custom_target(decoders)  # tests of what reads data from outside: the ones t
 
 # edgelog_library(common/base [HOT] DEPENDS ...): one static library of a folder's own .cc files, named after
 # its path. main.cc is never part of a library. HOT: the folder touches every event or byte, and is optimised harder.
+# SUBFOLDERS names folders below it that belong to the same library; each of them compiles as a unit of its own.
 function(edgelog_library folder)
-  cmake_parse_arguments(ARG "HOT" "" "DEPENDS" ${ARGN})
+  cmake_parse_arguments(ARG "HOT" "" "DEPENDS;SUBFOLDERS" ${ARGN})
   string(REPLACE "/" "_" name ${folder})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
@@ -21,6 +22,10 @@ function(edgelog_library folder)
     else()
       edgelog_compile(${name} optimised ${sources})
     endif()
+    foreach(subfolder ${ARG_SUBFOLDERS})
+      file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/${subfolder}/*.cc)
+      edgelog_unit(${name} ${name}_${subfolder} ${sources})
+    endforeach()
     target_link_libraries(${name} PUBLIC edgelog_flags ${ARG_DEPENDS})
   else()
     add_library(${name} INTERFACE)

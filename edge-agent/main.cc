@@ -143,7 +143,7 @@ class AgentProcess {
 
   void tend_renewal() {
     renewal_->tend(io::boottime_now(), uplink_->connected());
-    board_->show_renewal(renewal_->trouble());
+    board_->show_renewal(renewal_->problem());
     if (renewal_->servers() == config_.uplink_servers) return;
     const auto servers = parse_servers(renewal_->servers(), "", static_cast<std::uint16_t>(config_.uplink_port));
     if (servers && uplink_->use_servers(*servers)) config_.uplink_servers = renewal_->servers();

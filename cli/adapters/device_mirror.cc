@@ -27,7 +27,7 @@ void DeviceMirror::run(const ClusterOptions& options) {
     {
       const std::lock_guard lock(mutex_);
       if (!read && read.error().code == Code::corrupt) registry_ = {};
-      trouble_ = read ? "" : "The list of devices cannot be read: " + read.error().what;
+      problem_ = read ? "" : "The list of devices cannot be read: " + read.error().what;
     }
     for (int i = 0; i < 5 && !stopping_; ++i) cluster.pause(milliseconds(200));
   }
@@ -38,7 +38,7 @@ Result<DevicePage> DeviceMirror::page(const std::vector<SiteDevices>& sites, con
   const std::lock_guard lock(mutex_);
   auto listing = list(registry_, sites, query);
   if (!listing) return listing.error();
-  DevicePage page{{}, listing->matching, std::move(listing->counts), trouble_};
+  DevicePage page{{}, listing->matching, std::move(listing->counts), problem_};
   for (std::size_t i = begin; i < listing->entries.size(); ++i)
     page.rows.push_back(row_of(registry_, sites, listing->entries[i]));
   return page;

@@ -13,7 +13,7 @@ struct DevicePage {
   std::vector<DeviceRow> rows;
   std::int64_t matching = 0;
   std::vector<std::pair<std::string_view, std::int64_t>> counts;
-  std::string trouble;  // why the list is incomplete or old
+  std::string problem;  // why the list is incomplete or old
 };
 
 class DeviceMirror {
@@ -29,7 +29,7 @@ class DeviceMirror {
 
   mutable std::mutex mutex_;
   Registry registry_;
-  std::string trouble_ = "The console is still reading the list of devices.";
+  std::string problem_ = "The console is still reading the list of devices.";
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

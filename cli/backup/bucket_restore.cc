@@ -102,7 +102,8 @@ Result<std::unique_ptr<BucketRestore>> BucketRestore::behind_file(const std::opt
   const std::string& name = restore->outline_.generation.name;
   if (std::ranges::count(restore->generations_, name, &FoundGeneration::name) == 0)
     return Error{Code::not_found, fmt::format("{} has no generation {}", (*bucket)->url(), name)};
-  if (const FoundGeneration* const heir = heir_of(restore->generations_, name)) TRY(restore->adopt(*heir));
+  if (const FoundGeneration* const successor = successor_of(restore->generations_, name))
+    TRY(restore->adopt(*successor));
   return restore;
 }
 

@@ -60,13 +60,13 @@ Result<FoundGeneration> read_generation(bucket::Bucket& bucket, const std::strin
     if (!listed) return listed.error();
     std::vector<std::string> keys;
     for (const bucket::Info& info : *listed) keys.push_back(info.key);
-    const tier::BackupShelf shelf = tier::read_shelf(name, std::move(keys));
-    FoundGeneration found{name, std::nullopt, "", shelf.successors};
-    if (shelf.backups.empty()) return found;
-    const auto stored = persistently([&] { return bucket.get(shelf.backups.back()); });
+    const tier::BackupListing backups = tier::parse_backup_listing(name, std::move(keys));
+    FoundGeneration found{name, std::nullopt, "", backups.successors};
+    if (backups.backups.empty()) return found;
+    const auto stored = persistently([&] { return bucket.get(backups.backups.back()); });
     if (stored.failed_with(bucket::Kind::missing) && attempt < 10) continue;
     if (!stored) return stored.error();
-    if (auto backup = tier::decode_backup(as_bytes(stored->bytes), shelf.backups.back()))
+    if (auto backup = tier::decode_backup(as_bytes(stored->bytes), backups.backups.back()))
       found.backup = std::move(*backup);
     else
       found.damage = backup.error().what;
@@ -115,7 +115,7 @@ Result<FoundGeneration> choose_generation(const std::vector<FoundGeneration>& al
   return *candidates.front();
 }
 
-const FoundGeneration* heir_of(const std::vector<FoundGeneration>& all, const std::string& name) {
+const FoundGeneration* successor_of(const std::vector<FoundGeneration>& all, const std::string& name) {
   for (const FoundGeneration& each : all)
     if (each.backup && !is_taken_over(each, all) &&
         (each.name == name || std::ranges::count(each.backup->generation.owned, name) > 0))
@@ -127,8 +127,9 @@ void borrow_heirs(tier::Generation& generation, const std::vector<FoundGeneratio
   for (std::size_t known = 0; known < generation.borrowed.size(); ++known) {
     const auto ancestor = std::ranges::find(all, generation.borrowed[known], &FoundGeneration::name);
     if (ancestor == all.end()) continue;
-    for (const std::string& heir : ancestor->successors)
-      if (!generation.descends_from(heir) && bucket::is_valid_key(heir)) generation.borrowed.push_back(heir);
+    for (const std::string& successor : ancestor->successors)
+      if (!generation.descends_from(successor) && bucket::is_valid_key(successor))
+        generation.borrowed.push_back(successor);
   }
 }
 

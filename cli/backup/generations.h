@@ -29,7 +29,7 @@ Result<std::vector<FoundGeneration>> read_generations(bucket::Bucket& bucket);
 // The generation of the cluster that was in use last. It refuses to guess between two that may both have been.
 Result<FoundGeneration> choose_generation(const std::vector<FoundGeneration>& all, const std::string& wanted);
 // Of `name` and those that have taken it over, the last one with a backup; null if there is none.
-const FoundGeneration* heir_of(const std::vector<FoundGeneration>& all, const std::string& name);
+const FoundGeneration* successor_of(const std::vector<FoundGeneration>& all, const std::string& name);
 
 // Adds what must stop, and may be swept, when `generation` takes over: all that have taken over one of its ancestors.
 void borrow_heirs(broker::tier::Generation& generation, const std::vector<FoundGeneration>& all);

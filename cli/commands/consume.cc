@@ -154,15 +154,15 @@ Status Consumption::extend_ranges() {
 // Outlasts brokers that are down.
 Status Consumption::follow() {
   const Uuid id = call_.cluster().topic(search_.topic)->id;
-  for (bool troubled = false; printed_ < max_;) {
+  for (bool has_problem = false; printed_ < max_;) {
     call_.cluster().pause(milliseconds(200));
     Status step = extend_ranges();
     if (step && call_.cluster().topic(search_.topic)->id != id)
       return Error{Code::closed, fmt::format("topic {} was deleted and created again", search_.topic)};
     if (step) step = print_ranges();
     if (!step && step.error().code != Code::timeout) return step;
-    if (troubled != !step) tell(step ? "edgelog: following again" : "edgelog: " + step.error().what + "; retrying");
-    troubled = !step;
+    if (has_problem != !step) tell(step ? "edgelog: following again" : "edgelog: " + step.error().what + "; retrying");
+    has_problem = !step;
   }
   return Ok{};
 }

@@ -9,7 +9,7 @@
 namespace edgelog::cli {
 namespace {
 
-constexpr Duration expiry_patience = seconds(120);  // several rounds of a broker's maintenance
+constexpr Duration expiry_timeout = seconds(120);  // several rounds of a broker's maintenance
 
 // All topics, with their offsets and what is overdue. Fails unless every partition's leader has told that.
 Result<std::vector<Topic>> survey_overdue(Cluster& cluster) {
@@ -41,7 +41,7 @@ bool overdue_erased(const std::vector<Topic>& before, const std::vector<Topic>& 
 }
 
 Status await_erasure(Cluster& cluster, const std::vector<Topic>& before) {
-  for (const Instant until = io::boottime_now() + expiry_patience; io::boottime_now() < until;) {
+  for (const Instant until = io::boottime_now() + expiry_timeout; io::boottime_now() < until;) {
     const auto now = survey_overdue(cluster);
     if (!now) return now.error();
     if (overdue_erased(before, *now)) return Ok{};

@@ -24,7 +24,7 @@ using LakeReplies = std::map<std::string, lake::Reply>;  // By the lake's name.
 struct Erasure {
   std::string topic, field, value;
   bool anywhere = false;
-  Duration patience = seconds(600);
+  Duration timeout = seconds(600);
   std::vector<std::string> lakes = {};
   std::set<std::string> other_topics = {};  // Of those lakes.
 };
@@ -37,9 +37,9 @@ Result<Erasure> read_erasure(const Call& call) {
   Erasure erasure{call.words.at(0), where.substr(0, equals), where.substr(equals + 1), call.has("anywhere")};
   if (!text::is_utf8(where) || text::trim(erasure.field) != erasure.field)
     return Error{Code::invalid, "--where: expected UTF-8 text, and no space around the field's name"};
-  const auto patience = config::parse_duration(call.text("wait", "10m"));
-  if (!patience) return Error{Code::invalid, "--wait: " + patience.error().what};
-  erasure.patience = *patience;
+  const auto timeout = config::parse_duration(call.text("wait", "10m"));
+  if (!timeout) return Error{Code::invalid, "--wait: " + timeout.error().what};
+  erasure.timeout = *timeout;
   erasure.lakes = text::split(call.text("lake"), ',');
   return erasure;
 }
@@ -123,7 +123,7 @@ Result<LakeReplies> await_replies(Cluster& cluster, const Erasure& erasure, cons
       replies[std::string(event.key().substr(key_prefix.size()))] = *reply;
     return true;
   };
-  for (const Instant until = io::boottime_now() + erasure.patience;; cluster.pause(milliseconds(250))) {
+  for (const Instant until = io::boottime_now() + erasure.timeout;; cluster.pause(milliseconds(250))) {
     const Status read = read_erasures(cluster, from, note);
     std::vector<std::string> silent = erasure.lakes;
     std::erase_if(silent, [&](const std::string& name) { return replies.contains(name); });

@@ -30,13 +30,13 @@ Result<fleet::Labels> chosen_labels(const Call& call) {
 }
 
 Status ask_site(Call& call, fleet::Question question) {
-  const auto patience = duration_flag(call, "wait", "30s");
-  TRY(patience);
+  const auto timeout = duration_flag(call, "wait", "30s");
+  TRY(timeout);
   TRY(call.connect());
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
   question.agent = call.words[0];
-  const auto answer = Asker{call.cluster(), log, signer, *patience}.ask(std::move(question));
+  const auto answer = Asker{call.cluster(), log, signer, *timeout}.ask(std::move(question));
   TRY(answer);
   call.exit_code = answer->ok ? 0 : 1;
   if (call.has("json"))
@@ -67,20 +67,18 @@ Status agent_try(Call& call) {
 
 Status fleet_apply(Call& call) {
   const bool dry_run = call.has("dry-run");
-  const auto trial = duration_flag(call, "trial", "5m"),
-             patience = duration_flag(call, "wait", dry_run ? "30s" : "10m");
+  const auto trial = duration_flag(call, "trial", "5m"), timeout = duration_flag(call, "wait", dry_run ? "30s" : "10m");
   const auto labels = chosen_labels(call);
   TRY(trial);
-  TRY(patience);
+  TRY(timeout);
   TRY(labels);
   const auto sites = read_fleet_folder(call.words[0]);
   TRY(sites);
   TRY(call.connect());
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
-  const auto code =
-      roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json")},
-               {call.cluster(), log, signer, *trial, *patience}, {call.cluster(), log, signer, *patience});
+  const auto code = roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json")},
+                             {call.cluster(), log, signer, *trial, *timeout}, {call.cluster(), log, signer, *timeout});
   TRY(code);
   call.exit_code = *code;
   return Ok{};

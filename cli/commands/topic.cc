@@ -30,24 +30,24 @@ Cells topic_cells(const Topic& topic) {
           joined(topic.groups)};
 }
 
-void print_tier(const Topic& topic, const std::vector<std::string>& troubles) {
+void print_tier(const Topic& topic, const std::vector<std::string>& problems) {
   const TierSizes& tier = topic.tier;
   if (tier.bytes < 0) return;
   print_line("");
   print_table({{"ON DISK", "IN BUCKET", "STORED AS", "NOT UPLOADED", "OLDEST NOT UPLOADED"},
                {size_text(topic.sum(&Partition::bytes)), size_text(tier.bytes), size_text(tier.stored_bytes),
                 size_text(tier.pending_bytes), tier.pending_bytes > 0 ? duration_text(tier.pending_ms) : "-"}});
-  for (const std::string& trouble : troubles) print_line(printable(trouble));
+  for (const std::string& problem : problems) print_line(printable(problem));
 }
 
 Result<std::vector<Topic>> survey_topics(Call& call, const std::string& only,
-                                         std::vector<std::string>* bucket_troubles = nullptr) {
+                                         std::vector<std::string>* bucket_problems = nullptr) {
   auto snapshot = call.survey({.sizes = !call.has("names"), .groups = !call.has("names")}, only);
   if (!snapshot) return snapshot.error();
   if (!call.has("names")) add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
   for (const Node& node : snapshot->nodes)
-    for (const std::string& trouble : node.bucket_trouble)
-      if (bucket_troubles != nullptr) bucket_troubles->push_back(fmt::format("node {}: {}", node.id.value(), trouble));
+    for (const std::string& problem : node.bucket_problem)
+      if (bucket_problems != nullptr) bucket_problems->push_back(fmt::format("node {}: {}", node.id.value(), problem));
   return std::move(snapshot->topics);
 }
 
@@ -90,8 +90,8 @@ Status topic_list(Call& call) {
 }
 
 Status topic_describe(Call& call) {
-  std::vector<std::string> bucket_troubles;
-  const auto topics = survey_topics(call, call.words[0], &bucket_troubles);
+  std::vector<std::string> bucket_problems;
+  const auto topics = survey_topics(call, call.words[0], &bucket_problems);
   if (!topics) return topics.error();
   const Topic& topic = topics->front();
   const auto settings = topic_settings(call.cluster(), topic.name);
@@ -99,11 +99,11 @@ Status topic_describe(Call& call) {
   if (call.has("json"))
     return print_json([&](Document& out) {
       describe_fully(out, topic);
-      out.put_texts("bucket_troubles", bucket_troubles);
+      out.put_texts("bucket_troubles", bucket_problems);
       out.put_rows("settings", *settings);
     });
   print_table({topic_head(), topic_cells(topic)});
-  print_tier(topic, bucket_troubles);
+  print_tier(topic, bucket_problems);
   std::vector<Cells> partitions{{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE"}};
   for (const Partition& p : topic.partitions)
     partitions.push_back({count_text(p.index.value()), count_text(p.leader.value()), nodes_text(p.replicas),

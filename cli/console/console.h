@@ -9,7 +9,7 @@ namespace edgelog::cli {
 // Serves until SIGINT or SIGTERM, and returns the exit code.
 int run_console(int argc, const char* const* argv);
 
-// The files of cli/web; the build generates this function.
+// The files of cli/console/web; the build generates this function.
 std::span<const http::Asset> web_assets();
 
 }  // namespace edgelog::cli

@@ -15,8 +15,8 @@ DeviceQuery device_query(const http::Request& request, std::int64_t rows_max) {
       {given("show"), given("text"), given("sort")}, given("site"), static_cast<std::size_t>(rows_max), given("key")};
 }
 
-std::string list_trouble(const DevicePage& page, const Snapshot& snapshot) {
-  if (!page.trouble.empty() || !snapshot.watch.stopped(snapshot.at_ms)) return page.trouble;
+std::string list_problem(const DevicePage& page, const Snapshot& snapshot) {
+  if (!page.problem.empty() || !snapshot.watch.stopped(snapshot.at_ms)) return page.problem;
   return fmt::format("This list is {} old, because edgelog watch has stopped.",
                      duration_text(snapshot.at_ms - snapshot.watch.written_ms));
 }
@@ -38,7 +38,7 @@ Status Api::write_devices(Document& out, const http::Request& request, const Sna
   if (!request.parameter("values").empty())
     fetched = snapshot.log_error.empty() ? fetch_values(page->rows, seconds(2)) : Error{Code::io, snapshot.log_error};
   out.put("watched", snapshot.watch.written_ms >= 0);
-  out.put("trouble", list_trouble(*page, snapshot));
+  out.put("trouble", list_problem(*page, snapshot));
   out.put("values_error", fetched ? "" : fetched.error().what);
   out.put_object("counts", [&] {
     for (const auto& [filter, count] : page->counts) out.put(filter, count);
@@ -53,7 +53,7 @@ Status Api::write_device_sheet(Document& out, const http::Request& request, cons
   constexpr std::int64_t rows_max = Registry::site_devices_max;
   auto page = devices_.page(snapshot.sites, device_query(request, rows_max), 0);
   if (!page) return page.error();
-  if (const std::string trouble = list_trouble(*page, snapshot); !trouble.empty()) return Error{Code::io, trouble};
+  if (const std::string problem = list_problem(*page, snapshot); !problem.empty()) return Error{Code::io, problem};
   if (page->matching > rows_max)
     return Error{Code::invalid, fmt::format("A download holds at most {} devices. Narrow the list, or run: edgelog "
                                             "device list --csv",

@@ -41,7 +41,7 @@ bool worth_renewing(std::int64_t unwritten_ms, const Rhythm& rhythm) {
   return unwritten_ms > std::max<std::int64_t>(3'600'000, rhythm.limit_ms() / 8);
 }
 
-void judge_device(Site& site, Device& device) {
+void update_device_state(Site& site, Device& device) {
   const bool silent = device.rhythm.exceeded_by((is_alone(site) ? site.clock_ms : site.heard_ms) - device.heard_ms);
   if (std::exchange(device.silent, silent) != silent) mark(site, device, Change::state);
   if (!silent && worth_renewing(site.heard_ms - device.written_ms, device.rhythm)) mark(site, device, Change::figures);
@@ -134,14 +134,14 @@ void Tracker::pass(std::int64_t elapsed_ms, const Presences& presences, std::int
   }
 }
 
-Digest Tracker::judge(const Write& write_site, std::int64_t now_ms) {
+Digest Tracker::update_states(const Write& write_site, std::int64_t now_ms) {
   Digest digest;
   for (auto& [name, site] : registry_.sites()) {
     if (registry_.size() < Registry::devices_max && site.devices.size() < Registry::site_devices_max)
       site.overfull = false;
     SiteDevices counts{.devices = std::ssize(site.devices), .silent = site_is_silent(site), .overfull = site.overfull};
     for (Device& device : site.devices) {
-      judge_device(site, device);
+      update_device_state(site, device);
       counts.silent_devices += device.silent ? 1 : 0;
       counts.low_batteries += device.low_battery() ? 1 : 0;
       add_to_digest(digest, name, device, site.present && !counts.silent, now_ms);

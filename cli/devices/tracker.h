@@ -32,7 +32,7 @@ class Tracker {
   // Runs the clocks of the sites that are present. Call it only for time in which all events were read.
   void pass(std::int64_t elapsed_ms, const Presences& presences, std::int64_t now_ms);
   // Decides about every device, and writes the rows of the sites whose counts have changed.
-  Digest judge(const Write& write_site, std::int64_t now_ms);
+  Digest update_states(const Write& write_site, std::int64_t now_ms);
 
   // Writes up to `budget` devices that are new or have changed their state.
   void write_states(std::int64_t budget, const Write& write);

@@ -48,7 +48,7 @@ Result<std::map<std::string, fleet::Answer>> Asker::ask_all(std::vector<fleet::Q
     if (key && answer && numbers.contains(answer->number)) answers[key->agent] = std::move(*answer);
     return true;
   };
-  const Instant give_up = io::boottime_now() + patience;
+  const Instant give_up = io::boottime_now() + timeout;
   Instant ask_at{};
   for (Duration round = first_round; !questions.empty() && io::boottime_now() < give_up;) {
     if (io::boottime_now() >= ask_at) {
@@ -76,7 +76,7 @@ Result<fleet::Answer> Asker::ask(fleet::Question question) const {
   return Error{Code::timeout,
                fmt::format("{} has not answered within {}. It answers only what its own CA has signed; on "
                            "a slow link, raise --wait",
-                           agent, duration_text(to_millis(patience)))};
+                           agent, duration_text(to_millis(timeout)))};
 }
 
 }  // namespace edgelog::cli

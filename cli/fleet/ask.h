@@ -14,7 +14,7 @@ struct Asker {
   Cluster& cluster;
   SiteLog& log;
   const Signer& signer;
-  Duration patience;
+  Duration timeout;
 
   // By agent; one that has not answered in time is missing. Run, number and author are filled in here.
   Result<std::map<std::string, fleet::Answer>> ask_all(std::vector<fleet::Question> questions) const;

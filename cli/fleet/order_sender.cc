@@ -93,7 +93,7 @@ Status OrderSender::send(Sites sites) const {
 }
 
 Result<Outcomes> OrderSender::await(Sites sites, const std::string& title) const {
-  const Instant give_up = io::boottime_now() + trial + patience;
+  const Instant give_up = io::boottime_now() + trial + timeout;
   std::vector<const PlannedSite*> open(sites.begin(), sites.end());
   Outcomes outcomes;
   while (true) {

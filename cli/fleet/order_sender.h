@@ -24,7 +24,7 @@ struct OrderSender {
   Cluster& cluster;
   SiteLog& log;
   const Signer& signer;
-  Duration trial, patience;  // the second counts from the end of the first
+  Duration trial, timeout;  // the second counts from the end of the first
 
   // The site runs this bundle, and no other order is on its way to it. A later order that has failed there is an
   // alert, which only a new order ends.

@@ -151,11 +151,11 @@ class Rollout {
       tally_.add(title, *outcomes);
       for (const auto& [agent, outcome] : *outcomes)
         if (outcome.state == "silent") silent_.push_back(agent);
-      if (const std::string why = judge(*outcomes); !why.empty()) return stop(why);
+      if (const std::string why = reason_to_stop(*outcomes); !why.empty()) return stop(why);
     }
   }
 
-  std::string judge(const Outcomes& outcomes) {
+  std::string reason_to_stop(const Outcomes& outcomes) {
     std::map<std::string, std::pair<Waves::Done, std::size_t>> by_bundle;
     for (const auto& [agent, outcome] : outcomes) {
       auto& [applied, failed] = by_bundle[by_agent_.at(agent)->row.bundle];

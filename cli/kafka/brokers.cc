@@ -107,7 +107,7 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
     if (!node.online) continue;
     auto states = ask_states(cluster, node.id,
                              {wire::disk_seconds_state, wire::overdue_state, wire::brokers_state, wire::limits_state,
-                              wire::tier_state, wire::tier_trouble_state});
+                              wire::tier_state, wire::tier_problem_state});
     if (!states) {
       status = states.error();
       continue;
@@ -118,7 +118,7 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
     for (const auto& [name, events] : listed_pairs(states->find(wire::overdue_state)->second))
       if (Topic* const topic = find_named(topics, name)) add_known(topic->overdue, state_number(events));
     add_tier_sizes(states->find(wire::tier_state)->second, topics);
-    node.bucket_trouble = text::split(states->find(wire::tier_trouble_state)->second, '\n');
+    node.bucket_problem = text::split(states->find(wire::tier_problem_state)->second, '\n');
     if (members.empty() || node.id == cluster.controller())
       members = parse_memberships(states->find(wire::brokers_state)->second);
   }

@@ -109,7 +109,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     if (!node.limits.empty()) findings.push_back({"limit", name, node.limits});
     examine_disk(node, name, findings);
-    for (const std::string& trouble : node.bucket_trouble) findings.push_back({"bucket", name, trouble});
+    for (const std::string& problem : node.bucket_problem) findings.push_back({"bucket", name, problem});
   }
   for (const Topic& topic : snapshot.topics) {
     if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});
@@ -147,7 +147,7 @@ void examine_fleet(const Snapshot& snapshot, Findings& findings) {
 void examine_devices(const Snapshot& snapshot, Findings& findings) {
   const WatchState& watch = snapshot.watch;
   if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
-  for (const std::string& trouble : watch.troubles) findings.push_back({"watch", "", trouble});
+  for (const std::string& problem : watch.problems) findings.push_back({"watch", "", problem});
   for (const SiteDevices& site : snapshot.sites) {
     if (site.silent && site.present)
       findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms});
@@ -161,9 +161,9 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
     if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
   }
   for (const Job& job : snapshot.connectors)
-    if (job.troubled()) findings.push_back({"connector", job.name, job.reason, job.since_ms});
+    if (job.has_problem()) findings.push_back({"connector", job.name, job.reason, job.since_ms});
   for (const Job& job : snapshot.queries)
-    if (job.troubled()) findings.push_back({"query", job.name, job.reason, job.since_ms});
+    if (job.has_problem()) findings.push_back({"query", job.name, job.reason, job.since_ms});
   for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"
     std::string_view reason = line;
     const std::string address(text::take_until(reason, ' '));

@@ -11,7 +11,7 @@ namespace {
 constexpr std::int64_t behind_after_ms = 30'000, clock_tolerance_ms = 300'000;
 constexpr std::size_t streams_max = 256;
 
-std::string_view judge_clock(bool trusted, std::int64_t ahead_ms) {
+std::string_view clock_state(bool trusted, std::int64_t ahead_ms) {
   if (!trusted) return "jumped";
   if (ahead_ms > clock_tolerance_ms) return "ahead";
   return ahead_ms < -clock_tolerance_ms ? "behind" : "ok";
@@ -34,7 +34,7 @@ Report parse_heartbeat(json::Reader& reader, const Object& told) {
   report.software = told.text("software");
   report.disk_free_bytes = told.count("disk_free_bytes");
   const std::int64_t clock_ahead_ms = told.count("agent_time_ms") - report.seen_ms;
-  report.clock = judge_clock(told.is_true("clock_trusted"), clock_ahead_ms);
+  report.clock = clock_state(told.is_true("clock_trusted"), clock_ahead_ms);
   const auto streams = told.array("streams", streams_max);
   report.streams.reserve(streams.size());
   for (const json::Value& value : streams) {
@@ -80,7 +80,7 @@ bool is_silent(const Report& report, std::int64_t written_ms, std::int64_t now_m
          (report.pulse_ms > 0 && written_ms < late_before_ms - repeated_every_ms);
 }
 
-void judge(Agent& agent, bool silent) {
+void set_state(Agent& agent, bool silent) {
   const Report& report = *agent.report;
   if (!report.online) {
     agent.state = AgentState::offline;
@@ -181,8 +181,8 @@ std::vector<Agent> Fleet::agents(std::int64_t now_ms) {
     apply(entry, std::exchange(entry.older, {}));
     apply(entry, std::exchange(entry.newer, {}));
     if (!entry.report) continue;
-    judge(all.emplace_back(Agent{name, entry.report}),
-          is_silent(*entry.report, entry.written_ms, now_ms, std::ssize(entries_)));
+    set_state(all.emplace_back(Agent{name, entry.report}),
+              is_silent(*entry.report, entry.written_ms, now_ms, std::ssize(entries_)));
   }
   return all;
 }

@@ -142,10 +142,10 @@ Result<Listing> list(const std::vector<Loss>& rows, const ListQuery& query) {
 Result<Listing> list(const std::vector<Job>& rows, const ListQuery& query) {
   const Figures<Job> filters{
       {"all", every_row},
-      {"attention", [](const Job& j) { return j.troubled(); }},
+      {"attention", [](const Job& j) { return j.has_problem(); }},
   };
   const Figures<Job> figures{
-      {"urgency", [](const Job& j) { return j.troubled(); }},
+      {"urgency", [](const Job& j) { return j.has_problem(); }},
       {"lag", [](const Job& j) { return j.lag; }},
       {"rate", [](const Job& j) { return j.records_per_s; }},
       {"dead_letters", [](const Job& j) { return j.dead_letters; }},

@@ -36,7 +36,7 @@ struct Node {
   std::int64_t disk_full_in_ms = unknown;        // 0: it is full. Also unknown if that takes more than a year
   std::string membership = {};                   // member or leaving; empty: the log does not tell
   std::string limits = {};                       // those that have refused clients lately, in words
-  std::vector<std::string> bucket_trouble = {};  // sentences with cause and remedy
+  std::vector<std::string> bucket_problem = {};  // sentences with cause and remedy
 };
 
 struct Partition {

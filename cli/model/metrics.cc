@@ -146,7 +146,7 @@ void expose(Exposition& out, const SiteDevices& site) {
 void expose(Exposition& out, const Job& job, std::string_view kind) {
   out.labels(
       fmt::format("{},{},{}", labelled("kind", kind), labelled("name", job.name), labelled("worker", job.worker)));
-  out.add("edgelog_job_failing", job.troubled(), "1 if the connector or query is waiting, failed or stopped.");
+  out.add("edgelog_job_failing", job.has_problem(), "1 if the connector or query is waiting, failed or stopped.");
 }
 
 void expose_totals(Exposition& out, const Snapshot& snapshot) {
@@ -161,7 +161,7 @@ void expose_totals(Exposition& out, const Snapshot& snapshot) {
     out.add("edgelog_dead_letters_total", totals.dead_letters, "Records in the dead-letter topics.");
   }
   if (snapshot.watch.written_ms >= 0) {
-    out.add("edgelog_watch_up", !snapshot.watch.stopped(snapshot.at_ms) && snapshot.watch.troubles.empty(),
+    out.add("edgelog_watch_up", !snapshot.watch.stopped(snapshot.at_ms) && snapshot.watch.problems.empty(),
             "1 if edgelog watch follows the events and can send its alerts.");
     out.add("edgelog_devices", totals.devices, "Devices of all sites.");
     out.add("edgelog_devices_silent", totals.silent_devices, "Devices that are quiet for longer than usual.");

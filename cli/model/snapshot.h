@@ -16,7 +16,7 @@ struct Job {
   std::int64_t since_ms = unknown, lag = unknown, records = unknown, late = unknown, dead_letters = unknown;
   double records_per_s = unknown;
 
-  bool troubled() const { return state != "running" && state != "standby" && state != "starting"; }
+  bool has_problem() const { return state != "running" && state != "standby" && state != "starting"; }
 };
 
 struct Alert {

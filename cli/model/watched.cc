@@ -15,12 +15,12 @@ Presences presence_of(const std::vector<Agent>& agents) {
 }
 
 void Watched::add(const EventView& record) {
-  constexpr std::size_t troubles_max = 32, trouble_bytes_max = 512;
+  constexpr std::size_t problems_max = 32, problem_bytes_max = 512;
   if (record.key() == watch_state_key) {
     const Object told = Object::parse(reader_, record.value());
     state_ = {told.valid() ? record.time_ms : unknown, told.count("destinations")};
-    for (const json::Value& trouble : told.array("troubles", troubles_max))
-      state_.troubles.emplace_back(trouble.text.substr(0, trouble_bytes_max));
+    for (const json::Value& problem : told.array("troubles", problems_max))
+      state_.problems.emplace_back(problem.text.substr(0, problem_bytes_max));
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
   const std::string name(record.key().substr(watch_site_prefix.size(), 256));

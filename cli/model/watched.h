@@ -16,7 +16,7 @@ struct WatchState {
 
   std::int64_t written_ms = unknown;  // unknown: it has never run
   std::int64_t destinations = unknown;
-  std::vector<std::string> troubles;
+  std::vector<std::string> problems;
 
   bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
 };

@@ -14,8 +14,8 @@ namespace {
 Ledger::Now ledger_now() { return {io::boottime_now().value() / 1'000'000, io::wall_now().value()}; }
 
 // The ledger in edgelog.alerts, for one term of this instance.
-struct Books {
-  Books(Cluster& cluster, std::int64_t its_term, std::int64_t wait_ms)
+struct StoredLedger {
+  StoredLedger(Cluster& cluster, std::int64_t its_term, std::int64_t wait_ms)
       : term(its_term), alerts(cluster, alerts_topic), state(cluster, watch_topic), ledger(wait_ms, alerts.putter()) {}
 
   const std::int64_t term;
@@ -48,59 +48,59 @@ class Alerting {
   }
 
  private:
-  std::string trouble_of(std::string_view subject) const {
+  std::string problem_of(std::string_view subject) const {
     for (const auto& [name, reason] : board_.readiness.reasons())
       if (name == subject) return reason;
     return "";
   }
 
   void note_outcome(const Status& done) {
-    const std::string trouble = done ? "" : done.error().what;
-    if (!done && trouble != last_trouble_) LOG(warning, "{}; retrying", trouble);
-    if (done && !last_trouble_.empty()) LOG(info, "the log answers again");
-    board_.readiness.report("alerts", last_trouble_ = trouble);
+    const std::string problem = done ? "" : done.error().what;
+    if (!done && problem != last_problem_) LOG(warning, "{}; retrying", problem);
+    if (done && !last_problem_.empty()) LOG(info, "the log answers again");
+    board_.readiness.report("alerts", last_problem_ = problem);
   }
 
   Status take_turn() {
     turn_term_ = board_.term();
-    if (books_ && books_->term != turn_term_) books_.reset();
+    if (stored_ && stored_->term != turn_term_) stored_.reset();
     if (turn_term_ == 0) {
       failures_.clear();
       board_.readiness.clear("notify");
-      const std::string trouble = trouble_of("election");
-      return trouble.empty() || trouble == not_elected_yet ? Status(Ok{}) : Error{Code::timeout, trouble};
+      const std::string problem = problem_of("election");
+      return problem.empty() || problem == not_elected_yet ? Status(Ok{}) : Error{Code::timeout, problem};
     }
     auto snapshot = survey_.take();
     if (!snapshot) {
-      if (books_) books_->ledger.update({{}, [](const Finding&) { return true; }}, ledger_now());
+      if (stored_) stored_->ledger.update({{}, [](const Finding&) { return true; }}, ledger_now());
       return snapshot.error();
     }
     if (snapshot->unreadable.empty())
       board_.sites.store({io::boottime_now(), std::make_shared<Presences>(presence_of(snapshot->agents))});
-    Status kept = keep_books(*snapshot);
-    if (!kept) books_.reset();
+    Status kept = update_ledger(*snapshot);
+    if (!kept) stored_.reset();
     return kept;
   }
 
-  Status open_books() {
+  Status open_ledger() {
     for (const char* topic : {alerts_topic, watch_topic}) TRY(ensure_table(cluster_, topic));
-    books_.emplace(cluster_, turn_term_, to_millis(config_.alert_after));
+    stored_.emplace(cluster_, turn_term_, to_millis(config_.alert_after));
     return Follower(cluster_, alerts_topic).read_on([this](const EventView& record) {
-      books_->ledger.load(record);
+      stored_->ledger.load(record);
       return !board_.stopping;
     });
   }
 
-  Status keep_books(Snapshot& snapshot) {
-    if (!books_) TRY(open_books());
-    snapshot.watch = {snapshot.at_ms, std::ssize(ids_), own_troubles()};
+  Status update_ledger(Snapshot& snapshot) {
+    if (!stored_) TRY(open_ledger());
+    snapshot.watch = {snapshot.at_ms, std::ssize(ids_), own_problems()};
     if (!paused_) {
       ask_workers(workers_in_use(config_.workers), snapshot);
-      books_->ledger.update(observe(snapshot), ledger_now());
-      TRY(books_->alerts.flush());
+      stored_->ledger.update(observe(snapshot), ledger_now());
+      TRY(stored_->alerts.flush());
       for (const Destination& destination : config_.destinations) TRY(serve(destination));
-      books_->ledger.forget_resolved(ids_, snapshot.at_ms);
-      TRY(books_->alerts.flush());
+      stored_->ledger.forget_resolved(ids_, snapshot.at_ms);
+      TRY(stored_->alerts.flush());
       ping_outside();
     }
     return write_state();
@@ -108,12 +108,12 @@ class Alerting {
 
   Status serve(const Destination& destination) {
     constexpr std::int64_t day_ms = 86'400'000;
-    Ledger& ledger = books_->ledger;
+    Ledger& ledger = stored_->ledger;
     const std::string digest_id = destination.id() + "/digest";
     const std::int64_t now_ms = io::wall_now().value();
-    if (board_.term() != books_->term) return Ok{};
+    if (board_.term() != stored_->term) return Ok{};
     const bool told = tell_news(ledger, destination);
-    TRY(books_->alerts.flush());
+    TRY(stored_->alerts.flush());
     const Digest digest = board_.digest.load();
     const bool due = digest.silent + digest.low_batteries > 0 && std::abs(now_ms - ledger.sent(digest_id)) >= day_ms;
     if (told && due && send(destination, digest_message(digest, config_.name, now_ms)))
@@ -121,7 +121,7 @@ class Alerting {
     // Nothing waits for it any more, so its last failure would never be cleared.
     if (told && !due && outage_.news_for(destination.id()).id == 0) failures_.erase(destination.id());
     report_failures();
-    return books_->alerts.flush();
+    return stored_->alerts.flush();
   }
 
   // Returns whether the destination is up to date.
@@ -142,8 +142,8 @@ class Alerting {
       LOG(info, "sent to {}: {}", destination.name(), message.title);
       board_.messages.add();
       failures_.erase(destination.id());
-      refusals_[destination.id()] = sent->trouble;
-      if (!sent->trouble.empty()) LOG(warning, "{}", sent->trouble);
+      refusals_[destination.id()] = sent->problem;
+      if (!sent->problem.empty()) LOG(warning, "{}", sent->problem);
     } else {
       const Duration pause = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
       LOG(warning, "{}; retrying in {} s", sent.error().what, to_millis(pause) / 1000);
@@ -164,26 +164,26 @@ class Alerting {
     outage_.forget_resolved(ids_, io::wall_now().value());
   }
 
-  std::vector<std::string> own_troubles() const {
-    std::vector<std::string> troubles;
-    for (const auto& [id, failure] : failures_) troubles.push_back(failure.why);
+  std::vector<std::string> own_problems() const {
+    std::vector<std::string> problems;
+    for (const auto& [id, failure] : failures_) problems.push_back(failure.why);
     for (const auto& [id, refusal] : refusals_)
-      if (!refusal.empty()) troubles.push_back(refusal);
-    if (const std::string trouble = trouble_of("devices"); !trouble.empty()) troubles.push_back(trouble);
-    return troubles;
+      if (!refusal.empty()) problems.push_back(refusal);
+    if (const std::string problem = problem_of("devices"); !problem.empty()) problems.push_back(problem);
+    return problems;
   }
 
   Status write_state() {
     std::string text = document([&](Document& out) {
       out.put("v", 1);
       out.put("destinations", std::ssize(ids_));
-      out.put_texts("troubles", own_troubles());
+      out.put_texts("troubles", own_problems());
     });
-    if (text == books_->state_text && io::boottime_now() < books_->state_due) return Ok{};
-    books_->state.put(std::string(watch_state_key), text);
-    books_->state_text = std::move(text);
-    books_->state_due = io::boottime_now() + milliseconds(WatchState::period_ms);
-    return books_->state.flush();
+    if (text == stored_->state_text && io::boottime_now() < stored_->state_due) return Ok{};
+    stored_->state.put(std::string(watch_state_key), text);
+    stored_->state_text = std::move(text);
+    stored_->state_due = io::boottime_now() + milliseconds(WatchState::period_ms);
+    return stored_->state.flush();
   }
 
   // The outside service raises its alarm when the pings end, so they also end while messages cannot be sent.
@@ -203,11 +203,11 @@ class Alerting {
   std::vector<std::string> ids_;  // of the destinations
   Cluster cluster_{config_.cluster};
   Survey survey_{cluster_, {true, true, true}, [this](const std::string&, std::int64_t) { return !board_.stopping; }};
-  std::optional<Books> books_;
+  std::optional<StoredLedger> stored_;
   Ledger outage_{to_millis(config_.alert_after), [](const std::string&, const std::optional<std::string>&) {}};
   std::map<std::string, Failure> failures_;      // by the destination's id
   std::map<std::string, std::string> refusals_;  // of recipients of each one's last mail
-  std::string last_trouble_;
+  std::string last_problem_;
   std::int64_t turn_term_ = 0;
   Instant ping_due_{};
   bool paused_ = false;

@@ -135,7 +135,7 @@ class RecipientAnswers {
     refusals.reserve(refused_.size());
     for (const auto& [address, answer] : refused_) refusals.push_back(fmt::format("{} (\"{}\")", address, answer));
     if (!refusals.empty())
-      delivery.trouble = fmt::format("{} refuses mail for {}", destination_.name(), joined(refusals));
+      delivery.problem = fmt::format("{} refuses mail for {}", destination_.name(), joined(refusals));
     return delivery;
   }
 

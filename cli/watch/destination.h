@@ -1,6 +1,6 @@
 #pragma once
 // Where alerts go: a webhook or a mail server, reached with libcurl. Any thread; each call has its own connection.
-#include "cli/alerts/message.h"
+#include "cli/watch/alerts/message.h"
 #include "common/config/table.h"
 
 namespace edgelog::cli {
@@ -24,7 +24,7 @@ bool is_web_url(const std::string& url);
 // A mail goes to the recipients that its server takes, so one closed mailbox does not silence the others.
 struct Delivery {
   std::vector<std::string> reached;  // the recipients, or the webhook's name
-  std::string trouble = {};          // about the other recipients; empty: there are none
+  std::string problem = {};          // about the other recipients; empty: there are none
 };
 
 // Both wait for at most 20 seconds.

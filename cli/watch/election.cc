@@ -15,7 +15,7 @@ constexpr std::string_view active_mark = "active", standby_mark = "standby";
 
 class Election {
  public:
-  Election(ClusterOptions options, Board& board) : cluster_(patient(std::move(options))), board_(board) {}
+  Election(ClusterOptions options, Board& board) : cluster_(with_long_timeout(std::move(options))), board_(board) {}
 
   void run() {
     while (!board_.stopping) {
@@ -33,12 +33,12 @@ class Election {
 
  private:
   // A join waits until the session of a dead member has ended.
-  static ClusterOptions patient(ClusterOptions options) {
+  static ClusterOptions with_long_timeout(ClusterOptions options) {
     options.timeout = milliseconds(session_ms.value() + 5000);
     return options;
   }
 
-  Status judge(wire::ErrorCode code) {
+  Status check_response(wire::ErrorCode code) {
     if (code == wire::ErrorCode::unknown_member_id) member_.clear();
     return check(code, std::string("group ") + watch_group);
   }
@@ -50,7 +50,7 @@ class Election {
         Cluster::any_node, wire::FindCoordinatorRequest{watch_group}, last_with_one_key);
     if (!found) return found.error();
     coordinator_ = found->node_id;
-    return judge(found->error_code);
+    return check_response(found->error_code);
   }
 
   // Whoever is active stays so.
@@ -73,7 +73,7 @@ class Election {
     const auto joined = cluster_.ask<wire::JoinGroupResponse>(coordinator_, request);
     if (!joined) return joined.error();
     const bool given_id = joined->error_code == wire::ErrorCode::member_id_required;
-    if (!given_id) TRY(judge(joined->error_code));
+    if (!given_id) TRY(check_response(joined->error_code));
     member_ = joined->member_id;
     if (given_id) return false;
     generation_ = joined->generation_id;
@@ -83,7 +83,7 @@ class Election {
         wire::SyncGroupRequest{watch_group, generation_, member_, {}, watch_group, "one", assign(*joined)});
     if (!synced) return synced.error();
     if (synced->error_code == wire::ErrorCode::rebalance_in_progress) return false;
-    TRY(judge(synced->error_code));
+    TRY(check_response(synced->error_code));
     active_ = as_text(synced->assignment) == active_mark;
     if (!active_) LOG(info, "standing by: another instance is active");
     renew(asked);
@@ -111,7 +111,7 @@ class Election {
           coordinator_, wire::HeartbeatRequest{watch_group, generation_, member_});
       if (!beat) return beat.error();
       member = beat->error_code != wire::ErrorCode::rebalance_in_progress;
-      if (member) TRY(judge(beat->error_code));
+      if (member) TRY(check_response(beat->error_code));
       renew(asked);
     }
     return Ok{};

@@ -16,7 +16,7 @@ namespace edgelog::cli {
 namespace {
 
 constexpr std::int64_t states_per_s = 50'000, figures_per_s = 500;
-constexpr Duration judging_period = seconds(2), sweep_period = seconds(3), saving_period = seconds(30);
+constexpr Duration evaluation_period = seconds(2), sweep_period = seconds(3), saving_period = seconds(30);
 constexpr Duration unwatched_after = seconds(60);  // a longer pause between two readings does not count as quiet time
 constexpr const char* since_key = "since";
 
@@ -96,11 +96,11 @@ class Tracking {
   Status write_changes() {
     const Instant now = io::boottime_now();
     const std::int64_t elapsed_ms = std::min<std::int64_t>(to_millis(now - std::exchange(written_at_, now)), 4000);
-    if (now >= judging_due_) {
-      const Digest digest = tracker_->judge(sites_.putter(), io::wall_now().value());
+    if (now >= evaluation_due_) {
+      const Digest digest = tracker_->update_states(sites_.putter(), io::wall_now().value());
       // A first reading is incomplete, and a digest goes out only once a day.
       if (current_at_ != never && now - current_at_ < seconds(1)) board_.digest.store(digest);
-      judging_due_ = now + judging_period;
+      evaluation_due_ = now + evaluation_period;
     }
     tracker_->write_states(states_per_s * elapsed_ms / 1000, devices_.putter());
     const bool swept = now >= sweep_due_ && tracker_->sweep(figures_per_s * elapsed_ms / 1000, devices_.putter());
@@ -126,7 +126,7 @@ class Tracking {
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
   json::Reader json_;
   Instant current_at_ = never;  // when it last had read everything
-  Instant written_at_{}, judging_due_{}, sweep_due_{}, saving_due_{};
+  Instant written_at_{}, evaluation_due_{}, sweep_due_{}, saving_due_{};
 };
 
 Status track_for_a_term(Cluster& cluster, Board& board, std::int64_t term) {
@@ -139,12 +139,12 @@ Status track_for_a_term(Cluster& cluster, Board& board, std::int64_t term) {
 
 void track_devices(const WatchConfig& config, Board& board) {
   Cluster cluster(config.cluster);
-  for (std::string last_trouble; !board.stopping;) {
+  for (std::string last_problem; !board.stopping;) {
     const std::int64_t term = board.term();
     const Status tracked = term == 0 ? Ok{} : track_for_a_term(cluster, board, term);
-    const std::string trouble = tracked || board.stopping ? "" : "devices: " + tracked.error().what;
-    if (!trouble.empty() && trouble != last_trouble) LOG(warning, "{}; retrying", trouble);
-    board.readiness.report("devices", last_trouble = trouble);
+    const std::string problem = tracked || board.stopping ? "" : "devices: " + tracked.error().what;
+    if (!problem.empty() && problem != last_problem) LOG(warning, "{}; retrying", problem);
+    board.readiness.report("devices", last_problem = problem);
     board.digest.store({});
     board.devices.set(0);
     board.rest(cluster, tracked ? milliseconds(100) : seconds(2));

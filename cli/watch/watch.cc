@@ -187,9 +187,9 @@ int run_alert_test(int argc, const char* const* argv) {
   for (const Destination& destination : w.config.destinations) {
     const auto sent = deliver(destination, test_message(w.config.name, io::wall_now().value()));
     if (sent) print_line("Sent to " + joined(sent->reached));
-    const std::string& trouble = sent ? sent->trouble : sent.error().what;
-    if (trouble.empty()) continue;
-    tell("edgelog: " + trouble);
+    const std::string& problem = sent ? sent->problem : sent.error().what;
+    if (problem.empty()) continue;
+    tell("edgelog: " + problem);
     exit_code = 1;
   }
   return exit_code;

@@ -132,7 +132,7 @@ std::vector<NodeId> ClusterConfig::nodes() const {
 void ClusterLoop::report(http::Readiness& readiness) {
   if (timer_.now() < report_at_) return;
   report_at_ = timer_.now() + report_interval;
-  readiness.report("cluster", cluster_.trouble());
+  readiness.report("cluster", cluster_.problem());
   readiness.note("cluster", cluster_.notes());
 }
 

@@ -95,8 +95,8 @@ void ListenerWatch::check_certificates() {
   bool reloaded = false;
   io::TlsContext::Validity first{WallMillis{0}, WallMillis{INT64_MAX}};  // to expire
   for (auto& [context, loads] : loads_) {
-    if (const std::string& trouble = context->reload(); !trouble.empty() && notes.empty())
-      notes.push_back(fmt::format("The changed TLS files are not used, the earlier ones are: {}.", trouble));
+    if (const std::string& problem = context->reload(); !problem.empty() && notes.empty())
+      notes.push_back(fmt::format("The changed TLS files are not used, the earlier ones are: {}.", problem));
     reloaded = std::exchange(loads, context->loads()) != context->loads() || reloaded;
     if (context->validity().until < first.until) first = context->validity();
   }

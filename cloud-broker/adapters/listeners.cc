@@ -104,8 +104,8 @@ Status load_certificates(const ListenerConfig& config, Listeners& all) {
     const std::string ca_file = settings.sasl ? "" : config.client_ca_file;
     if (!context)
       context = io::make_tls({true, ca_file, config.certificate_file, config.key_file, {}, true}, io::TlsSide::server);
-    if (const std::string& trouble = context->reload(); !trouble.empty())
-      return Error{Code::invalid, "tls: " + trouble};
+    if (const std::string& problem = context->reload(); !problem.empty())
+      return Error{Code::invalid, "tls: " + problem};
     entrance.tls = context;
   }
   return Ok{};

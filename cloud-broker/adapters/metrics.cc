@@ -1,6 +1,6 @@
 #include "cloud-broker/adapters/metrics.h"
 
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "common/wire/apis.h"
 
 namespace edgelog::broker {

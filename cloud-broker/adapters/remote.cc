@@ -1,6 +1,6 @@
 #include "cloud-broker/adapters/remote.h"
 
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/environment.h"
 
 namespace edgelog::broker {

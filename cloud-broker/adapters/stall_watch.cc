@@ -24,12 +24,12 @@ StallWatch::StallWatch(io::Loop& loop, Store& store, http::Readiness& readiness)
 void StallWatch::look_at_disk() {
   silent_seconds_ = 0;
   timer_.wake_at(timer_.now() + disk_look_interval);
-  disk_.look();
-  const std::string trouble = disk_.trouble();
-  const bool hung = std::exchange(hangs_, !trouble.empty());
+  disk_.check();
+  const std::string problem = disk_.problem();
+  const bool hung = std::exchange(hangs_, !problem.empty());
   if (hangs_) {
-    if (!hung) LOG(error, "{}", trouble);
-    readiness_.set("sync", trouble);
+    if (!hung) LOG(error, "{}", problem);
+    readiness_.set("sync", problem);
   } else if (hung) {
     LOG(info, "the disk works again");
     readiness_.clear("sync");

@@ -110,7 +110,7 @@ Listener::Events Cluster::listener_events() {
       [this](NodeId from, const ReachRequest& request) { return reach(from, request.broker); },
       [this](NodeId from, const TransactionMail& mail) { state_->events.transactions(from, mail); },
       [this](const TierRequest& request) { state_->events.uploaded(request.partition, request.next); },
-      [this](const WitnessRequest& request) { state_->events.witnessed(request.generation); }};
+      [this](const ContinuityRequest& request) { state_->events.continuity_confirmed(request.generation); }};
 }
 
 Replicas::Events Cluster::replica_events() {
@@ -320,7 +320,7 @@ void Cluster::start_flushed(std::span<Partition* const> partitions) {
 }
 
 void Cluster::watch_disk() {
-  state_->disk.look();
+  state_->disk.check();
   const bool hangs = state_->disk.hangs();
   state_->replicas.set_pace({state_->disk.sync_time(), hangs});
   self_.full = state_->store.full() || hangs;
@@ -432,13 +432,13 @@ void Cluster::report_upload(const PartitionId& partition, const Tier& next) {
                                                 [](const TierResponse*) {});
 }
 
-void Cluster::report_witness(const std::string& generation) {
+void Cluster::report_continuity(const std::string& generation) {
   const NodeId controller = leader(state_->metadata_id).node;
-  if (controller == self_.node) return state_->events.witnessed(generation);
+  if (controller == self_.node) return state_->events.continuity_confirmed(generation);
   if (!state_->peers.heard(controller)) return;
   state_->peers.at(controller)
-      .control->call<WitnessRequest, WitnessResponse>({generation}, ports_.timer.now() + forward_timeout,
-                                                      [](const WitnessResponse*) {});
+      .control->call<ContinuityRequest, ContinuityResponse>({generation}, ports_.timer.now() + forward_timeout,
+                                                            [](const ContinuityResponse*) {});
 }
 
 void Cluster::leave(std::function<void()> done) {

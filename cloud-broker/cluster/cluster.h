@@ -42,7 +42,7 @@ class Cluster final : public Replication, public Service {
   void forward(const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
   void report_upload(const PartitionId& partition, const Tier& next) override;
-  void report_witness(const std::string& generation) override;
+  void report_continuity(const std::string& generation) override;
   void set_removed(const std::set<NodeId>& removed) override;
   bool disk_full(NodeId node) const override;
   bool supports(NodeId peer, std::string_view feature) const override;
@@ -61,7 +61,7 @@ class Cluster final : public Replication, public Service {
   // Another broker has contradicted what is committed here (K21).
   bool contradicted() const;
   // Not empty: why this broker is of no use to clients now, for /readyz.
-  std::string trouble();
+  std::string problem();
   // What operators should know of although clients are served: who does not answer, and what is copied again.
   std::vector<std::string> notes() const;
   struct Metrics {

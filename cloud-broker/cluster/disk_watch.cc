@@ -8,7 +8,7 @@
 
 namespace edgelog::broker::cluster {
 
-void DiskWatch::look() {
+void DiskWatch::check() {
   const std::uint64_t rounds = store_.metrics().rounds.value();
   // One round ahead is the one that it waits for. A full disk begins none, and is reported as full.
   if (waits_since_ != never && rounds <= rounds_ + 1 && !store_.full()) return;
@@ -27,7 +27,7 @@ bool DiskWatch::hangs() const {
   return waits_since_ != never && timer_.now() >= waits_since_ + sync_timeout + sync_time() + sync_time();
 }
 
-std::string DiskWatch::trouble() const {
+std::string DiskWatch::problem() const {
   if (!hangs()) return {};
   return fmt::format(
       "The disk hangs: a sync has been waiting for {} seconds, so this broker stores nothing. Check the device and the "

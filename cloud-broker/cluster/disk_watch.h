@@ -13,11 +13,11 @@ class DiskWatch {
  public:
   DiskWatch(Store& store, const Timer& timer) : store_(store), timer_(timer) {}
 
-  void look();  // after writes, and at least twice a second
+  void check();  // after writes, and at least twice a second
   // The shorter of the last two waits, so that one hang does not pass for a slow disk.
   Duration sync_time() const { return std::min(waits_[0], waits_[1]); }
   bool hangs() const;
-  std::string trouble() const;  // for /readyz; empty unless it hangs
+  std::string problem() const;  // for /readyz; empty unless it hangs
 
  private:
   Store& store_;

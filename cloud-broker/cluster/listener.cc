@@ -9,9 +9,9 @@
 namespace edgelog::broker::cluster {
 
 namespace {
-constexpr std::array apis{&hello_api,   &prove_api,     &ping_api,   &votes_api, &replicate_api,
-                          &forward_api, &producers_api, &lag_api,    &about_api, &transactions_api,
-                          &reach_api,   &tier_api,      &witness_api};
+constexpr std::array apis{&hello_api,   &prove_api,     &ping_api,      &votes_api, &replicate_api,
+                          &forward_api, &producers_api, &lag_api,       &about_api, &transactions_api,
+                          &reach_api,   &tier_api,      &continuity_api};
 constexpr Duration silence_max = seconds(2);  // of a broker that runs
 
 PingResponse ping_response(const Self& self) {
@@ -166,9 +166,9 @@ void Listener::serve(const Asked& asked, std::int16_t key, Bytes body) {
         answer(asked, TierResponse{});
         events_.tier(request);
       });
-    case witness_api.key:
-      return take<WitnessRequest>(asked, body, [&](const WitnessRequest& request) {
-        answer(asked, WitnessResponse{});
+    case continuity_api.key:
+      return take<ContinuityRequest>(asked, body, [&](const ContinuityRequest& request) {
+        answer(asked, ContinuityResponse{});
         events_.witness(request);
       });
     default: return refuse(asked, "unknown request");

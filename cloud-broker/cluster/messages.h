@@ -8,7 +8,7 @@
 #include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/log/manifest.h"
 #include "cloud-broker/server/caller.h"
-#include "cloud-broker/server/transaction_mail.h"
+#include "cloud-broker/server/transactions/transaction_mail.h"
 #include "common/raft/core.h"
 #include "common/wire/features.h"
 #include "common/wire/message.h"
@@ -28,7 +28,7 @@ inline constexpr wire::Api about_api{.key = 1008, .name = "About", .first = 0, .
 inline constexpr wire::Api transactions_api{.key = 1009, .name = "Transactions", .first = 0, .last = 0};
 inline constexpr wire::Api reach_api{.key = 1010, .name = "Reach", .first = 0, .last = 1};
 inline constexpr wire::Api tier_api{.key = 1011, .name = "Tier", .first = 0, .last = 0};
-inline constexpr wire::Api witness_api{.key = 1012, .name = "Witness", .first = 0, .last = 0};
+inline constexpr wire::Api continuity_api{.key = 1012, .name = "Witness", .first = 0, .last = 0};
 
 // How far a broker is in the forming of its cluster. Nobody votes before all have stored that they belong to it, so a
 // broker that is `empty` while another one is `active` has lost its data.
@@ -378,14 +378,14 @@ struct TierResponse {
 };
 
 // To the controller: the sender ran in this generation of the bucket, and still runs. So the cluster is no copy.
-struct WitnessRequest {
-  static constexpr const wire::Api& api = witness_api;
+struct ContinuityRequest {
+  static constexpr const wire::Api& api = continuity_api;
   std::string generation;
   static void describe(auto& v, auto& m) { v.field(m.generation); }
 };
 
-struct WitnessResponse {
-  static constexpr const wire::Api& api = witness_api;
+struct ContinuityResponse {
+  static constexpr const wire::Api& api = continuity_api;
   static void describe(auto&, auto&) {}
 };
 

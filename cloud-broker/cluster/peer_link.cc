@@ -39,11 +39,11 @@ void PeerLink::link_ready(client::BrokerLink&) {
   const Introduction mine = self_.introduction();
   mine_ = mine;
   ask<HelloRequest, HelloResponse>({mine}, timer_.now() + hello_timeout, [this, mine](const HelloResponse* answer) {
-    if (answer != nullptr) judge(mine, *answer);
+    if (answer != nullptr) check_hello(mine, *answer);
   });
 }
 
-void PeerLink::judge(const Introduction& mine, const HelloResponse& answer) {
+void PeerLink::check_hello(const Introduction& mine, const HelloResponse& answer) {
   Introduction peer = answer.from;
   peer.features = about_.features;
   peer.listeners = about_.listeners;

@@ -47,7 +47,7 @@ class PeerLink final : public client::LinkOwner {
  private:
   template <class Request, class Response>
   void ask(const Request& request, Instant deadline, std::function<void(const Response*)> done);
-  void judge(const Introduction& mine, const HelloResponse& answer);
+  void check_hello(const Introduction& mine, const HelloResponse& answer);
   void refuse(const std::string& why);
   void complain(const std::string& why);
 

@@ -45,7 +45,7 @@ std::string leaderless_cause(const Replica& replica, const Peers& peers, const s
 }
 }  // namespace
 
-std::string Cluster::trouble() {
+std::string Cluster::problem() {
   if (self_.stage != Stage::active)
     return "The cluster has not formed yet: it needs all of its brokers once." + refusals();
   if (retired(self_.node))

@@ -7,7 +7,7 @@ namespace edgelog::broker {
 
 namespace {
 constexpr std::size_t waiting_max = 1'000;
-constexpr Duration patience = seconds(10);  // without a controller; then the client connects again
+constexpr Duration forward_timeout = seconds(10);  // without a controller; then the client connects again
 constexpr Duration retry_pause = milliseconds(20);
 }  // namespace
 
@@ -20,7 +20,7 @@ void Forwarding::start(Replication& cluster, PartitionId metadata, Serve serve) 
 void Forwarding::pass_on(const Context& context) {
   if (is_forwarded(context.connection) || waiting_.size() >= waiting_max) return close(context.connection);
   waiting_.push_back({context.connection, context.ticket, context.caller,
-                      Buffer(context.frame.begin(), context.frame.end()), context.at.now + patience});
+                      Buffer(context.frame.begin(), context.frame.end()), context.at.now + forward_timeout});
   again_ = context.at.now;
 }
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cloud-broker/server/transaction_calls.h"
+#include "cloud-broker/server/transactions/transaction_calls.h"
 #include "cloud-broker/server/world.h"
 
 namespace edgelog::broker {

@@ -10,7 +10,7 @@
 
 #include "cloud-broker/controller/reassignment.h"
 #include "cloud-broker/server/cluster_view.h"
-#include "cloud-broker/server/transaction_mail.h"
+#include "cloud-broker/server/transactions/transaction_mail.h"
 
 namespace edgelog::broker {
 
@@ -28,9 +28,9 @@ class Replication : public ClusterView {
     // This broker's copy is of no use: others have compacted what it missed. It is to be deleted and made again.
     std::function<void(const PartitionId&)> old_copy;
     std::function<void(NodeId from, const TransactionMail&)> transactions;
-    std::function<void(const PartitionId&, const Tier& next)> uploaded;  // on the controller: report_upload()
-    std::function<void(const std::string& generation)> witnessed;        // on the controller: report_witness()
-    std::function<std::string(const PartitionId&)> name;                 // for operators, such as doors-3
+    std::function<void(const PartitionId&, const Tier& next)> uploaded;       // on the controller: report_upload()
+    std::function<void(const std::string& generation)> continuity_confirmed;  // on the controller: report_continuity()
+    std::function<std::string(const PartitionId&)> name;                      // for operators, such as doors-3
     std::function<void()> turn_soon;
   };
 
@@ -61,7 +61,7 @@ class Replication : public ClusterView {
   virtual void report_upload(const PartitionId& partition, const Tier& next) = 0;
   // Tells the controller, just as unreliably, that this broker has been running since the cluster wrote to that
   // generation of its bucket.
-  virtual void report_witness(const std::string& generation) = 0;
+  virtual void report_continuity(const std::string& generation) = 0;
   // These are no members any more, although the settings name them. They cease to vote in the metadata.
   virtual void set_removed(const std::set<NodeId>& removed) = 0;
   virtual bool disk_full(NodeId node) const = 0;  // or it hangs; of another broker, when it last answered

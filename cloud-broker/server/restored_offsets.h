@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "cloud-broker/server/transaction_calls.h"
+#include "cloud-broker/server/transactions/transaction_calls.h"
 #include "cloud-broker/server/world.h"
 
 namespace edgelog::broker {

@@ -28,21 +28,21 @@ std::string successor_key(std::string_view generation, std::string_view successo
   return fmt::format("{}0-successor-{}", backups_prefix(generation), successor);
 }
 
-BackupShelf read_shelf(std::string_view generation, std::vector<std::string> keys) {
+BackupListing parse_backup_listing(std::string_view generation, std::vector<std::string> keys) {
   const std::string prefix = backups_prefix(generation), marker = successor_key(generation, "");
   std::ranges::sort(keys);
-  BackupShelf shelf;
+  BackupListing backups;
   for (const std::string& key : keys) {
-    if (key.starts_with(marker) && key != marker) shelf.successors.push_back(key.substr(marker.size()));
+    if (key.starts_with(marker) && key != marker) backups.successors.push_back(key.substr(marker.size()));
     if (!key.starts_with(prefix) || !key.ends_with(".backup")) continue;
     std::string_view rest = std::string_view(key).substr(prefix.size());
     const auto end = text::to_number<std::int64_t>(text::take_until(rest, '-'));
     const auto epoch = text::to_number<std::int32_t>(text::take_until(rest, '-'));
     if (!end || !epoch) continue;
-    shelf.backups.push_back(key);
-    shelf.newest = BackupPosition{Offset{*end}, LeaderEpoch{*epoch}};
+    backups.backups.push_back(key);
+    backups.newest = BackupPosition{Offset{*end}, LeaderEpoch{*epoch}};
   }
-  return shelf;
+  return backups;
 }
 
 }  // namespace edgelog::broker::tier

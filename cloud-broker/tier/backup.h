@@ -57,11 +57,11 @@ std::string backup_key(std::string_view generation, BackupPosition position, Wal
 std::string successor_key(std::string_view generation, std::string_view successor);
 
 // What lies below backups_prefix().
-struct BackupShelf {
+struct BackupListing {
   std::vector<std::string> backups;  // ascending
   std::optional<BackupPosition> newest;
   std::vector<std::string> successors;
 };
-BackupShelf read_shelf(std::string_view generation, std::vector<std::string> keys);
+BackupListing parse_backup_listing(std::string_view generation, std::vector<std::string> keys);
 
 }  // namespace edgelog::broker::tier

@@ -17,7 +17,7 @@ struct Settings {
   std::uint64_t object_stored_bytes = 16 << 20;  // likewise, once compressed; an upload holds that much memory
   std::size_t page_entries = 1'000;
   Duration merge_period = seconds(86'400);         // the small objects of one such period become one
-  Duration read_patience = seconds(30);            // a read that fails for longer is answered with an error
+  Duration read_timeout = seconds(30);             // a read that fails for longer is answered with an error
   Duration retry_pause_max = seconds(10);          // between two attempts at anything
   Duration sweep_interval = seconds(86'400);       // of searches through the whole bucket for what nobody names
   Duration scrub_period = seconds(30LL * 86'400);  // in which the scrub reads all history once

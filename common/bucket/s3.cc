@@ -135,7 +135,7 @@ class S3 final : public Bucket {
     sign(request, body.empty() ? sha256_hex("") : "UNSIGNED-PAYLOAD", *keys, settings_.region, io::wall_now());
     Reply reply = transport_.exchange(request, body, limits);
     const bool answered = reply.status / 100 == 2 || (reply.status == 416 && request.method == "GET");
-    if (reply.trouble == Reply::Trouble::none && answered) return reply;
+    if (reply.problem == Reply::Problem::none && answered) return reply;
     return failure_of(reply, fmt::format("{} {}/{}", request.method, url(), key), settings_, io::wall_now());
   }
 

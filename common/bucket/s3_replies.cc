@@ -113,11 +113,11 @@ std::string remedy_for(Kind kind, const Complaint& complaint, const Settings& se
 Failure failure_without_answer(const Reply& reply, std::string_view call, bool may_have_written) {
   const std::string cause = fmt::format("{}: {}", call, printable(reply.reason));
   if (may_have_written) return {Kind::unknown_outcome, cause};
-  switch (reply.trouble) {
-    case Reply::Trouble::cancelled: return {Kind::cancelled, cause};
-    case Reply::Trouble::certificate:
+  switch (reply.problem) {
+    case Reply::Problem::cancelled: return {Kind::cancelled, cause};
+    case Reply::Problem::certificate:
       return {Kind::refused, cause, "set ca_file to the authority that signed the store's certificate"};
-    case Reply::Trouble::too_large: return {Kind::refused, fmt::format("{}: the answer exceeds 1 GiB", call)};
+    case Reply::Problem::too_large: return {Kind::refused, fmt::format("{}: the answer exceeds 1 GiB", call)};
     default: return {Kind::transient, cause, "check that the store runs, and that endpoint is right"};
   }
 }
@@ -126,7 +126,7 @@ Failure failure_without_answer(const Reply& reply, std::string_view call, bool m
 
 Failure failure_of(const Reply& reply, std::string_view call, const Settings& settings, WallMillis now) {
   const bool writes = call.starts_with("PUT") || call.starts_with("DELETE");
-  if (reply.trouble != Reply::Trouble::none) return failure_without_answer(reply, call, writes && reply.sends > 0);
+  if (reply.problem != Reply::Problem::none) return failure_without_answer(reply, call, writes && reply.sends > 0);
   const Complaint complaint = complaint_in(reply);
   Kind kind = kind_of(reply, complaint, now);
   if (kind == Kind::unknown_outcome && !writes) kind = Kind::transient;

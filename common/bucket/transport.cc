@@ -44,11 +44,11 @@ int on_send(void* target, char*, char*, int, int) {
   return CURL_PREREQFUNC_OK;
 }
 
-Reply::Trouble trouble_of(CURLcode code) {
-  if (code == CURLE_OK) return Reply::Trouble::none;
-  if (code == CURLE_WRITE_ERROR) return Reply::Trouble::too_large;
-  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) return Reply::Trouble::certificate;
-  return Reply::Trouble::network;
+Reply::Problem problem_of(CURLcode code) {
+  if (code == CURLE_OK) return Reply::Problem::none;
+  if (code == CURLE_WRITE_ERROR) return Reply::Problem::too_large;
+  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) return Reply::Problem::certificate;
+  return Reply::Problem::network;
 }
 
 }  // namespace
@@ -152,7 +152,7 @@ Reply Transport::exchange(const Request& request, std::string_view body, const L
   long status = 0;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
   reply.status = static_cast<int>(status);
-  reply.trouble = code ? trouble_of(*code) : Reply::Trouble::cancelled;
+  reply.problem = code ? problem_of(*code) : Reply::Problem::cancelled;
   if (!code)
     reply.reason = "cancelled";
   else if (*code != CURLE_OK)

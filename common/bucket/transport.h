@@ -12,9 +12,9 @@
 namespace edgelog::bucket {
 
 struct Reply {
-  enum class Trouble : unsigned char { none, network, certificate, too_large, cancelled };
+  enum class Problem : unsigned char { none, network, certificate, too_large, cancelled };
 
-  Trouble trouble = Trouble::none;  // Unless it is none, only `reason` and `sends` count.
+  Problem problem = Problem::none;  // Unless it is none, only `reason` and `sends` count.
   std::string reason = {};
   // How often the request went out. libcurl repeats it if a kept connection closes without an answer.
   int sends = 0;

@@ -197,7 +197,7 @@ Layout find_layout(std::span<const std::string> lines, const Form& form, bool sp
                 : form.wanted.empty() ? any_header(lines, all)
                                       : header_with_wanted(lines, form, all);
   layout.first_row += skipped;
-  if (layout.trouble_line > 0) layout.trouble_line += skipped;
+  if (layout.problem_line > 0) layout.problem_line += skipped;
   return layout;
 }
 

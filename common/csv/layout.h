@@ -26,8 +26,8 @@ struct Layout {
   Dialect dialect;
   std::vector<std::string> columns;
   std::size_t first_row = 0;  // index of the line at which the rows begin
-  std::string trouble;        // why there is no layout: with the line it is about, from 1; 0: the whole file
-  std::size_t trouble_line = 0;
+  std::string problem;        // why there is no layout: with the line it is about, from 1; 0: the whole file
+  std::size_t problem_line = 0;
 };
 
 // `lines`: the first ones, at most sample_lines; fewer where they have more than sample_bytes. `spreadsheet`: the file

@@ -118,7 +118,7 @@ bool take_spaces(std::string_view text, std::string& digits) {
 Decimal sign_of(char c) { return c == '.' ? Decimal::point : Decimal::comma; }
 Decimal other_than(char c) { return c == '.' ? Decimal::comma : Decimal::point; }
 
-void judge_separators(Number& number, bool grouped) {
+void classify_separators(Number& number, bool grouped) {
   const std::string_view text = number.digits;
   const std::size_t first = text.find_first_of(".,"), last = text.find_last_of(".,");
   if (first == std::string_view::npos) {
@@ -145,7 +145,7 @@ Number parse(std::string_view cell) {
   const std::string ascii = to_ascii(cell);
   std::string_view text = ascii;
   if (!take_sign(text, number.negative) || !take_exponent(text, number.exponent)) return number;
-  if (take_spaces(text, number.digits)) judge_separators(number, text.size() != number.digits.size());
+  if (take_spaces(text, number.digits)) classify_separators(number, text.size() != number.digits.size());
   return number;
 }
 

@@ -37,14 +37,14 @@ Status TableFile::find_table(const Form& form) {
   }
   Layout layout = find_layout(lines, form, reader_.is_utf16());
   const auto fault = std::find_if(sample_.begin(), sample_.end(), [](const Sampled& s) { return !s.fault.empty(); });
-  const auto above = static_cast<std::ptrdiff_t>(layout.trouble.empty() ? layout.first_row : lines.size());
+  const auto above = static_cast<std::ptrdiff_t>(layout.problem.empty() ? layout.first_row : lines.size());
   // A header that cannot be read is why there is none.
   if (fault != sample_.end() && fault - sample_.begin() < above) {
     sample_.erase(sample_.begin(), fault);
     std::string_view ignored;
     return next_line(ignored).error();
   }
-  if (!layout.trouble.empty()) return refuse(layout.trouble_line, layout.trouble);
+  if (!layout.problem.empty()) return refuse(layout.problem_line, layout.problem);
   first_line_ = layout.first_row + 1;
   sample_.erase(sample_.begin(), sample_.begin() + above);
   dialect_ = layout.dialect;

@@ -40,8 +40,8 @@ void Readiness::clear(const std::string& subject) {
   reasons_.erase(subject);
 }
 
-void Readiness::report(const std::string& subject, const std::string& trouble) {
-  trouble.empty() ? clear(subject) : set(subject, trouble);
+void Readiness::report(const std::string& subject, const std::string& problem) {
+  problem.empty() ? clear(subject) : set(subject, problem);
 }
 
 std::vector<std::pair<std::string, std::string>> Readiness::reasons() const {

@@ -17,7 +17,7 @@ class Readiness {
  public:
   void set(const std::string& subject, std::string reason);
   void clear(const std::string& subject);
-  void report(const std::string& subject, const std::string& trouble);  // sets it, or clears it if it is empty
+  void report(const std::string& subject, const std::string& problem);  // sets it, or clears it if it is empty
   // Replaces what is said of a subject without making the process unready: what is off, but works.
   void note(const std::string& subject, std::vector<std::string> notes);
   std::vector<std::pair<std::string, std::string>> reasons() const;

@@ -25,9 +25,9 @@ class BodyBudget {
 
     bool held() const { return bytes_ > 0; }
     // Once, and for the whole body: requests that each hold a piece could wait for one another.
-    bool take(std::size_t bytes, std::chrono::seconds patience) {
+    bool take(std::size_t bytes, std::chrono::seconds timeout) {
       std::unique_lock lock(budget_.mutex_);
-      if (!budget_.returned_.wait_for(lock, patience, [&] { return budget_.free_ >= bytes; })) return false;
+      if (!budget_.returned_.wait_for(lock, timeout, [&] { return budget_.free_ >= bytes; })) return false;
       budget_.free_ -= bytes;
       bytes_ = bytes;
       return true;

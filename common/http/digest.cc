@@ -111,7 +111,8 @@ Headers Digests::challenges(Instant now, bool stale) {
   return headers;
 }
 
-Digests::Verdict Digests::judge(const Request& request, std::string_view user, std::string_view password, Instant now) {
+Digests::Verdict Digests::verify(const Request& request, std::string_view user, std::string_view password,
+                                 Instant now) {
   Request::Fields given = login_parameters(request.header("authorization"));
   const std::string expected = expected_response(given, request.method, password);
   const bool right = !expected.empty() && same_secret(text::lower_case(given["response"]), expected);

@@ -29,7 +29,7 @@ class Digests {
   // The WWW-Authenticate headers, with a new nonce. `now` is from any clock that does not jump.
   Headers challenges(Instant now, bool stale);
   // `request` has "Authorization: Digest ...".
-  Verdict judge(const Request& request, std::string_view user, std::string_view password, Instant now);
+  Verdict verify(const Request& request, std::string_view user, std::string_view password, Instant now);
 
  private:
   // The counts that were used, as in IPsec's replay window: a client's requests may overtake each other.

@@ -26,7 +26,7 @@ constexpr std::size_t head_bytes_max = 32 << 10;
 constexpr std::size_t small_body_bytes_max = 64 << 10;  // larger ones need a share of the budget
 // A body of unknown length first gets a share of this size, so that a few slow ones do not take the whole budget.
 constexpr std::size_t first_share_bytes = 512 << 10;
-constexpr Duration unannounced_body_patience = milliseconds(50);
+constexpr Duration unannounced_body_timeout = milliseconds(50);
 constexpr char tls_handshake_record = 0x16;
 
 struct Route {
@@ -122,7 +122,7 @@ void take_head(httplib::Request& parsed) {
 bool has_body_without_length(Exchange& exchange) {
   const Request& request = exchange.request;
   return request.header("content-length").empty() && !request.header("content-type").empty() &&
-         exchange.connection.has_input(unannounced_body_patience) &&
+         exchange.connection.has_input(unannounced_body_timeout) &&
          exchange.connection.peek().find_first_not_of("\r\n") != std::string_view::npos;
 }
 
@@ -301,7 +301,7 @@ std::optional<Answer> Server::Engine::check_login(Exchange& exchange, const Logi
   const Instant now{std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
   auto verdict = Digests::Verdict::wrong;
   if (offers_digest && text::lower_case(given.substr(0, given.find(' '))) == "digest")
-    verdict = digests_->judge(request, login.user, login.password, now);
+    verdict = digests_->verify(request, login.user, login.password, now);
   const bool has_token = login.for_devices && login.take_token_from_query(request);
   if (verdict == Digests::Verdict::admitted || has_token || login.admits(request)) return std::nullopt;
   Answer answer = login.challenge();
@@ -350,9 +350,9 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
 bool Server::Engine::make_room(Exchange& exchange, BodyBudget::Share& share, std::size_t bytes) const {
   if (share.held()) return true;
   if (!share.take(bytes, {})) {
-    const auto patience =
+    const auto timeout =
         std::chrono::ceil<std::chrono::seconds>(std::chrono::nanoseconds(options_.client_timeout.value()));
-    if (!share.take(bytes, patience) || svr_sock_ == INVALID_SOCKET) return false;
+    if (!share.take(bytes, timeout) || svr_sock_ == INVALID_SOCKET) return false;
     exchange.connection.allow_time(options_.client_timeout);
   }
   exchange.request.body.reserve(bytes);

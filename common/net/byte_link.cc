@@ -156,9 +156,9 @@ void ByteLink::State::reset() {
 
 void ByteLink::State::fail(const std::string& reason) {
   const auto keep = shared_from_this();
-  const std::string trouble = stream ? stream->trouble() : "";
+  const std::string problem = stream ? stream->problem() : "";
   reset();
-  if (handlers.closed) handlers.closed(trouble.empty() ? reason : std::string(not_encrypted) + ": " + trouble);
+  if (handlers.closed) handlers.closed(problem.empty() ? reason : std::string(not_encrypted) + ": " + problem);
 }
 
 ByteLink::ByteLink(Loop& loop, ByteLinkHandlers handlers, ByteLinkOptions options)

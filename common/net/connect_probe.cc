@@ -11,7 +11,7 @@ constexpr Duration probe_timeout = seconds(5), alert_timeout = seconds(1);
 
 }  // namespace
 
-std::string dial_trouble(const std::string& dial_error) {
+std::string dial_problem(const std::string& dial_error) {
   const std::string cause = dial_error.substr(dial_error.find(' ') + 1);
   if (dial_error.starts_with("resolve: ")) return "cannot resolve the host name: " + cause;
   if (!dial_error.starts_with("connect: ")) return dial_error;
@@ -27,7 +27,7 @@ void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done don
   alarm_.wake_at(boottime_now() + probe_timeout);
   dialer_.emplace(loop_, DialOptions{.tls = std::make_shared<TlsContext>(tls, TlsSide::client), .proxy = proxy_});
   attempt_ = dialer_->dial(address, [this](Result<std::unique_ptr<Stream>> opened) {
-    if (!opened) return finish(dial_trouble(opened.error().what));
+    if (!opened) return finish(dial_problem(opened.error().what));
     stream_ = std::move(*opened);
     reached_ = true;
     shake_hands();
@@ -43,8 +43,8 @@ void ConnectProbe::shake_hands() {
       if (!attempt.expired()) shake_hands();
     });
   }
-  if (wants_tls_) return finish(stream_->trouble());
-  finish(stream_->trouble() == server_without_tls
+  if (wants_tls_) return finish(stream_->problem());
+  finish(stream_->problem() == server_without_tls
              ? ""
              : "the server expects TLS on this port: set a CA file, or use its port without TLS");
 }

@@ -13,7 +13,7 @@ namespace edgelog::io {
 inline constexpr const char* no_answer = "no answer in time: check host and port, and whether a firewall is between";
 
 // An error of the Dialer, with its remedy.
-std::string dial_trouble(const std::string& dial_error);
+std::string dial_problem(const std::string& dial_error);
 
 class ConnectProbe {
  public:

@@ -86,7 +86,7 @@ bool Connection::read_once() {
   const Moved moved = stream_->read(into);
   if (whole_frame_known) pending_.resize(before + moved.bytes);
   if (moved.went == Went::ended) {
-    if (stranger() && !stream_->trouble().empty()) host_.turned_away(id_, stream_->trouble());
+    if (stranger() && !stream_->problem().empty()) host_.turned_away(id_, stream_->problem());
     close();
     return false;
   }

@@ -95,8 +95,8 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
     if (answer.empty())
       return done(
           Error{Code::io, proxy.name() + " gives no answer: check its port, and whether it reaches the server"});
-    const std::string trouble = proxy.tunnel_trouble(complete() ? answer : "", target);
-    trouble.empty() ? finish() : done(Error{Code::io, trouble});
+    const std::string problem = proxy.tunnel_problem(complete() ? answer : "", target);
+    problem.empty() ? finish() : done(Error{Code::io, problem});
   }
 
   void finish() { done(open_stream(std::move(socket), dialer.options_.tls, TlsSide::client, target.host)); }

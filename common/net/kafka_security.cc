@@ -28,14 +28,14 @@ Status read_kafka_tls(UnreadProperties& unread, TlsOptions& tls) {
                                   std::pair("enable.ssl.certificate.verification", "true")})
     if (text::upper_case(take_property(unread, key, only)) != text::upper_case(only))
       return bad_property(key, fmt::format("expected {}: this program always checks certificate and host name", only));
-  std::string trouble = check_tls_files(tls);
-  if (trouble.empty()) return Ok{};
+  std::string problem = check_tls_files(tls);
+  if (problem.empty()) return Ok{};
   for (const std::string_view file : {"ca", "certificate", "key"}) {
     const std::string name = fmt::format("{}_file", file);
-    if (const auto at = trouble.find(name); at != std::string::npos)
-      trouble.replace(at, name.size(), fmt::format("kafka.ssl.{}.location", file));
+    if (const auto at = problem.find(name); at != std::string::npos)
+      problem.replace(at, name.size(), fmt::format("kafka.ssl.{}.location", file));
   }
-  return Error{Code::invalid, trouble};
+  return Error{Code::invalid, problem};
 }
 
 Status read_kafka_login(UnreadProperties& unread, sasl::Credentials& login) {

@@ -97,7 +97,7 @@ std::string Proxy::tunnel_request(const Address& target) const {
                      login.empty() ? "" : "Proxy-Authorization: Basic " + text::base64(as_bytes(login)) + "\r\n");
 }
 
-std::string Proxy::tunnel_trouble(std::string_view head, const Address& target) const {
+std::string Proxy::tunnel_problem(std::string_view head, const Address& target) const {
   if (!text::take_until(head, ' ').starts_with("HTTP/1."))
     return name() + " does not answer as an HTTP proxy: check its port";
   const int status = text::number_in(head, 0);

@@ -20,7 +20,7 @@ struct Proxy {
   std::string name() const;  // "proxy HOST:PORT", for messages
   std::string tunnel_request(const Address& target) const;
   // What is wrong with the head of the proxy's answer, with the remedy; empty if the tunnel is open.
-  std::string tunnel_trouble(std::string_view head, const Address& target) const;
+  std::string tunnel_problem(std::string_view head, const Address& target) const;
 };
 
 }  // namespace edgelog::io

@@ -5,7 +5,7 @@
 namespace edgelog::io {
 
 void Strangers::add(ConnectionId connection, const std::string& host, Instant now) {
-  all_.emplace(connection, Stranger{host, now + limits_.patience});
+  all_.emplace(connection, Stranger{host, now + limits_.timeout});
   ++per_host_[host];
 }
 

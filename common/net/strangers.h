@@ -14,8 +14,8 @@ namespace edgelog::io {
 struct StrangerLimits {
   std::size_t connections_max = 512, connections_per_host_max = 64;  // beyond them the oldest is closed
   std::size_t frame_bytes_max = 16 << 10;
-  std::size_t requests_max = 8;     // one at a time
-  Duration patience = seconds(10);  // TLS handshake included
+  std::size_t requests_max = 8;    // one at a time
+  Duration timeout = seconds(10);  // TLS handshake included
 };
 
 class Strangers {

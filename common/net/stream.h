@@ -33,7 +33,7 @@ class Stream {
   // Sends TCP's delayed ACK now. A peer with Nagle's algorithm would hold its next bytes for 40 ms.
   virtual void acknowledge() {}
   // Why it ended, where more is known than that.
-  virtual std::string trouble() const { return {}; }
+  virtual std::string problem() const { return {}; }
   // A read ended by a reset or another error of the network, and not because the peer closed the connection.
   virtual bool broken() const { return false; }
   virtual bool encrypted() const { return false; }  // the TLS handshake is complete

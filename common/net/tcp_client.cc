@@ -26,8 +26,8 @@ void make_room(Buffer& begun, std::size_t more) {
 bool is_tls_alert(Bytes data) { return as_text(data).starts_with("\x15\x03"); }  // RFC 8446, 5.1
 
 std::string why_ended(const Stream& stream, const char* otherwise) {
-  const std::string trouble = stream.trouble();
-  return trouble.empty() ? otherwise : std::string(not_encrypted) + ": " + trouble;
+  const std::string problem = stream.problem();
+  return problem.empty() ? otherwise : std::string(not_encrypted) + ": " + problem;
 }
 
 struct Link {

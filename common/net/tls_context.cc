@@ -162,18 +162,18 @@ TlsContext::TlsContext(Trust trust)
 }
 
 const std::string& TlsContext::reload() {
-  if (!uses_files()) return trouble_;
+  if (!uses_files()) return problem_;
   auto versions = file_versions(options_);
-  if (versions == versions_ && trouble_.empty()) return trouble_;
+  if (versions == versions_ && problem_.empty()) return problem_;
   versions_ = std::move(versions);
   auto fresh = new_context(TLS1_2_VERSION);
-  if (options_.on) trouble_ = load_files(fresh.get(), options_, side_);
-  if (!trouble_.empty()) return trouble_;
+  if (options_.on) problem_ = load_files(fresh.get(), options_, side_);
+  if (!problem_.empty()) return problem_;
   if (side_ == TlsSide::client) leave_root_out_of_chain(fresh.get());
   if (options_.read_ahead) read_ahead(fresh.get());
   context_ = std::move(fresh);
   ++loads_;
-  return trouble_;
+  return problem_;
 }
 
 TlsContext::Validity TlsContext::validity() const {
@@ -184,7 +184,7 @@ TlsContext::Validity TlsContext::validity() const {
 
 Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string& host) {
   reload();
-  if (!context_) return Error{Code::invalid, trouble_};
+  if (!context_) return Error{Code::invalid, problem_};
   TlsSession session(SSL_new(context_.get()));
   ASSERT(session && SSL_set_fd(session.get(), socket) == 1);
   // A client with a shared key trusts no CA, so it refuses a server that shows a certificate instead of the key.
@@ -206,9 +206,9 @@ Result<TlsSession> TlsContext::begin(int socket, TlsSide side, const std::string
 
 std::string TlsContext::explain(const ssl_st* session, const std::string& host) const {
   if (uses_files() && side_ == TlsSide::client)
-    if (auto trouble = handshake_trouble(session, name_for(host), options_); !trouble.empty()) return trouble;
+    if (auto problem = handshake_problem(session, name_for(host), options_); !problem.empty()) return problem;
   if (uses_files() && side_ == TlsSide::server)
-    if (auto trouble = client_trouble(session, options_); !trouble.empty()) return trouble;
+    if (auto problem = client_problem(session, options_); !problem.empty()) return problem;
   const unsigned long error = ERR_peek_last_error();
   const bool closed =
       error == 0 || ERR_SYSTEM_ERROR(error) || ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING;

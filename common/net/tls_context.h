@@ -75,7 +75,7 @@ class TlsContext {
   std::unique_ptr<Trust> trust_;
   std::unique_ptr<ssl_ctx_st, FreeTls> context_;
   std::vector<std::int64_t> versions_;  // of the files, when they were last read
-  std::string trouble_;
+  std::string problem_;
   std::uint64_t loads_ = 0;
 };
 

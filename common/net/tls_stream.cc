@@ -44,7 +44,7 @@ class TlsStream final : public Stream {
   Moved read(MutableBytes into) override;
   Moved write(std::span<const Bytes> pieces) override;
   void acknowledge() override { tcp_->acknowledge(); }
-  std::string trouble() const override { return trouble_; }
+  std::string problem() const override { return problem_; }
   bool broken() const override { return broken_; }
   bool encrypted() const override { return SSL_is_init_finished(session_.get()) == 1; }
   std::string peer_subject() const override;
@@ -66,7 +66,7 @@ class TlsStream final : public Stream {
   std::unique_ptr<TcpStream> tcp_;
   std::shared_ptr<TlsContext> context_;
   TlsSession session_;
-  std::string host_, trouble_;
+  std::string host_, problem_;
   // What the socket has to allow before the next try: TLS may have to write before it can read, and the reverse.
   Wants reader_ = Wants::readable, writer_ = Wants::writable;
   Waiter writer_in_handshake_;
@@ -101,8 +101,8 @@ Went TlsStream::outcome(int result, Wants& wants) {
     return Went::would_block;
   }
   if (error == SSL_ERROR_SYSCALL && &wants == &reader_ && system_error != 0) broken_ = true;
-  trouble_ = context_->explain(session_.get(), host_);
-  if (trouble_ == client_without_tls) {
+  problem_ = context_->explain(session_.get(), host_);
+  if (problem_ == client_without_tls) {
     // OpenSSL closes in silence. Kafka sends an alert, by which clients know that the port expects TLS.
     static constexpr std::array<unsigned char, 7> protocol_version_alert{21, 3, 3, 0, 2, 2, 70};
     const Bytes alert = std::as_bytes(std::span(protocol_version_alert));

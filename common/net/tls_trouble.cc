@@ -25,7 +25,7 @@ std::string names_of(const X509* certificate) {
   return hosts.empty() ? "no host name" : fmt::format("{}", fmt::join(hosts, ", "));
 }
 
-std::string certificate_trouble(long result, const X509* certificate, const std::string& host,
+std::string certificate_problem(long result, const X509* certificate, const std::string& host,
                                 const TlsOptions& options) {
   const std::string ca = options.ca_file.empty() ? "a CA that this system trusts" : "the CA in " + options.ca_file;
   switch (result) {
@@ -63,10 +63,10 @@ std::string tls_error() {
   return text ? text : "no reason given";
 }
 
-std::string handshake_trouble(const ssl_st* session, const std::string& host, const TlsOptions& options) {
+std::string handshake_problem(const ssl_st* session, const std::string& host, const TlsOptions& options) {
   const X509* const certificate = sk_X509_value(SSL_get_peer_cert_chain(session), 0);
   if (const long result = SSL_get_verify_result(session); certificate != nullptr && result != X509_V_OK)
-    return certificate_trouble(result, certificate, host, options);
+    return certificate_problem(result, certificate, host, options);
   const int alert = ERR_GET_REASON(ERR_peek_last_error()) - SSL_AD_REASON_OFFSET;
   if (alert < 0 || alert > UINT8_MAX) return certificate != nullptr ? "" : std::string(server_without_tls);
   if (options.certificate_file.empty())
@@ -78,7 +78,7 @@ std::string handshake_trouble(const ssl_st* session, const std::string& host, co
   return fmt::format("the server does not accept {} ({}): {}", options.certificate_file, tls_error(), remedy);
 }
 
-std::string client_trouble(const ssl_st* session, const TlsOptions& options) {
+std::string client_problem(const ssl_st* session, const TlsOptions& options) {
   if (const long result = SSL_get_verify_result(session); result != X509_V_OK)
     return fmt::format("its certificate is not accepted ({}): give it a valid one from the CA in {}",
                        X509_verify_cert_error_string(result), options.ca_file);

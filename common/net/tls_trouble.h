@@ -15,8 +15,8 @@ inline constexpr std::string_view client_without_tls =
 // OpenSSL's last error on this thread, or the system's.
 std::string tls_error();
 // For a client whose last call failed. Empty if neither the certificates nor the port are the cause.
-std::string handshake_trouble(const ssl_st* session, const std::string& host, const TlsOptions& options);
+std::string handshake_problem(const ssl_st* session, const std::string& host, const TlsOptions& options);
 // For a server whose last call failed: what the client did wrong. Empty if that is not known.
-std::string client_trouble(const ssl_st* session, const TlsOptions& options);
+std::string client_problem(const ssl_st* session, const TlsOptions& options);
 
 }  // namespace edgelog::io

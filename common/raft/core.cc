@@ -230,7 +230,7 @@ void Core::receive(Instant now, NodeId from, const Message& message, Effects& ou
   if (from == settings_.self) return;
   switch (message.kind) {
     case Kind::pre_vote:
-    case Kind::vote: return judge(now, from, message, out);
+    case Kind::vote: return answer_vote_request(now, from, message, out);
     case Kind::pre_granted:
     case Kind::granted: {
       const auto* candidate = std::get_if<Candidate>(&role_);
@@ -266,7 +266,7 @@ void Core::refuse(NodeId to, Effects& out) const {
   out.messages.push_back({to, message(leads() ? Kind::leads : Kind::refused, epoch_)});
 }
 
-void Core::judge(Instant now, NodeId from, const Message& message, Effects& out) {
+void Core::answer_vote_request(Instant now, NodeId from, const Message& message, Effects& out) {
   if (lost_data()) return;
   const bool complete = message.position >= floor().value_or(log_);  // it has all that may be committed here
   if (message.kind == Kind::pre_vote) {

@@ -250,7 +250,7 @@ class Core {
   void give_up(Instant now, NodeId leader, Effects& out);
   void win(Effects& out);
   void advance(Effects& out);
-  void judge(Instant now, NodeId from, const Message& message, Effects& out);
+  void answer_vote_request(Instant now, NodeId from, const Message& message, Effects& out);
   void ask(Instant now, Effects& out);
   void answer(NodeId from, const Message& question, Effects& out) const;
   void learn(Instant now, NodeId from, const Message& answer, Effects& out);

@@ -45,10 +45,10 @@ Status check_properties(const KafkaProperties& properties) {
   return Ok{};
 }
 
-void note_error(int error, const char* reason, std::string& trouble) {
+void note_error(int error, const char* reason, std::string& problem) {
   LOG(debug, "kafka: {}: {}", rd_kafka_err2name(static_cast<rd_kafka_resp_err_t>(error)), reason);
-  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !trouble.empty()) return;
-  trouble = with_remedy(reason);
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !problem.empty()) return;
+  problem = with_remedy(reason);
 }
 
 Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& settings, const KafkaProperties& defaults,

@@ -59,7 +59,7 @@ Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& setti
 // Code::invalid for a property that librdkafka does not know, or that KafkaReader cannot work with.
 Status check_properties(const KafkaProperties& properties);
 
-// Keeps the most useful reason of the error callback in `trouble`: "all brokers are down" does not replace the cause.
-void note_error(int error, const char* reason, std::string& trouble);
+// Keeps the most useful reason of the error callback in `problem`: "all brokers are down" does not replace the cause.
+void note_error(int error, const char* reason, std::string& problem);
 
 }  // namespace edgelog::rdkafka

@@ -71,7 +71,7 @@ class LogReader {
   // Records between what was read and the end of the log, as far as that is known.
   virtual std::int64_t lag() const = 0;
   // Why nothing can be read now; empty if all is well.
-  virtual std::string trouble() const = 0;
+  virtual std::string problem() const = 0;
   // Counts the times that no broker could be reached. The log may have been restored meanwhile, so check the positions
   // before trusting the records that follow.
   virtual std::uint64_t outages() const { return 0; }

@@ -134,7 +134,7 @@ void KafkaReader::verify_first_assignment() {
   assigned_.clear();
   has_assignment_ = false;
   rd_kafka_unsubscribe(client_.get());
-  if (const auto status = subscribe(); !status) trouble_ = status.error().what;
+  if (const auto status = subscribe(); !status) problem_ = status.error().what;
 }
 
 Result<std::unique_ptr<KafkaReader>> KafkaReader::open_alone(const KafkaSettings& settings) {
@@ -190,7 +190,7 @@ void KafkaReader::on_rebalance(rd_kafka_t* client, rd_kafka_resp_err_t error, rd
 void KafkaReader::on_error(rd_kafka_t*, int error, const char* reason, void* opaque) {
   auto& self = *static_cast<KafkaReader*>(opaque);
   if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) ++self.outages_;
-  note_error(error, reason, self.trouble_);
+  note_error(error, reason, self.problem_);
 }
 
 // A request only times out; the cause, such as a refused login, arrives through the error callback.
@@ -198,7 +198,7 @@ Error KafkaReader::with_cause(Error error) {
   if (error.code != Code::timeout) return error;
   if (topics_.empty() && next_.empty())  // otherwise polling could take a record
     if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), 1)) rd_kafka_message_destroy(message);
-  if (!trouble_.empty()) error.what += fmt::format(" ({})", trouble_);
+  if (!problem_.empty()) error.what += fmt::format(" ({})", problem_);
   return error;
 }
 
@@ -230,10 +230,10 @@ void KafkaReader::take(rd_kafka_message_t* message, std::vector<Record>& to) {
     return;
   }
   if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-    trouble_ = with_remedy(rd_kafka_message_errstr(message));
+    problem_ = with_remedy(rd_kafka_message_errstr(message));
     return;
   }
-  trouble_.clear();
+  problem_.clear();
   Record record;
   record.place = index_of(*message);
   record.offset = message->offset;
@@ -304,7 +304,7 @@ Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>&
 Result<Positions> KafkaReader::offsets_at(const std::vector<Place>& places, std::int64_t time_ms) {
   auto offsets = ask_leaders(client_.get(), places, time_ms, settings_.request_ms);
   if (!offsets) return with_cause(std::move(offsets).error());
-  trouble_.clear();
+  problem_.clear();
   return offsets;
 }
 

@@ -34,7 +34,7 @@ class KafkaReader : public LogReader {
   const Place& place(std::uint32_t index) const override { return places_[index]; }
   std::string header(const Record& record, const std::string& name) const override;
   std::int64_t lag() const override;
-  std::string trouble() const override { return trouble_; }
+  std::string problem() const override { return problem_; }
   Result<std::vector<Place>> partitions(const std::string& topic) override;
   Result<bool> at_end() override;
   const Positions& positions() const override { return next_; }
@@ -74,7 +74,7 @@ class KafkaReader : public LogReader {
   std::pair<const void*, std::uint32_t> last_{};  // topic handle and place of the last record: mostly the next one's
   std::map<Place, std::int64_t> next_;            // to be read
   std::pair<std::uint32_t, std::int64_t*> last_next_{};  // the last record's place, and its entry in next_
-  std::string trouble_;
+  std::string problem_;
   KafkaClient uncommitted_;  // for high_watermarks(), opened on first use
   KafkaClient client_;       // last: its callbacks use all of the above while it closes
 };

@@ -55,18 +55,18 @@ KafkaWriter::~KafkaWriter() {
 }
 
 void KafkaWriter::on_error(rd_kafka_t*, int error, const char* reason, void* opaque) {
-  note_error(error, reason, static_cast<KafkaWriter*>(opaque)->trouble_);
+  note_error(error, reason, static_cast<KafkaWriter*>(opaque)->problem_);
 }
 
 // Why requests time out, such as a refused login, in parentheses.
 std::string KafkaWriter::cause() {
   rd_kafka_poll(client_.get(), 0);
-  return trouble_.empty() ? "" : fmt::format(" ({})", trouble_);
+  return problem_.empty() ? "" : fmt::format(" ({})", problem_);
 }
 
 void KafkaWriter::on_delivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
   auto& self = *static_cast<KafkaWriter*>(opaque);
-  if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) return self.trouble_.clear();
+  if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) return self.problem_.clear();
   self.failing_.push_back(reinterpret_cast<std::size_t>(message->_private));
   if (!self.failure_.empty()) return;
   self.failure_ = fmt::format("write to topic {}: {}", rd_kafka_topic_name(message->rkt), error_text(message->err));

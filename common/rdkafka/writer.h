@@ -52,7 +52,7 @@ class KafkaWriter : public LogWriter {
   KafkaProperties fixed_;
   std::size_t sent_ = 0;                            // since the last flush
   std::vector<std::size_t> failing_, undelivered_;  // since the last flush, and before it
-  std::string trouble_;
+  std::string problem_;
   std::string failure_;     // the first one since the last flush
   bool too_large_ = false;  // that one was a record over the broker's limit
   KafkaClient client_;

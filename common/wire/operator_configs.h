@@ -16,7 +16,7 @@ inline constexpr std::string_view limits_state = "edgelog.state.limits";    // a
 // TOPIC:TIERED_BYTES:STORED_BYTES:PENDING_BYTES:PENDING_SECONDS, of the tiered partitions that it leads: their batches
 // in the bucket, what those take there, what is not uploaded yet, and the age of the oldest such record.
 inline constexpr std::string_view tier_state = "edgelog.state.tier";
-inline constexpr std::string_view tier_trouble_state = "edgelog.state.tier.trouble";  // sentences, one to a line
+inline constexpr std::string_view tier_problem_state = "edgelog.state.tier.trouble";  // sentences, one to a line
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";

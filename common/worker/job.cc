@@ -44,11 +44,11 @@ void Job::watch(Duration limit) {
   const Instant now = io::boottime_now();
   if (spoke_.exchange(false) || heard_ == never) heard_ = now;
   const std::string state = status_.load().state, subject = kind_ + " " + name_ + " is blocked";
-  const bool troubled = state == "waiting" || state == "stopped";
-  silent_ = !troubled && now - heard_ > limit;
+  const bool has_problem = state == "waiting" || state == "stopped";
+  silent_ = !has_problem && now - heard_ > limit;
   silent_ ? readiness_.set(subject, status().reason) : readiness_.clear(subject);
-  if (!troubled || well_ == never) well_ = heard_;
-  if (waiting_ != nullptr && (troubled || silent_))
+  if (!has_problem || well_ == never) well_ = heard_;
+  if (waiting_ != nullptr && (has_problem || silent_))
     waiting_->set(std::max(waiting_->value(), to_millis(now - well_) / 1000));
 }
 

@@ -44,7 +44,7 @@ std::string error_field(const PGresult* result, int field) {
 }
 
 // The owner may still create the partition, but hardly one for NULL or for the time of a clock that was never set.
-Outcome judge_missing_partition(const PGresult* result, const std::string& reason) {
+Outcome classify_missing_partition(const PGresult* result, const std::string& reason) {
   const std::string detail = error_field(result, PG_DIAG_MESSAGE_DETAIL);
   const bool stray = detail.find(") = (null)") != std::string::npos || detail.find(") = (1970-") != std::string::npos;
   return {Verdict::rejected, fmt::format("{}: {} Create that partition, or a DEFAULT one", reason, detail),
@@ -190,7 +190,7 @@ Result<TextRows> Postgres::prepared(const std::string& sql, const std::vector<st
   return texts_of(result.get());
 }
 
-Outcome Postgres::judge(const PGresult* result) const {
+Outcome Postgres::classify_error(const PGresult* result) const {
   Outcome outcome = classify(result);
   outcome.sqlstate = sqlstate(result);
   return outcome;
@@ -212,7 +212,7 @@ Outcome Postgres::classify(const PGresult* result) const {
   if (origin == "exec_stmt_raise" || origin == "ExecWithCheckOptions")
     return {Verdict::rejected, reason, Blame::either};
   const std::string constraint = error_field(result, PG_DIAG_CONSTRAINT_NAME);
-  if (state == "23514" && constraint.empty()) return judge_missing_partition(result, reason);
+  if (state == "23514" && constraint.empty()) return classify_missing_partition(result, reason);
   // A statement in a trigger may fail whatever the row is.
   if (is({"21", "22", "23", "54"}) && error_field(result, PG_DIAG_CONTEXT).find("PL/pgSQL") != std::string::npos)
     return {Verdict::rejected, reason, Blame::either};

@@ -51,7 +51,7 @@ class Postgres {
   // As rows(), for a fixed statement that runs often: the server plans it once per connection.
   Result<TextRows> prepared(const std::string& sql, const std::vector<std::string>& parameters);
   // What went wrong with `result`, or with the connection, as far as a sink has to know.
-  Outcome judge(const PGresult* result) const;
+  Outcome classify_error(const PGresult* result) const;
   std::string message(const PGresult* result) const;
 
   // "name" and "schema"."name"; a name without a point is looked up in the search path.

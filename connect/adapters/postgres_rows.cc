@@ -38,7 +38,7 @@ void append_copied(std::string& to, std::span<const Cell> row) {
 }
 
 Outcome outcome_of(const Postgres& database, const PostgresResult& result) {
-  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database.judge(result.get());
+  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database.classify_error(result.get());
 }
 
 std::string column_list(const Postgres& database, const Write& write, const Sheet& sheet) {
@@ -73,7 +73,7 @@ Outcome copy_rows(Postgres& database, const Write& write, Slice& next) {
   const std::string sql = fmt::format("COPY {} ({}) FROM STDIN", database.quoted_table(write.table),
                                       column_list(database, write, write.sheet));
   if (const PostgresResult result(PQexec(database.get(), sql.c_str())); PQresultStatus(result.get()) != PGRES_COPY_IN)
-    return database.judge(result.get());
+    return database.classify_error(result.get());
   const std::vector<std::size_t> columns = write.sheet.columns;
   bool sent = true;
   do {
@@ -85,7 +85,7 @@ Outcome copy_rows(Postgres& database, const Write& write, Slice& next) {
     outcome = {Verdict::failed, "database: " + database.message(nullptr)};
   while (PostgresResult result{PQgetResult(database.get())}) {
     if (PQresultStatus(result.get()) == PGRES_COPY_IN) break;  // the connection is gone
-    if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) outcome = database.judge(result.get());
+    if (PQresultStatus(result.get()) != PGRES_COMMAND_OK) outcome = database.classify_error(result.get());
   }
   return outcome;
 }
@@ -227,7 +227,7 @@ Outcome check_deleted(Postgres& database, const Write& write, const std::string&
   ArrayParameters parameters;
   parameters.add_texts(std::vector(gone.begin(), gone.end()));
   const auto result = parameters.run(database.get(), "SELECT " + rows_with_keys(database, write, key));
-  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return database.judge(result.get());
+  if (PQresultStatus(result.get()) != PGRES_TUPLES_OK) return database.classify_error(result.get());
   if (PQntuples(result.get()) == 0) return {};
   return {Verdict::rejected, "the row is still there: row-level security does not let this user delete it",
           Blame::either};

@@ -259,7 +259,7 @@ Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
   Outcome outcome;
   while (PostgresResult result{PQgetResult(database_.get())}) {
     if (PQresultStatus(result.get()) != PGRES_COMMAND_OK)
-      outcome = {Verdict::failed, database_.judge(result.get()).reason};
+      outcome = {Verdict::failed, database_.classify_error(result.get()).reason};
     else if (std::string_view(PQcmdTuples(result.get())) == "1")
       ++moved;
   }
@@ -270,7 +270,7 @@ Outcome PostgresStore::begin(const std::vector<Advance>& advances) {
 
 Outcome PostgresStore::end(const char* sql) {
   const PostgresResult result(PQexec(database_.get(), sql));
-  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database_.judge(result.get());
+  return PQresultStatus(result.get()) == PGRES_COMMAND_OK ? Outcome{} : database_.classify_error(result.get());
 }
 
 Outcome PostgresStore::unless_changed(const Write& write, Outcome outcome) {

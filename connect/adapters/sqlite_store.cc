@@ -215,7 +215,7 @@ Status SqliteStore::add_columns(const std::string& table, const std::vector<Colu
   return Ok{};
 }
 
-Outcome SqliteStore::judge(const Status& status) const {
+Outcome SqliteStore::classify_error(const Status& status) const {
   if (status) return {};
   const std::string& reason = status.error().what;
   switch (const int code = sqlite3_extended_errcode(database_.handle())) {
@@ -241,7 +241,7 @@ Outcome SqliteStore::write(const Write& write) {
     outcome = {Verdict::changed, fmt::format("table {} is being altered", write.table)};
   if (good() && !write.deleted.empty()) outcome = remove(write);
   if (good()) outcome = insert(write);
-  if (good() && !write.probe) outcome = judge(database_.execute(rehearses_ ? "RELEASE edgelog" : "COMMIT"));
+  if (good() && !write.probe) outcome = classify_error(database_.execute(rehearses_ ? "RELEASE edgelog" : "COMMIT"));
   if (good() && !write.probe) return outcome;
   // RAISE(ROLLBACK) in a trigger has ended the transaction already.
   if (!rehearses_ && !database_.in_transaction()) return outcome;
@@ -296,7 +296,7 @@ Outcome SqliteStore::insert(const Write& write) {
     int index = 0;
     for (const std::size_t i : given) bind_cell(statement, ++index, write.columns[write.sheet.columns[i]], cells[i]);
     if (const auto status = statement.run(); !status) {
-      Outcome outcome = judge(status);
+      Outcome outcome = classify_error(status);
       outcome.columns = sqlite_violated_columns(sqlite3_errmsg(database_.handle()), write.version, write.columns);
       return outcome;
     }
@@ -316,7 +316,7 @@ Outcome SqliteStore::remove(const Write& write) {
       const auto text = fit(column, {Json::string, key, key});
       if (!text) continue;
       bind_cell(*statement, 1, column, {text->empty() ? "" : text->data(), text->size()});
-      if (const auto status = statement->run(); !status) return judge(status);
+      if (const auto status = statement->run(); !status) return classify_error(status);
     }
   }
   return {};

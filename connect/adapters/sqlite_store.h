@@ -31,7 +31,7 @@ class SqliteStore : public TableStore {
   Result<std::string> version(const std::string& table);
   bool is_strict(const std::string& table);
   Result<sqlite::Statement> prepare_insert(const Write& write, const std::vector<std::size_t>& cells);
-  Outcome judge(const Status& status) const;
+  Outcome classify_error(const Status& status) const;
   Outcome move(const std::vector<Advance>& advances);
   Outcome insert(const Write& write);
   Outcome remove(const Write& write);

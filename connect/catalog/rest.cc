@@ -20,7 +20,7 @@ constexpr const char* config_json =
 http::Answer json_answer(std::string body) { return {200, "application/json", std::move(body)}; }
 
 // The cause may name the bucket and its server, which are not the analyst's business.
-http::Answer storage_trouble(std::string_view cause) {
+http::Answer storage_problem(std::string_view cause) {
   LOG(warning, "catalog: {}", cause);
   return rest_error(503, "ServiceUnavailableException",
                     "The lake's storage cannot be read. The log of edgelog-connect says why.");
@@ -50,7 +50,7 @@ struct RestCall {
 
 http::Answer RestCall::list_tables(const std::string& space) const {
   const auto objects = bucket::list_all(store, space + "/", limits);
-  if (!objects) return storage_trouble(objects.error().text());
+  if (!objects) return storage_problem(objects.error().text());
   std::set<std::string> identifiers;
   for (const bucket::Info& object : *objects) {
     std::string_view rest = std::string_view(object.key).substr(space.size() + 1);
@@ -78,7 +78,7 @@ http::Answer RestCall::load_table(const TableName& table) const {
   };
   if (!token.may_read(table)) return absent();
   const auto newest = lake::load_newest(store, table.prefix(), limits);
-  if (!newest) return storage_trouble(newest.error().what);
+  if (!newest) return storage_problem(newest.error().what);
   const std::optional<lake::Version>& version = *newest;
   if (!version) return absent();
   const std::string stored = lake::location_of(store, table.prefix());

@@ -56,9 +56,9 @@ Status serve(const Settings& settings, const bucket::Settings& store, connect::R
   for (const char* method : {"POST", "PUT", "DELETE"}) server.route(method, "/*", refuse_change);
   TRY(server.start(settings.listen.host, settings.listen.port));
   for (; !stop; worker::wait_for(seconds(1), stop)) {
-    const std::string trouble = reload_tokens();
-    report.waiting.set(trouble.empty() ? 0 : report.waiting.value() + 1);
-    report.state(trouble.empty() ? "running" : "waiting", trouble);
+    const std::string problem = reload_tokens();
+    report.waiting.set(problem.empty() ? 0 : report.waiting.value() + 1);
+    report.state(problem.empty() ? "running" : "waiting", problem);
   }
   return Ok{};
 }

@@ -73,7 +73,7 @@ bool is_exact(Type type) {
 
 }  // namespace
 
-Fits PartFitter::judge(const Column& column, const Value& value, bool special_values) {
+Fits PartFitter::worst_fit(const Column& column, const Value& value, bool special_values) {
   reader_.clear(value.raw.size(), 1);
   return part(column, value, special_values);
 }

@@ -12,7 +12,7 @@ namespace edgelog::connect {
 class PartFitter {
  public:
   // The worst of the parts. `special_values`: "NaN", "infinity" and the like are values.
-  Fits judge(const Column& column, const Value& value, bool special_values);
+  Fits worst_fit(const Column& column, const Value& value, bool special_values);
 
  private:
   Fits part(const Column& column, const Value& value, bool special_values);

@@ -149,7 +149,7 @@ class Layout {
 
   Fits put_parts(std::size_t place, const Value& value, const Row& row, Cell* cells) {
     if (!parts_) parts_.emplace();
-    const Fits fits = parts_->judge(table_[place], value, row.from_table);
+    const Fits fits = parts_->worst_fit(table_[place], value, row.from_table);
     const std::string_view text = table_[place].structured() ? value.raw : value.text;
     cells[slots_[place]] = fits == Fits::no ? Cell{} : Cell{text.empty() ? "" : text.data(), text.size(), value.kind};
     return fits;

@@ -21,32 +21,32 @@ void Health::worked(bool good) {
 void Health::idle(const std::string& topic) {
   if (!reader_.assigned().empty()) return worked(false);
   // Nothing is read that could show that the log is back, so that a standby has to ask.
-  if (reader_.joined() && !reader_.trouble().empty() && clock_() - asked_ >= ask_every) {
+  if (reader_.joined() && !reader_.problem().empty() && clock_() - asked_ >= ask_every) {
     asked_ = clock_();
     static_cast<void>(reader_.ends({topic, 0}));
   }
-  const std::string trouble = reader_.trouble();
-  if (trouble.empty() && !reader_.joined()) return;
-  worked(trouble.empty());
-  if (trouble.empty())
+  const std::string problem = reader_.problem();
+  if (problem.empty() && !reader_.joined()) return;
+  worked(problem.empty());
+  if (problem.empty())
     report_.state("standby", "no partitions are assigned to this worker");
   else
-    report_.state("waiting", trouble);
+    report_.state("waiting", problem);
 }
 
 // On a quiet topic no record shows that the log is gone or back, so this asks.
 std::string Health::why_stuck() {
   if (std::exchange(positions_, reader_.positions()) != reader_.positions()) moved_ = clock_();
-  const std::string trouble = reader_.trouble();
+  const std::string problem = reader_.problem();
   const bool quiet = clock_() - moved_ >= quiet_max;
-  if (trouble.empty() && !quiet) return {};
+  if (problem.empty() && !quiet) return {};
   const bool behind = reader_.lag() > 0;
   const auto at_end = reader_.at_end();
   if (!at_end) return at_end.error().what;
   if (*at_end && !behind) moved_ = clock_();
   if (*at_end) return behind && quiet ? "records wait behind a producer's open transaction" : "";
-  if (!trouble.empty()) fetch_trouble_ = trouble;
-  return clock_() - moved_ >= seconds(15) ? "the log has records that cannot be fetched. " + fetch_trouble_ : "";
+  if (!problem.empty()) fetch_problem_ = problem;
+  return clock_() - moved_ >= seconds(15) ? "the log has records that cannot be fetched. " + fetch_problem_ : "";
 }
 
 void Health::busy() {

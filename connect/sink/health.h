@@ -33,7 +33,7 @@ class Health {
   Report& report_;
   Clock clock_;
   Instant worked_;
-  std::string fetch_trouble_;
+  std::string fetch_problem_;
   std::string absent_, forbidden_;  // of look_for(): a topic does not exist, or may not be read
   Instant next_look_{};
   Positions positions_;

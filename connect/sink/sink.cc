@@ -69,7 +69,7 @@ bool Sink::waits_out_outage() {
   if (outages_ == reader_.outages()) return false;
   health_.look_for(settings_.topics);
   health_.running(stopped_.empty() ? std::string() : stopped_.begin()->second);
-  if (!records_.empty() || reader_.trouble().empty()) generation_ = 0;
+  if (!records_.empty() || reader_.problem().empty()) generation_ = 0;
   return true;
 }
 

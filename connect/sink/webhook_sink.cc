@@ -62,7 +62,7 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
   if (outages_ != reader_.outages()) {
     health_.look_for(topics_);
     health_.running("");
-    if (!records_.empty() || reader_.trouble().empty()) generation_ = 0;
+    if (!records_.empty() || reader_.problem().empty()) generation_ = 0;
     return;
   }
   const Positions before = next_;

@@ -142,9 +142,9 @@ Status Changes::compare() {
   TRY(log_.mark());
   TRY(step_until_reached());
   const Instant begin = clock_();
-  const auto read_topic = [&](bool patient) -> Status {
+  const auto read_topic = [&](bool wait_forever) -> Status {
     if (!std::exchange(mirrored_, true)) TRY(comparison_.begin());
-    return comparison_.catch_up(patient);
+    return comparison_.catch_up(wait_forever);
   };
   TRY(read_topic(true));
   if (const auto frozen = log_.freeze(); !frozen) {

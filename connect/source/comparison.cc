@@ -33,8 +33,8 @@ Status Comparison::learn(const Record& record) {
   return Ok{};
 }
 
-Status Comparison::catch_up(bool patient) {
-  return scan_.catch_up([&](const Record& record) { return learn(record); }, patient);
+Status Comparison::catch_up(bool wait_forever) {
+  return scan_.catch_up([&](const Record& record) { return learn(record); }, wait_forever);
 }
 
 bool Comparison::note_aside(std::optional<std::string_view> key, std::optional<std::string_view> json) {

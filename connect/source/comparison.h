@@ -25,7 +25,7 @@ class Comparison {
   // Reads the topic from its start.
   Status begin();
   Status learn(const Record& record);
-  Status catch_up(bool patient = true);
+  Status catch_up(bool wait_forever = true);
   // Writes the differences. `cache`, if given, gets the row of each key that only one row has.
   Status write(TableReader& table, const std::string& position = {}, RowCache* cache = nullptr);
   Status end();

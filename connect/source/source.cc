@@ -43,9 +43,9 @@ Status Source::run() {
 
 Status Source::idle(bool leads) {
   if (leads && working_) report_.state("running", comparison_.note());
-  if (!leads && reader_.trouble().find("Group authorization failed") != std::string::npos)
-    return Error{Code::unsupported, reader_.trouble()};
-  if (!leads && !reader_.trouble().empty()) {
+  if (!leads && reader_.problem().find("Group authorization failed") != std::string::npos)
+    return Error{Code::unsupported, reader_.problem()};
+  if (!leads && !reader_.problem().empty()) {
     // Fails if the log is down or the topic was deleted; the restart creates it again.
     TRY(reader_.ends({settings_.topic, 0}));
   }

@@ -26,7 +26,7 @@ Status TopicScan::progress(const std::string& state, const std::string& what) {
   return keep_alive();
 }
 
-Status TopicScan::catch_up(const Take& take, bool patient) {
+Status TopicScan::catch_up(const Take& take, bool wait_forever) {
   constexpr int turns_per_report = 20;
   const auto ends = reader_.high_watermarks();
   if (!ends) return ends.error();
@@ -41,13 +41,13 @@ Status TopicScan::catch_up(const Take& take, bool patient) {
     TRY(reader_.usable());
     if (std::exchange(reported, reader_.positions()) != reader_.positions())
       TRY(progress("running", fmt::format("reading topic {}", topic_)));
-    else if (!patient && ++stalls == 5)
+    else if (!wait_forever && ++stalls == 5)
       return Error{Code::timeout, fmt::format("topic {} cannot be read to its end", topic_)};
-    else if (reader_.trouble().empty())
+    else if (reader_.problem().empty())
       TRY(progress("waiting",
                    fmt::format("topic {} cannot be read to its end: is another producer's transaction open?", topic_)));
     else
-      TRY(progress("waiting", reader_.trouble()));
+      TRY(progress("waiting", reader_.problem()));
   }
   return Error{Code::io, fmt::format("topic {} was reassigned or truncated while it was read", topic_)};
 }

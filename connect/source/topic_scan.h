@@ -20,8 +20,8 @@ class TopicScan {
   // Starts at the last `tail` offsets of each partition, or at its beginning.
   Status begin(std::optional<std::int64_t> tail = {});
   // Reads up to the high watermark: our records may be behind another producer's open transaction.
-  // Unless `patient`, it fails after ten seconds without progress.
-  Status catch_up(const Take& take, bool patient = true);
+  // Unless `wait_forever`, it fails after ten seconds without progress.
+  Status catch_up(const Take& take, bool wait_forever = true);
   Status end() { return reader_.read_from({}); }
   bool is_ours(const Record& record) const { return reader_.header(record, source_header) == name_; }
   // Reports long work. Fails if the connector is to stop.

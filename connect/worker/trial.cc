@@ -56,19 +56,19 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
   TrialWriter writer;
   DeadLetters dead_letters(writer, config.name);
   Report report;
-  std::string trouble;
+  std::string problem;
   report.state = [&](const std::string& state, const std::string& reason) {
-    if (state != "running") trouble = reason;
+    if (state != "running") problem = reason;
   };
   Sink sink(sink_settings(config), reader, dead_letters, trial, report, io::boottime_now);
   const Instant give_up = io::boottime_now() + seconds(30);
-  for (bool end = reader.assigned().empty(); !end && trouble.empty() && io::boottime_now() < give_up;) {
+  for (bool end = reader.assigned().empty(); !end && problem.empty() && io::boottime_now() < give_up;) {
     sink.step();
     const auto at_end = reader.at_end();
     end = at_end && *at_end;
   }
   trial.disconnect();
-  if (!trouble.empty()) return say(config.name, {Code::invalid, trouble});
+  if (!problem.empty()) return say(config.name, {Code::invalid, problem});
   const std::uint64_t tried = report.records.value();
   if (tried == 0 && report.dead_letters.value() > 0)
     return say(config.name, {Code::invalid, "every record that was tried would go to the dead letters"});

@@ -42,7 +42,7 @@ class TrialReader : public LogReader {
   const Place& place(std::uint32_t index) const override { return log_.place(index); }
   std::string header(const Record& record, const std::string& name) const override { return log_.header(record, name); }
   std::int64_t lag() const override { return 0; }
-  std::string trouble() const override { return log_.trouble(); }
+  std::string problem() const override { return log_.problem(); }
 
   static constexpr std::int64_t records = 100;  // of each partition
 

@@ -10,12 +10,12 @@ namespace {
 constexpr Duration check_period = milliseconds(50), progress_period = seconds(5);
 }
 
-Drain::Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, const StdinInput& input, Duration patience,
+Drain::Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, const StdinInput& input, Duration timeout,
              std::function<void()> done)
     : driver_(driver),
       uplink_(uplink),
       input_(input),
-      patience_(patience),
+      timeout_(timeout),
       done_(std::move(done)),
       alarm_(loop, [this] { check(); }),
       next_progress_(io::boottime_now() + progress_period) {
@@ -28,7 +28,7 @@ std::uint64_t Drain::missing() const {
   return static_cast<std::uint64_t>(events);
 }
 
-std::string Drain::trouble() const {
+std::string Drain::problem() const {
   if (driver_.disk_full()) return "the disk is full";
   if (!uplink_.trouble().empty()) return "uplink: " + uplink_.trouble();
   for (const auto& stream : driver_.core().status())
@@ -39,7 +39,7 @@ std::string Drain::trouble() const {
 void Drain::begin() {
   const Instant now = io::boottime_now();
   reading_ = false;
-  give_up_ = now + patience_;
+  give_up_ = now + timeout_;
   next_progress_ = now + seconds(1);
   check();
 }
@@ -49,9 +49,9 @@ void Drain::check() {
   const Instant now = io::boottime_now();
   const bool stuck =
       std::exchange(checked_, input_.tally()) == input_.tally() && (input_.waits() || driver_.disk_full());
-  if (reading_) give_up_ = stuck && patience_.value() > 0 ? std::min(give_up_, now + patience_) : never;
+  if (reading_) give_up_ = stuck && timeout_.value() > 0 ? std::min(give_up_, now + timeout_) : never;
   if ((!reading_ && missing() == 0) || now >= give_up_) {
-    why_ = trouble();
+    why_ = problem();
     return std::exchange(done_, nullptr)();
   }
   if (now >= next_progress_) {
@@ -63,7 +63,7 @@ void Drain::check() {
 }
 
 void Drain::report_progress() const {
-  const std::string why = trouble().empty() ? "" : "; " + trouble();
+  const std::string why = problem().empty() ? "" : "; " + problem();
   if (!reading_)
     LOG(info, "waiting until the log has all events: {} to go{}", missing(), why);
   else if (input_.waits() && reported_ == checked_)
@@ -73,7 +73,7 @@ void Drain::report_progress() const {
 }
 
 bool Drain::report() const {
-  const bool read = input_.report() && !input_.failed(), waited = patience_.value() > 0;
+  const bool read = input_.report() && !input_.failed(), waited = timeout_.value() > 0;
   const std::uint64_t events = missing(), dropped = driver_.core().counts().events_dropped;
   const Tally& tally = input_.tally();
   if (events > 0)

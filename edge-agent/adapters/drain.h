@@ -13,9 +13,9 @@ namespace edgelog::agent {
 
 class Drain {
  public:
-  // `patience`: how long to wait for the cloud after the last line, and for room before it. 0: no wait after the last
+  // `timeout`: how long to wait for the cloud after the last line, and for room before it. 0: no wait after the last
   // line, and no limit before it. `done`: called once, when the import is over.
-  Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, const StdinInput& input, Duration patience,
+  Drain(io::Loop& loop, const Driver& driver, const MqttUplink& uplink, const StdinInput& input, Duration timeout,
         std::function<void()> done);
   // All of stdin is durable here.
   void begin();
@@ -24,16 +24,16 @@ class Drain {
 
  private:
   std::uint64_t missing() const;
-  std::string trouble() const;  // why events do not get through; empty: nothing is known
+  std::string problem() const;  // why events do not get through; empty: nothing is known
   void check();
   void report_progress() const;
 
   const Driver& driver_;
   const MqttUplink& uplink_;
   const StdinInput& input_;
-  Duration patience_;
+  Duration timeout_;
   std::function<void()> done_;
-  std::string why_;  // trouble() at the end of the waiting
+  std::string why_;  // problem() at the end of the waiting
   io::Alarm alarm_;
   bool reading_ = true;
   Tally checked_, reported_;  // at the last check, and the last report of progress

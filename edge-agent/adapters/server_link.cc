@@ -11,7 +11,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr Duration lasting_session = seconds(5);
-constexpr Duration first_lookup_patience = seconds(2);
+constexpr Duration first_lookup_timeout = seconds(2);
 constexpr Duration same_server_pause = seconds(2);
 constexpr int subscription_qos = 0;  // a session ends with its connection, so QoS 1 would add only a PUBACK
 
@@ -33,7 +33,7 @@ ServerLink::ServerLink(io::Loop& loop, io::MqttOptions options, ServerRing ring,
 // itself, and the site may not be able to.
 void ServerLink::resolve() {
   if (lookups_ > 0) return;
-  if (address_.empty()) next_.wake_at(io::boottime_now() + first_lookup_patience);
+  if (address_.empty()) next_.wake_at(io::boottime_now() + first_lookup_timeout);
   lookups_ = ring_.names().size();
   for (std::size_t i = 0; i < ring_.names().size(); ++i) {
     const auto resolved = [this, i](std::vector<std::string> addresses) {

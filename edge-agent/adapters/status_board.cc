@@ -133,7 +133,7 @@ void StatusBoard::add(const Intake& intake, const MqttInput* mqtt) {
               "Messages that the MQTT server dropped for want of room, of any client.", mqtt->dropped(), labels);
   metrics.add("edgelog_agent_input_sessions_lost_total", "Sessions that the MQTT server did not keep.",
               mqtt->sessions_lost(), labels);
-  show(intake, &mqtt->trouble(), std::move(metrics));
+  show(intake, &mqtt->problem(), std::move(metrics));
 }
 
 void StatusBoard::add(const Intake& intake, const HttpInput& input) {
@@ -143,7 +143,7 @@ void StatusBoard::add(const Intake& intake, const HttpInput& input) {
   metrics.add("edgelog_agent_http_rejected_total",
               "Requests that never reached the mapping, such as those with a wrong login.", input.rejected(),
               {{"input", intake.options().input}});
-  show(intake, &input.trouble(), std::move(metrics));
+  show(intake, &input.problem(), std::move(metrics));
 }
 
 void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
@@ -158,7 +158,7 @@ void StatusBoard::add(const Intake& intake, const MqttProxy& proxy) {
   metrics.add("edgelog_agent_proxy_denied_total", "Events that the site's MQTT server refused.", counts.denied, labels);
   metrics.add("edgelog_agent_proxy_faults_total", "Connections closed for what the device sent.", counts.faults,
               labels);
-  show(intake, &proxy.trouble(), std::move(metrics));
+  show(intake, &proxy.problem(), std::move(metrics));
 }
 
 Status StatusBoard::start(const std::string& host, std::uint16_t port) {

@@ -11,7 +11,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t topics_max = 10, topic_bytes_max = 128;
-constexpr Duration patience = seconds(60);
+constexpr Duration topics_timeout = seconds(60);
 
 }  // namespace
 
@@ -25,7 +25,9 @@ void SeenTopics::unmatched(std::string_view topic) {
   if (!more_) topics_.push_back(std::move(shown));
 }
 
-bool SeenTopics::none_for_a_minute(Instant from, Instant now) const { return !matched_ && now >= from + patience; }
+bool SeenTopics::none_for_a_minute(Instant from, Instant now) const {
+  return !matched_ && now >= from + topics_timeout;
+}
 
 std::string SeenTopics::text() const {
   return fmt::format("{}{}", fmt::join(topics_, ", "), more_ ? " and others" : "");

@@ -16,7 +16,7 @@ constexpr int busy_follow_ups = 2;
 // A larger publish may need longer on a slow link than the agent waits for a PUBACK.
 constexpr std::size_t announced_bytes_min = (8 << 10) + 1;
 constexpr Duration upload_afterglow = seconds(8);  // the next large batch needs no announcement of its own
-constexpr Duration question_patience = seconds(3), crowd_patience_max = seconds(5);
+constexpr Duration question_timeout = seconds(3), crowd_timeout_max = seconds(5);
 
 std::int32_t number_after(std::int32_t number) {
   return number == std::numeric_limits<std::int32_t>::max() ? 1 : number + 1;
@@ -88,7 +88,7 @@ bool Pulse::answered(const uplink::SiteList& list) {
 bool Pulse::begins_to_listen(Instant now) {
   if (listens_ || unanswered_since_ == never) return false;
   // A large fleet that returns together waits longer for its answers, and must not add to the load then.
-  listens_ = now >= unanswered_since_ + question_patience + std::min(spread_, crowd_patience_max);
+  listens_ = now >= unanswered_since_ + question_timeout + std::min(spread_, crowd_timeout_max);
   return listens_;
 }
 

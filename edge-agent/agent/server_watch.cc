@@ -11,19 +11,19 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr Duration puback_patience = seconds(6);
+constexpr Duration puback_timeout = seconds(6);
 constexpr std::size_t small_publish_bytes = 8 << 10;  // crosses a link of 16 kbit/s within that
-constexpr Duration answer_patience = seconds(8);      // covers a leader election and one resend
+constexpr Duration answer_timeout = seconds(8);       // covers a leader election and one resend
 // A gateway sends the topic list every 10 s while a large batch is on its way up.
-constexpr Duration one_list_patience = seconds(12), lists_patience = seconds(30);
-constexpr Duration question_patience_max = seconds(20);  // the agent has asked twice by then
+constexpr Duration one_list_timeout = seconds(12), lists_timeout = seconds(30);
+constexpr Duration question_timeout_max = seconds(20);  // the agent has asked twice by then
 // Paho reads nothing while a publish overflows the socket's buffer, so silence during its transfer means nothing.
 constexpr std::size_t deafening_publish_bytes = 768 << 10, slow_link_bytes_per_second = 16'000;
 // A new connection to the same server helps only if the old one is dead, and burdens a server that is just slow.
-constexpr Duration redial_patience = seconds(10);
+constexpr Duration redial_timeout = seconds(10);
 // More waiting bytes than this are an upload. Fewer are on their way at any time, also to a frozen server's kernel.
 constexpr std::uint64_t upload_bytes_min = 4 << 10;
-constexpr std::size_t patience_doublings_max = 4;
+constexpr std::size_t timeout_doublings_max = 4;
 
 }  // namespace
 
@@ -64,7 +64,7 @@ void ServerWatch::sent_without_puback(Instant now, std::uint64_t ticket, std::si
 
 bool ServerWatch::needs_probe(Instant now) const {
   if (!unconfirmed_ || publishes_.rbegin()->first != *unconfirmed_) return false;
-  return now - publishes_.rbegin()->second.at >= uplink::unconfirmed_patience;
+  return now - publishes_.rbegin()->second.at >= uplink::unconfirmed_timeout;
 }
 
 void ServerWatch::take_unconfirmed() {
@@ -109,7 +109,7 @@ void ServerWatch::listed(Instant now) {
 
 void ServerWatch::forgive(Instant now) {
   if (!unresolved_ || !listed_at_ || asked_at_ != never) return;
-  const bool needs_no_answer = now - connected_at_ > lists_patience && !requests_.contains(unresolved_->topic);
+  const bool needs_no_answer = now - connected_at_ > lists_timeout && !requests_.contains(unresolved_->topic);
   if (unresolved_->topic.empty() || needs_no_answer) resolve();
 }
 
@@ -125,26 +125,25 @@ void ServerWatch::resolve() {
   moves_ = 0;
 }
 
-std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t patience, bool only_server) const {
+std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t timeout_factor, bool only_server) const {
   const auto late = [&](Instant since, Duration limit) {
-    return now >= std::max(since, deaf_until_) + Duration{limit.value() * patience};
+    return now >= std::max(since, deaf_until_) + Duration{limit.value() * timeout_factor};
   };
   if (!publishes_.empty()) {
     const Publish& oldest = publishes_.begin()->second;
-    const Duration small = only_server ? redial_patience : puback_patience;
-    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? small : one_list_patience))
+    const Duration small = only_server ? redial_timeout : puback_timeout;
+    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? small : one_list_timeout))
       return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic, true};
   }
-  if (stuck_since_ != never && now >= stuck_since_ + Duration{redial_patience.value() * patience})
+  if (stuck_since_ != never && now >= stuck_since_ + Duration{redial_timeout.value() * timeout_factor})
     return Stall{"nothing gets through to the server: the link is down, or a router has dropped the connection", "",
                  true};
   for (const auto& [topic, request] : requests_) {
-    if (!late(request.taken_at, answer_patience)) continue;
+    if (!late(request.taken_at, answer_timeout)) continue;
     const std::string what = request.error.empty() ? "stay unanswered" : "fail with " + request.error;
     return Stall{fmt::format("batches for {} {}: see /readyz of the gateway and the brokers", topic, what), topic};
   }
-  if (listed_at_ ? asked_at_ != never && late(asked_at_, question_patience_max)
-                 : late(connected_at_, one_list_patience))
+  if (listed_at_ ? asked_at_ != never && late(asked_at_, question_timeout_max) : late(connected_at_, one_list_timeout))
     return Stall{fmt::format("no gateway has told the topics: is one running, does it reach the brokers, and may this "
                              "agent read {}?",
                              uplink::topics_topic),
@@ -153,7 +152,7 @@ std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t p
 }
 
 bool ServerWatch::gives_up(Instant now, std::size_t servers) {
-  auto found = stall(now, std::int64_t{1} << std::min(moves_ / servers, patience_doublings_max), servers == 1);
+  auto found = stall(now, std::int64_t{1} << std::min(moves_ / servers, timeout_doublings_max), servers == 1);
   if (!found || (servers == 1 && !found->silent)) return false;
   if (!unresolved_ || !found->topic.empty()) unresolved_ = std::move(found);
   ++moves_;

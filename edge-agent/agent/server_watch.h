@@ -57,7 +57,7 @@ class ServerWatch {
     Instant taken_at = never;
     std::string error;
   };
-  std::optional<Stall> stall(Instant now, std::int64_t patience, bool only_server) const;
+  std::optional<Stall> stall(Instant now, std::int64_t timeout_factor, bool only_server) const;
   void resolve();
   void take_unconfirmed();
 

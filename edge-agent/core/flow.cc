@@ -116,7 +116,7 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
     if (!split_oversize_batch(state, stream))
       return begin_recovery(state, moment, stream, {"too large for the MQTT server"});
     stream.window.set_limit(1);
-    stream.waits_for = oversize_trouble(state, stream);
+    stream.waits_for = oversize_problem(state, stream);
     if (large_batch_turn(state, stream) > moment.now) return;
   }
   if (!send_again(state, moment, stream, out)) return;

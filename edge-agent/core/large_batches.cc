@@ -14,12 +14,12 @@ bool has_large_batch(const State& state, const Stream& stream) {
 
 Instant large_batch_turn(const State& state, const Stream& stream) {
   if (!has_large_batch(state, stream)) return Instant{};
-  if (state.large_transfer.publishes_left > 0 || !oversize_trouble(state, stream).empty()) return never;
+  if (state.large_transfer.publishes_left > 0 || !oversize_problem(state, stream).empty()) return never;
   const bool sent = stream.window.sendings(stream.window.begin()) > 0;
   return sent ? stream.large_answer_due : Instant{};
 }
 
-std::string oversize_trouble(const State& state, const Stream& stream) {
+std::string oversize_problem(const State& state, const Stream& stream) {
   if (stream.lanes.empty() || stream.lanes.front().batches.empty()) return {};
   const std::int32_t bytes = stream.lanes.front().batches.front().row.bytes;
   if (bytes > state.payload_bytes_max)

@@ -13,7 +13,7 @@ bool has_large_batch(const State&, const Stream&);
 Instant large_batch_turn(const State&, const Stream&);
 // Why the stream's first batch must not be published, with the remedy; empty if it may. An MQTT server disconnects the
 // sender of a packet that is too large, which would stop every stream.
-std::string oversize_trouble(const State&, const Stream&);
+std::string oversize_problem(const State&, const Stream&);
 // Splits the stream's first batch if it has several events and exceeds the MQTT server's packet limit. False: it may be
 // in the log already, so a recovery has to come first.
 bool split_oversize_batch(State&, Stream&);

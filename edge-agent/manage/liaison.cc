@@ -38,8 +38,8 @@ Liaison::Liaison(AgentConfig& own, std::string version) : own_(own), version_(st
     authority_ = std::move(*authority);
     return;
   }
-  trouble_ = "this site cannot take orders: " + authority.error().what;
-  LOG(warning, "{}", trouble_);
+  problem_ = "this site cannot take orders: " + authority.error().what;
+  LOG(warning, "{}", problem_);
 }
 
 Plan Liaison::first_plan() {
@@ -68,7 +68,7 @@ void Liaison::document_came(uplink::Carried document) {
 }
 
 void Liaison::tend(bool connected) {
-  ports_->board.show_orders(orders_ ? orders_->trouble() : trouble_, orders_ ? orders_->ignored() : "");
+  ports_->board.show_orders(orders_ ? orders_->problem() : problem_, orders_ ? orders_->ignored() : "");
   const Remarks remarks = remarks_of(ports_->board.readiness(), own_);
   if (orders_) orders_->tend(remarks.problems, connected);
   reporter_->observe(remarks, connected);

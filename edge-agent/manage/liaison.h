@@ -32,7 +32,7 @@ class Liaison {
 
   AgentConfig& own_;
   const std::string version_;
-  std::string trouble_;  // why a managed site can check no signature
+  std::string problem_;  // why a managed site can check no signature
   std::optional<enrol::Key> authority_;
   std::optional<Ports> ports_;
   std::optional<Reporter> reporter_;

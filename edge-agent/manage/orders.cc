@@ -14,7 +14,7 @@ namespace edgelog::agent {
 namespace {
 
 // A new subscriber needs a moment to connect, and a new topic to be created.
-constexpr Duration problem_patience = seconds(15);
+constexpr Duration problem_timeout = seconds(15);
 constexpr Duration tend_step_max = seconds(5);  // a machine that has slept has tried nothing meanwhile
 
 OrderBook::Files order_files(const std::string& folder) {
@@ -45,8 +45,8 @@ Orders::Orders(const AgentConfig& own, enrol::Key authority)
       why = plan.error().what;
   }
   if (!why.empty()) {
-    trouble_ = "the site runs its own file, since its last good order no longer loads: " + why;
-    LOG(warning, "{}", trouble_);
+    problem_ = "the site runs its own file, since its last good order no longer loads: " + why;
+    LOG(warning, "{}", problem_);
   }
   if (const auto& last = book_.last()) received_ = fleet::short_hash(last->signed_text);
   if (const fleet::Order* order = good()) LOG(info, "running bundle {} of order {}", order->bundle.name, order->serial);
@@ -127,7 +127,7 @@ std::string Orders::new_problem(const std::vector<fleet::Remark>& problems, bool
     if (!of_order || trial_->old_problems.contains(subject)) continue;
     const Instant since = before.contains(subject) ? before.at(subject) : now;
     trial_->new_problems[subject] = since;
-    if (now - since >= problem_patience) return fmt::format("{}: {}", subject, text);
+    if (now - since >= problem_timeout) return fmt::format("{}: {}", subject, text);
   }
   return {};
 }
@@ -176,7 +176,7 @@ void Orders::finish(const TrialResult& result) {
   LOG(info, "order {} is applied, after {} messages", book_.last()->order.serial, messages);
   running_ = std::move(trial_->checked.plan);
   trial_.reset();
-  trouble_.clear();
+  problem_.clear();
   ports_->inputs.end_trial(true);
   ports_->driver.set_streams(running_.streams);
 }

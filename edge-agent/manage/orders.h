@@ -42,10 +42,10 @@ class Orders {
   // All that can be known without a trial.
   Result<Checked> check(const fleet::Bundle& bundle) const;
 
-  const std::string& trouble() const { return trouble_; }  // why the last good order does not run
+  const std::string& problem() const { return problem_; }  // why the last good order does not run
   const std::string& ignored() const { return ignored_; }  // why the last thing that came was no order
   // The bundle that runs; null: the site's own file.
-  const fleet::Order* good() const { return book_.good() && trouble_.empty() ? &book_.good()->order : nullptr; }
+  const fleet::Order* good() const { return book_.good() && problem_.empty() ? &book_.good()->order : nullptr; }
 
  private:
   struct Trial {
@@ -72,7 +72,7 @@ class Orders {
   std::optional<Ports> ports_;
   std::optional<Trial> trial_;
   std::set<std::string> problems_;  // subjects, at the last tend()
-  std::string received_, trouble_, ignored_;
+  std::string received_, problem_, ignored_;
 };
 
 }  // namespace edgelog::agent

@@ -47,7 +47,7 @@ std::optional<std::string> Questions::answer(std::string_view signed_text) {
   if (!question || question->agent != sources_.own.id || question->run != run_ || !is_first(question->number))
     return std::nullopt;
   LOG(info, "{} asks for: {}", question->author, question->what);
-  fleet::Answer answer = look(*question);
+  fleet::Answer answer = answer_to(*question);
   answer.number = question->number;
   answer.text = without_secrets(std::move(answer.text), sources_.own);
   answer.verdict = without_secrets(std::move(answer.verdict), sources_.own);
@@ -56,7 +56,7 @@ std::optional<std::string> Questions::answer(std::string_view signed_text) {
   return fleet::encode(fleet::Answer{question->number, false, "", "the answer is larger than 256 KiB"});
 }
 
-fleet::Answer Questions::look(const fleet::Question& question) const {
+fleet::Answer Questions::answer_to(const fleet::Question& question) const {
   const Orders& orders = sources_.orders;
   if (question.what == fleet::ask::logs) return {0, true, newest_of(log::recent_lines())};
   if (question.what == fleet::ask::settings)

@@ -23,7 +23,7 @@ class Questions {
 
  private:
   bool is_first(std::int64_t number);
-  fleet::Answer look(const fleet::Question& question) const;
+  fleet::Answer answer_to(const fleet::Question& question) const;
   fleet::Answer try_mapping(const fleet::Question& question) const;
 
   const Sources sources_;

@@ -104,13 +104,13 @@ Result<std::string> RunningMosquitto::converse(const std::string& client_id, con
   const Address address = address_of(*listener);
   const auto answer = io::exchange(address, {request, is_complete, answer_timeout});
   if (answer) return *answer;
-  const std::string trouble =
+  const std::string problem =
       fmt::format("Mosquitto at {}: {}", text::host_and_port(address.host, address.port), answer.error().what);
   if (answer.error().code == Code::closed)
     return Error{Code::io,
-                 trouble + "; is it overloaded, is max_connections reached, or does another program have that port?"};
-  if (std::ranges::none_of(listeners_of(conf_), is_listening)) return Error{Code::not_found, trouble};
-  return Error{Code::io, trouble + "; if mosquitto.conf was changed, restart edgelog-mqtt"};
+                 problem + "; is it overloaded, is max_connections reached, or does another program have that port?"};
+  if (std::ranges::none_of(listeners_of(conf_), is_listening)) return Error{Code::not_found, problem};
+  return Error{Code::io, problem + "; if mosquitto.conf was changed, restart edgelog-mqtt"};
 }
 
 Result<Loaded> RunningMosquitto::loaded() const {
@@ -127,8 +127,8 @@ Result<Loaded> RunningMosquitto::loaded() const {
   return is_refusal(reasons[0]) || is_refusal(reasons[1]) ? Loaded::earlier : Loaded::current;
 }
 
-Status RunningMosquitto::await_current(Duration patience, bool may_start) const {
-  const Instant deadline = io::boottime_now() + patience;
+Status RunningMosquitto::await_current(Duration timeout, bool may_start) const {
+  const Instant deadline = io::boottime_now() + timeout;
   auto state = loaded();
   const auto is_final = [&] {
     return state && (*state == Loaded::current || (*state == Loaded::stopped && !may_start));
@@ -166,10 +166,10 @@ Status RunningMosquitto::disconnect(const std::string& site) const {
   return Error{Code::io, fmt::format("Mosquitto does not let {} log in", supervisor_user)};
 }
 
-Status confirm_access(const std::string& folder, Duration patience, const std::string& site) {
+Status confirm_access(const std::string& folder, Duration timeout, const std::string& site) {
   const auto mosquitto = RunningMosquitto::of_folder(folder);
   if (!mosquitto) return Error{Code::io, mosquitto.error().what};
-  Status status = mosquitto->await_current(patience);
+  Status status = mosquitto->await_current(timeout);
   if (status && !site.empty()) status = mosquitto->disconnect(site);
   return !status && status.error().code == Code::not_found ? Ok{} : status;
 }

@@ -30,7 +30,7 @@ class RunningMosquitto {
   Result<Loaded> loaded() const;
   // Succeeds once Mosquitto has the current files. Code::not_found: it does not run. That is final at once, unless
   // `may_start`.
-  Status await_current(Duration patience, bool may_start = false) const;
+  Status await_current(Duration timeout, bool may_start = false) const;
   // Closes the connection of this site, if it has one, and tells the gateways that it is offline.
   Status disconnect(const std::string& site) const;
   const std::string& conf() const { return conf_; }
@@ -43,7 +43,7 @@ class RunningMosquitto {
 
 // Succeeds once the published files decide who gets in: Mosquitto has loaded them, or it does not run. Then closes
 // the connection of `site`, unless that is empty.
-Status confirm_access(const std::string& folder, Duration patience, const std::string& site = "");
+Status confirm_access(const std::string& folder, Duration timeout, const std::string& site = "");
 
 // Whether some program on this machine accepts connections there.
 bool is_listening(const Listener& listener);

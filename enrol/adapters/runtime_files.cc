@@ -40,9 +40,9 @@ std::string openssl_settings_without_tickets() {
 
 Status check_listener_files(const Listener& listener) {
   if (!listener.has_tls()) return Ok{};
-  const std::string trouble = io::check_tls_files(
+  const std::string problem = io::check_tls_files(
       {true, listener.option("cafile"), listener.option("certfile"), listener.option("keyfile")}, io::TlsSide::server);
-  if (!trouble.empty()) return Error{Code::corrupt, trouble};
+  if (!problem.empty()) return Error{Code::corrupt, problem};
   const std::string path = listener.option("crlfile");
   if (path.empty()) return Ok{};
   const std::unique_ptr<BIO, decltype(&BIO_vfree)> file(BIO_new_file(path.c_str(), "r"), BIO_vfree);

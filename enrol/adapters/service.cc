@@ -48,11 +48,11 @@ class RunningService {
   void upkeep() {
     const Status files = tend_files();
     readiness_.report("files", files ? "" : files.error().what);
-    log_change(files_trouble_, files, "files");
+    log_change(files_problem_, files, "files");
     const Status mosquitto = check_mosquitto();
     readiness_.report("mosquitto", mosquitto ? "" : mosquitto.error().what);
-    log_change(mosquitto_trouble_, mosquitto, "Mosquitto");
-    applied_.set(files && mosquitto && edits_trouble_.empty() ? 1 : 0);
+    log_change(mosquitto_problem_, mosquitto, "Mosquitto");
+    applied_.set(files && mosquitto && edits_problem_.empty() ? 1 : 0);
     tend_peers();
   }
 
@@ -60,7 +60,7 @@ class RunningService {
   using Handler = Result<Form> (RequestHandler::*)(const Form&);
   struct Link {
     Peer peer;
-    std::string trouble = {};
+    std::string problem = {};
     std::future<Status> pulling = {};  // a server that hangs must not delay the others
   };
 
@@ -105,7 +105,7 @@ class RunningService {
           site_port_ = mqtt->port;
       const std::string mistakes = fmt::format("{}", fmt::join(home_.review_edits(), ". "));
       readiness_.report("edits", mistakes);
-      log_change(edits_trouble_, mistakes.empty() ? Status(Ok{}) : Error{Code::invalid, mistakes}, "edited files");
+      log_change(edits_problem_, mistakes.empty() ? Status(Ok{}) : Error{Code::invalid, mistakes}, "edited files");
       TRY(home_.publish(known));
       return drop_expired_bundles(home_);
     });
@@ -116,7 +116,7 @@ class RunningService {
     const auto mosquitto = RunningMosquitto::of_folder(home_.mosquitto_folder());
     TRY(mosquitto);
     TRY(mosquitto->await_current(seconds(2), true));
-    if (site_port_ == 0 || (site_port_ == tried_site_port_ && mosquitto_trouble_.empty())) return Ok{};
+    if (site_port_ == 0 || (site_port_ == tried_site_port_ && mosquitto_problem_.empty())) return Ok{};
     const auto listener = listener_on_port(mosquitto->conf(), site_port_);
     if (!listener || !is_listening(*listener))
       return Error{Code::io,
@@ -130,21 +130,21 @@ class RunningService {
   void tend_peers() {
     const auto addresses = Peer::addresses(home_);
     if (!addresses) return;  // tend_files() has reported it
-    std::vector<std::string> troubles;
+    std::vector<std::string> problems;
     for (const std::string& address : *addresses) {
       Link& link = links_.try_emplace(address, Link{Peer(home_, address)}).first->second;
       if (link.pulling.valid() && link.pulling.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
-        log_change(link.trouble, link.pulling.get(), "copying the register of " + address);
+        log_change(link.problem, link.pulling.get(), "copying the register of " + address);
       if (!link.pulling.valid()) link.pulling = std::async(std::launch::async, [&link] { return link.peer.pull(); });
-      if (!link.trouble.empty()) troubles.push_back(link.trouble + "; its revocations do not reach this server");
+      if (!link.problem.empty()) problems.push_back(link.problem + "; its revocations do not reach this server");
     }
-    unreachable_.set(std::ssize(troubles));
-    readiness_.note("servers", std::move(troubles));
+    unreachable_.set(std::ssize(problems));
+    readiness_.note("servers", std::move(problems));
   }
 
-  static void log_change(std::string& trouble, const Status& status, const std::string& subject) {
+  static void log_change(std::string& problem, const Status& status, const std::string& subject) {
     const std::string now = status ? "" : status.error().what;
-    if (std::exchange(trouble, now) == now) return;
+    if (std::exchange(problem, now) == now) return;
     if (status)
       LOG(info, "{}: works again", subject);
     else
@@ -154,7 +154,7 @@ class RunningService {
   ServerFolder& home_;
   RequestHandler handler_;
   std::map<std::string, Link> links_;
-  std::string files_trouble_, edits_trouble_, mosquitto_trouble_;
+  std::string files_problem_, edits_problem_, mosquitto_problem_;
   std::uint16_t site_port_ = 0, tried_site_port_ = 0;  // that the register gives to sites
   std::mutex refusals_mutex_;
   log::RateLimit refusal_log_{20, seconds(60)};

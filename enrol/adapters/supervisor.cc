@@ -76,14 +76,14 @@ class Reloader {
     if (!due_ || io::boottime_now() < *due_) return true;
     const Status status = apply(mosquitto);
     if (status) {
-      if (!std::exchange(trouble_, {}).empty()) LOG(info, "Mosquitto has loaded the current files");
+      if (!std::exchange(problem_, {}).empty()) LOG(info, "Mosquitto has loaded the current files");
       due_.reset();
       return true;
     }
     due_ = io::boottime_now() + pause_;
     pause_ = std::min(Duration{2 * pause_.value()}, retry_pause_max);
-    if (status.error().code != Code::not_found && std::exchange(trouble_, status.error().what) != status.error().what)
-      LOG(warning, "a change of access is not confirmed: {}; retrying", trouble_);
+    if (status.error().code != Code::not_found && std::exchange(problem_, status.error().what) != status.error().what)
+      LOG(warning, "a change of access is not confirmed: {}; retrying", problem_);
     return !lost_rules_;
   }
 
@@ -133,7 +133,7 @@ class Reloader {
   std::string wanted_, applied_;                     // texts of the file `version`
   std::optional<Instant> due_ = io::boottime_now();  // of the next attempt; nothing once Mosquitto has confirmed
   Duration pause_ = watch_period;
-  std::string trouble_;
+  std::string problem_;
   bool unreadable_ = false;
   bool needs_reload_ = false, had_rules_ = false, lost_rules_ = false;
 };

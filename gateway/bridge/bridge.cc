@@ -178,15 +178,15 @@ void Bridge::judge_delivery() {
     obstacles_.met("fleet", denial_text("write", uplink::fleet_topic), ports_.timer.now());
   else
     obstacles_.passed("fleet");
-  if (std::string denial = courier_.trouble(); !denial.empty())
+  if (std::string denial = courier_.problem(); !denial.empty())
     obstacles_.met("sites", std::move(denial), ports_.timer.now());
   else
     obstacles_.passed("sites");
-  if (std::string now = obstacles_.trouble(ports_.timer.now()); now != obstacle_trouble_) {
+  if (std::string now = obstacles_.problem(ports_.timer.now()); now != obstacle_trouble_) {
     events_.state("agents", now);
     obstacle_trouble_ = std::move(now);
   }
-  std::string trouble = stuck_.trouble(ports_.timer.now());
+  std::string trouble = stuck_.problem(ports_.timer.now());
   if (trouble == delivery_trouble_) return;
   if (delivery_trouble_.empty()) LOG(warning, "{}", trouble);
   events_.state("delivery", trouble);

@@ -171,7 +171,7 @@ Instant Courier::deadline() const {
   return can_fetch_orders() ? std::min(at, fetch_at_) : at;
 }
 
-std::string Courier::trouble() const {
+std::string Courier::problem() const {
   if (sites_.denied()) return denial_text("read and write", fleet::sites_topic);
   return questions_.denied() ? denial_text("read and write", fleet::questions_topic) : "";
 }

@@ -47,7 +47,7 @@ class Courier {
   void tick();
   Instant deadline() const;
   // What the log's rights keep it from doing; empty: nothing.
-  std::string trouble() const;
+  std::string problem() const;
   const CourierMetrics& metrics() const { return metrics_; }
   const OwnTopic& sites_topic() const { return sites_; }
 

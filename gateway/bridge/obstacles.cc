@@ -22,7 +22,7 @@ void Obstacles::met(const std::string& subject, std::string reason, Instant now)
   by_subject_[subject] = {std::move(reason), now};
 }
 
-std::string Obstacles::trouble(Instant now) {
+std::string Obstacles::problem(Instant now) {
   std::erase_if(by_subject_, [now](const auto& each) { return now - each.second.latest > obstacle_memory; });
   if (by_subject_.empty()) return {};
   const std::string& first = by_subject_.begin()->second.reason;

@@ -16,7 +16,7 @@ class Obstacles {
   void met(const std::string& subject, std::string reason, Instant now);
   void passed(const std::string& subject) { by_subject_.erase(subject); }
   // The first one and how many more; empty if there is none.
-  std::string trouble(Instant now);
+  std::string problem(Instant now);
 
  private:
   struct Obstacle {

@@ -4,7 +4,7 @@
 
 namespace edgelog::gateway {
 namespace {
-constexpr Duration patience = seconds(5), repeat = seconds(30);
+constexpr Duration check_timeout = seconds(5), repeat = seconds(30);
 }
 
 void ReadCheck::connected(Instant now) {
@@ -20,7 +20,7 @@ void ReadCheck::disconnected() {
 
 void ReadCheck::sent(Instant now) {
   send_at_ = now + repeat;
-  late_at_ = std::min(late_at_, now + patience);
+  late_at_ = std::min(late_at_, now + check_timeout);
 }
 
 void ReadCheck::done() {

@@ -46,7 +46,7 @@ void StuckPartitions::reachable(const client::TopicPartitionName& partition, Ins
     failing_.erase(found);
 }
 
-std::string StuckPartitions::trouble(Instant now) {
+std::string StuckPartitions::problem(Instant now) {
   std::erase_if(failing_, [now](const auto& each) { return now - each.second.latest > failure_memory; });
   const auto stuck = [](const auto& each) { return each.second.latest - each.second.since >= stuck_after; };
   const auto first = std::find_if(failing_.begin(), failing_.end(), stuck);

@@ -14,7 +14,7 @@ class StuckPartitions {
   // The partition's leader has answered another request. The agents may have moved away, so no batch would show it.
   void reachable(const client::TopicPartitionName& partition, Instant now);
   // Cause and remedy; empty while batches are delivered.
-  std::string trouble(Instant now);
+  std::string problem(Instant now);
 
  private:
   struct Failure {

@@ -92,7 +92,7 @@ void Feed::advance() {
 
 // A record waits until a probe has shown that the silent partitions have no earlier one.
 bool Feed::merge_waits_for_probe() const {
-  if (!merge_ || merge_->empty() || !trouble_.empty()) return false;
+  if (!merge_ || merge_->empty() || !problem_.empty()) return false;
   for (std::size_t input = 0; input < partitions_.size(); ++input)
     if (merge_->empty(input) && partitions_[input].mark) return false;
   return true;
@@ -108,7 +108,7 @@ void Feed::follow_upstream() {
 Status Feed::probe() {
   const Millis asked = io::wall_now().value();
   const auto ends = reader_.high_watermarks();
-  trouble_ = ends ? "" : ends.error().what;
+  problem_ = ends ? "" : ends.error().what;
   if (!ends) return ends.error().code == Code::timeout ? Ok{} : check_topics_exist();
   if (reader_.outages() != outages_) return back_from_outage();
   const Instant now = io::boottime_now();
@@ -122,8 +122,8 @@ Status Feed::probe() {
       return Error{Code::io, fmt::format("{}-{} was truncated or replaced", place.topic, place.partition)};
     if (std::exchange(partition.probed_position, position) != position || position >= end) partition.moved = now;
     if (now - partition.moved > stall_max)
-      trouble_ = fmt::format("{}-{} is stuck at offset {}: {}", place.topic, place.partition, position,
-                             reader_.trouble().empty() ? "a transaction may be open" : reader_.trouble());
+      problem_ = fmt::format("{}-{} is stuck at offset {}: {}", place.topic, place.partition, position,
+                             reader_.problem().empty() ? "a transaction may be open" : reader_.problem());
   }
   return Ok{};
 }

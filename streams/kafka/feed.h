@@ -25,7 +25,7 @@ class Feed {
   // Whether each partition has been read to its end at least once.
   bool has_caught_up() const;
   // Why records do not arrive; empty if all is well.
-  const std::string& trouble() const { return trouble_; }
+  const std::string& problem() const { return problem_; }
 
  private:
   struct Mark {  // at `time`, the partition ended at `offset` or before
@@ -60,7 +60,7 @@ class Feed {
   std::vector<std::size_t> inputs_;  // by Record::place
   std::vector<Record> records_;
   Instant probed_{}, followed_{};
-  std::string trouble_;
+  std::string problem_;
 };
 
 }  // namespace edgelog::streams

@@ -118,9 +118,9 @@ Status Scan::step(const Take& take, Duration wait) {
   if (reader_->generation() != generation_)
     return Error{Code::io, fmt::format("read topic {}: records were deleted meanwhile", topic)};
   if (done() || now - progress_ < stall_max) return Ok{};
-  const std::string trouble = reader_->trouble();
+  const std::string problem = reader_->problem();
   return Error{Code::timeout, fmt::format("read topic {}: {}", topic,
-                                          trouble.empty() ? "no progress; a transaction may be open" : trouble)};
+                                          problem.empty() ? "no progress; a transaction may be open" : problem)};
 }
 
 Status Scan::finish(const Take& take, const std::atomic<bool>& stop) {

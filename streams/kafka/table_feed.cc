@@ -46,7 +46,7 @@ Status TableFeed::apply(const Record& record) {
   return Ok{};
 }
 
-std::string TableFeed::trouble() const {
+std::string TableFeed::problem() const {
   if (left_out_.empty()) return {};
   return fmt::format("{}: rows are left out, such as {}", spec_.place, left_out_.begin()->second);
 }

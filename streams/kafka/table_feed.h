@@ -17,7 +17,7 @@ class TableFeed {
   // Applies the changes that have arrived.
   Status step();
   // Not empty while a row is left out: a join loses its records.
-  std::string trouble() const;
+  std::string problem() const;
 
  private:
   Status apply(const Record& record);

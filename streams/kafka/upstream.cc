@@ -112,7 +112,7 @@ Millis Upstream::due() const {
 }
 
 // A query without windows passes on whatever arrives, so nothing of it waits.
-std::string Upstream::trouble() const {
+std::string Upstream::problem() const {
   if (!task_.query.windows) return {};
   for (const auto& [topic, writers] : writers_)
     for (const auto& [name, writer] : writers) {

@@ -27,7 +27,7 @@ class Upstream {
   Millis due() const;
   const std::string& last_writer(std::size_t input) const { return inputs_[input].last_writer; }
   // Not empty while a writer is overdue.
-  std::string trouble() const;
+  std::string problem() const;
 
  private:
   struct Writer {

@@ -94,7 +94,7 @@ Status QueryJob::follow(KafkaReader& member, const std::atomic<bool>& stop) {
       job_.set_state("standby", "another instance runs it");
     else
       job_.set_state("waiting",
-                     member.trouble().empty() ? "joining its group" : "joining its group: " + member.trouble());
+                     member.problem().empty() ? "joining its group" : "joining its group: " + member.problem());
     if (io::boottime_now() - looked < (topics ? topics_interval : seconds(1))) continue;
     topics = look_at_topics(member);
     looked = io::boottime_now();

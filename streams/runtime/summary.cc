@@ -30,7 +30,7 @@ void add_task(Summary& sum, const TaskJob& task, bool first) {
 }
 
 // Whatever makes /readyz fail has to show in the state too, which the console and the metric `ready` go by.
-void add_other_trouble(worker::JobStatus& status, const Catalog::Entry& entry) {
+void add_other_problem(worker::JobStatus& status, const Catalog::Entry& entry) {
   if (const worker::JobStatus keeper = entry.job->keeper_status(); keeper.state == "waiting")
     status = {keeper.state, "keep: " + keeper.reason, keeper.since};
   if (!entry.error.empty()) status = {"waiting", entry.error + "; the previous version keeps running", status.since};
@@ -42,7 +42,7 @@ Summary summarise(const Catalog::Entry& entry) {
   bool first = true;
   if (entry.job)
     for (const auto& [number, task] : entry.job->tasks()) add_task(sum, *task, std::exchange(first, false));
-  if (sum.status.state == "running" || sum.status.state == "standby") add_other_trouble(sum.status, entry);
+  if (sum.status.state == "running" || sum.status.state == "standby") add_other_problem(sum.status, entry);
   if (!entry.error.empty()) sum.last_error = entry.error;
   if (sum.last_error.empty() && sum.status.state == "waiting") sum.last_error = sum.status.reason;
   return sum;

@@ -13,7 +13,7 @@ constexpr std::int64_t backlog_min = 10'000;
 constexpr Duration commit_when_idle = seconds(3'600);  // the offsets of a group without members expire
 // Another query waits for the progress of this one. Without windows, that moves with the clock.
 constexpr Duration commit_closed_window = milliseconds(100), commit_clock = seconds(1);
-constexpr Duration retention_interval = seconds(300), retention_interval_in_trouble = seconds(5);
+constexpr Duration retention_interval = seconds(300), retention_interval_in_problem = seconds(5);
 constexpr Duration report_interval = milliseconds(100), idle_wait = milliseconds(50);
 constexpr Duration windows_turn = milliseconds(500);
 constexpr Duration late_run_interval = seconds(1);  // collects a burst of late records into one correction
@@ -71,7 +71,7 @@ Status Task::run(const Report& report) {
     is_read_ = task_.environment.links()->is_read(query_.name);
     TRY(check_retention());
     update_progress();
-    report(trouble());
+    report(problem());
     next_report = io::boottime_now() + report_interval;
   }
   return commit();
@@ -122,12 +122,12 @@ Status Task::preview_windows() {
 }
 
 Status Task::check_retention() {
-  if (io::boottime_now() < next_retention_check_ || !feed_->trouble().empty()) return Ok{};
-  auto trouble = too_short_retention(*reader_, task_);
-  if (!trouble) return trouble.error();
-  retention_trouble_ = std::move(*trouble);
+  if (io::boottime_now() < next_retention_check_ || !feed_->problem().empty()) return Ok{};
+  auto problem = too_short_retention(*reader_, task_);
+  if (!problem) return problem.error();
+  retention_problem_ = std::move(*problem);
   next_retention_check_ =
-      io::boottime_now() + (retention_trouble_.empty() ? retention_interval : retention_interval_in_trouble);
+      io::boottime_now() + (retention_problem_.empty() ? retention_interval : retention_interval_in_problem);
   return Ok{};
 }
 
@@ -222,13 +222,13 @@ void Task::update_progress() {
   has_worked_ |= idle && feed_->has_caught_up();
 }
 
-std::string Task::trouble() {
-  if (!feed_->trouble().empty()) return feed_->trouble();
+std::string Task::problem() {
+  if (!feed_->problem().empty()) return feed_->problem();
   if (!engine_->complaint().empty()) return query_.path + ": " + engine_->complaint();
-  if (!retention_trouble_.empty()) return retention_trouble_;
-  if (std::string trouble = upstream_->trouble(); !trouble.empty()) return trouble;
+  if (!retention_problem_.empty()) return retention_problem_;
+  if (std::string problem = upstream_->problem(); !problem.empty()) return problem;
   for (const TableFeed& table : tables_)
-    if (std::string trouble = table.trouble(); !trouble.empty()) return trouble;
+    if (std::string problem = table.problem(); !problem.empty()) return problem;
   const std::string complaint = evaluator_->rejections().complaint();
   return complaint.empty() ? "" : query_.path + ": " + complaint + " (see topic " + dead_letter_topic + ")";
 }

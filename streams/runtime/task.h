@@ -16,8 +16,8 @@ namespace edgelog::streams {
 
 class Task {
  public:
-  // Called several times a second, after `progress` was updated. `trouble` is empty while data flows.
-  using Report = std::function<void(const std::string& trouble)>;
+  // Called several times a second, after `progress` was updated. `problem` is empty while data flows.
+  using Report = std::function<void(const std::string& problem)>;
 
   Task(const Assignment& task, Totals& totals, Progress& progress, const std::atomic<bool>& stop)
       : task_(task), query_(task.query), totals_(totals), progress_(progress), stop_(stop), retention_(task) {}
@@ -43,7 +43,7 @@ class Task {
   Delivered delivered() const;
   bool has_moved() const;
   void update_progress();
-  std::string trouble();
+  std::string problem();
 
   const Assignment& task_;
   const Query& query_;
@@ -65,7 +65,7 @@ class Task {
   std::vector<Checkpoint> committed_;
   Instant committed_at_{}, next_late_run_{}, next_preview_{}, next_retention_check_{};
   Duration preview_time_{};  // of the current round
-  std::string retention_trouble_;
+  std::string retention_problem_;
   bool is_read_ = false;  // by another query of the directory
   Uncommitted uncommitted_;
   bool windows_due_ = false, saw_late_ = false, has_worked_ = false;

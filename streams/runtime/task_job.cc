@@ -44,11 +44,11 @@ Status TaskJob::run(const std::atomic<bool>& stop) {
 
 Status TaskJob::run_once(const std::atomic<bool>& stop, bool& worked) {
   Task task(task_, totals_, progress_, stop);
-  Status status = task.run([&](const std::string& trouble) {
+  Status status = task.run([&](const std::string& problem) {
     shown_.store(progress_);
     // After a failure, a mere restart is no reason to look healthy.
-    if (!trouble.empty())
-      job_.set_state("waiting", trouble);
+    if (!problem.empty())
+      job_.set_state("waiting", problem);
     else if (progress_.last_error.empty() || task.has_worked())
       job_.set_state("running", "");
   });

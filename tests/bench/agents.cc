@@ -65,9 +65,9 @@ class Server {
       const Instant next = fleet_.began() ? fleet_.tick(now) : never;
       if (!write()) return false;
       pollfd one{gateway_, static_cast<short>(POLLIN | (out_.size() > written_ ? POLLOUT : 0)), 0};
-      const std::int64_t patience =
+      const std::int64_t timeout =
           std::clamp<std::int64_t>(next == never ? 100 : (next - now).value() / 1'000'000, 0, 100);
-      if (::poll(&one, 1, static_cast<int>(patience)) > 0 && (one.revents & (POLLIN | POLLHUP)) != 0 && !read())
+      if (::poll(&one, 1, static_cast<int>(timeout)) > 0 && (one.revents & (POLLIN | POLLHUP)) != 0 && !read())
         return false;
     }
     return gateway_ >= 0;

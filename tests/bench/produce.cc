@@ -13,7 +13,7 @@ namespace edgelog::bench {
 namespace {
 
 constexpr std::size_t at_once = 1000;  // messages of one call
-constexpr int flush_patience_ms = 60'000;
+constexpr int flush_timeout_ms = 60'000;
 
 struct Delivered {
   std::int64_t records = 0, failed = 0;
@@ -121,7 +121,7 @@ int produce(const ProduceLoad& load) {
   for (std::size_t i = 0; i < payload.size(); ++i) payload[i] = static_cast<char>('a' + i * 7 % 26);
   const std::int64_t began = monotonic_nanoseconds();
   load.rate > 0 ? send_steadily(producer, topic, payload, load) : send_all(producer, topic, payload, load.count);
-  const bool flushed = rd_kafka_flush(producer, flush_patience_ms) == RD_KAFKA_RESP_ERR_NO_ERROR;
+  const bool flushed = rd_kafka_flush(producer, flush_timeout_ms) == RD_KAFKA_RESP_ERR_NO_ERROR;
   const double took = static_cast<double>(monotonic_nanoseconds() - began) / 1e9;
   rd_kafka_topic_destroy(topic);
   rd_kafka_destroy(producer);

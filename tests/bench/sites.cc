@@ -36,7 +36,7 @@ namespace {
 constexpr std::string_view event_topic = "events";
 constexpr std::int64_t slots_per_second = 500;
 constexpr Duration keep_alive = seconds(150), overdue_after = seconds(5);  // as the agent has them
-constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_patience = seconds(600);
+constexpr Duration slot_time = milliseconds(1000 / slots_per_second), phase_timeout = seconds(600);
 
 struct Tally {
   std::size_t listed = 0;  // sites that are connected and know the topic
@@ -123,7 +123,7 @@ class Site {
     if (pulse_.must_announce(now, bytes.size())) send_heartbeat(now);
     const io::UserProperties properties{{"p", std::to_string(*partition_)}};
     const bool unconfirmed = std::exchange(all_answered_, false) && bytes.size() <= uplink::unconfirmed_bytes_max;
-    probe_at_ = unconfirmed ? now + uplink::unconfirmed_patience : never;
+    probe_at_ = unconfirmed ? now + uplink::unconfirmed_timeout : never;
     const auto ticket = unconfirmed ? client_.publish_unconfirmed(up_topic_, bytes, properties)
                                     : client_.publish(up_topic_, bytes, false, properties);
     if (ticket) pulse_.published(*ticket, bytes.size());
@@ -299,7 +299,7 @@ class Sites {
 
   template <class Done>
   bool run_until(Done done) {
-    const Instant limit = io::boottime_now() + phase_patience;
+    const Instant limit = io::boottime_now() + phase_timeout;
     while (!done() && !failed_) {
       loop_.run_one();
       failed_ = next_slot_at_ > limit;

@@ -19,8 +19,9 @@ using wire::ErrorCode;
 using ReassignRequest = wire::AlterPartitionReassignmentsRequest;
 using ReassignResponse = wire::AlterPartitionReassignmentsResponse;
 
-Refusal judge(const World& world, const ReassignRequest& request, const std::string& name,
-              const ReassignRequest::Topic::Partition& wanted, std::optional<TopicRecord::Value>& topic) {
+Refusal validate_reassignment(const World& world, const ReassignRequest& request, const std::string& name,
+                              const ReassignRequest::Topic::Partition& wanted,
+                              std::optional<TopicRecord::Value>& topic) {
   if (!topic) return {ErrorCode::unknown_topic_or_partition, "Unable to find a topic named " + name + "."};
   const PartitionIndex index = wanted.partition_index;
   if (index.value() < 0 || index.value() >= topic->partitions)
@@ -54,7 +55,7 @@ void handle_alter_partition_reassignments(World& world, const Context& context, 
     ReassignResponse::Topic& answer = response.responses.emplace_back();
     answer.name = wanted.name;
     for (const auto& partition : wanted.partitions) {
-      Refusal refusal = judge(world, request, wanted.name, partition, next);
+      Refusal refusal = validate_reassignment(world, request, wanted.name, partition, next);
       answer.partitions.push_back({partition.partition_index, refusal.error, text_or_null(std::move(refusal.message))});
     }
     MetadataDecision decision;

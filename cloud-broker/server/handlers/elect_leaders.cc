@@ -19,7 +19,7 @@ using wire::ErrorCode;
 using ElectionRequest = wire::ElectLeadersRequest;
 using ElectionResponse = wire::ElectLeadersResponse;
 constexpr std::int8_t preferred_election = 0;
-constexpr Duration patience_max = seconds(60);
+constexpr Duration timeout_max = seconds(60);
 
 // None: the election is needed, and possible.
 std::pair<ErrorCode, const char*> refusal(const World& world, const Topic& topic, PartitionIndex index, bool unclean) {
@@ -69,8 +69,8 @@ void handle_elect_leaders(World& world, const Context& context, const wire::Elec
     }
     if (!all || !answers.partition_result.empty()) response.replica_election_results.push_back(std::move(answers));
   }
-  const Duration patience = std::clamp(milliseconds(request.timeout_ms.value()), Duration{0}, patience_max);
-  world.elections.hold(context, std::move(response), std::move(awaited), context.at.now + patience);
+  const Duration timeout = std::clamp(milliseconds(request.timeout_ms.value()), Duration{0}, timeout_max);
+  world.elections.hold(context, std::move(response), std::move(awaited), context.at.now + timeout);
 }
 
 }  // namespace edgelog::broker

@@ -17,7 +17,7 @@
 #include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/shared.h"
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
 
 namespace edgelog::broker {

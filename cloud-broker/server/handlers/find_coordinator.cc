@@ -5,7 +5,7 @@
 
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
-#include "cloud-broker/server/transaction_service.h"
+#include "cloud-broker/server/transactions/transaction_service.h"
 
 namespace edgelog::broker {
 

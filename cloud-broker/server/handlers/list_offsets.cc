@@ -14,7 +14,7 @@
 #include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
 #include "common/wire/backup.h"
 

@@ -12,7 +12,7 @@
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "cloud-broker/server/removals.h"
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "common/base/log.h"
 #include "common/wire/operator_configs.h"
 
@@ -92,7 +92,7 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::brokers_state) return memberships_text(world);
   if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name == wire::tier_state) return world.tier->state_text();
-  if (name == wire::tier_trouble_state) return world.tier->trouble_text();
+  if (name == wire::tier_problem_state) return world.tier->problem_text();
   if (name != wire::disk_seconds_state) return std::nullopt;
   const auto left = world.store.time_until_full(wall);
   return std::to_string(left ? to_millis(*left) / 1000 : -1);

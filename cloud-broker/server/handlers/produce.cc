@@ -17,7 +17,7 @@
 #include "cloud-broker/server/handlers/quota_shared.h"
 #include "cloud-broker/server/handlers/recompress.h"
 #include "cloud-broker/server/handlers/shared.h"
-#include "cloud-broker/server/transaction_service.h"
+#include "cloud-broker/server/transactions/transaction_service.h"
 #include "common/record/check.h"
 
 namespace edgelog::broker {

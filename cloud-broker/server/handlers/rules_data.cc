@@ -38,7 +38,7 @@ bool admit(Guard& guard, wire::ProduceRequest& request) {
 bool admit(Guard& guard, wire::FetchRequest& request) {
   using Out = wire::FetchResponse::Topic;
   const bool as_replica = std::max(request.replica_id, request.replica_state.replica_id).value() >= 0;
-  const auto judge = [&](const wire::FetchRequest::Topic& topic) {
+  const auto error_for = [&](const wire::FetchRequest::Topic& topic) {
     if (as_replica)
       return guard.demands(Operation::cluster_action, Resource::cluster) ? ErrorCode::none : denial_of(Resource::topic);
     const bool by_id = guard.version() >= 13;
@@ -49,7 +49,7 @@ bool admit(Guard& guard, wire::FetchRequest& request) {
                : denial_of(Resource::topic);
   };
   return guard.filter(request.topics, &wire::FetchResponse::topics, [&](const auto& topic) -> std::optional<Out> {
-    const ErrorCode error = judge(topic);
+    const ErrorCode error = error_for(topic);
     if (error == ErrorCode::none) return std::nullopt;
     request.max_wait_ms = wire::Millis{0};  // like every error, it is answered at once
     auto out = failed_topic<Out>(topic, error);

@@ -47,7 +47,7 @@ Cache::Found<T> Cache::find(const Request& request, Need need) {
     if (need == Need::now || !std::is_same_v<T, Buffer>) unprotect(*item);
     return {{item->content, &std::get<T>(*item->content)}, {}, item->read_ahead};
   }
-  if (environment_.now - item->wanted_since < environment_.settings.read_patience) return {};
+  if (environment_.now - item->wanted_since < environment_.settings.read_timeout) return {};
   return {nullptr,
           item->failure.empty() ? fmt::format("{} does not answer", environment_.bucket.name()) : item->failure};
 }
@@ -148,7 +148,7 @@ void Cache::tick() {
     if (item.protected_until.value_or(never) <= environment_.now) unprotect(item);
   std::erase_if(items_, [this](const auto& each) {
     const Item& item = each.second;
-    return !item.content && !item.loading && environment_.now - item.wanted_last > environment_.settings.read_patience;
+    return !item.content && !item.loading && environment_.now - item.wanted_last > environment_.settings.read_timeout;
   });
   evict();
   environment_.metrics.cache_bytes.set(static_cast<std::int64_t>(bytes_));

@@ -176,24 +176,24 @@ bool ColdReads::missing(Walk& walk, Offset base, Offset end, const std::string& 
 }
 
 ColdReads::Step ColdReads::fail(const PartitionId& partition, Offset base, Offset end, const std::string& why) {
-  const auto [trouble, is_new] = troubles_.try_emplace(partition);
-  trouble->second = {fmt::format("Consumers wait for offsets {} to {} of {}: {}.", base.value(), end.value() - 1,
+  const auto [problem, is_new] = problems_.try_emplace(partition);
+  problem->second = {fmt::format("Consumers wait for offsets {} to {} of {}: {}.", base.value(), end.value() - 1,
                                  environment_.name(partition), why),
-                     environment_.now + environment_.settings.read_patience};
-  if (is_new) LOG(warning, "{}", trouble->second.text);
+                     environment_.now + environment_.settings.read_timeout};
+  if (is_new) LOG(warning, "{}", problem->second.text);
   return Step::failed;
 }
 
 // Those who wait ask again, which retries what has failed.
 void ColdReads::tick() {
   cache_.tick();
-  std::erase_if(troubles_, [this](const auto& each) { return each.second.until <= environment_.now; });
+  std::erase_if(problems_, [this](const auto& each) { return each.second.until <= environment_.now; });
   for (const PartitionId& partition : std::exchange(waiting_, {})) wake_(partition);
 }
 
-std::vector<std::string> ColdReads::troubles() const {
+std::vector<std::string> ColdReads::problems() const {
   std::vector<std::string> texts;
-  for (const auto& [partition, trouble] : troubles_) texts.push_back(trouble.text);
+  for (const auto& [partition, problem] : problems_) texts.push_back(problem.text);
   return texts;
 }
 

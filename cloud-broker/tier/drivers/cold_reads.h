@@ -34,7 +34,7 @@ class ColdReads {
   std::optional<TimedOffset> max_timestamp(const Partition& partition, Offset limit);  // sets only the timestamp
 
   void tick();
-  std::vector<std::string> troubles() const;
+  std::vector<std::string> problems() const;
 
  private:
   enum class Step : std::uint8_t { next, done, waits, failed };
@@ -64,11 +64,11 @@ class ColdReads {
   Cache cache_;
   record::Scratch scratch_;
   std::set<PartitionId> waiting_;
-  struct Trouble {
+  struct Problem {
     std::string text;
     Instant until{};
   };
-  std::map<PartitionId, Trouble> troubles_;
+  std::map<PartitionId, Problem> problems_;
 };
 
 }  // namespace edgelog::broker::tier

@@ -160,7 +160,7 @@ void Scrub::ended(const Probe& probe, const std::string& damage) {
   if (is_here || entry.key == tier->manifest) uploads_.repair(probe.partition, probe.offset);
 }
 
-std::vector<std::string> Scrub::troubles() const {
+std::vector<std::string> Scrub::problems() const {
   std::vector<std::string> texts;
   for (const auto& [partition, cursors] : cursors_)
     for (const auto& [base, damage] : cursors.damaged)

@@ -15,7 +15,7 @@ class Scrub {
  public:
   Scrub(Environment& environment, Uploads& uploads) : environment_(environment), uploads_(uploads) {}
   void tick();
-  std::vector<std::string> troubles() const;
+  std::vector<std::string> problems() const;
 
  private:
   struct Damage {

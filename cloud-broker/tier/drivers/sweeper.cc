@@ -23,7 +23,7 @@ void Sweeper::tick(bool active) {
   if (std::exchange(active_, active) && !active) {
     prefixes_.clear();
     everything_at_ = {};  // others sweep meanwhile, and may not finish
-    trouble_.clear();
+    problem_.clear();
   }
   if (!active || !baseline_) return;
   if (prefixes_.empty() && !search_) plan();
@@ -101,7 +101,7 @@ void Sweeper::advance() {
 void Sweeper::end_search() {
   if (search_->unfinished.empty() && again_.empty()) {
     failures_ = 0;
-    trouble_.clear();
+    problem_.clear();
   }
   again_.merge(search_->unfinished);
   search_.reset();
@@ -173,7 +173,7 @@ void Sweeper::remove(const std::string& key) {
 void Sweeper::failed(const Error& error) {
   // An answer may come after this broker has ceased to be the controller, and then nothing would clear the trouble.
   if (++failures_ > sweep_failures_tolerated && active_)
-    trouble_ = "Objects that are no longer needed stay in the bucket: " + error.what + ".";
+    problem_ = "Objects that are no longer needed stay in the bucket: " + error.what + ".";
 }
 
 }  // namespace edgelog::broker::tier

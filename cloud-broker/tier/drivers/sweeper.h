@@ -18,7 +18,7 @@ class Sweeper {
   void set_baseline(Baseline baseline);
   // `active`: this broker is the controller, and may delete.
   void tick(bool active);
-  const std::string& trouble() const { return trouble_; }
+  const std::string& problem() const { return problem_; }
 
  private:
   struct Swept {
@@ -58,7 +58,7 @@ class Sweeper {
   bool active_ = false;
   Instant everything_at_{}, retry_at_{};
   int failures_ = 0;
-  std::string trouble_;
+  std::string problem_;
 };
 
 }  // namespace edgelog::broker::tier

@@ -63,7 +63,7 @@ void Trims::check(const PartitionId& id, const Tier& tier, Offset wanted) {
   });
 }
 
-std::string Trims::trouble() const {
+std::string Trims::problem() const {
   for (const auto& [id, check] : checks_)
     if (check.failures > check_failures_tolerated)
       return fmt::format(

@@ -13,7 +13,7 @@ class Trims {
  public:
   explicit Trims(Environment& environment) : environment_(environment) {}
   void tick(bool crowded);
-  std::string trouble() const;  // empty: there is none
+  std::string problem() const;  // empty: there is none
 
  private:
   struct Check {

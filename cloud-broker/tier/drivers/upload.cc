@@ -21,7 +21,7 @@ Partition* Upload::partition() const {
 void Upload::put(const std::string& key, Buffer bytes, std::function<void()> then) {
   const bool is_long = order_.latest.whole || order_.task == Task::rebuild;
   const bool has_stored = std::exchange(outcome_.stored_bytes, outcome_.stored_bytes + bytes.size()) > 0;
-  if (is_long && has_stored) return put_patiently(key, std::make_shared<Buffer>(std::move(bytes)), then, 1);
+  if (is_long && has_stored) return put_with_retries(key, std::make_shared<Buffer>(std::move(bytes)), then, 1);
   environment_.bucket.put(key, std::move(bytes), [self = shared_from_this(), then = std::move(then)](Status stored) {
     stored ? then() : self->fail(std::move(stored).error());
   });
@@ -29,14 +29,14 @@ void Upload::put(const std::string& key, Buffer bytes, std::function<void()> the
 
 // An upload of a whole log may have thousands of objects, and would never end if one failure made it begin again.
 // NOLINTNEXTLINE(misc-no-recursion): each call comes from the bucket's completion, not from the one before.
-void Upload::put_patiently(const std::string& key, const std::shared_ptr<Buffer>& bytes,
-                           const std::function<void()>& then, int attempt) {
+void Upload::put_with_retries(const std::string& key, const std::shared_ptr<Buffer>& bytes,
+                              const std::function<void()>& then, int attempt) {
   constexpr int attempts_max = 8;
   environment_.bucket.put(key, *bytes, [self = shared_from_this(), key, bytes, then, attempt](Status stored) {
     if (stored) return then();
     if (attempt == attempts_max) return self->fail(std::move(stored).error());
     self->environment_.paused.emplace(self->environment_.retry_time(attempt), [self, key, bytes, then, attempt] {
-      if (self->partition() != nullptr) self->put_patiently(key, bytes, then, attempt + 1);
+      if (self->partition() != nullptr) self->put_with_retries(key, bytes, then, attempt + 1);
     });
   });
 }

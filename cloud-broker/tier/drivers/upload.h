@@ -48,8 +48,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
   Partition* partition() const;  // null: the attempt is over, and the caller was told
   void fail(Error error) const { done_(std::move(error)); }
   void put(const std::string& key, Buffer bytes, std::function<void()> then);
-  void put_patiently(const std::string& key, const std::shared_ptr<Buffer>& bytes, const std::function<void()>& then,
-                     int attempt);
+  void put_with_retries(const std::string& key, const std::shared_ptr<Buffer>& bytes, const std::function<void()>& then,
+                        int attempt);
   std::string fresh_key(KeyKind kind) { return next_key(order_.latest, environment_.prng.next(), kind); }
   void expire();
   void choose(Partition& partition);

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::size_t uploads_running_max = 8;
 constexpr std::uint64_t large_uploads_max = 2;
-constexpr int failures_before_trouble = 3;
-constexpr int reports_before_trouble = 10;
+constexpr int failures_before_problem = 3;
+constexpr int reports_before_problem = 10;
 
 Offset uploaded_end(const Partition& partition, const Tier& tier) {
   return std::max(agreed_end(tier, partition.epochs()), partition.log_start());
@@ -87,7 +87,7 @@ void Uploads::follow_report(const PartitionId& id, const Tier& tier, Progress& p
     progress.failure.reset();
   } else if (reported->again_at <= environment_.now) {
     reported->again_at = environment_.retry_time(++reported->times + 2);
-    if (reported->times >= reports_before_trouble)
+    if (reported->times >= reports_before_problem)
       progress.failure = Error{Code::timeout, "the controller does not commit the upload"};
     environment_.report(id, reported->next);
   }
@@ -161,13 +161,13 @@ void Uploads::ended(const PartitionId& id, Task task, WallMillis began, Result<U
   if (!outcome) {
     progress.state = Idle{environment_.retry_time(++progress.failures)};
     if (outcome.error().code == Code::closed) return;
-    if (progress.failures == failures_before_trouble)
+    if (progress.failures == failures_before_problem)
       LOG(warning, "{}: the upload failed and is retried; its records stay on disk: {}", environment_.name(id),
           outcome.error().what);
     progress.failure = std::move(outcome).error();
     return;
   }
-  if (std::exchange(progress.failures, 0) >= failures_before_trouble)
+  if (std::exchange(progress.failures, 0) >= failures_before_problem)
     LOG(info, "{}: uploads work again", environment_.name(id));
   progress.failure.reset();
   progress.mergeable = outcome->mergeable;
@@ -179,7 +179,7 @@ void Uploads::ended(const PartitionId& id, Task task, WallMillis began, Result<U
   if (outcome->next)
     progress.state = Reported{std::move(*outcome->next)};
   else
-    progress.state = Idle{environment_.retry_time(failures_before_trouble)};
+    progress.state = Idle{environment_.retry_time(failures_before_problem)};
 }
 
 void Uploads::repair(const PartitionId& partition, Offset damaged) { progress_[partition].damaged = damaged; }
@@ -191,8 +191,8 @@ Uploads::Backlog Uploads::backlog(Partition& partition, const Tier& tier) const 
   const Progress& progress = found->second;
   if (progress.waiting_since)
     backlog.age_ms = std::max<std::int64_t>(0, to_millis(environment_.wall - *progress.waiting_since));
-  const bool lasts = progress.failures >= failures_before_trouble || std::holds_alternative<Reported>(progress.state);
-  if (progress.failure && lasts) backlog.trouble = progress.failure->what;
+  const bool lasts = progress.failures >= failures_before_problem || std::holds_alternative<Reported>(progress.state);
+  if (progress.failure && lasts) backlog.problem = progress.failure->what;
   return backlog;
 }
 

@@ -15,7 +15,7 @@ class Uploads {
   struct Backlog {
     std::uint64_t bytes = 0;
     std::int64_t age_ms = 0;  // of its oldest record
-    std::string trouble;      // why the last attempt failed
+    std::string problem;      // why the last attempt failed
   };
 
   explicit Uploads(Environment& environment) : environment_(environment) {}

@@ -351,7 +351,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (event.of != connection || phase != Phase::connecting) return;
     if (options.will && will.weaken(event.code)) return connect_on_other_terms();
     if (event.code > 0) return broken(connect_refused(options, event.code));
-    if (boottime_now() - attempted_at >= patience()) return broken(not_connected(options, no_answer));
+    if (boottime_now() - attempted_at >= timeout()) return broken(not_connected(options, no_answer));
     alarm.wake_at(boottime_now() + ready_timeout);
     phase = Phase::probing;
     probe.start({options.host, options.port}, options.tls, [self = weak_from_this()](const std::string& why) {
@@ -401,7 +401,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     broken(not_connected(options, skipped_spread ? slow_handshake : no_answer));
   }
 
-  Duration patience() const { return options.relayed ? ready_timeout : connect_timeout; }
+  Duration timeout() const { return options.relayed ? ready_timeout : connect_timeout; }
 
   void attempt() {
     ++connection;
@@ -417,7 +417,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (!door) {
       const std::string& error = door.error().what;
       const bool host_answered = error == "connect: Connection refused";
-      return broken(not_connected(options, dial_trouble(error)), host_answered ? Culprit::server : Culprit::path);
+      return broken(not_connected(options, dial_problem(error)), host_answered ? Culprit::server : Culprit::path);
     }
     relay_port = door->port;
     const std::string proxy = fmt::format("{}@127.0.0.1:{}", door->login, door->port);
@@ -466,7 +466,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     connect_options.set_mqtt_version(MQTTVERSION_5);
     connect_options.set_clean_start(true);
     connect_options.set_automatic_reconnect(false);
-    connect_options.set_connect_timeout(std::chrono::milliseconds(to_millis(patience())));
+    connect_options.set_connect_timeout(std::chrono::milliseconds(to_millis(timeout())));
     connect_options.set_max_inflight(receive_maximum_default);
     if (!options.user.empty()) connect_options.set_user_name(options.user);
     if (!options.password.empty()) connect_options.set_password(options.password);

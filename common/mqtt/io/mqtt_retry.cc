@@ -12,7 +12,7 @@ namespace edgelog::io {
 namespace {
 constexpr Duration short_session = seconds(10);
 constexpr std::uint32_t short_sessions_max = 3;
-constexpr Duration large_crowd = seconds(10), patience_out_of_turn = seconds(3);
+constexpr Duration large_crowd = seconds(10), timeout_out_of_turn = seconds(3);
 }  // namespace
 
 MqttRetry::MqttRetry(const MqttOptions& options)
@@ -46,7 +46,7 @@ std::string MqttRetry::failed(const std::string& found) {
 Instant MqttRetry::give_up_at(Instant now) const {
   const bool skipped_spread = (failures_ > 0 || options_.skipped_spread) && !server_failed_;
   return skipped_spread && options_.reconnect_spread && options_.reconnect_spread() > large_crowd
-             ? now + patience_out_of_turn
+             ? now + timeout_out_of_turn
              : never;
 }
 

@@ -53,7 +53,7 @@ class Lake {
   Status hear_requests();
   void read();
   Status do_chores();
-  std::string trouble() const;
+  std::string problem() const;
   void count_backlog();
   void show_state();
 
@@ -68,7 +68,7 @@ class Lake {
   std::uint64_t member_generation_ = 0, generation_ = 0, outages_ = 0;  // As they were at begin().
   Instant retry_{}, chores_at_{}, count_at_{};
   worker::Backoff backoff_;
-  std::string trouble_;        // Of the whole lake.
+  std::string problem_;        // Of the whole lake.
   Offsets shown_;              // What the group has as its offsets.
   rdkafka::Positions stored_;  // The last that is known of each partition, also while its table is closed.
   std::vector<rdkafka::Record> records_;
@@ -108,7 +108,7 @@ Status Lake::step() {
     if (begun_) TRY(reader_.read_from({}));
     stand_by();
   }
-  if (leads_ && member_.joined() && io::boottime_now() >= count_at_ && !trouble().empty()) count_backlog();
+  if (leads_ && member_.joined() && io::boottime_now() >= count_at_ && !problem().empty()) count_backlog();
   if (!begun_) return Ok{};
   read();
   if (has_to_begin()) return Ok{};
@@ -133,10 +133,10 @@ void Lake::pause(const Error& error) {
   const Duration wait = backoff_.next();
   retry_ = io::boottime_now() + wait;
   generation_ = 0;
-  trouble_ = error.what;
-  LOG(warning, "{}: {}; the events wait in the log, retrying in {} s", around_.settings.name, trouble_,
+  problem_ = error.what;
+  LOG(warning, "{}: {}; the events wait in the log, retrying in {} s", around_.settings.name, problem_,
       to_millis(wait) / 1000);
-  around_.report.state("waiting", trouble_);
+  around_.report.state("waiting", problem_);
 }
 
 // After an outage the log may be a restored one. A rebalance follows each new topic and partition.
@@ -174,7 +174,7 @@ Status Lake::begin() {
   }
   TRY(reader_.read_from(from));
   begun_ = true;
-  trouble_.clear();
+  problem_.clear();
   shown_.clear();
   chores_at_ = {};
   return Ok{};
@@ -222,10 +222,10 @@ Status Lake::do_chores() {
   return Ok{};
 }
 
-std::string Lake::trouble() const {
-  std::string first = trouble_;
+std::string Lake::problem() const {
+  std::string first = problem_;
   for (const auto& [topic, copy] : copies_)
-    if (first.empty()) first = copy.trouble();
+    if (first.empty()) first = copy.problem();
   return first;
 }
 
@@ -253,7 +253,7 @@ void Lake::count_backlog() {
 }
 
 void Lake::show_state() {
-  if (const std::string cause = trouble(); !cause.empty()) return around_.report.state("waiting", cause);
+  if (const std::string cause = problem(); !cause.empty()) return around_.report.state("waiting", cause);
   std::string needs_person;
   std::int64_t waiting_rows = 0;
   for (const auto& [topic, copy] : copies_) {

@@ -8,7 +8,7 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr Duration side_patience = seconds(30);
+constexpr Duration side_timeout = seconds(30);
 
 }  // namespace
 
@@ -82,10 +82,10 @@ Status SideReader::read(const std::string& topic, Spans spans,
   TRY(read_on(topic, spans));
   const std::uint64_t generation = reader_->generation();
   for (Instant heard = io::boottime_now(); !spans.empty();) {
-    if (*stop_ || generation != reader_->generation() || io::boottime_now() - heard > side_patience) {
+    if (*stop_ || generation != reader_->generation() || io::boottime_now() - heard > side_timeout) {
       TRY(reader_->read_from({}));
       return Error{Code::timeout,
-                   fmt::format("the records of topic {} cannot be fetched. {}", topic, reader_->trouble())};
+                   fmt::format("the records of topic {} cannot be fetched. {}", topic, reader_->problem())};
     }
     std::vector<rdkafka::Record> records;
     reader_->poll(1000, 1 << 20, milliseconds(100), records);

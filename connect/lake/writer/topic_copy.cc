@@ -16,7 +16,7 @@ constexpr int untidy_commits_max = 100;
 
 void TopicCopy::close() {
   table_.reset();
-  first_ends_.clear();
+  end_offsets_at_start_.clear();
   open_requests_.clear();
 }
 
@@ -28,7 +28,7 @@ void TopicCopy::settle(const Status& status) {
   const Duration wait = backoff_.next();
   paused_until_ = io::boottime_now() + wait;
   retry_ = {};  // The reader has to leave this topic out.
-  trouble_ = cause;
+  problem_ = cause;
   if (code == Code::exists) around_.report.fenced.add();
   if (code != Code::closed)
     LOG(warning, "{}: {}; the events wait in the log, retrying in {} s", around_.settings.name, cause,
@@ -41,12 +41,12 @@ void TopicCopy::begin() {
     return;
   }
   retry_ = never;
-  first_ends_.clear();
+  end_offsets_at_start_.clear();
   open_requests_.clear();
-  requests_unseen_ = hurried_ = true;
+  requests_unseen_ = catching_up_ = true;
   const auto ends = around_.log.ends(topic_);
   if (!ends && ends.error().code == Code::not_found) {
-    trouble_.clear();
+    problem_.clear();
     return close();
   }
   if (!ends) return settle(ends.error());
@@ -73,7 +73,7 @@ std::string TopicCopy::needs_person() const { return !table_ ? "" : stopped_.emp
 
 Offsets TopicCopy::offsets() const {
   Offsets offsets;
-  for (const auto& [partition, end] : first_ends_)
+  for (const auto& [partition, end] : end_offsets_at_start_)
     offsets.push_back({{topic_, partition}, table_->committed().positions.at(partition).next});
   return offsets;
 }
@@ -81,7 +81,7 @@ Offsets TopicCopy::offsets() const {
 void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka::Record> records) {
   static const std::string clock_header = "edgelog.clock", time_header = "edgelog.time", taken_header = "edgelog.taken";
   const std::int32_t partition = reader.place(records[0].place).partition;
-  if (!first_ends_.contains(partition)) return;
+  if (!end_offsets_at_start_.contains(partition)) return;
   Position& position = table_->pending().positions[partition];
   for (const rdkafka::Record& record : records) {
     if (record.offset < position.next) continue;  // A client may repeat records after a leader has changed.
@@ -96,7 +96,7 @@ void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka
 
 void TopicCopy::move_to(const rdkafka::Positions& positions) {
   for (auto at = positions.lower_bound({topic_, 0}); at != positions.end() && at->first.topic == topic_; ++at) {
-    if (!first_ends_.contains(at->first.partition)) continue;
+    if (!end_offsets_at_start_.contains(at->first.partition)) continue;
     std::int64_t& next = table_->pending().positions[at->first.partition].next;
     next = std::max(next, at->second);
   }
@@ -105,7 +105,7 @@ void TopicCopy::move_to(const rdkafka::Positions& positions) {
 bool TopicCopy::has_read(const std::map<std::int32_t, std::int64_t>& ends) const {
   const TablePositions& positions = table_->pending().positions;
   return std::ranges::all_of(ends, [&](const auto& end) {
-    return end.second == 0 || (first_ends_.contains(end.first) && positions.at(end.first).next >= end.second);
+    return end.second == 0 || (end_offsets_at_start_.contains(end.first) && positions.at(end.first).next >= end.second);
   });
 }
 
@@ -154,12 +154,12 @@ Status TopicCopy::commit() {
   around_.report.misfits.add(misfits);
   ++untidy_commits_;
   tidy_at_ = {};
-  if (rows > 0) trouble_.clear();
+  if (rows > 0) problem_.clear();
   return completes ? answer_requests() : Ok{};
 }
 
 void TopicCopy::commit_early() {
-  hurried_ = true;
+  catching_up_ = true;
   settle(commit());
 }
 
@@ -170,19 +170,19 @@ void TopicCopy::work(std::int64_t lag) {
 Status TopicCopy::do_work(std::int64_t lag) {
   TRY(obey_requests());
   const Instant now = io::boottime_now();
-  const bool caught_up = hurried_ && has_read(first_ends_) && lag < backlog_records / 100;
+  const bool caught_up = catching_up_ && has_read(end_offsets_at_start_) && lag < backlog_records / 100;
   const bool awaited =
       std::ranges::any_of(open_requests_, [&](const auto& request) { return has_read(request.second); });
   if (awaited || (table_->has_pending() && (caught_up || now >= commit_at_))) TRY(commit());
-  if (caught_up) hurried_ = false;
+  if (caught_up) catching_up_ = false;
   if (now < tidy_at_ || (lag > backlog_records && untidy_commits_ < untidy_commits_max)) return Ok{};
   const auto busy = table_->tidy(io::wall_now());
   if (!busy) return busy.error();
   if (*busy) return Ok{};
   tidy_at_ = now + std::min(look_again, around_.settings.commit_every);
   untidy_commits_ = 0;
-  if (hurried_) return Ok{};
-  trouble_.clear();  // Everything has worked since begin().
+  if (catching_up_) return Ok{};
+  problem_.clear();  // Everything has worked since begin().
   backoff_.succeeded();
   return Ok{};
 }

@@ -52,7 +52,7 @@ class TopicCopy {
   // The inbox has news.
   void look_at_requests() { requests_unseen_ = true; }
 
-  const std::string& trouble() const { return trouble_; }  // Why nothing is copied.
+  const std::string& problem() const { return problem_; }  // Why nothing is copied.
   std::string needs_person() const;                        // Why a part is not copied, or a file is of no use.
 
  private:
@@ -73,15 +73,15 @@ class TopicCopy {
   std::string topic_;
   Surroundings& around_;
   std::unique_ptr<TopicTable> table_;
-  std::map<std::int32_t, std::int64_t> first_ends_;  // Of the partitions that are being copied, at begin().
+  std::map<std::int32_t, std::int64_t> end_offsets_at_start_;  // Of the partitions that are being copied, at begin().
   std::map<std::string, std::map<std::int32_t, std::int64_t>> open_requests_;  // And the ends that each waits for.
   bool requests_unseen_ = true;
-  bool hurried_ = false;  // It commits as soon as it has caught up.
+  bool catching_up_ = false;  // It commits as soon as it has caught up.
   int untidy_commits_ = 0;
   Instant commit_at_{}, tidy_at_{};
   Instant retry_ = never, paused_until_{};
   worker::Backoff backoff_;
-  std::string trouble_, stopped_;
+  std::string problem_, stopped_;
 };
 
 }  // namespace edgelog::lake

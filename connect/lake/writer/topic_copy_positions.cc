@@ -28,7 +28,7 @@ Status TopicCopy::follow_log() {
     }
     note(partition, stored.value_or(Position{}), next);
     positions[partition] = next.position;
-    first_ends_[partition] = log.end;
+    end_offsets_at_start_[partition] = log.end;
   }
   decide_on_replaced(replaced, *facts);
   return table_->has_pending() ? table_->commit(io::wall_now()) : Ok{};
@@ -73,7 +73,7 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
   table_->pending().missing_at = io::wall_now();  // The old topic may have had records that were not read.
   for (const std::int32_t partition : replaced) {
     positions[partition] = resume(std::nullopt, facts.at(partition)).position;
-    first_ends_[partition] = facts.at(partition).end;
+    end_offsets_at_start_[partition] = facts.at(partition).end;
   }
 }
 

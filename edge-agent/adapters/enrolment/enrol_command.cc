@@ -22,7 +22,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr Duration connect_patience = seconds(15);
+constexpr Duration connect_timeout = seconds(15);
 constexpr const char* enrol_help =
     R"(edgelog-agent enrol: connects this site to the servers, with the code from `edgelog agent invite NAME`.
 It makes a key that never leaves this machine, and stores key, certificate and settings in DATA/enrolment.
@@ -189,7 +189,7 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
     clients.emplace_back(std::make_unique<io::MqttClient>(loop, options, handlers))->start();
   }
   io::Alarm timeout(loop, [&loop] { loop.stop(); });
-  timeout.wake_at(io::boottime_now() + connect_patience);
+  timeout.wake_at(io::boottime_now() + connect_timeout);
   loop.run();
   if (!reached.empty()) return reached;
   std::string reasons;

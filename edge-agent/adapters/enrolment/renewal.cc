@@ -106,12 +106,12 @@ void Renewal::finish(Instant now, Result<Renewed> result) {
     if (result->options.servers != options_.servers)
       LOG(info, "the servers are now {}", fmt::join(result->options.servers, ", "));
     options_ = std::move(result->options);
-    trouble_.clear();
+    problem_.clear();
     return schedule_.answered(now, result->again);
   }
   const bool refused = result.error().code == Code::invalid;
-  const std::string trouble = refused ? result.error().what : "cannot renew the certificate: " + result.error().what;
-  if (std::exchange(trouble_, trouble) != trouble) LOG(warning, "{}{}", trouble, refused ? "" : "; retrying");
+  const std::string problem = refused ? result.error().what : "cannot renew the certificate: " + result.error().what;
+  if (std::exchange(problem_, problem) != problem) LOG(warning, "{}{}", problem, refused ? "" : "; retrying");
   if (refused) return schedule_.answered(now, seconds(86'400));
   schedule_.failed(now);
 }

@@ -31,7 +31,7 @@ class Renewal {
 
   // About once a second.
   void tend(Instant now, bool connected);
-  const std::string& trouble() const { return trouble_; }
+  const std::string& problem() const { return problem_; }
   const std::vector<std::string>& servers() const { return options_.servers; }
 
  private:
@@ -40,7 +40,7 @@ class Renewal {
   RenewalOptions options_;
   RenewalSchedule schedule_;
   std::future<Result<Renewed>> request_;
-  std::string trouble_;
+  std::string problem_;
 };
 
 }  // namespace edgelog::agent

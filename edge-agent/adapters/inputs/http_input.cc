@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t http_threads_max = 128, http_connections_max = 4096;
 constexpr int status_key_reused = 422;
-constexpr Duration upload_timeout = seconds(60), http_trouble_lasts = seconds(15);
+constexpr Duration upload_timeout = seconds(60), http_problem_lasts = seconds(15);
 // A post that crosses our closing is lost to a device that never retries. So this is longer than clients keep idle
 // connections (Go: 90 s), and no interval at which devices like to post.
 constexpr Duration http_idle_timeout = seconds(137);
@@ -205,9 +205,9 @@ void HttpInput::turn_away(Post& post, std::string_view why) {
 }
 
 void HttpInput::note_unavailable(std::string_view why) {
-  if (trouble_.empty()) LOG(warning, "input {}: answering 503: {}", intake_.options().input, why);
-  trouble_ = why;
-  trouble_until_ = driver_.now().now + http_trouble_lasts;
+  if (problem_.empty()) LOG(warning, "input {}: answering 503: {}", intake_.options().input, why);
+  problem_ = why;
+  problem_until_ = driver_.now().now + http_problem_lasts;
   turned_away_.add();
 }
 
@@ -218,7 +218,7 @@ void HttpInput::durable(std::uint64_t ticket) {
 
 void HttpInput::resume() {
   rejections_.report_unanswered_challenges(io::boottime_now());
-  if (!trouble_.empty() && driver_.now().now >= trouble_until_) trouble_.clear();
+  if (!problem_.empty() && driver_.now().now >= problem_until_) problem_.clear();
   if (driver_.disk_full())
     for (Post* post : std::exchange(committing_, {}))
       turn_away(*post, "the agent's disk is full; the events may still be stored");

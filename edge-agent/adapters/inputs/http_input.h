@@ -28,7 +28,7 @@ class HttpInput : public Inlet {
 
   const Counter& turned_away() const { return turned_away_; }      // requests answered with 503
   const Counter& rejected() const { return rejections_.count(); }  // requests that never reached the mapping
-  const std::string& trouble() const { return trouble_; }          // empty: none of late
+  const std::string& problem() const { return problem_; }          // empty: none of late
 
   void durable(std::uint64_t ticket) override;
   void confirm(std::string_view, std::string_view, std::int64_t) override {}
@@ -51,8 +51,8 @@ class HttpInput : public Inlet {
   Driver& driver_;
   Counter turned_away_;
   HttpRejections rejections_;
-  std::string trouble_;
-  Instant trouble_until_{};
+  std::string problem_;
+  Instant problem_until_{};
   std::uint64_t last_ticket_ = 0;
   std::deque<Post*> queued_, committing_;  // each lives on its server thread until it is answered
 

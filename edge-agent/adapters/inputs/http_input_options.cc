@@ -24,9 +24,9 @@ void read_http_certificate(const config::Table& table, HttpInputOptions& options
   if (!table.has("certificate_file") && !table.has("key_file")) return;
   options.certificate_file = table.required_file("certificate_file");
   options.key_file = table.required_file("key_file");
-  const std::string trouble =
+  const std::string problem =
       io::check_tls_files({true, "", options.certificate_file, options.key_file}, io::TlsSide::server);
-  if (!trouble.empty()) table.refuse("certificate_file", "a certificate and its key: " + trouble);
+  if (!problem.empty()) table.refuse("certificate_file", "a certificate and its key: " + problem);
 }
 
 }  // namespace

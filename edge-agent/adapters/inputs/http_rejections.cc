@@ -5,7 +5,7 @@
 namespace edgelog::agent {
 namespace {
 
-constexpr Duration challenge_patience = seconds(3), challenge_report_period = milliseconds(500);
+constexpr Duration challenge_timeout = seconds(3), challenge_report_period = milliseconds(500);
 constexpr std::size_t challenged_peers_max = 4096;
 
 }  // namespace
@@ -35,7 +35,7 @@ void HttpRejections::note_challenge(const http::Request& request, std::string_vi
   if (challenged_.size() == challenged_peers_max && !challenged_.contains(request.peer))
     return report(complaint(request, why), 1, now);
   Challenged& peer = challenged_[request.peer];
-  if (peer.count++ == 0) peer = {complaint(request, why), now + challenge_patience, 1};
+  if (peer.count++ == 0) peer = {complaint(request, why), now + challenge_timeout, 1};
 }
 
 // Several devices may share an address, so each login gives the others more time.
@@ -43,7 +43,7 @@ void HttpRejections::note_login(const std::string& peer, Instant now) {
   const std::lock_guard lock(mutex_);
   const auto found = challenged_.find(peer);
   if (found == challenged_.end()) return;
-  found->second.due = now + challenge_patience;
+  found->second.due = now + challenge_timeout;
   if (--found->second.count == 0) challenged_.erase(found);
 }
 

@@ -15,7 +15,7 @@ constexpr std::string_view test_level = "edgelog-test";  // a level of the topic
 // What is on its way takes no place in the server's queue, which in Mosquitto drops all beyond 1,000 by default. So a
 // burst during a slow commit survives up to this size.
 constexpr std::uint16_t unacknowledged_max = 20'000;
-constexpr Duration test_patience = seconds(10), test_pause = seconds(60);
+constexpr Duration test_timeout = seconds(10), test_pause = seconds(60);
 constexpr int tests_cut_off_max = 2;
 
 // A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
@@ -46,7 +46,7 @@ MqttInput::MqttInput(io::Loop& loop, MqttInputOptions options, SessionNotes& not
       intake_(intake),
       driver_(driver),
       link_(loop, options_.server, session_options(), handlers()),
-      test_timeout_(loop, [this] { judge_test(); }),
+      test_timeout_(loop, [this] { evaluate_test(); }),
       test_again_(loop, [this] { send_test_messages(); }) {
   driver_.add_input(identity_, *this);
 }
@@ -59,7 +59,7 @@ io::SessionLinkHandlers MqttInput::handlers() {
   out.session.subscribed = [this](bool kept) { subscribed(kept); };
   out.session.refused = [this](const mqtt::Refusals& news) {
     refused_ = news.filters.empty() ? "" : "subscriptions: " + news.sentence;
-    judge_test();
+    evaluate_test();
   };
   out.session.published = [this](std::uint64_t ticket, std::uint8_t reason) { published(ticket, reason); };
   out.disconnected = [this](const std::string& why) { ended(why); };
@@ -185,7 +185,7 @@ void MqttInput::send_test_messages() {
   // A server of MQTT 3.1.1 hides a refusal, or disconnects. Some servers of MQTT 5 disconnect too.
   if (session_.version() != mqtt::Version::v5 || tests_cut_off_ >= tests_cut_off_max) {
     LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
-    return judge_test();
+    return evaluate_test();
   }
   for (const std::string& filter : filters_) {
     std::string topic = test_topic(filter);
@@ -193,9 +193,9 @@ void MqttInput::send_test_messages() {
     if (const auto ticket = session_.publish(topic, as_bytes(options_.server.client_id)))
       tests_.emplace(std::move(topic), *ticket);
   }
-  test_ends_ = io::boottime_now() + test_patience;
+  test_ends_ = io::boottime_now() + test_timeout;
   test_timeout_.wake_at(test_ends_);
-  judge_test();
+  evaluate_test();
 }
 
 void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
@@ -203,7 +203,7 @@ void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
   if (test == tests_.end() || as_text(payload) != options_.server.client_id) return;  // another agent's
   tests_cut_off_ = 0;
   tests_.erase(test);
-  judge_test();
+  evaluate_test();
 }
 
 // Who may not write there cannot find out.
@@ -215,16 +215,16 @@ void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
     refused_confirmation_ =
         refused ? fmt::format("{} refuses the confirmations for devices ({})", address_, mqtt::refusal_text(reason))
                 : "";
-    return judge_test();
+    return evaluate_test();
   }
   if (!refused) return;
   LOG(info, "input {}: cannot check whether {} delivers what is subscribed to: it lets nobody write to {}", name_,
       address_, test->first);
   tests_.erase(test);
-  judge_test();
+  evaluate_test();
 }
 
-void MqttInput::judge_test() {
+void MqttInput::evaluate_test() {
   if (!session_.ready()) return;
   const bool late = io::boottime_now() >= test_ends_;
   if (!tests_.empty() && !late) return;
@@ -246,9 +246,9 @@ void MqttInput::ended(const std::string& why) {
   say(why);
 }
 
-void MqttInput::say(const std::string& trouble) {
-  if (trouble != trouble_ && !trouble.empty()) LOG(warning, "input {}: {}", name_, trouble);
-  trouble_ = trouble;
+void MqttInput::say(const std::string& problem) {
+  if (problem != problem_ && !problem.empty()) LOG(warning, "input {}: {}", name_, problem);
+  problem_ = problem;
 }
 
 // A confirmation that finds no way is given again when the device repeats itself.

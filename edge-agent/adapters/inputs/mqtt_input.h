@@ -38,7 +38,7 @@ class MqttInput : public Inlet {
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
   void resume() override;
 
-  const std::string& trouble() const { return trouble_; }
+  const std::string& problem() const { return problem_; }
   // Messages that the server dropped since its queue for some client was full: it does not say for which.
   const Counter& dropped() const { return dropped_; }
   const Counter& sessions_lost() const { return sessions_lost_; }  // that the server did not keep
@@ -54,9 +54,9 @@ class MqttInput : public Inlet {
   void send_test_messages();
   void test_message_came(std::string_view topic, Bytes payload);
   void published(std::uint64_t ticket, std::uint8_t reason);
-  void judge_test();
+  void evaluate_test();
   void ended(const std::string& why);
-  void say(const std::string& trouble);
+  void say(const std::string& problem);
 
   const MqttInputOptions options_;
   std::vector<std::string> filters_;
@@ -77,7 +77,7 @@ class MqttInput : public Inlet {
   Instant test_ends_ = never;
   int tests_cut_off_ = 0;                      // connections in a row that ended during a test
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
-  std::string trouble_ = "not connected yet", refused_, refused_confirmation_;
+  std::string problem_ = "not connected yet", refused_, refused_confirmation_;
   Counter dropped_, sessions_lost_;
 };
 

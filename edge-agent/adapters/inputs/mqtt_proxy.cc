@@ -366,8 +366,8 @@ void MqttProxy::fault(const Connection& c, std::string_view what) {
 void MqttProxy::tend() {
   const Instant now = io::boottime_now();
   if (unreachable_) probe_server();
-  if (tls_) tls_trouble_ = tls_->reload();
-  say(server_trouble_);
+  if (tls_) tls_problem_ = tls_->reload();
+  say(server_problem_);
   for (const std::uint64_t number : held_) mark(number);  // a slow log may have become a full one
   store_.save_at_times(now);
   tender_.wake_at(now + proxy_tend_period);
@@ -384,13 +384,13 @@ void MqttProxy::probe_server() {
   });
 }
 
-void MqttProxy::say(const std::string& server_trouble) {
-  server_trouble_ = server_trouble;
-  const std::string& now = server_trouble_.empty() ? tls_trouble_ : server_trouble_;
-  if (now != trouble_ && !now.empty())
+void MqttProxy::say(const std::string& server_problem) {
+  server_problem_ = server_problem;
+  const std::string& now = server_problem_.empty() ? tls_problem_ : server_problem_;
+  if (now != problem_ && !now.empty())
     LOG(warning, "input {}: {}; {}", name_, now,
-        server_trouble_.empty() ? "the previous files stay in use" : "devices wait");
-  trouble_ = now;
+        server_problem_.empty() ? "the previous files stay in use" : "devices wait");
+  problem_ = now;
 }
 
 }  // namespace edgelog::agent

@@ -48,7 +48,7 @@ class MqttProxy : public Inlet {
   void confirm(std::string_view device, std::string_view incarnation, std::int64_t through) override;
   void resume() override;
 
-  const std::string& trouble() const { return trouble_; }
+  const std::string& problem() const { return problem_; }
   const MqttProxyCounts& counts() const { return counts_; }
 
  private:
@@ -70,7 +70,7 @@ class MqttProxy : public Inlet {
   void fault(const Connection& c, std::string_view what);
   void tend();
   void probe_server();
-  void say(const std::string& server_trouble);
+  void say(const std::string& server_problem);
 
   io::Loop& loop_;
   const MqttProxyOptions options_;
@@ -91,7 +91,7 @@ class MqttProxy : public Inlet {
   std::size_t input_bytes_ = 0;  // of all sessions
   MqttProxyCounts counts_;
   log::RateLimit complaints_{5, seconds(10)};
-  std::string trouble_, server_trouble_, tls_trouble_;
+  std::string problem_, server_problem_, tls_problem_;
   bool stopping_ = false, probing_ = false, unreachable_ = false, server_spoke_5_ = false;
   bool warned_of_version_ = false, warned_of_stranger_ = false;
 };

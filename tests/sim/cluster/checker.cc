@@ -146,7 +146,7 @@ const Checker::Batch* Checker::batch_holding(const PartitionId& partition, Offse
   return holds ? &std::prev(after)->second : nullptr;
 }
 
-void Checker::judge_acknowledged() {
+void Checker::check_acknowledged() {
   for (const auto& [at, crc] : acknowledged_) {
     const Log& log = logs_[at.first];
     if (log.compacted) continue;

@@ -101,7 +101,7 @@ class Checker {
   const Batch* batch_holding(const PartitionId& partition, Offset offset) const;  // null: none is committed there
   // The partition as producers see it: their sequences without a hole or a repeat.
   void judge_order();
-  void judge_acknowledged();
+  void check_acknowledged();
   // Nothing where all replicas hold what is committed, and no more.
   std::string difference(const std::vector<std::unique_ptr<Node>>& nodes,
                          const std::function<std::size_t(const PartitionId&)>& replicas) const;

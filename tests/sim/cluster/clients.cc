@@ -66,7 +66,7 @@ void World::make_topic(const std::string& name, int partitions, std::vector<Conf
   wire::CreateTopicsRequest request;
   request.topics.push_back(
       {name, partitions, name == events_topic ? replicas_ : std::int16_t{3}, {}, std::move(configs)});
-  admin_->call<wire::CreateTopicsResponse>(some_broker(), request, 7, patience,
+  admin_->call<wire::CreateTopicsResponse>(some_broker(), request, 7, client_timeout,
                                            [this, name](const wire::CreateTopicsResponse* response) {
                                              administering_ = false;
                                              if (response == nullptr) return;
@@ -82,7 +82,7 @@ void World::find_topic(const std::string& name) {
   administering_ = true;
   wire::MetadataRequest request;
   request.topics.emplace().push_back({{}, name});
-  admin_->call<wire::MetadataResponse>(some_broker(), request, 12, patience,
+  admin_->call<wire::MetadataResponse>(some_broker(), request, 12, client_timeout,
                                        [this, name](const wire::MetadataResponse* response) {
                                          administering_ = false;
                                          if (response == nullptr) return;
@@ -96,7 +96,7 @@ void World::look_at_topics(int broker) {
   administering_ = true;
   wire::MetadataRequest request;
   admin_->call<wire::MetadataResponse>(
-      broker, request, 12, patience,
+      broker, request, 12, client_timeout,
       [this, broker, known = topics_, settled = settled_](const wire::MetadataResponse* response) {
         administering_ = false;
         if (response == nullptr || !settled) return;
@@ -118,7 +118,7 @@ void World::produce(Producer& producer) {
   if (producer.id == no_producer) {
     producer.asking = true;
     return producer.caller->call<wire::InitProducerIdResponse>(
-        some_broker(), wire::InitProducerIdRequest(), 4, patience,
+        some_broker(), wire::InitProducerIdRequest(), 4, client_timeout,
         [&producer](const wire::InitProducerIdResponse* response) {
           producer.asking = false;
           if (response != nullptr && response->error_code == ErrorCode::none) producer.id = response->producer_id;
@@ -163,7 +163,7 @@ void World::ask_for_leader(Producer& producer, Lane& lane) {
   wire::MetadataRequest request;
   request.topics.emplace().push_back({{}, lane.topic});
   producer.caller->call<wire::MetadataResponse>(
-      some_broker(), request, 9, patience, [&lane](const wire::MetadataResponse* response) {
+      some_broker(), request, 9, client_timeout, [&lane](const wire::MetadataResponse* response) {
         lane.asking = false;
         if (response == nullptr || response->topics.at(0).error_code != ErrorCode::none) return;
         for (const auto& each : response->topics.at(0).partitions)
@@ -181,7 +181,7 @@ void World::send(Producer& producer, Lane& lane, Lane::Batch& batch) {
   topic.name = lane.topic;
   topic.partitions.push_back({lane.partition, Bytes(batch.bytes)});
   producer.caller->call<wire::ProduceResponse>(
-      lane.leader, request, 9, patience,
+      lane.leader, request, 9, client_timeout,
       [this, &producer, &lane, crc = batch.crc](const wire::ProduceResponse* response) {
         answered(producer, lane, crc, response);
       });

@@ -10,7 +10,7 @@ namespace edgelog::sim::cluster {
 
 namespace {
 constexpr const char* consumer_group_id = "consumers";
-constexpr Duration heartbeat_patience = seconds(2), reading_lease = seconds(5);  // a session has 6 s
+constexpr Duration heartbeat_timeout = seconds(2), reading_lease = seconds(5);  // a session has 6 s
 }  // namespace
 
 ConsumerGroup::ConsumerGroup(ClientWorld world, const std::map<std::string, Uuid>& topics, const bool& restored)
@@ -36,7 +36,7 @@ void ConsumerGroup::act(Member& member) {
   if (!calm_ && world_.random.chance(1, 25) && change(member)) return;
   if (world_.random.chance(2, 3)) follow(member);  // otherwise it is still busy with its records
   member.caller->call<Response>(
-      member.broker, next_heartbeat(member), 1, heartbeat_patience,
+      member.broker, next_heartbeat(member), 1, heartbeat_timeout,
       [this, &member, sent = world_.events.now()](const Response* response) { answered(member, sent, response); });
 }
 
@@ -50,7 +50,7 @@ bool ConsumerGroup::change(Member& member) {
   if (what > 3) {
     const wire::ConsumerGroupHeartbeatRequest leave{consumer_group_id, member.id(), member.instance ? -2 : -1,
                                                     member.instance};
-    member.caller->call<Response>(member.broker, leave, 1, heartbeat_patience, [](const Response*) {});
+    member.caller->call<Response>(member.broker, leave, 1, heartbeat_timeout, [](const Response*) {});
   }
   world_.say(fmt::format("{} {}", member.id(), what > 3 ? "leaves" : "dies"));
   drop_all(member);
@@ -136,7 +136,7 @@ void ConsumerGroup::commit_as_zombie(int broker, const Place& place, const Claim
   request.generation_id = claim.epoch;
   request.topics.push_back({topic->first, {{place.second, Offset{0}}}});
   zombie_.call<wire::OffsetCommitResponse>(
-      broker, request, 9, heartbeat_patience, [this, claim](const wire::OffsetCommitResponse* response) {
+      broker, request, 9, heartbeat_timeout, [this, claim](const wire::OffsetCommitResponse* response) {
         if (response == nullptr) return;
         world_.checker.expect(response->topics.at(0).partitions.at(0).error_code != wire::ErrorCode::none,
                               Check::fenced,

@@ -17,7 +17,7 @@ void World::delete_records() {
   wire::DeleteRecordsRequest request;
   request.topics.push_back({events_topic, {{index, to}}});
   mover_->call<wire::DeleteRecordsResponse>(
-      some_broker(), request, 2, patience,
+      some_broker(), request, 2, client_timeout,
       [this, id = topic->second, index, to](const wire::DeleteRecordsResponse* response) {
         if (response == nullptr || response->topics.at(0).partitions.at(0).error_code != wire::ErrorCode::none) return;
         fault(Fault::deletion);

@@ -38,9 +38,9 @@ void World::restart_later(Node& node) {
   });
 }
 
-void World::trouble() {
+void World::problem() {
   if (!faulty_) return;
-  events_.after(between(20, chance(1, 3) ? 4'000 : 700), [this] { trouble(); });
+  events_.after(between(20, chance(1, 3) ? 4'000 : 700), [this] { problem(); });
   if (chance(1, 10)) quiet_until_ = events_.now() + between(100, 5'000);
   Node& node = *nodes_[random_.below(nodes_.size())];
   const auto kind = static_cast<Fault>(random_.below(fault_names.size()));

@@ -33,7 +33,7 @@ void World::commit(Committer& committer) {
   topic.name = events_topic;
   topic.partitions.push_back({PartitionIndex{0}, Offset{++committer.next}, LeaderEpoch{-1}, -1, ""});
   committer.caller->call<wire::OffsetCommitResponse>(
-      committer.coordinator, request, 7, patience,
+      committer.coordinator, request, 7, client_timeout,
       [this, &committer, offset = committer.next](const wire::OffsetCommitResponse* response) {
         committer.asking = false;
         const ErrorCode error =
@@ -52,7 +52,7 @@ void World::find_coordinator(Committer& committer) {
   wire::FindCoordinatorRequest request;
   request.key = committer.group;
   committer.caller->call<wire::FindCoordinatorResponse>(
-      some_broker(), request, 3, patience, [this, &committer](const wire::FindCoordinatorResponse* response) {
+      some_broker(), request, 3, client_timeout, [this, &committer](const wire::FindCoordinatorResponse* response) {
         committer.asking = false;
         if (response == nullptr) return;
         say("{} is told of its coordinator: broker {}, error {}", committer.group, response->node_id.value(),
@@ -66,7 +66,7 @@ void World::read_offset(Committer& committer) {
   request.group_id = committer.group;
   request.topics.emplace().push_back({events_topic, {PartitionIndex{0}}});
   committer.caller->call<wire::OffsetFetchResponse>(
-      committer.coordinator, request, 7, patience,
+      committer.coordinator, request, 7, client_timeout,
       [this, &committer, least = committer.least](const wire::OffsetFetchResponse* response) {
         committer.asking = false;
         if (response == nullptr || response->error_code != ErrorCode::none) {

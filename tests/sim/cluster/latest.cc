@@ -39,7 +39,7 @@ Buffer World::next_latest(Producer& producer, Lane& lane) {
   return builder.finish(how, compressor);
 }
 
-void World::judge_latest(Node& node) {
+void World::check_latest(Node& node) {
   const auto topic = topics_.find(latest_topic);
   if (topic == topics_.end() || node.shard().store().find({topic->second, PartitionIndex{0}}) == nullptr) return;
   edgelog::broker::Partition& partition = *node.shard().store().find({topic->second, PartitionIndex{0}});

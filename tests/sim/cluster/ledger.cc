@@ -38,7 +38,7 @@ Offset Ledger::read(Bytes batches, const Aborted& aborted, Offset from, Visible&
   return from;
 }
 
-void Ledger::judge_complete(const Visible& visible) {
+void Ledger::check_complete(const Visible& visible) {
   std::set<Number> numbers;
   for (const auto& each : visible)
     checker_.expect(numbers.insert(each.second).second, Check::once,
@@ -46,7 +46,7 @@ void Ledger::judge_complete(const Visible& visible) {
   for (const auto& [number, entry] : entries_) observed(number, numbers.contains(number), "a whole partition");
 }
 
-void Ledger::judge_replica(edgelog::broker::Partition& partition, const Visible* consumed) {
+void Ledger::check_replica(edgelog::broker::Partition& partition, const Visible* consumed) {
   Visible visible;
   for (Offset from = partition.local_start(); from < partition.last_stable();) {
     const auto part = partition.read(from, 1 << 20, true, partition.last_stable());

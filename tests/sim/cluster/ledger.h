@@ -35,9 +35,9 @@ class Ledger {
   // Filters a response as Kafka's consumer does. Returns the offset to fetch next.
   Offset read(Bytes batches, const Aborted& aborted, Offset from, Visible& into);
   // All that a consumer has read from an uncompacted place.
-  void judge_complete(const Visible& visible);
+  void check_complete(const Visible& visible);
   // A healed replica must show what the consumer saw, or the last committed value of each key.
-  void judge_replica(edgelog::broker::Partition& partition, const Visible* consumed);
+  void check_replica(edgelog::broker::Partition& partition, const Visible* consumed);
 
  private:
   struct Entry {

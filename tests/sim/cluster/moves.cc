@@ -34,7 +34,8 @@ void World::reassign(Topics topics, const std::function<void()>& done) {
   wire::AlterPartitionReassignmentsRequest request;
   request.topics = std::move(topics);
   mover_->call<wire::AlterPartitionReassignmentsResponse>(
-      some_broker(), request, 1, patience, [this, done](const wire::AlterPartitionReassignmentsResponse* response) {
+      some_broker(), request, 1, client_timeout,
+      [this, done](const wire::AlterPartitionReassignmentsResponse* response) {
         if (response == nullptr || response->error_code != ErrorCode::none) return;
         for (const auto& topic : response->responses) {
           for (const auto& each : topic.partitions) {
@@ -58,20 +59,20 @@ void World::move_back() {
     for (int index = 0; index < partitions; ++index) topic.partitions.push_back({PartitionIndex{index}, all});
   }
   bool taken = false, over = false;
-  pass(patience);  // earlier requests are on their way
+  pass(client_timeout);  // earlier requests are on their way
   for (int tries = 0; !taken && tries < 10; ++tries) {
     reassign(topics, [&] { taken = true; });
     pass_until(seconds(4), [&] { return taken; });
   }
   for (int tries = 0; !over && tries < 50; ++tries) {
     mover_->call<wire::ListPartitionReassignmentsResponse>(
-        some_broker(), wire::ListPartitionReassignmentsRequest(), 0, patience,
+        some_broker(), wire::ListPartitionReassignmentsRequest(), 0, client_timeout,
         [&](const wire::ListPartitionReassignmentsResponse* response) {
           over = response != nullptr && response->error_code == ErrorCode::none && response->topics.empty();
         });
     pass(milliseconds(200));
   }
-  pass(patience);  // and their answers
+  pass(client_timeout);  // and their answers
   checker_.expect(taken && over, Check::progress, [] { return "partitions do not move back"; });
 }
 

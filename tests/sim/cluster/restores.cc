@@ -25,7 +25,7 @@ enum RestoreFault : unsigned char { copies_put_back, same_copies_again, killed_i
 enum RestoreCheck : unsigned char { epochs_rise, fork_is_told, offsets_within, readers_move };
 
 // Counts the checks and keeps the first failure.
-struct RestoreJudge {
+struct RestoreChecker {
   SeedResult result{{}, {}, std::vector<std::uint64_t>(5), std::vector<std::uint64_t>(4)};
 
   void expect(bool holds, RestoreCheck check, const std::string& otherwise) {
@@ -37,10 +37,14 @@ struct RestoreJudge {
 
 class RestoredCluster {
  public:
-  RestoredCluster(std::uint64_t seed, Trace& trace, RestoreJudge& judge)
-      : random_(seed), net_(events_, random_, static_cast<int>(random_.between(3, 5))), trace_(trace), judge_(judge) {
+  RestoredCluster(std::uint64_t seed, Trace& trace, RestoreChecker& check_outcome)
+      : random_(seed),
+        net_(events_, random_, static_cast<int>(random_.between(3, 5))),
+        trace_(trace),
+        restore_checker_(check_outcome) {
     net_.start(outside);
-    const Node::Told told{[](Node&) {}, [](Node&) {}, [this](const std::string& why) { judge_.result.failure = why; },
+    const Node::Told told{[](Node&) {}, [](Node&) {},
+                          [this](const std::string& why) { restore_checker_.result.failure = why; },
                           [this](const std::string& line) { say(line); }};
     for (int each = 0; each < net_.size(); ++each)
       nodes_.push_back(std::make_unique<Node>(each, events_, net_, random_, told));
@@ -63,8 +67,9 @@ class RestoredCluster {
       node->start();
       settle();
     }
-    for (std::int64_t round = 0, rounds = random_.between(1, 3); round < rounds && !judge_.failed(); ++round) {
-      ++judge_.result.faults[round == 0 ? copies_put_back : same_copies_again];
+    for (std::int64_t round = 0, rounds = random_.between(1, 3); round < rounds && !restore_checker_.failed();
+         ++round) {
+      ++restore_checker_.result.faults[round == 0 ? copies_put_back : same_copies_again];
       work();
       restore();
     }
@@ -90,8 +95,8 @@ class RestoredCluster {
   void reconnect() { callers_.push_back(std::make_unique<Caller>(events_, net_, random_)); }
   void settle() {
     pass(seconds(3));
-    const auto troubled = [](const auto& node) { return !node->running() || !node->cluster().trouble().empty(); };
-    for (int i = 0; i < 120 && std::ranges::any_of(nodes_, troubled); ++i) pass(milliseconds(500));
+    const auto has_problem = [](const auto& node) { return !node->running() || !node->cluster().problem().empty(); };
+    for (int i = 0; i < 120 && std::ranges::any_of(nodes_, has_problem); ++i) pass(milliseconds(500));
     reconnect();
   }
 
@@ -100,7 +105,7 @@ class RestoredCluster {
   void ask(const std::function<int()>& broker, const Request& request, wire::Version version,
            const std::function<ErrorCode(const Response&)>& take) {
     ErrorCode last = ErrorCode::network_exception;
-    for (int attempt = 0; attempt < 300 && !judge_.failed(); ++attempt) {
+    for (int attempt = 0; attempt < 300 && !restore_checker_.failed(); ++attempt) {
       std::optional<ErrorCode> answer;
       callers_.back()->call<Response>(broker(), request, version, seconds(5), [&](const Response* response) {
         answer = response != nullptr ? take(*response) : ErrorCode::network_exception;
@@ -110,8 +115,9 @@ class RestoredCluster {
       if (last == ErrorCode::none) return;
       pass(milliseconds(100));
     }
-    if (!judge_.failed())
-      judge_.result.failure = fmt::format("{} keeps failing with {}", Request::api.name, wire::error_name(last));
+    if (!restore_checker_.failed())
+      restore_checker_.result.failure =
+          fmt::format("{} keeps failing with {}", Request::api.name, wire::error_name(last));
   }
   std::function<int()> any_broker() {
     return [this] { return static_cast<int>(random_.below(nodes_.size())); };
@@ -134,7 +140,7 @@ class RestoredCluster {
       for (const auto& node : nodes_)
         if (node->running() && node->cluster().leading({topic_id_, PartitionIndex{index}}) == Leading::yes)
           return node->machine();
-    if (!judge_.failed()) judge_.result.failure = fmt::format("partition {} has no leader", index);
+    if (!restore_checker_.failed()) restore_checker_.result.failure = fmt::format("partition {} has no leader", index);
     return 0;
   }
   Position list_offset(std::int32_t index, std::int64_t timestamp, std::int8_t isolation = 0) {
@@ -219,7 +225,7 @@ class RestoredCluster {
       node->start();
     }
     if (random_.chance(1, 3)) {
-      ++judge_.result.faults[killed_in_recovery];
+      ++restore_checker_.result.faults[killed_in_recovery];
       pass(milliseconds(random_.between(0, 1500)));
       Node& node = *nodes_[random_.below(nodes_.size())];
       node.kill(false);
@@ -228,18 +234,19 @@ class RestoredCluster {
     reconnect();
     for (std::int32_t index = 0; index < partitions; ++index) after.at(static_cast<std::size_t>(index)) = end_of(index);
     write_everywhere(100);  // past all that was lost
-    for (std::int32_t index = 0; index < partitions && !judge_.failed(); ++index)
-      judge(index, before.at(static_cast<std::size_t>(index)), after.at(static_cast<std::size_t>(index)));
+    for (std::int32_t index = 0; index < partitions && !restore_checker_.failed(); ++index)
+      check_outcome(index, before.at(static_cast<std::size_t>(index)), after.at(static_cast<std::size_t>(index)));
     await_readers();
   }
 
   // Markers may follow the fork before its end is seen, so `after` is an upper bound.
-  void judge(std::int32_t index, Position before, Position after) {
-    judge_.expect(after.epoch > before.epoch && after.epoch.value() < edgelog::broker::epochs_end, epochs_rise,
-                  fmt::format("partition {}: epoch {} follows {}", index, after.epoch.value(), before.epoch.value()));
+  void check_outcome(std::int32_t index, Position before, Position after) {
+    restore_checker_.expect(
+        after.epoch > before.epoch && after.epoch.value() < edgelog::broker::epochs_end, epochs_rise,
+        fmt::format("partition {}: epoch {} follows {}", index, after.epoch.value(), before.epoch.value()));
     const Offset fork = list_offset(index, wire::went_back_since_epoch + before.epoch.value()).end;
     const auto [first, added] = forks_.try_emplace(index, fork);
-    judge_.expect(
+    restore_checker_.expect(
         fork > Offset{0} && fork <= after.end && after.end - fork <= 2 * net_.size() && fork == first->second,
         fork_is_told,
         fmt::format("partition {}: went back to {}, but ended at {}", index, fork.value(), after.end.value()));
@@ -250,19 +257,19 @@ class RestoredCluster {
       ask<wire::OffsetFetchResponse>(coordinator(group, 0), request, 7, [&](const auto& response) {
         if (response.error_code != ErrorCode::none) return response.error_code;
         const Offset offset = response.topics.at(0).partitions.at(0).committed_offset;
-        judge_.expect(offset > Offset{0} && offset <= fork, offsets_within,
-                      fmt::format("group {} is at {} in partition {}, which went back to {}", group, offset.value(),
-                                  index, fork.value()));
+        restore_checker_.expect(offset > Offset{0} && offset <= fork, offsets_within,
+                                fmt::format("group {} is at {} in partition {}, which went back to {}", group,
+                                            offset.value(), index, fork.value()));
         return ErrorCode::none;
       });
     }
   }
 
   void await_readers() {
-    for (std::int32_t index = 0; index < partitions && !judge_.failed(); ++index) {
+    for (std::int32_t index = 0; index < partitions && !restore_checker_.failed(); ++index) {
       const auto stuck = [&] { return list_offset(index, -1, 1).end < end_of(index).end; };
       for (int i = 0; i < 40 && stuck(); ++i) pass(seconds(3));  // longer than the transactions' timeout
-      judge_.expect(!stuck(), readers_move, fmt::format("partition {}: a transaction stays open", index));
+      restore_checker_.expect(!stuck(), readers_move, fmt::format("partition {}: a transaction stays open", index));
     }
   }
 
@@ -270,7 +277,7 @@ class RestoredCluster {
   Events events_;
   Net net_;
   Trace& trace_;
-  RestoreJudge& judge_;
+  RestoreChecker& restore_checker_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<std::unique_ptr<Caller>> callers_;
   Uuid topic_id_{};
@@ -280,14 +287,14 @@ class RestoredCluster {
 };
 
 // A single broker lives on after its copy is taken, and is taken back to it several times, minutes or weeks later.
-void restore_lone_broker(std::uint64_t seed, RestoreJudge& judge) {
+void restore_lone_broker(std::uint64_t seed, RestoreChecker& check_outcome) {
   Prng random(seed);
   const bool snapshot = random.chance(1, 4);  // the file system shows no sign of a copy
   std::map<std::string, Buffer> copy;
   WallMillis wall{1'700'000'000'000};
   LeaderEpoch highest{-1};
   Offset copied_end;
-  for (int life = 0; life < 4 && !judge.failed(); ++life) {
+  for (int life = 0; life < 4 && !check_outcome.failed(); ++life) {
     testing::StoreWorld world;
     for (const auto& [path, bytes] : copy) {
       for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
@@ -300,13 +307,13 @@ void restore_lone_broker(std::uint64_t seed, RestoreJudge& judge) {
     world.open();
     const auto id = testing::partition_id(1);
     if (life > 0) {
-      ++judge.result.faults[snapshot ? lone_snapshot : lone_copy];
+      ++check_outcome.result.faults[snapshot ? lone_snapshot : lone_copy];
       const auto& restored = *world.store->find(id);
-      judge.expect(restored.leader_epoch() > highest && restored.leader_epoch().value() < edgelog::broker::epochs_end,
-                   epochs_rise,
-                   fmt::format("alone: epoch {} follows {}", restored.leader_epoch().value(), highest.value()));
-      judge.expect(edgelog::broker::went_back_to(restored.epochs(), highest, true) == copied_end, fork_is_told,
-                   "alone: the fork is not told");
+      check_outcome.expect(
+          restored.leader_epoch() > highest && restored.leader_epoch().value() < edgelog::broker::epochs_end,
+          epochs_rise, fmt::format("alone: epoch {} follows {}", restored.leader_epoch().value(), highest.value()));
+      check_outcome.expect(edgelog::broker::went_back_to(restored.epochs(), highest, true) == copied_end, fork_is_told,
+                           "alone: the fork is not told");
     } else {
       world.append(world.create(1), {.records = 5});
       world.commit();
@@ -328,10 +335,10 @@ void restore_lone_broker(std::uint64_t seed, RestoreJudge& judge) {
 }
 
 SeedResult run_restores(std::uint64_t seed, Trace& trace) {
-  RestoreJudge judge;
-  restore_lone_broker(seed, judge);
-  if (!judge.failed()) judge.result.simulated = RestoredCluster(seed, trace, judge).run();
-  return judge.result;
+  RestoreChecker check_outcome;
+  restore_lone_broker(seed, check_outcome);
+  if (!check_outcome.failed()) check_outcome.result.simulated = RestoredCluster(seed, trace, check_outcome).run();
+  return check_outcome.result;
 }
 
 }  // namespace

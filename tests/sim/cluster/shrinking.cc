@@ -60,7 +60,7 @@ void World::shrink() {
       request, 1, [](const auto& response) { return response.topics.at(0).error_code == wire::ErrorCode::none; });
   checker_.expect(begun, Check::removed, [] { return "the request is refused"; });
   faulty_ = true;
-  trouble();
+  problem();
   std::ignore = pass_until(between(100, 6'000), [this] {
     check_voters();
     return false;
@@ -74,7 +74,7 @@ void World::shrink() {
   ending_ = true;
   checker_.expect(pass_until(seconds(20), [this] { return drained(); }), Check::removed,
                   [] { return "the others take no writes without them"; });
-  checker_.judge_acknowledged();
+  checker_.check_acknowledged();
   checker_.judge_order();
 }
 

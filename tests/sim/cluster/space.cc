@@ -34,7 +34,7 @@ std::vector<Node*> World::fill_topic() {
   });
   pass(seconds(1));
   find_topic(filler_topic);
-  if (!pass_until(patience, [this] { return topics_.contains(filler_topic); })) return {};
+  if (!pass_until(client_timeout, [this] { return topics_.contains(filler_topic); })) return {};
   const PartitionId id{topics_.at(filler_topic), PartitionIndex{0}};
   std::vector<Node*> keepers;
   for (const auto& node : nodes_)

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/backup.h"
 #include "cloud-broker/tier/keys.h"
 
@@ -71,7 +71,7 @@ void TierChecker::take_commit(const PartitionId& partition, const Tier& tier) {
     checker_.expect(follows, Check::covered, [&] { return where() + ": a gap before " + object.key; });
     reached = object.end;
     if (!seen.named.contains(object.key) && bucket_.objects.contains(object.key))
-      judge_object(partition, object, tier.whole);
+      check_object(partition, object, tier.whole);
   }
   for (const std::string& key : named)
     checker_.expect(bucket_.objects.contains(key), Check::named, [&] { return where() + ": it lacks " + key; });
@@ -94,20 +94,20 @@ std::vector<tier::Entry> TierChecker::objects_of(const std::string& key, std::se
   return objects;
 }
 
-void TierChecker::judge_object(const PartitionId& partition, const tier::Entry& object, bool whole) {
+void TierChecker::check_object(const PartitionId& partition, const tier::Entry& object, bool whole) {
   const auto reader = tier::ObjectReader::open(object, bucket_.objects.at(object.key));
   if (!checker_.expect(static_cast<bool>(reader), Check::cold, [&] { return reader.error().what; })) return;
   Offset reached = object.base;
   for (std::size_t block = 0; block < reader->blocks(); ++block) {
     const auto run = reader->run(block);
     if (!checker_.expect(static_cast<bool>(run), Check::cold, [&] { return run.error().what; })) return;
-    if (!whole) reached = judge_batches(partition, reached, run->batches);
+    if (!whole) reached = check_batches(partition, reached, run->batches);
   }
   checker_.expect(whole || reached == object.end, Check::covered, [&] { return object.key + " lacks batches"; });
 }
 
 // Gives the offset after them.
-Offset TierChecker::judge_batches(const PartitionId& partition, Offset from, Bytes batches) {
+Offset TierChecker::check_batches(const PartitionId& partition, Offset from, Bytes batches) {
   while (const auto bytes = record::next_batch(batches)) {
     const record::BatchHeader header = *record::parse_header(*bytes);
     const Checker::Batch* const due = checker_.batch_holding(partition, from);
@@ -128,7 +128,7 @@ void TierChecker::fetched(const PartitionId& partition, Offset from, const Fetch
                   [&] { return fmt::format("{}: a consumer at {} is reset", folder_text(partition), from.value()); });
   // The checker reads a log only between turns, so the consumer of a busy broker can be ahead of it.
   if (answer.error_code == wire::ErrorCode::none && answer.records)
-    judge_batches(partition, from, tier::batches_between(*answer.records, Offset{0}, checker_.committed(partition)));
+    check_batches(partition, from, tier::batches_between(*answer.records, Offset{0}, checker_.committed(partition)));
 }
 
 void TierChecker::found_by_time(const PartitionId& partition, std::int64_t timestamp, Offset found) {
@@ -154,8 +154,8 @@ void TierChecker::read_newest_backups() {
     for (each = bucket_.objects.lower_bound(prefix); each != bucket_.objects.end() && each->first.starts_with(prefix);
          ++each)
       keys.push_back(each->first);
-    const tier::BackupShelf shelf = tier::read_shelf(generation, keys);
-    if (!shelf.backups.empty() && shelf.successors.empty()) newest.insert(shelf.backups.back());
+    const tier::BackupListing backups = tier::parse_backup_listing(generation, keys);
+    if (!backups.backups.empty() && backups.successors.empty()) newest.insert(backups.backups.back());
     each = bucket_.objects.lower_bound(generation + "/~");
   }
   if (std::exchange(backups_, newest) == newest) return;

@@ -40,8 +40,8 @@ class TierChecker {
   void watch_replica(Node& node, edgelog::broker::Partition& partition);
   void take_commit(const PartitionId& partition, const edgelog::broker::Tier& tier);
   std::vector<tier::Entry> objects_of(const std::string& manifest, std::set<std::string>& named);
-  void judge_object(const PartitionId& partition, const tier::Entry& object, bool whole);
-  Offset judge_batches(const PartitionId& partition, Offset from, Bytes batches);
+  void check_object(const PartitionId& partition, const tier::Entry& object, bool whole);
+  Offset check_batches(const PartitionId& partition, Offset from, Bytes batches);
   void removing(const std::string& key);
   void read_newest_backups();
   std::string unfinished(Node& node, edgelog::broker::Partition& partition);

@@ -1,6 +1,6 @@
 #include "tests/sim/cluster/tiering.h"
 
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "tests/sim/cluster/world.h"
 
 namespace edgelog::sim::cluster {
@@ -20,7 +20,7 @@ tier::Settings draw_tier_settings(Prng& random) {
   settings.cache_bytes = size(20'000, 300'000);
   settings.page_entries = size(2, 8);
   settings.merge_period = seconds(random.between(2, 8));
-  settings.read_patience = seconds(2);
+  settings.read_timeout = seconds(2);
   settings.retry_pause_max = milliseconds(640);
   settings.sweep_interval = seconds(4);
   settings.scrub_period = seconds(60);
@@ -84,7 +84,7 @@ void Tiering::fetch() {
   wanted.partition = partition_.index;
   wanted.fetch_offset = next_;
   wanted.partition_max_bytes = static_cast<std::int32_t>(world_.random.between(1, 20'000));
-  caller_.call<wire::FetchResponse>(leader_, request, 11, patience, [this](const wire::FetchResponse* response) {
+  caller_.call<wire::FetchResponse>(leader_, request, 11, client_timeout, [this](const wire::FetchResponse* response) {
     world_.events.after(milliseconds(world_.random.between(1, 40)),
                         [this] { world_.random.chance(1, 8) ? search() : fetch(); });
     const auto* const answer = response != nullptr ? &response->topics.at(0).partitions.at(0) : nullptr;
@@ -112,7 +112,7 @@ void Tiering::search() {
   auto& wanted = request.topics.back().partitions.emplace_back();
   wanted.partition_index = partition_.index;
   wanted.timestamp = timestamp;
-  caller_.call<wire::ListOffsetsResponse>(leader_, request, 7, patience, [this, timestamp](const auto* response) {
+  caller_.call<wire::ListOffsetsResponse>(leader_, request, 7, client_timeout, [this, timestamp](const auto* response) {
     world_.events.after(milliseconds(1), [this] { fetch(); });
     if (response == nullptr) return;
     const auto& answer = response->topics.at(0).partitions.at(0);
@@ -133,7 +133,7 @@ void World::end_tiering() {
   const auto unfinished = [&] {
     // An old disk makes the epochs leap as a restore does. If all other brokers have restarted too, none is a witness.
     for (const auto& node : nodes_)
-      if (old_disk_ && node->running() && node->shard().tier().trouble_text().find("--take-over") != std::string::npos)
+      if (old_disk_ && node->running() && node->shard().tier().problem_text().find("--take-over") != std::string::npos)
         node->shard().tier().take_over([](wire::ErrorCode, const std::string&) {});
     return tiers.unfinished(nodes_);
   };

@@ -20,7 +20,8 @@ void TransactionClients::create_topics() {
                                    {"segment.bytes", std::to_string(world_.random.between(200, 1'000))},
                                    {"min.cleanable.dirty.ratio", "0.01"},
                                    {"delete.retention.ms", "0"}};
-  caller_.call<wire::CreateTopicsResponse>(some_broker(), request, 7, patience, [this](const auto*) { find_topics(); });
+  caller_.call<wire::CreateTopicsResponse>(some_broker(), request, 7, client_timeout,
+                                           [this](const auto*) { find_topics(); });
 }
 
 void TransactionClients::find_topics() {
@@ -35,7 +36,7 @@ void TransactionClients::find_topics() {
       transactors_.push_back(std::make_unique<Transactor>(world_, ledger_, id));
     for (std::size_t place = 0; place < consumers_.size(); ++place) consume(place);
   };
-  caller_.call<wire::MetadataResponse>(some_broker(), request, 12, patience, found);
+  caller_.call<wire::MetadataResponse>(some_broker(), request, 12, client_timeout, found);
 }
 
 void TransactionClients::consume(std::size_t place) {
@@ -61,7 +62,7 @@ void TransactionClients::consume(std::size_t place) {
     else
       consumer.leader = (consumer.leader + 1) % world_.net.size();
   };
-  caller_.call<wire::FetchResponse>(consumer.leader, request, 11, patience, answered);
+  caller_.call<wire::FetchResponse>(consumer.leader, request, 11, client_timeout, answered);
 }
 
 void TransactionClients::consumed(std::size_t place, const wire::FetchResponse::Topic::Partition& answer) {
@@ -83,7 +84,7 @@ void TransactionClients::trim() {
   world_.checker.deleting({topics_.at(place.topic), place.index}, std::min(consumer.next, checked));
   wire::DeleteRecordsRequest request;
   request.topics.push_back({place.topic, {{place.index, std::min(consumer.next, checked)}}});
-  caller_.call<wire::DeleteRecordsResponse>(consumer.leader, request, 2, patience, [](const auto*) {});
+  caller_.call<wire::DeleteRecordsResponse>(consumer.leader, request, 2, client_timeout, [](const auto*) {});
 }
 
 std::uint64_t TransactionClients::commits() const {
@@ -119,12 +120,12 @@ std::string TransactionClients::unfinished(Nodes nodes) const {
   return {};
 }
 
-void TransactionClients::judge(Nodes nodes) {
+void TransactionClients::check_outcome(Nodes nodes) {
   for (std::size_t place = 0; place < consumers_.size(); ++place) {
     const Ledger::Visible* const whole = place != compacted_place ? &consumers_[place].visible : nullptr;
-    if (whole != nullptr) ledger_.judge_complete(*whole);
+    if (whole != nullptr) ledger_.check_complete(*whole);
     for (const auto& node : nodes)
-      if (auto* const partition = replica(*node, place)) ledger_.judge_replica(*partition, whole);
+      if (auto* const partition = replica(*node, place)) ledger_.check_replica(*partition, whole);
   }
 }
 

@@ -21,7 +21,7 @@ class TransactionClients {
   void stop();
   // Empty once no replica has an open transaction and the consumers have read everything.
   std::string unfinished(Nodes nodes) const;
-  void judge(Nodes nodes);
+  void check_outcome(Nodes nodes);
 
  private:
   struct Consumer {

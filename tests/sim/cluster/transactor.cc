@@ -35,7 +35,7 @@ void Transactor::act_soon(std::int64_t most_ms) {
 
 template <class Response, class Request, class Then>
 void Transactor::ask(int& broker, const Request& request, wire::Version version, Then then) {
-  caller_.call<Response>(broker, request, version, patience, [this, &broker, then](const Response* response) {
+  caller_.call<Response>(broker, request, version, client_timeout, [this, &broker, then](const Response* response) {
     const ErrorCode error = first_error(response);
     world_.say(fmt::format("{}, epoch {}, transaction {}: {} at broker {}: error {}", id_, epoch_.value(), number_,
                            Request::api.name, broker + 1, code(error)));
@@ -145,7 +145,7 @@ void Transactor::write() {
     wire::ProduceRequest request = next_write();
     const auto send = [this, request, batch = batch_, leader = leaders_[place_]]() mutable {
       request.topics[0].partitions[0].records = Bytes(batch);
-      caller_.call<wire::ProduceResponse>(leader, request, 9, patience, [](const auto*) {});
+      caller_.call<wire::ProduceResponse>(leader, request, 9, client_timeout, [](const auto*) {});
     };
     world_.events.after(microseconds(world_.random.between(0, world_.random.chance(1, 2) ? 500 : 20'000)), send);
     needs_epoch_ = true;

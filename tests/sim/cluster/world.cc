@@ -49,7 +49,7 @@ bool World::pass_until(Duration most, const std::function<bool()>& done) {
 
 bool World::all_vote() const {
   return std::all_of(nodes_.begin(), nodes_.end(), [this](const auto& node) {
-    return node->running() && !node->stopping() && node->cluster().trouble().empty() && !node->cluster().observes() &&
+    return node->running() && !node->stopping() && node->cluster().problem().empty() && !node->cluster().observes() &&
            node->cluster().members().size() == nodes_.size();
   });
 }
@@ -161,9 +161,9 @@ void World::all_three() {
   pass(seconds(1));  // topics are looked at
   // An old copy may lack what was deleted since; no operator puts one back (docs/cluster.md).
   for (auto& node : nodes_)
-    if (!old_disk_) judge_latest(*node);
-  if (transactions_ && checker_.failure.empty()) transactions_->judge(nodes_);
-  checker_.judge_acknowledged();
+    if (!old_disk_) check_latest(*node);
+  if (transactions_ && checker_.failure.empty()) transactions_->check_outcome(nodes_);
+  checker_.check_acknowledged();
   checker_.judge_order();
 }
 
@@ -186,7 +186,7 @@ SeedResult World::run() {
   for (auto& node : nodes_) node->start();
   make_clients();
   pass(between(100, 3'000));
-  trouble();
+  problem();
   pass(between(2'000, chance(1, 8) ? 60'000 : 15'000));
   calm();
   if (checker_.failure.empty()) two_of_three();

@@ -72,7 +72,7 @@ inline constexpr std::array<std::string_view, 25> fault_names{"kill",
                                                               "rot left to the scrub",
                                                               "slow link"};
 
-inline constexpr Duration patience = seconds(3);                                 // of clients, for an answer
+inline constexpr Duration client_timeout = seconds(3);                           // of clients, for an answer
 inline constexpr const char *events_topic = "events", *latest_topic = "latest";  // the second is compacted
 inline constexpr int events_partitions = 4;
 
@@ -133,7 +133,7 @@ class World {
 
   // faults.cc
   void draw_weather();
-  void trouble();
+  void problem();
   void strike(Fault kind, Node& node);
   void lose_power(int brokers_hit);
   void pause(Node& node);
@@ -209,7 +209,7 @@ class World {
   bool insist(const Request& request, wire::Version version, std::function<bool(const Response&)> good) {
     const auto done = std::make_shared<bool>(false);
     for (int tries = 0; tries < 20 && !*done && checker_.failure.empty(); ++tries) {
-      mover_->call<Response>(some_broker(), request, version, patience, [done, good](const Response* response) {
+      mover_->call<Response>(some_broker(), request, version, client_timeout, [done, good](const Response* response) {
         *done = *done || (response != nullptr && good(*response));
       });
       pass_until(seconds(2), [&] { return *done; });
@@ -220,7 +220,7 @@ class World {
   // latest.cc
   void make_latest();
   Buffer next_latest(Producer& producer, Lane& lane);
-  void judge_latest(Node& node);
+  void check_latest(Node& node);
 
   // groups.cc
   void commit(Committer& committer);

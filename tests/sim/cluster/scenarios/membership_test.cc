@@ -28,7 +28,7 @@ TEST_P(Growing, ATopicThatIsCreatedBeforeTheOthersJoinTakesWritesAndGetsItsRepli
   locate();
   const std::size_t replicas = GetParam() == 5 ? 5 : 3;
   EXPECT_EQ(log(first).epochs().back().voters.size(), replicas);
-  for (int each = 0; each < GetParam(); ++each) EXPECT_EQ(cluster.at(each).cluster().trouble(), "");
+  for (int each = 0; each < GetParam(); ++each) EXPECT_EQ(cluster.at(each).cluster().problem(), "");
   first->kill(true);
   cluster.pass(seconds(3));
   write(1);
@@ -47,7 +47,7 @@ TEST_P(Growing, SoDoThoseThatAreCreatedWhileTheyJoin) {
     cluster.pass(milliseconds(20));
   }
   cluster.pass(seconds(20));
-  for (int each = 0; each < GetParam(); ++each) EXPECT_EQ(cluster.at(each).cluster().trouble(), "");
+  for (int each = 0; each < GetParam(); ++each) EXPECT_EQ(cluster.at(each).cluster().problem(), "");
   const auto all = cluster.call<wire::MetadataResponse>(cluster.at(0), wire::MetadataRequest{}, 12).topics;
   EXPECT_GE(all.size(), std::max<std::size_t>(created, 30));
   for (const auto& each : all)
@@ -121,7 +121,7 @@ TEST_F(Shrinking, AnOnlyReplicaMovesAndTheBrokerCanBeReadmitted) {
   EXPECT_EQ(log(leader()).committed(), Offset{3});
   ASSERT_EQ(act(wire::readmit_action, {first}), "");
   EXPECT_EQ(metadata_voters(third), 5U);
-  EXPECT_EQ(first->cluster().trouble(), "");
+  EXPECT_EQ(first->cluster().problem(), "");
 }
 
 }  // namespace

@@ -107,10 +107,10 @@ TEST_F(Mistakes, ACopiedOrLoopbackAddressIsReported) {
   EXPECT_TRUE(complains(first, "both advertise"));
   EXPECT_TRUE(complains(second, "both advertise"));
   restart_advertising("127.0.0.1");
-  EXPECT_EQ(first->cluster().trouble(), "");
+  EXPECT_EQ(first->cluster().problem(), "");
   EXPECT_TRUE(complains(second, "advertises 127.0.0.1"));
   restart_advertising(std::nullopt);
-  EXPECT_EQ(second->cluster().trouble(), "");
+  EXPECT_EQ(second->cluster().problem(), "");
 }
 
 TEST_F(Mistakes, TwoLostDisksWaitForTheOperator) {

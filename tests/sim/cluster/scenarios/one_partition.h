@@ -63,14 +63,14 @@ class OnePartition : public ::testing::Test {
     node->start();
   }
   static ::testing::AssertionResult complains(Node* node, std::string_view about) {
-    const std::string trouble = node->cluster().trouble();
-    return ::testing::AssertionResult(trouble.find(about) != std::string::npos) << trouble;
+    const std::string problem = node->cluster().problem();
+    return ::testing::AssertionResult(problem.find(about) != std::string::npos) << problem;
   }
   // Each of them is ready, votes, and can read so many committed records.
   void expect_whole(std::initializer_list<Node*> nodes, std::int64_t records) {
     cluster.pass(seconds(2));
     for (Node* const node : nodes) {
-      ASSERT_EQ(node->cluster().trouble(), "") << "broker " << node->id().value();
+      ASSERT_EQ(node->cluster().problem(), "") << "broker " << node->id().value();
       EXPECT_FALSE(node->cluster().observes());
       ASSERT_EQ(log(node).committed().value(), records);
       for (std::int64_t at = 0; at < records; ++at)

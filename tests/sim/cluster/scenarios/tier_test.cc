@@ -1,4 +1,4 @@
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/environment.h"
 #include "cloud-broker/tier/keys.h"
 #include "common/record/check.h"
@@ -78,14 +78,14 @@ class Tiered : public OnePartition {
     return found;
   }
   static ::testing::AssertionResult notes(Node* node, std::string_view about) {
-    const std::string text = node->shard().tier().trouble_text();
+    const std::string text = node->shard().tier().problem_text();
     return ::testing::AssertionResult(text.find(about) != std::string::npos) << text;
   }
 
   std::string latest_manifest() { return leader()->shard().tier().history(id)->manifest; }
-  std::string all_troubles() {
+  std::string all_problems() {
     std::string all;
-    for (Node* const node : {first, second, third}) all += node->shard().tier().trouble_text();
+    for (Node* const node : {first, second, third}) all += node->shard().tier().problem_text();
     return all;
   }
 
@@ -164,7 +164,7 @@ TEST_F(Tiered, ADeadBucketCostsNoRecordAndResetsNoConsumer) {
   cluster.bucket().set(BucketFault::dead, 0);
   cluster.pass(seconds(45));
   EXPECT_GE(log(first).local_start(), Offset{30});
-  EXPECT_EQ(first->shard().tier().trouble_text(), "");
+  EXPECT_EQ(first->shard().tier().problem_text(), "");
   expect_readable_from(0);
 }
 
@@ -198,11 +198,11 @@ TEST_F(Tiered, AFailingBackupIsNamedThoughNoUploadWaits) {
   create_tiered();
   cluster.bucket().set(BucketFault::dead, 100);
   cluster.pass(seconds(30));
-  EXPECT_NE(all_troubles().find("not being backed up to the bucket: s3://simulated does not answer"),
+  EXPECT_NE(all_problems().find("not being backed up to the bucket: s3://simulated does not answer"),
             std::string::npos);
   cluster.bucket().set(BucketFault::dead, 0);
   cluster.pass(seconds(30));
-  EXPECT_EQ(all_troubles(), "");
+  EXPECT_EQ(all_problems(), "");
 }
 
 TEST_F(Tiered, TurningItOffAndOnAtOnceLeavesNoGap) {
@@ -262,7 +262,7 @@ TEST_F(Tiered, TheScrubUploadsAgainWhatIsOnDiskAndNamesTheRest) {
   cluster.pass(seconds(120));
   EXPECT_EQ(first->shard().tier().metrics().repairs.value(), 1U);
   EXPECT_FALSE(cluster.bucket().objects.contains(damaged));
-  EXPECT_EQ(first->shard().tier().trouble_text(), "");
+  EXPECT_EQ(first->shard().tier().problem_text(), "");
 
   ASSERT_EQ(alter({{"local.retention.ms", "1000"}}), ErrorCode::none);
   cluster.pass(seconds(10));
@@ -273,7 +273,7 @@ TEST_F(Tiered, TheScrubUploadsAgainWhatIsOnDiskAndNamesTheRest) {
   EXPECT_TRUE(notes(first, lost));
   cluster.bucket().objects[lost] = copy;
   cluster.pass(seconds(10));
-  EXPECT_EQ(first->shard().tier().trouble_text(), "");
+  EXPECT_EQ(first->shard().tier().problem_text(), "");
   expect_readable_from(0);
 }
 
@@ -289,7 +289,7 @@ TEST_F(Tiered, ALostCopyOfAManifestOrPageCostsNothingAndIsWrittenAgain) {
   EXPECT_NE(latest_manifest(), lost);
   for (const std::string& key : keys(".page"))
     EXPECT_EQ(cluster.bucket().objects.at(key), cluster.bucket().objects.at(tier::spare_key(key)));
-  EXPECT_EQ(all_troubles(), "");
+  EXPECT_EQ(all_problems(), "");
 }
 
 TEST_F(Tiered, UploadsGoOnWithoutALostManifestAndWhatItListedIsNamedAndKept) {
@@ -309,7 +309,7 @@ TEST_F(Tiered, UploadsGoOnWithoutALostManifestAndWhatItListedIsNamedAndKept) {
   cluster.bucket().objects[lost] = copy;
   write_and_wait(2, seconds(60));
   expect_readable_from(0);
-  EXPECT_EQ(all_troubles(), "");
+  EXPECT_EQ(all_problems(), "");
 }
 
 TEST_F(Tiered, ALostManifestOfAQuietPartitionIsReplacedAndRetentionTakesWhatItListed) {
@@ -322,7 +322,7 @@ TEST_F(Tiered, ALostManifestOfAQuietPartitionIsReplacedAndRetentionTakesWhatItLi
   ASSERT_EQ(alter({{"retention.ms", "1000"}}), ErrorCode::none);
   cluster.pass(seconds(90));
   EXPECT_EQ(keys(".batches").size(), 0U);
-  EXPECT_EQ(all_troubles(), "");
+  EXPECT_EQ(all_problems(), "");
 }
 
 TEST_F(Tiered, AnUploadOfAWholeLogEndsAlthoughSomeRequestsFail) {
@@ -365,7 +365,7 @@ TEST_F(Tiered, OneCopiedDirectoryDoesNotMakeTheClusterACopy) {
     node->start();
     cluster.pass(seconds(30));
     cluster.reconnect();
-    EXPECT_EQ(all_troubles(), "");
+    EXPECT_EQ(all_problems(), "");
   }
   expect_readable_from(0);
 

@@ -32,7 +32,7 @@ struct Building {
       tracker->pass(minute, {{"ams", {present, seen}}}, now);
       for (const auto& [device, period] : periods)
         if (now / minute % period == 0) send(device);
-      digest = tracker->judge(into(site_rows), now);
+      digest = tracker->update_states(into(site_rows), now);
       ever_silent = ever_silent || !silent().empty() || site().written.silent;
     }
   }
@@ -107,7 +107,7 @@ TEST(Devices, ALinkThatDiesUnnoticedMakesNoDeviceSilent) {
   Building b;
   b.live(2 * day, usual);
   for (int i = 0; i < 90; ++i) b.tracker->pass(minute, {{"ams", {true, b.seen}}}, b.now += minute);
-  b.tracker->judge(Building::into(b.site_rows), b.now);
+  b.tracker->update_states(Building::into(b.site_rows), b.now);
   EXPECT_EQ(b.silent(), Names{});
   b.live(hour, {}, false);
   b.live(day, usual);

@@ -47,7 +47,7 @@ struct Attempt {
     request.headers["authorization"] = fmt::format(
         R"(Digest Username="{}", nonce="{}",uri="{}", algorithm={}, response = "{}"{})", user, nonce, uri, algorithm,
         response, count == 0 ? "" : fmt::format(R"(, qop=auth, nc={:08x}, cnonce="x,\"y")", count));
-    return digests.judge(request, "door", "open", now);
+    return digests.verify(request, "door", "open", now);
   }
 };
 
@@ -78,7 +78,7 @@ TEST(Digests, AResponseIsForOneUserPasswordMethodAndTarget) {
   for (const char* header :
        {"Digest", "Digest =", "Digest response=\"", "Digest a=\"\\", "Digest ,,algorithm=x,response="}) {
     request.headers["authorization"] = header;
-    EXPECT_EQ(digests.judge(request, "door", "open", noon), wrong) << header;
+    EXPECT_EQ(digests.verify(request, "door", "open", noon), wrong) << header;
   }
 }
 

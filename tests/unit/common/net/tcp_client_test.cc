@@ -94,13 +94,13 @@ TEST(TcpClientTest, WhatWasTriedInVainIsNotTheFirstOfTheNextDial) {
   Outcome outcome(loop);
   int dials = 0;
   LinkId link{};
-  Alarm patience(loop, [&] {
+  Alarm timeout(loop, [&] {
     if (dials > 0) client.close(link);
     if (++dials > 4) return loop.stop();
     link = client.dial({"broker", 9092}, outcome);
-    patience.wake_at(boottime_now() + milliseconds(500));
+    timeout.wake_at(boottime_now() + milliseconds(500));
   });
-  patience.wake_at(boottime_now());
+  timeout.wake_at(boottime_now());
   loop.run();
   EXPECT_EQ(outcome.said, "opened");
 }

@@ -164,12 +164,12 @@ TEST_F(TcpServerTest, AStrangerMaySendOnlyFewAndSmallRequests) {
 }
 
 TEST_F(TcpServerTest, AStrangerIsClosedWhenItsTimeIsOver) {
-  serve(with_login({.patience = milliseconds(20)}));
+  serve(with_login({.timeout = milliseconds(20)}));
   EXPECT_EQ(Client(port).receive(), "<end>");
 }
 
 TEST_F(TcpServerTest, StrangersPushOutTheOldestStrangerAndNeverAUser) {
-  serve(with_login({.connections_per_host_max = 2, .patience = seconds(600)}));
+  serve(with_login({.connections_per_host_max = 2, .timeout = seconds(600)}));
   Client user(port);
   user.send("login");
   EXPECT_EQ(user.receive(), "login");

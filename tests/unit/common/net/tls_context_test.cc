@@ -119,8 +119,8 @@ TEST_F(TlsContextTest, AWriterIsWokenWhenTheReaderCompletesTheHandshake) {
     ASSERT_NE(accepted->read(room).went, Went::ended);
     ASSERT_NE(client->read(room).went, Went::ended);
   }
-  Alarm patience(loop, [&] { woken = false; });
-  patience.wake_at(boottime_now() + seconds(30));
+  Alarm timeout(loop, [&] { woken = false; });
+  timeout.wake_at(boottime_now() + seconds(30));
   while (!woken.has_value()) loop.run_one();
   EXPECT_TRUE(*woken);
 }

@@ -29,7 +29,7 @@ class Log : public LogReader {
   const Place& place(std::uint32_t index) const override { return places[index]; }
   std::string header(const Record&, const std::string&) const override { return {}; }
   std::int64_t lag() const override { return 0; }
-  std::string trouble() const override { return reason; }
+  std::string problem() const override { return reason; }
 
   void break_down() {
     up = false;

@@ -196,9 +196,9 @@ TEST_F(MqttProxyTest, ADeviceIsToldThatTheServerIsNotThere) {
   const auto door = device();
   EXPECT_TRUE(until([&] { return door->closed; }));
   EXPECT_EQ(door->count(mqtt::Type::connack), 1U);
-  EXPECT_TRUE(until([&] { return !proxy->trouble().empty(); }));
-  EXPECT_TRUE(proxy->trouble().ends_with("connection refused: nothing listens there; check host and port"))
-      << proxy->trouble();
+  EXPECT_TRUE(until([&] { return !proxy->problem().empty(); }));
+  EXPECT_TRUE(proxy->problem().ends_with("connection refused: nothing listens there; check host and port"))
+      << proxy->problem();
 }
 
 TEST_F(MqttProxyTest, WhenTheServerGoesTheDeviceIsDisconnected) {

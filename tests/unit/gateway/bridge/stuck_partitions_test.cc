@@ -14,21 +14,21 @@ class StuckPartitionsTest : public testing::Test {
 
 TEST_F(StuckPartitionsTest, ALastingErrorIsNamedUntilThatPartitionTakesABatch) {
   stuck.produced(doors, wire::ErrorCode::kafka_storage_error, at(0), at(1));
-  EXPECT_EQ(stuck.trouble(at(9)), "");
+  EXPECT_EQ(stuck.problem(at(9)), "");
   stuck.produced(doors, wire::ErrorCode::kafka_storage_error, at(9), at(9));
   stuck.produced({"other", PartitionIndex{0}}, wire::ErrorCode::none, at(9), at(9));
   stuck.reachable(doors, at(20));
-  EXPECT_EQ(stuck.trouble(at(20)),
+  EXPECT_EQ(stuck.problem(at(20)),
             "cannot write to partition doors-2: KAFKA_STORAGE_ERROR; check the disk of its leader");
   stuck.produced(doors, wire::ErrorCode::none, at(21), at(21));
-  EXPECT_EQ(stuck.trouble(at(21)), "");
+  EXPECT_EQ(stuck.problem(at(21)), "");
 }
 
 TEST_F(StuckPartitionsTest, ALeaderThatIsBackEndsItWithoutABatch) {
   stuck.produced(doors, wire::ErrorCode::leader_not_available, at(0), at(15));
-  EXPECT_NE(stuck.trouble(at(30)), "");
+  EXPECT_NE(stuck.problem(at(30)), "");
   stuck.reachable(doors, at(30));
-  EXPECT_EQ(stuck.trouble(at(30)), "");
+  EXPECT_EQ(stuck.problem(at(30)), "");
 }
 
 }  // namespace

@@ -3,9 +3,9 @@
 #include <map>
 #include <string>
 
-#include "cloud-broker/server/bucket_backups.h"
-#include "cloud-broker/server/tier_folders.h"
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/bucket_backups.h"
+#include "cloud-broker/server/tiering/tier_folders.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
 #include "cloud-broker/tier/drivers/scrub.h"
 #include "cloud-broker/tier/drivers/sweeper.h"

@@ -1,8 +1,8 @@
 #pragma once
 // What a destination receives: a message as a webhook's JSON or as a mail. Text that sites and devices wrote stays
 // text.
-#include "cli/alerts/ledger.h"
 #include "cli/devices/tracker.h"
+#include "cli/watch/alerts/ledger.h"
 
 namespace edgelog::cli {
 

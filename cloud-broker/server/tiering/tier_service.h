@@ -30,8 +30,8 @@ class TierService {
   void stop();  // nothing is appended or called back from now on
   // On the controller: a leader asks to commit a manifest.
   void uploaded(const PartitionId& partition, const Tier& next);
-  // On the controller: Replication::report_witness().
-  void witnessed(const std::string& generation);
+  // On the controller: Replication::report_continuity().
+  void continuity_confirmed(const std::string& generation);
 
   // ---- For handlers.
   const Tier* history(const PartitionId& partition) const;  // null: none of its records are read from the bucket
@@ -57,7 +57,7 @@ class TierService {
   // Not empty: records have waited for more than two upload intervals, so this broker is not ready.
   const std::string& overdue() const;
   std::string state_text() const;    // common/wire/operator_configs.h, tier_state
-  std::string trouble_text() const;  // and tier_trouble_state
+  std::string problem_text() const;  // and tier_trouble_state
   const tier::Metrics& metrics() const;
 
  private:

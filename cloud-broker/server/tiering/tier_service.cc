@@ -1,9 +1,9 @@
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
-#include "cloud-broker/server/tier_state.h"
+#include "cloud-broker/server/tiering/tier_state.h"
 #include "common/base/log.h"
 #include "common/wire/features.h"
 #include "common/wire/reserved_topics.h"
@@ -179,8 +179,8 @@ void TierService::uploaded(const PartitionId& partition, const Tier& next) {
   if (!state_->stopped && state_->halted.empty()) state_->folders.commit(partition, next, state_->environment.wall);
 }
 
-void TierService::witnessed(const std::string& generation) {
-  if (state_->backups) state_->backups->witnessed(generation);
+void TierService::continuity_confirmed(const std::string& generation) {
+  if (state_->backups) state_->backups->continuity_confirmed(generation);
 }
 
 const Tier* TierService::history(const PartitionId& partition) const {

@@ -1,4 +1,4 @@
-#include "cloud-broker/server/transaction_calls.h"
+#include "cloud-broker/server/transactions/transaction_calls.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@ namespace edgelog::broker {
 namespace {
 
 constexpr Duration call_review_interval = milliseconds(20);
-constexpr Duration call_patience_max = seconds(4);
+constexpr Duration call_timeout_max = seconds(4);
 constexpr std::size_t mail_items_max = 128;  // 4 MiB with the longest ids
 constexpr std::size_t inbox_mails_max = 4096;
 
@@ -54,10 +54,10 @@ void TransactionCalls::send_if_due(Pending& pending, Instant now) {
   if (leader.node.value() < 0) return;
   if (leader.node == pending.sent_to.node && leader.epoch == pending.sent_to.epoch) {
     if (now < pending.resend_at) return;
-    pending.patience = std::min(Duration{2 * pending.patience.value()}, call_patience_max);
+    pending.timeout = std::min(Duration{2 * pending.timeout.value()}, call_timeout_max);
   }
   pending.sent_to = leader;
-  pending.resend_at = now + pending.patience;
+  pending.resend_at = now + pending.timeout;
   mail_to(leader.node).calls.push_back(pending.call);
 }
 

@@ -1,4 +1,4 @@
-#include "cloud-broker/server/bucket_backups.h"
+#include "cloud-broker/server/tiering/bucket_backups.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "cloud-broker/partition/leaps.h"
-#include "cloud-broker/server/tier_service.h"
+#include "cloud-broker/server/tiering/tier_service.h"
 #include "common/base/log.h"
 #include "common/wire/features.h"
 
@@ -34,7 +34,7 @@ void BucketBackups::end_of_turn(At at, bool current) {
   if (stopped_ || tier_.bucket() == nullptr) return;
   follow();
   instruct_tier();
-  if (cluster_ != nullptr) bear_witness(current);
+  if (cluster_ != nullptr) confirm_continuity(current);
   const Partition& metadata = world_.metadata.partition();
   const bool in_charge = world_.cluster.leading(metadata.id()) == Leading::yes && !unreadable_ &&
                          world_.controller.features().contains(wire::tiered_feature);
@@ -50,7 +50,7 @@ void BucketBackups::end_of_turn(At at, bool current) {
       generation_.owned, [this](const std::string& name) { return !term_->claimed.contains(name); });
   if (term_->checked && !term_->unconfirmed && wants_backup()) return upload();
   if (term_->unconfirmed && unclaimed != generation_.owned.end() && term_->conflict.empty()) return claim(*unclaimed);
-  look();
+  list_backups();
 }
 
 void BucketBackups::follow() {
@@ -96,21 +96,22 @@ void BucketBackups::instruct_tier() {
 
 // One directory that was moved, or put back from a copy, makes the epochs of all brokers leap. A process that ran
 // before and after the leap proves that this is still the same cluster, and no copy of it.
-void BucketBackups::bear_witness(bool current) {
+void BucketBackups::confirm_continuity(bool current) {
   if (generation_.borrowed.empty()) {
-    if (current && generation_.epoch != witnessed_.epoch && !lacks_generation()) witnessed_ = generation_;
+    if (current && generation_.epoch != continuous_generation_.epoch && !lacks_generation())
+      continuous_generation_ = generation_;
     return;
   }
-  if (at_.now < testify_at_ || witnessed_.name.empty()) return;
+  if (at_.now < testify_at_ || continuous_generation_.name.empty()) return;
   testify_at_ = at_.now + backup_retry_pause;
   const disklog::EpochStart* const leap = last_leap(world_.metadata.partition().epochs());
-  if (leap != nullptr && leap->epoch > witnessed_.epoch)
-    cluster_->report_witness(witnessed_.name);
+  if (leap != nullptr && leap->epoch > continuous_generation_.epoch)
+    cluster_->report_continuity(continuous_generation_.name);
   else
-    witnessed_ = {};  // The controller found another cluster's backup, so this one may be a copy after all.
+    continuous_generation_ = {};  // The controller found another cluster's backup, so this one may be a copy after all.
 }
 
-void BucketBackups::witnessed(const std::string& generation) {
+void BucketBackups::continuity_confirmed(const std::string& generation) {
   if (!stopped_ && std::ranges::count(generation_.borrowed, generation) > 0)
     take_over([](wire::ErrorCode, const std::string&) {});  // The witness repeats itself until that is committed.
 }
@@ -268,16 +269,16 @@ void BucketBackups::upload() {
                       then<Ok>([this, made, check](Ok) { tier_.bucket()->get(made->key, std::nullopt, check); }));
 }
 
-void BucketBackups::look() {
+void BucketBackups::list_backups() {
   tier_.bucket()->list(tier::backups_prefix(generation_.name), "", then<tier::Listing>([this](tier::Listing listing) {
-                         judge(tier::read_shelf(generation_.name, std::move(listing.keys)));
+                         verify_ownership(tier::parse_backup_listing(generation_.name, std::move(listing.keys)));
                        }));
 }
 
-void BucketBackups::judge(const tier::BackupShelf& shelf) {
+void BucketBackups::verify_ownership(const tier::BackupListing& backups) {
   const Partition& metadata = world_.metadata.partition();
   if (world_.cluster.leading(metadata.id()) != Leading::yes || applied_ < appended_) return rest(backup_retry_pause);
-  if (const std::string successor = shelf.successors.empty() ? "" : shelf.successors.front();
+  if (const std::string successor = backups.successors.empty() ? "" : backups.successors.front();
       successor != generation_.successor) {
     tier::Generation next = generation_;
     next.successor = successor;
@@ -286,24 +287,24 @@ void BucketBackups::judge(const tier::BackupShelf& shelf) {
   }
   if (!generation_.successor.empty()) return rest_after_success();
   // A deposed controller may find its successor's backup, but cannot commit a new generation.
-  if (const auto& newest = shelf.newest;
+  if (const auto& newest = backups.newest;
       newest && (newest->end > metadata.end() || metadata.epoch_at(newest->end + -1) != newest->epoch)) {
     LOG(warning, "{}/{} is of later metadata than this cluster has: it went back, or another copy of it runs",
-        tier_.bucket()->name(), shelf.backups.back());
+        tier_.bucket()->name(), backups.backups.back());
     term_->foreign = true;
     return rest({});
   }
   term_->checked = true;
-  if (term_->unconfirmed) return confirm(shelf);
-  if (term_->confirmed && std::ranges::count(shelf.backups, term_->confirmed->key) == 0) term_->confirmed.reset();
+  if (term_->unconfirmed) return confirm(backups);
+  if (term_->confirmed && std::ranges::count(backups.backups, term_->confirmed->key) == 0) term_->confirmed.reset();
   wants_backup() ? rest({}) : rest_after_success();
 }
 
 // Leaves our marker in an earlier generation, and removes its backups, whose objects the sweep will take.
 void BucketBackups::claim(const std::string& earlier) {
   const auto decide = [this, earlier](tier::Listing listing) {
-    tier::BackupShelf shelf = tier::read_shelf(earlier, std::move(listing.keys));
-    for (const std::string& successor : shelf.successors) {
+    tier::BackupListing backups = tier::parse_backup_listing(earlier, std::move(listing.keys));
+    for (const std::string& successor : backups.successors) {
       if (generation_.descends_from(successor)) continue;
       term_->conflict = fmt::format(
           "generation {} took over the bucket's history before this cluster did, and may delete what this one needs. "
@@ -311,10 +312,10 @@ void BucketBackups::claim(const std::string& earlier) {
           successor);
       return rest({});
     }
-    if (std::ranges::count(shelf.successors, generation_.name) == 0)
+    if (std::ranges::count(backups.successors, generation_.name) == 0)
       return tier_.bucket()->put(tier::successor_key(earlier, generation_.name), {},
                                  then<Ok>([this](Ok) { rest({}); }));
-    remove_all(std::move(shelf.backups), [this, earlier] {
+    remove_all(std::move(backups.backups), [this, earlier] {
       term_->claimed.insert(earlier);
       rest({});
     });
@@ -322,13 +323,13 @@ void BucketBackups::claim(const std::string& earlier) {
   tier_.bucket()->list(tier::backups_prefix(earlier), "", then<tier::Listing>(decide));
 }
 
-void BucketBackups::confirm(const tier::BackupShelf& shelf) {
+void BucketBackups::confirm(const tier::BackupListing& backups) {
   Uploaded& backup = term_->confirmed.emplace(*std::exchange(term_->unconfirmed, std::nullopt));
   if (term_->conflict.empty()) backup.baseline.inherited = generation_.owned;
   tier_.backed_up(backup.baseline);
   term_->failures = 0;
   backup.baseline.tiers.clear();
-  std::vector<std::string> older = shelf.backups;
+  std::vector<std::string> older = backups.backups;
   std::erase_if(older, [&backup](const std::string& key) { return key >= backup.key; });
   remove_all(std::move(older), [this] { rest(interval_); });
 }

@@ -1,4 +1,4 @@
-#include "cli/alerts/ledger.h"
+#include "cli/watch/alerts/ledger.h"
 
 #include <fmt/core.h>
 

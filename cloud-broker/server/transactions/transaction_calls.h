@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cloud-broker/server/cluster_view.h"
-#include "cloud-broker/server/transaction_mail.h"
+#include "cloud-broker/server/transactions/transaction_mail.h"
 
 namespace edgelog::broker {
 
@@ -38,7 +38,7 @@ class TransactionCalls {
     Done done;
     Leader sent_to = {};
     Instant resend_at{};
-    Duration patience = milliseconds(250);
+    Duration timeout = milliseconds(250);
   };
 
   void send_if_due(Pending& pending, Instant now);

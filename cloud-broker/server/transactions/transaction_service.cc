@@ -1,4 +1,4 @@
-#include "cloud-broker/server/transaction_service.h"
+#include "cloud-broker/server/transactions/transaction_service.h"
 
 #include <algorithm>
 #include <utility>

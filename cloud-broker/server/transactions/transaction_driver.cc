@@ -1,4 +1,4 @@
-#include "cloud-broker/server/transaction_driver.h"
+#include "cloud-broker/server/transactions/transaction_driver.h"
 
 #include <algorithm>
 #include <utility>

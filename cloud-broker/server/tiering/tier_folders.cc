@@ -1,4 +1,4 @@
-#include "cloud-broker/server/tier_folders.h"
+#include "cloud-broker/server/tiering/tier_folders.h"
 
 #include <vector>
 

@@ -1,7 +1,7 @@
 // Which broker serves a TransactionCall, and how.
 #include <utility>
 
-#include "cloud-broker/server/transaction_service.h"
+#include "cloud-broker/server/transactions/transaction_service.h"
 #include "common/wire/reserved_topics.h"
 
 namespace edgelog::broker {

@@ -12,8 +12,8 @@
 #include "cloud-broker/server/feature_gate.h"
 #include "cloud-broker/server/orphan_sweeper.h"
 #include "cloud-broker/server/restored_offsets.h"
-#include "cloud-broker/server/transaction_driver.h"
-#include "cloud-broker/server/transaction_verifier.h"
+#include "cloud-broker/server/transactions/transaction_driver.h"
+#include "cloud-broker/server/transactions/transaction_verifier.h"
 
 namespace edgelog::broker {
 

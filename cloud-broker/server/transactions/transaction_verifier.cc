@@ -1,4 +1,4 @@
-#include "cloud-broker/server/transaction_verifier.h"
+#include "cloud-broker/server/transactions/transaction_verifier.h"
 
 #include <algorithm>
 #include <utility>

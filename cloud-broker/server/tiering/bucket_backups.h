@@ -33,7 +33,7 @@ class BucketBackups {
   // On the controller: this cluster is no rehearsal, and may delete what earlier generations left.
   void take_over(MetadataLog::Done done);
   // On the controller: a broker has been running since the cluster wrote to that generation.
-  void witnessed(const std::string& generation);
+  void continuity_confirmed(const std::string& generation);
 
   std::vector<std::string> notes() const;
   const tier::Generation& generation() const { return generation_; }
@@ -60,7 +60,7 @@ class BucketBackups {
 
   void follow();
   void instruct_tier();
-  void bear_witness(bool current);
+  void confirm_continuity(bool current);
   bool lacks_generation() const;
   bool has_gone_back() const;
   bool renew_generation();
@@ -69,10 +69,10 @@ class BucketBackups {
   bool wants_backup() const;
   tier::Backup snapshot();
   void upload();
-  void look();
-  void judge(const tier::BackupShelf& shelf);
+  void list_backups();
+  void verify_ownership(const tier::BackupListing& backups);
   void claim(const std::string& earlier);
-  void confirm(const tier::BackupShelf& shelf);
+  void confirm(const tier::BackupListing& backups);
   void remove_all(std::vector<std::string> keys, std::function<void()> done);
   void rest(Duration time);
   void rest_after_success();
@@ -98,7 +98,7 @@ class BucketBackups {
   bool unreadable_ = false;  // A newer version wrote the generation's record.
 
   // The latest generation that this process has seen in use, by a cluster that owned all its history.
-  tier::Generation witnessed_;
+  tier::Generation continuous_generation_;
   Instant testify_at_{};
 
   Offset appended_{0};  // The end of this broker's last record of a generation.

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cloud-broker/server/transaction_calls.h"
+#include "cloud-broker/server/transactions/transaction_calls.h"
 #include "cloud-broker/server/world.h"
 
 namespace edgelog::broker {

@@ -1,4 +1,4 @@
-#include "cli/alerts/message.h"
+#include "cli/watch/alerts/message.h"
 
 #include <fmt/core.h>
 

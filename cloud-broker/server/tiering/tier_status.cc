@@ -1,7 +1,7 @@
 // What the tier tells operators: sizes, the age of what is not uploaded, and each problem with its cause.
 #include <fmt/format.h>
 
-#include "cloud-broker/server/tier_state.h"
+#include "cloud-broker/server/tiering/tier_state.h"
 
 namespace edgelog::broker {
 
@@ -57,9 +57,9 @@ void TierService::State::survey() {
     };
     add_to(all);
     if (!tier.whole) add_to(sizes[topic->name]);
-    if (backlog.trouble.empty() && (paused || backlog.age_ms < late_ms)) continue;
-    if (backlog.trouble.empty()) backlog.trouble = obstacle_of(partition->id());
-    const auto rank = [](const auto& each) { return std::pair(!each.trouble.empty(), each.age_ms); };
+    if (backlog.problem.empty() && (paused || backlog.age_ms < late_ms)) continue;
+    if (backlog.problem.empty()) backlog.problem = obstacle_of(partition->id());
+    const auto rank = [](const auto& each) { return std::pair(!each.problem.empty(), each.age_ms); };
     if (++stuck == 1 || rank(backlog) > rank(worst.second)) worst = {partition->id(), backlog};
   }
   metrics.tiered_bytes.set(static_cast<std::int64_t>(all.tiered));
@@ -76,13 +76,13 @@ void TierService::State::survey() {
         "but the disk fills.",
         name_of(worst.first), stuck > 1 ? fmt::format(" and {} more partitions", stuck - 1) : "",
         waiting_text(all.pending_ms),
-        worst.second.trouble.empty() ? bucket.name() + " takes them too slowly" : worst.second.trouble));
-  const bool is_overdue = !worst.second.trouble.empty() && worst.second.age_ms >= late_ms && all.pending_ms >= late_ms;
+        worst.second.problem.empty() ? bucket.name() + " takes them too slowly" : worst.second.problem));
+  const bool is_overdue = !worst.second.problem.empty() && worst.second.age_ms >= late_ms && all.pending_ms >= late_ms;
   overdue = is_overdue ? notes.back() : std::string();
-  add_tier_notes(notes, {halted, folders.obstacle(), trims.trouble(), sweeper.trouble()});
+  add_tier_notes(notes, {halted, folders.obstacle(), trims.problem(), sweeper.problem()});
   if (backups) add_tier_notes(notes, backups->notes());
-  add_tier_notes(notes, cold_reads.troubles());
-  add_tier_notes(notes, scrub.troubles());
+  add_tier_notes(notes, cold_reads.problems());
+  add_tier_notes(notes, scrub.problems());
 }
 
 const std::vector<std::string>& TierService::notes() const { return state_->notes; }
@@ -97,7 +97,7 @@ std::string TierService::state_text() const {
   return text;
 }
 
-std::string TierService::trouble_text() const {
+std::string TierService::problem_text() const {
   std::string text;
   for (const std::string& note : state_->notes) text += (text.empty() ? "" : "\n") + note;
   text.resize(std::min(text.size(), tier_text_bytes_max));

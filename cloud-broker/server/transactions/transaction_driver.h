@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cloud-broker/server/internal_log.h"
-#include "cloud-broker/server/transaction_calls.h"
+#include "cloud-broker/server/transactions/transaction_calls.h"
 #include "cloud-broker/server/world.h"
 #include "cloud-broker/transaction/coordinator.h"
 

@@ -1,8 +1,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
-#include "cli/alerts/message.h"
 #include "cli/model/health.h"
+#include "cli/watch/alerts/message.h"
 
 namespace edgelog::cli {
 namespace {

@@ -1,8 +1,8 @@
 // What `edgelog watch` takes from a snapshot: which findings are mere consequences, and what cannot be known.
 #include <set>
 
-#include "cli/alerts/ledger.h"
 #include "cli/model/format.h"
+#include "cli/watch/alerts/ledger.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
