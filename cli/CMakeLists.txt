@@ -30,5 +30,5 @@ add_library(cli_web STATIC ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cc)
 target_link_libraries(cli_web PUBLIC edgelog_flags)
 
 edgelog_library(cli/console DEPENDS cli_adapters cli_web ${CCTZ_LIBRARY})
-edgelog_library(cli/watch DEPENDS cli_adapters cli_watch_alerts common_worker PkgConfig::CURL)
+edgelog_library(cli/watch DEPENDS cli_adapters cli_watch_alerts common_worker common_curl)
 edgelog_program(edgelog cli/main.cc DEPENDS cli_commands cli_console cli_watch)

@@ -1,6 +1,5 @@
 #include "cli/watch/destination.h"
 
-#include <curl/curl.h>
 #include <fmt/core.h>
 #include <unistd.h>
 
@@ -8,25 +7,17 @@
 #include <cstring>
 #include <fstream>
 #include <map>
-#include <memory>
 
 #include "cli/model/format.h"
 #include "common/base/hash.h"
+#include "common/curl/handle.h"
 #include "common/io/loop.h"
 #include "common/text/host.h"
 
 namespace edgelog::cli {
 namespace {
 
-// Empty if the URL is malformed or lacks the part.
-std::string url_part(const std::string& url, CURLUPart which) {
-  const std::unique_ptr<CURLU, void (*)(CURLU*)> parsed(curl_url(), curl_url_cleanup);
-  char* part = nullptr;
-  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return "";
-  std::ignore = curl_url_get(parsed.get(), which, &part, 0);
-  const std::unique_ptr<char, void (*)(void*)> owner(part, curl_free);
-  return part ? part : "";
-}
+using curl::url_part;
 
 bool is_mail_address(std::string_view address) {
   const auto plain = [](char c) { return c > ' ' && c <= '~' && !std::strchr("<>(),;:\\\"", c); };
@@ -51,36 +42,21 @@ void read_mail_settings(const config::Table& table, Destination& d) {
   if (d.user.empty() && !d.password.empty()) d.user = d.from;
 }
 
-class Transfer {
+class Transfer : public curl::Handle {
  public:
   Transfer(const std::string& url, const std::string& ca_file) {
-    ASSERT(curl_ != nullptr);
-    set(CURLOPT_URL, url.c_str());
-    set(CURLOPT_NOSIGNAL, 1L);
+    reset({.url = url, .user_agent = "edgelog-watch", .ca_file = ca_file});
     set(CURLOPT_TIMEOUT, 20L);
-    set(CURLOPT_USERAGENT, "edgelog-watch");
-    set(CURLOPT_ERRORBUFFER, error_.data());
     set(CURLOPT_WRITEFUNCTION, +[](char*, std::size_t, std::size_t size, void*) { return size; });
     set(CURLOPT_HEADERDATA, &refusal_);
     set(CURLOPT_HEADERFUNCTION, keep_refusal);
-    if (text::is_loopback(url_part(url, CURLUPART_HOST))) set(CURLOPT_PROXY, "");
-    // OpenSSL's variable for a private CA, which libcurl does not read by itself.
-    if (const char* file = ca_file.empty() ? std::getenv("SSL_CERT_FILE") : ca_file.c_str()) set(CURLOPT_CAINFO, file);
-  }
-
-  void set(CURLoption option, auto value) { curl_easy_setopt(curl_.get(), option, value); }
-  void set_list(CURLoption option, const std::vector<std::string>& lines) {
-    for (const std::string& line : lines) list_.reset(curl_slist_append(list_.release(), line.c_str()));
-    set(option, list_.get());
   }
 
   Status perform() {
-    const CURLcode code = curl_easy_perform(curl_.get());
-    long status = 0;
-    curl_easy_getinfo(curl_.get(), CURLINFO_RESPONSE_CODE, &status);
-    if (code == CURLE_OK && status / 100 == 2) return Ok{};
-    if (code == CURLE_OK) return Error{Code::io, fmt::format("it answered with status {}", status)};
-    std::string why = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
+    const CURLcode code = curl_easy_perform(get());
+    if (code == CURLE_OK && status() / 100 == 2) return Ok{};
+    if (code == CURLE_OK) return Error{Code::io, fmt::format("it answered with status {}", status())};
+    std::string why = describe(code);
     if (!refusal_.empty()) why += fmt::format(" (\"{}\")", printable(refusal_));
     if (code == CURLE_LOGIN_DENIED) why += "; check user and password_file";
     if (code == CURLE_PEER_FAILED_VERIFICATION) why += "; for a private CA, set ca_file";
@@ -98,10 +74,7 @@ class Transfer {
     return size;
   }
 
-  std::array<char, CURL_ERROR_SIZE> error_{};
   std::string refusal_;
-  std::unique_ptr<curl_slist, void (*)(curl_slist*)> list_{nullptr, curl_slist_free_all};
-  std::unique_ptr<CURL, void (*)(CURL*)> curl_{curl_easy_init(), curl_easy_cleanup};
 };
 
 std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from) {
@@ -189,7 +162,7 @@ Result<Delivery> post_webhook(const Destination& d, const Message& message) {
   if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
   if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
   transfer.set_list(CURLOPT_HTTPHEADER, headers);
-  transfer.set(CURLOPT_POSTFIELDS, body.c_str());
+  transfer.set_body(body);
   TRY(transfer.perform());
   return Delivery{{d.name()}};
 }

@@ -250,8 +250,8 @@ Status Shard::join_cluster() {
     state.tier->uploaded(partition, next);
     state.ports.turn_soon();
   };
-  events.witnessed = [&state](const std::string& generation) {
-    state.tier->witnessed(generation);
+  events.continuity_confirmed = [&state](const std::string& generation) {
+    state.tier->continuity_confirmed(generation);
     state.ports.turn_soon();
   };
   events.name = [&state](const PartitionId& partition) -> std::string {

@@ -1,12 +1,8 @@
 #include "common/bucket/transport.h"
 
-#include <curl/curl.h>
-
 #include <algorithm>
-#include <array>
-#include <cstdlib>
 
-#include "common/text/host.h"
+#include "common/curl/handle.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 
@@ -64,10 +60,8 @@ WallMillis Reply::time_in(std::string_view name) const {
 
 // The multi handle keeps the connection, and lets us look at the stop flag while the transfer waits.
 struct Transport::Connection {
+  curl::Handle easy;
   std::unique_ptr<CURLM, CURLMcode (*)(CURLM*)> multi{curl_multi_init(), curl_multi_cleanup};
-  std::unique_ptr<CURL, void (*)(CURL*)> easy{curl_easy_init(), curl_easy_cleanup};
-  std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers{nullptr, curl_slist_free_all};
-  std::array<char, CURL_ERROR_SIZE> error{};
 
   // Nothing if it was stopped.
   std::optional<CURLcode> perform(const std::atomic<bool>* stop) const {
@@ -88,10 +82,7 @@ struct Transport::Connection {
 };
 
 Transport::Transport(std::string origin, std::string ca_file)
-    : origin_(std::move(origin)), ca_file_(std::move(ca_file)) {
-  static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
-  ASSERT(started == CURLE_OK);
-}
+    : origin_(std::move(origin)), ca_file_(std::move(ca_file)) {}
 
 Transport::~Transport() = default;
 
@@ -105,58 +96,38 @@ std::unique_ptr<Transport::Connection> Transport::take() {
 
 void Transport::configure(Connection& connection, const Request& request, std::string_view body,
                           const Limits& limits) const {
-  CURL* curl = connection.easy.get();
-  ASSERT(curl != nullptr && connection.multi != nullptr);
-  curl_easy_reset(curl);
-  curl_easy_setopt(curl, CURLOPT_URL, (origin_ + request.target).c_str());
-  // Other hosts are reached through https_proxy, if that is set.
-  if (text::is_loopback(origin_.substr(origin_.find("//") + 2))) curl_easy_setopt(curl, CURLOPT_PROXY, "");
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L);  // Otherwise a stop waits for the name server.
-  curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "edgelog");
-  curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, 256L << 10);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(limits.timeout))));
-  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, 10L);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, 30L);
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
-  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
-  curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_send);
-  connection.error[0] = '\0';
-  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, connection.error.data());
-  if (!ca_file_.empty()) {
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file_.c_str());
-    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
-  }
-  connection.headers.reset(
-      curl_slist_append(nullptr, body.size() < ask_first_bytes ? "Expect:" : "Expect: 100-continue"));
-  for (const auto& [name, value] : request.headers)
-    curl_slist_append(connection.headers.get(), (name + ": " += value).c_str());
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, connection.headers.get());
-  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-  if (request.method == "HEAD") curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
-  if (request.method != "PUT") return;
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body.empty() ? "" : body.data());
+  ASSERT(connection.multi != nullptr);
+  curl::Handle& easy = connection.easy;
+  easy.reset({.url = origin_ + request.target, .user_agent = "edgelog", .ca_file = ca_file_});
+  easy.set(CURLOPT_BUFFERSIZE, 256L << 10);
+  easy.set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(limits.timeout))));
+  easy.set(CURLOPT_CONNECTTIMEOUT, 10L);
+  easy.set(CURLOPT_LOW_SPEED_LIMIT, 1L);
+  easy.set(CURLOPT_LOW_SPEED_TIME, 30L);
+  easy.set(CURLOPT_WRITEFUNCTION, on_body);
+  easy.set(CURLOPT_HEADERFUNCTION, on_header);
+  easy.set(CURLOPT_PREREQFUNCTION, on_send);
+  std::vector<std::string> headers{body.size() < ask_first_bytes ? "Expect:" : "Expect: 100-continue"};
+  for (const auto& [name, value] : request.headers) headers.push_back(name + ": " += value);
+  easy.set_list(CURLOPT_HTTPHEADER, headers);
+  easy.set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
+  if (request.method == "HEAD") easy.set(CURLOPT_NOBODY, 1L);
+  if (request.method == "PUT") easy.set_body(body);
 }
 
 Reply Transport::exchange(const Request& request, std::string_view body, const Limits& limits) {
   std::unique_ptr<Connection> connection = take();
   configure(*connection, request, body, limits);
   Reply reply;
-  CURL* curl = connection->easy.get();
   for (const CURLoption option : {CURLOPT_WRITEDATA, CURLOPT_HEADERDATA, CURLOPT_PREREQDATA})
-    curl_easy_setopt(curl, option, &reply);
+    connection->easy.set(option, &reply);
   const std::optional<CURLcode> code = connection->perform(limits.stop);
-  long status = 0;
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-  reply.status = static_cast<int>(status);
+  reply.status = connection->easy.status();
   reply.problem = code ? problem_of(*code) : Reply::Problem::cancelled;
   if (!code)
     reply.reason = "cancelled";
   else if (*code != CURLE_OK)
-    reply.reason = connection->error[0] != '\0' ? connection->error.data() : curl_easy_strerror(*code);
+    reply.reason = connection->easy.describe(*code);
   const std::lock_guard lock(mutex_);
   if (idle_.size() < idle_max) idle_.push_back(std::move(connection));
   return reply;

@@ -1,23 +1,17 @@
 #pragma once
 // How long to wait before the next try: 1 s, 2 s, 4 s ... 60 s, and from the beginning after a success. No randomness:
 // connectors that wait for one database are few, and an operator can tell when the next try comes.
-#include <algorithm>
-
-#include "common/base/time.h"
+#include "common/base/backoff.h"
 
 namespace edgelog::worker {
 
 class Backoff {
  public:
-  Duration next() {
-    const Duration now = wait_;
-    wait_ = std::min(Duration{wait_.value() * 2}, seconds(60));
-    return now;
-  }
-  void succeeded() { wait_ = seconds(1); }
+  Duration next() { return backoff_pause(seconds(1), failures_++, seconds(60)); }
+  void succeeded() { failures_ = 0; }
 
  private:
-  Duration wait_ = seconds(1);
+  std::int64_t failures_ = 0;
 };
 
 }  // namespace edgelog::worker

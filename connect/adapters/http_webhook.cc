@@ -1,6 +1,5 @@
 #include "connect/adapters/http_webhook.h"
 
-#include <curl/curl.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -53,31 +52,19 @@ Result<std::vector<std::string>> read_header_lines(const std::string& path) {
   return lines;
 }
 
-HttpWebhook::HttpWebhook(const std::string& url, std::string headers_file, Duration timeout,
+HttpWebhook::HttpWebhook(const std::string& url, const std::string& proxy, std::string headers_file, Duration timeout,
                          const std::atomic<bool>& stop, std::string content_type)
-    : curl_(curl_easy_init(), curl_easy_cleanup),
-      headers_file_(std::move(headers_file)),
-      content_type_(std::move(content_type)),
-      stop_(stop) {
-  CURL* curl = curl_.get();
-  ASSERT(curl != nullptr);
+    : headers_file_(std::move(headers_file)), content_type_(std::move(content_type)), stop_(stop) {
   std::string visible;
   for (const unsigned char c : url)
     visible += c > ' ' && c < 0x7f ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
-  curl_easy_setopt(curl, CURLOPT_URL, visible.c_str());
-  curl_easy_setopt(curl, CURLOPT_PROXY, "");
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  curl_easy_setopt(curl, CURLOPT_USERAGENT, "edgelog-connect");
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(timeout))));
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, keep_start_of_body);
-  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, keep_reason_phrase);
-  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, this);
-  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-  // OpenSSL's variables for a private CA, which libcurl does not read by itself.
-  if (const char* file = std::getenv("SSL_CERT_FILE")) curl_easy_setopt(curl, CURLOPT_CAINFO, file);
-  if (const char* folder = std::getenv("SSL_CERT_DIR")) curl_easy_setopt(curl, CURLOPT_CAPATH, folder);
+  curl_.reset({.url = visible, .user_agent = "edgelog-connect", .proxy = proxy});
+  curl_.set(CURLOPT_TIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(1, to_millis(timeout))));
+  curl_.set(CURLOPT_WRITEFUNCTION, keep_start_of_body);
+  curl_.set(CURLOPT_HEADERFUNCTION, keep_reason_phrase);
+  curl_.set(CURLOPT_XFERINFOFUNCTION, on_progress);
+  curl_.set(CURLOPT_XFERINFODATA, this);
+  curl_.set(CURLOPT_NOPROGRESS, 0L);
 }
 
 int HttpWebhook::on_progress(void* self, std::int64_t, std::int64_t, std::int64_t, std::int64_t) {
@@ -95,31 +82,25 @@ Webhook::Reply HttpWebhook::post(std::string_view body, const std::vector<Header
       lines->push_back("Content-Type: " + content_type_);
     own_ = std::move(*lines);
   }
-  const std::unique_ptr<curl_slist, void (*)(curl_slist*)> list(curl_slist_append(nullptr, "Expect:"),
-                                                                curl_slist_free_all);
-  for (const std::string& line : *own_) curl_slist_append(list.get(), line.c_str());
-  for (const auto& [name, value] : headers)
-    curl_slist_append(list.get(), (name + (value.empty() ? ";" : ": " + value)).c_str());
-  CURL* curl = curl_.get();
+  std::vector<std::string> all_headers = *own_;
+  all_headers.emplace_back("Expect:");
+  for (const auto& [name, value] : headers) all_headers.push_back(name + (value.empty() ? ";" : ": " + value));
   std::string phrase;
   KeptBody answer{answer_bytes_max_};
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer);
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, list.get());
-  curl_easy_setopt(curl, CURLOPT_HEADERDATA, &phrase);
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body.empty() ? "" : body.data());
-  const CURLcode code = curl_easy_perform(curl);
-  long status = 0;
+  curl_.set(CURLOPT_WRITEDATA, &answer);
+  curl_.set_list(CURLOPT_HTTPHEADER, all_headers);
+  curl_.set(CURLOPT_HEADERDATA, &phrase);
+  curl_.set_body(body);
+  const CURLcode code = curl_easy_perform(curl_.get());
+  const int status = curl_.status();
   curl_off_t pause = 0;
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-  curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &pause);
+  curl_easy_getinfo(curl_.get(), CURLINFO_RETRY_AFTER, &pause);
   if (code != CURLE_OK || status >= 400) own_.reset();
   if (code != CURLE_OK)
     return {0,
             fmt::format("webhook: {}", code == CURLE_OUT_OF_MEMORY ? "a header is too long" : curl_easy_strerror(code)),
             {}};
-  return {static_cast<int>(status), std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400)),
-          std::move(answer.bytes)};
+  return {status, std::move(phrase), seconds(std::clamp<std::int64_t>(pause, 0, 86'400)), std::move(answer.bytes)};
 }
 
 }  // namespace edgelog::connect

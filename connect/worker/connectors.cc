@@ -53,15 +53,16 @@ Status run_sink(const KafkaSettings& kafka, const SinkConfig& config, Report& re
     if (config.webhook.empty())
       return Sink(sink_settings(config), reader, dead_letters, *make_store(config), report, io::boottime_now).run(stop);
     if (config.format != "json") {
-      HttpWebhook database(config.webhook, config.headers_file, config.timeout, stop, "text/plain; charset=utf-8");
-      HttpWebhook queries(query_url(config.webhook), config.headers_file, config.timeout, stop,
+      HttpWebhook database(config.webhook, config.proxy, config.headers_file, config.timeout, stop,
+                           "text/plain; charset=utf-8");
+      HttpWebhook queries(query_url(config.webhook), config.proxy, config.headers_file, config.timeout, stop,
                           "application/x-www-form-urlencoded");
       queries.keep_answers_up_to(4 << 20);
       return InfluxSink(config.format == "victoriametrics", queries, config.name, config.topics, reader, dead_letters,
                         database, report, io::boottime_now)
           .run(stop);
     }
-    HttpWebhook webhook(config.webhook, config.headers_file, config.timeout, stop);
+    HttpWebhook webhook(config.webhook, config.proxy, config.headers_file, config.timeout, stop);
     return WebhookSink(config.name, config.topics, reader, dead_letters, webhook, report, io::boottime_now).run(stop);
   });
 }

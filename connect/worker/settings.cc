@@ -43,6 +43,7 @@ constexpr const char* sample = R"TOML(
 # url = "https://hooks.example.org/alarms"
 # headers_file = "/run/secrets/alarm-headers"      # "Name: value" lines, such as an Authorization
 # timeout = "10s"
+# proxy = "http://proxy.example.org:3128"          # without it the sink connects directly, whatever https_proxy says
 
 # [sink.charts]                            # topic -> InfluxDB 1 or 2, or VictoriaMetrics
 # topics = ["climate"]
@@ -123,6 +124,9 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
       table.refuse("url", "http://HOST/PATH or https://HOST/PATH");
     else if (has_password(sink.webhook))
       table.refuse("headers_file", "a file with an Authorization header, and no password in the URL");
+    sink.proxy = table.text("proxy", "");
+    if (!sink.proxy.empty() && !sink.proxy.starts_with("http://") && !sink.proxy.starts_with("https://"))
+      table.refuse("proxy", "http://HOST:PORT or https://HOST:PORT");
     sink.headers_file = table.file("headers_file");
     sink.timeout = table.duration("timeout", sink.timeout);
     sink.format = table.choice("format", sink.format, {"json", "influxdb", "victoriametrics"});

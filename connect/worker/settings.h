@@ -24,7 +24,7 @@ struct SinkConfig {
   std::string name;
   std::vector<std::string> topics;
   DatabaseSettings database;  // or
-  std::string webhook, headers_file, format = "json";
+  std::string webhook, proxy, headers_file, format = "json";
   std::string table, key_column = "key", time_column = "at", misfits_column = "misfits";
   bool latest = false, add_columns = true, unwrap = false, blame_records = false;
   std::optional<bool> device_time;  // nothing: only in tables that the sink has created

@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "common/base/log.h"
 #include "common/mqtt/io/mqtt_trouble.h"
 
@@ -141,8 +142,8 @@ void ServerLink::failed(const std::string& reason, io::Culprit culprit) {
 Duration ServerLink::next_pause() {
   ++failures_;
   const std::size_t count = ring_.size();
-  const std::size_t doublings = failures_ % count == 0 ? std::min<std::size_t>(failures_ / count, 16) : 0;
-  const std::int64_t most = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
+  const auto doublings = static_cast<std::int64_t>(failures_ % count == 0 ? failures_ / count : 0);
+  const std::int64_t most = backoff_pause(options_.backoff_min, doublings, options_.backoff_max).value();
   const bool crowded = failures_ == 1 || (doublings > 0 && server_failed_);
   const std::int64_t reconnect_spread = options_.reconnect_spread && crowded ? options_.reconnect_spread().value() : 0;
   return Duration{chance_.between(most / 2, most) +

@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <set>
 
+#include "common/base/backoff.h"
 #include "common/base/log.h"
 #include "common/io/files.h"
 #include "common/io/loop.h"
@@ -81,7 +82,7 @@ class Reloader {
       return true;
     }
     due_ = io::boottime_now() + pause_;
-    pause_ = std::min(Duration{2 * pause_.value()}, retry_pause_max);
+    pause_ = backoff_pause(pause_, 1, retry_pause_max);
     if (status.error().code != Code::not_found && std::exchange(problem_, status.error().what) != status.error().what)
       LOG(warning, "a change of access is not confirmed: {}; retrying", problem_);
     return !lost_rules_;

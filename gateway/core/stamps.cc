@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/backoff.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::gateway {
@@ -9,8 +10,7 @@ namespace {
 
 constexpr std::size_t stamped_sites_max = 200'000;
 
-// From 10 s to 21 minutes.
-Duration pause_after(int attempts) { return seconds(std::int64_t{10} << std::min(attempts, 7)); }
+Duration pause_after(int attempts) { return backoff_pause(seconds(10), attempts, seconds(1280)); }
 
 }  // namespace
 

@@ -78,6 +78,16 @@ def a_webhook_gets_every_record_in_order(world: World, _: Postgres) -> None:
         assert 'alarms' in shown and 'geheim' not in shown and 'hidden-path' not in shown
 
 
+def a_webhook_uses_the_proxy_of_its_settings(world: World, _: Postgres) -> None:
+    world.create('alarms')
+    world.produce('alarms', [('a', {'n': 1})])
+    with hook([]) as proxy, hook([]) as server:
+        url = f'http://127.0.0.1:{server.server_port}/path'
+        world.worker(f'[sink.alarms]\ntopics = ["alarms"]\nurl = "{url}"\nproxy = "http://127.0.0.1:{proxy.server_port}"\n').start()
+        world.wait(lambda: proxy.accepted, 'the proxy gets the request')
+        assert [path for path, _ in proxy.requests] == [url] and not server.requests
+
+
 def unusual_answers_lose_no_record(world: World, _: Postgres) -> None:
     world.create('alarms')
     world.produce('alarms', [('a', {'n': n}) for n in range(5)])

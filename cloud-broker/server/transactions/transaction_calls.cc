@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/base/backoff.h"
+
 namespace edgelog::broker {
 namespace {
 
@@ -54,7 +56,7 @@ void TransactionCalls::send_if_due(Pending& pending, Instant now) {
   if (leader.node.value() < 0) return;
   if (leader.node == pending.sent_to.node && leader.epoch == pending.sent_to.epoch) {
     if (now < pending.resend_at) return;
-    pending.timeout = std::min(Duration{2 * pending.timeout.value()}, call_timeout_max);
+    pending.timeout = backoff_pause(pending.timeout, 1, call_timeout_max);
   }
   pending.sent_to = leader;
   pending.resend_at = now + pending.timeout;

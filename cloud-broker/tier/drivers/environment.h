@@ -8,6 +8,7 @@
 #include "cloud-broker/partition/store.h"
 #include "cloud-broker/tier/bucket.h"
 #include "cloud-broker/tier/edits.h"
+#include "common/base/backoff.h"
 #include "common/base/metrics.h"
 #include "common/base/prng.h"
 
@@ -47,8 +48,8 @@ struct Environment {
   }
   // When to try again after so many failures in a row. Brokers that failed together do not return together.
   Instant retry_time(int failures) {
-    const std::int64_t longest = settings.retry_pause_max.value();
-    const std::int64_t pause = longest >> std::clamp(7 - failures, 0, 6);
+    const Duration longest = settings.retry_pause_max;
+    const std::int64_t pause = backoff_pause(Duration{longest.value() / 64}, failures - 1, longest).value();
     return now + Duration{prng.between(pause / 2, pause)};
   }
 };

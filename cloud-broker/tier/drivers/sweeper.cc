@@ -71,7 +71,7 @@ void Sweeper::plan() {
 void Sweeper::advance() {
   while (active_ && retry_at_ <= environment_.now && (search_ || !prefixes_.empty())) {
     if (!search_) {
-      search_.emplace().prefix = std::move(prefixes_.front());
+      search_.emplace(Search{}).prefix = std::move(prefixes_.front());
       prefixes_.pop_front();
     }
     Search& search = *search_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/backoff.h"
 #include "common/io/loop.h"
 #include "common/mqtt/io/mqtt_trouble.h"
 
@@ -58,8 +59,7 @@ Instant MqttRetry::over(Instant now, Culprit culprit) {
     if (short_sessions_ < short_sessions_max) failures_ = 0;
     ready_at_ = never;
   }
-  const auto doublings = std::min<std::uint32_t>(failures_++, 16);
-  const std::int64_t ceiling = std::min(options_.backoff_max.value(), options_.backoff_min.value() << doublings);
+  const std::int64_t ceiling = backoff_pause(options_.backoff_min, failures_++, options_.backoff_max).value();
   const std::int64_t reconnect_spread =
       options_.reconnect_spread && server_failed_ ? options_.reconnect_spread().value() : 0;
   const std::int64_t turn = chance_.between(first_turn ? 0 : reconnect_spread / 2, reconnect_spread);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/base/backoff.h"
 #include "common/base/prng.h"
 #include "common/base/time.h"
 
@@ -29,7 +30,7 @@ class RenewalSchedule {
     if (while_offline_ != never) while_offline_ = now + spread(seconds(3600));
   }
   void failed(Instant now) {
-    const Duration pause = seconds(std::int64_t{2} << std::min(failures_++, 11));
+    const Duration pause = backoff_pause(seconds(2), failures_++, seconds(4096));
     regular_ = now + spread(pause);
     if (while_offline_ != never) while_offline_ = now + spread(std::min(pause, seconds(300)));
   }

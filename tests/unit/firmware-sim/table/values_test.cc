@@ -85,6 +85,10 @@ TEST(TimeColumn, EverySpellingGivesTheSameMoment) {
             "2026-12-18 15:05:00 2026-12-18T03:00:00.125Z");
 }
 
+TEST(TimeColumn, AMonthMayHaveItsName) {
+  EXPECT_EQ(times({"1 Mar 2024", "March 1, 2024 3:05 PM", "01-Mar-24"}), "2024-03-01 2024-03-01T15:05:00 2024-03-01");
+}
+
 TEST(TimeColumn, DayAndMonthAreNeverGuessed) {
   EXPECT_EQ(times({"03/04/2026"}), "undecided");
   EXPECT_EQ(times({"04/04/2026"}), "2026-04-04");
