@@ -15,10 +15,17 @@ FROM debian:${DEBIAN}
 COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat /tmp/packages.txt) \
-      ca-certificates tzdata mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat \
+      ca-certificates tzdata mosquitto mosquitto-clients openssl python3 python3-confluent-kafka kcat curl runit nano \
  && rm -rf /var/lib/apt/lists/* /tmp/packages.txt \
  && useradd --system --uid 900 --home-dir /data edgelog \
  && install -d -o edgelog -g edgelog /data /secrets /site /for
+# The users of deploy/compose/server.yml. Their numbers are fixed, because they own files in its volumes.
+RUN groupadd --system --gid 901 edgelog-admin && number=902 \
+ && for name in enrol mosquitto broker gateway console watch connect streams; do \
+      groupadd --system --gid $number edgelog-$name && useradd --system --uid $number --gid $number edgelog-$name || exit 1; \
+      number=$((number + 1)); \
+    done \
+ && ln -s /opt/edgelog/deploy/setup/main.py /usr/local/bin/edgelog-setup
 # A new volume gets the owner of its mount point. docker-compose.yml hands out secrets through these.
 RUN cd /for && install -d -o edgelog -g edgelog mqtt broker gateway console watch streams connect overheating who-is-in \
       agent-1 agent-2 agent-3 site-1 site-2 site-3 devices-1 devices-2 devices-3

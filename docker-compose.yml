@@ -8,7 +8,11 @@
 # Volumes from before there were logins stay open on these ports, under the names broker, broker-2 and broker-3.
 # Three nodes of Apache Kafka as the log instead, without logins, for a fleet that outgrows ours:
 #   EDGELOG_LOG=kafka:9192,kafka-2:9193,kafka-3:9194 docker compose --profile kafka up --build
+# This is a demo with simulated sites. For a server that real sites join, see docs/containers.md.
 # The same commands run without containers in tests/deploy/compose_test.py.
+
+# A health check costs the engine more processor time than an idle service takes, so the checks are rare.
+x-check-times: &check-times {interval: 15s, timeout: 15s, retries: 4, start_period: 2m}
 
 x-edgelog: &edgelog
   image: edgelog
@@ -28,10 +32,8 @@ x-broker: &broker
   depends_on: *after-secrets
   environment: {EDGELOG_BROKERS: *brokers , EDGELOG_KAFKA_CONFIG: /secrets/kafka.toml}
   healthcheck:
-    test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9292/readyz"]
-    interval: 5s
-    timeout: 5s
-    retries: 5
+    test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9292/readyz"]
+    <<: *check-times
 
 # What an acknowledgement needs there to survive the loss of a machine: docs/protocol.md. The gateway creates its topics
 # with the rest.
@@ -63,22 +65,16 @@ x-site: &site
   command: ["sh", "-c", "python3 /opt/edgelog/deploy/mosquitto.py site --dir /site --host 0.0.0.0 --port 1883 --users agent,devices && exec mosquitto -c /site/mosquitto.conf"]
   depends_on: *after-secrets
   healthcheck:
-    test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "tcp://127.0.0.1:1883"]
-    interval: 5s
-    timeout: 5s
-    retries: 5
+    test: ["CMD", "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
+    <<: *check-times
 
 x-agent-health: &agent-health
-  test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9500/healthz"]
-  interval: 5s
-  timeout: 5s
-  retries: 5
+  test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/healthz"]
+  <<: *check-times
 
 x-devices-health: &devices-health
-  test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9600/healthz"]
-  interval: 5s
-  timeout: 5s
-  retries: 5
+  test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9600/healthz"]
+  <<: *check-times
 
 services:
   # Makes all secrets the first time, and gives each service a volume with only its own. Only this service builds the
@@ -124,10 +120,8 @@ services:
     command: ["bash", "/opt/edgelog/deploy/compose/mqtt.sh", "/secrets", "mqtt:8443", "mqtt:8883", "0.0.0.0:1883"]
     volumes: ["secrets-mqtt:/secrets"]
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "tcp://127.0.0.1:1883"]
-      interval: 5s
-      timeout: 5s
-      retries: 5
+      test: ["CMD", "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
+      <<: *check-times
 
   # Gives each agent a code with which it enrols, and the gateway its password for Mosquitto.
   invitations:
@@ -201,10 +195,8 @@ services:
       users: {condition: service_completed_successfully}
     volumes: ["secrets-gateway:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9392/readyz"]
-      interval: 5s
-      timeout: 5s
-      retries: 5
+      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9392/readyz"]
+      <<: *check-times
 
   console:
     <<: *edgelog
@@ -213,10 +205,8 @@ services:
     depends_on: {users: {condition: service_completed_successfully}}
     volumes: ["console:/data", "secrets-console:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "env", "SSL_CERT_FILE=/data/console.pem", "python3", "/opt/edgelog/deploy/healthy.py", "https://127.0.0.1:8090/readyz"]
-      interval: 5s
-      timeout: 5s
-      retries: 5
+      test: ["CMD", "env", "CURL_CA_BUNDLE=/data/console.pem", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "https://127.0.0.1:8090/readyz"]
+      <<: *check-times
 
   # Lists the devices. For alerts by mail or webhook, mount a file with [[notify]] tables over watch.toml.
   watch:
@@ -225,10 +215,8 @@ services:
     depends_on: {users: {condition: service_completed_successfully}}
     volumes: ["secrets-watch:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:8091/readyz"]
-      interval: 5s
-      timeout: 5s
-      retries: 12
+      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8091/readyz"]
+      <<: *check-times
 
   # Three sites: each a Mosquitto, an agent in front of it, and devices that connect to the agent. Those of the first
   # keep an event until the agent confirms it, the others until MQTT acknowledges it.
@@ -240,7 +228,7 @@ services:
     <<: *edgelog
     command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-1", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-1: {aliases: [agent]}}
-    depends_on: {invitations: {condition: service_completed_successfully}, site-1: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-1: {condition: service_started}}
     volumes: ["agent-1:/data", "secrets-agent-1:/secrets:ro"]
     healthcheck: *agent-health
   devices-1:
@@ -248,7 +236,7 @@ services:
     command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--seed", "1", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-1]
     volumes: ["secrets-devices-1:/secrets:ro"]
-    depends_on: {agent-1: {condition: service_healthy}}
+    depends_on: {agent-1: {condition: service_started}}
     healthcheck: *devices-health
 
   site-2:
@@ -259,7 +247,7 @@ services:
     <<: *edgelog
     command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-2", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-2: {aliases: [agent]}}
-    depends_on: {invitations: {condition: service_completed_successfully}, site-2: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-2: {condition: service_started}}
     volumes: ["agent-2:/data", "secrets-agent-2:/secrets:ro"]
     healthcheck: *agent-health
   devices-2:
@@ -267,7 +255,7 @@ services:
     command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "2", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-2]
     volumes: ["secrets-devices-2:/secrets:ro"]
-    depends_on: {agent-2: {condition: service_healthy}}
+    depends_on: {agent-2: {condition: service_started}}
     healthcheck: *devices-health
 
   site-3:
@@ -278,7 +266,7 @@ services:
     <<: *edgelog
     command: ["sh", "/opt/edgelog/deploy/compose/agent.sh", "/data/agent", "/secrets", "house-3", "mqtt:1883", "--config", "/opt/edgelog/deploy/compose/agent.toml"]
     networks: {default: {}, site-3: {aliases: [agent]}}
-    depends_on: {invitations: {condition: service_completed_successfully}, site-3: {condition: service_healthy}}
+    depends_on: {invitations: {condition: service_completed_successfully}, site-3: {condition: service_started}}
     volumes: ["agent-3:/data", "secrets-agent-3:/secrets:ro"]
     healthcheck: *agent-health
   devices-3:
@@ -286,7 +274,7 @@ services:
     command: ["edgelog-firmware-sim", "--config", "/opt/edgelog/profiles/office.toml", "--mqtt", "agent:1883", "--user", "devices", "--password-file", "/secrets/devices.password", "--kind", "numbered", "--seed", "3", "--duration", "365d", "--speed", "10", "--admin", "127.0.0.1:9600"]
     networks: [site-3]
     volumes: ["secrets-devices-3:/secrets:ro"]
-    depends_on: {agent-3: {condition: service_healthy}}
+    depends_on: {agent-3: {condition: service_started}}
     healthcheck: *devices-health
 
   # Runs examples/queries; to run your own, mount a directory over it.
@@ -297,10 +285,8 @@ services:
     volumes: ["secrets-streams:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:9500/readyz"]
-      interval: 5s
-      timeout: 5s
-      retries: 12
+      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/readyz"]
+      <<: *check-times
 
   # Keeps the events as tables in its volume, and serves them to DuckDB, Spark and others.
   connect:
@@ -311,10 +297,8 @@ services:
     volumes: ["connect:/data", "secrets-connect:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "http://127.0.0.1:8083/readyz"]
-      interval: 5s
-      timeout: 5s
-      retries: 12
+      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8083/readyz"]
+      <<: *check-times
 
   # Plain Kafka clients, topic to topic.
   overheating:
@@ -325,9 +309,7 @@ services:
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
       test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "group://${EDGELOG_LOG:-broker:9095,broker-2:9095,broker-3:9095}/overheating"]
-      interval: 10s
-      timeout: 5s
-      retries: 5
+      <<: *check-times
   who-is-in:
     <<: *edgelog
     command: ["python3", "/opt/edgelog/examples/who_is_in.py", "--kafka", *log , "--from", "doors", "--to", "building", "--properties", "/secrets/kafka.properties"]
@@ -336,9 +318,7 @@ services:
     # In no group, since its own topic tells it where it was: from outside, only that it reaches the log can be asked.
     healthcheck:
       test: ["CMD", "kcat", "-F", "/secrets/kafka.properties", "-b", *log , "-L", "-t", "building"]
-      interval: 10s
-      timeout: 5s
-      retries: 5
+      <<: *check-times
 
 networks:
   site-1:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""healthy.py URL...: exit 0 if each answers, for the containers' health checks, whose image has no curl.
+"""healthy.py URL...: exit 0 if each answers, for health checks that curl cannot make.
 
   http://HOST:PORT/PATH   with status 200
   tcp://HOST:PORT         with a connection

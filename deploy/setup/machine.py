@@ -16,6 +16,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+import runit
+
 READY_SECONDS = 120  # without any change in what /readyz says
 REPORT_SECONDS = 5
 STEADY_SECONDS = 2  # longer than the units' RestartSec
@@ -149,6 +151,8 @@ class Service:
         self.name, self.unit, self.ports = name, f'edgelog-{name}.service', ports
 
     def show(self, what: str) -> str:
+        if runit.FOLDER.exists():
+            return str(runit.show(self.name, what))
         return run('systemctl', 'show', '--value', '--property', what, self.unit).strip()
 
     def installed(self) -> bool:
@@ -163,8 +167,11 @@ class Service:
             raise Trouble(f'{self.unit} runs as the user "{user}", who does not exist. '
                           f'Create it: useradd --system {user}') from None
 
+    def control(self, verb: str) -> None:
+        run(*(runit.command(verb, self.name) if runit.FOLDER.exists() else ['systemctl', verb, self.unit]))
+
     def stop(self) -> None:
-        run('systemctl', 'stop', self.unit)
+        self.control('stop')
 
     def retire(self) -> None:
         """Stops it for good: nobody starts it again out of habit."""
@@ -177,7 +184,7 @@ class Service:
         if self.show('UnitFileState') != 'enabled':
             run('systemctl', 'enable', self.unit)
         try:
-            run('systemctl', 'start', self.unit)
+            self.control('start')
         except Trouble as refusal:
             raise self.failure('does not start:' if self.log().strip() else f'does not start: {refusal}') from None
         restarts, last, told = self.show('NRestarts'), '', ''
@@ -213,4 +220,6 @@ class Service:
         return Trouble(f'{self.unit} {what}\n{log}{cause}Correct that and run this command again.')
 
     def log(self) -> str:
+        if runit.FOLDER.exists():
+            return 'The cause is in the log of the container: docker compose logs\n'
         return run('journalctl', '--unit', self.unit, '--lines', '10', '--output', 'cat', '--no-pager')

@@ -23,6 +23,7 @@ import bucket
 import certificates
 import lake
 import machine
+import runit
 import server
 import texts
 import workers
@@ -63,8 +64,8 @@ def arguments() -> argparse.Namespace:
 def check_machine() -> None:
     if os.geteuid() != 0:
         raise Trouble('This command creates files in /etc and starts services: run it with sudo.')
-    if not Path('/run/systemd/system').is_dir():
-        raise Trouble('This machine does not run systemd. In containers, use docker-compose.yml.')
+    if not Path('/run/systemd/system').is_dir() and not runit.FOLDER.exists():
+        raise Trouble('This machine does not run systemd. In containers, use deploy/compose/server.yml.')
     for name in ('broker', 'gateway', 'console', 'watch', 'enrol', 'mqtt'):
         if not Service(name).installed():
             raise Trouble(f'The service edgelog-{name} is missing or masked: install the package edgelog-server.')

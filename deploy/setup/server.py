@@ -13,6 +13,7 @@ import bucket
 import certificates
 import logins
 import machine
+import runit
 import texts
 from machine import Service, Trouble, create, run, say
 from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
@@ -59,7 +60,8 @@ def present_place(host: str) -> Place:
 
 
 def make_directories() -> None:
-    run('systemd-sysusers')
+    if not runit.FOLDER.exists():  # The image has its users already.
+        run('systemd-sysusers')
     machine.directory(ETC, 'root', 'root', 0o755)
     if not ETC.stat().st_mode & 0o001:
         # An installation from source relies on this directory being closed. Its files stay as closed as they were.

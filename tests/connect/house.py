@@ -1,10 +1,11 @@
 """Events to copy: the recorded house, where there is one, or a generated one."""
 import gzip
+import os
 import random
 from collections.abc import Iterator
 from pathlib import Path
 
-RECORDINGS = Path(__file__).resolve().parents[3] / 'shared/data'
+RECORDINGS = Path(os.environ.get('EDGELOG_RECORDINGS', Path(__file__).resolve().parents[2] / 'recordings'))
 
 Event = tuple[str, dict[str, object]]
 

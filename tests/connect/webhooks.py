@@ -112,4 +112,4 @@ def unusual_answers_lose_no_record(world: World, _: Postgres) -> None:
         assert worker.process.stop(patience=30) == 0 and len(server.seen) == 2
 
 
-ALL = [a_webhook_gets_every_record_in_order, unusual_answers_lose_no_record]
+ALL = [a_webhook_gets_every_record_in_order, a_webhook_uses_the_proxy_of_its_settings, unusual_answers_lose_no_record]

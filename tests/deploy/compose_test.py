@@ -40,6 +40,7 @@ def load(log=''):
     """The file as docker compose reads it, `log` being EDGELOG_LOG."""
     import yaml
     text = (ROOT / 'docker-compose.yml').read_text()
+    text = text.replace('$$', '$')
     return yaml.safe_load(re.sub(r'\$\{EDGELOG_LOG:-([^}]*)\}', lambda default: log or default[1], text))
 
 

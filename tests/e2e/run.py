@@ -198,7 +198,7 @@ def arguments():
                         help='with apache-kafka: 3 nodes, of which the one that leads a topic is killed')
     parser.add_argument('--brokers', help='HOST:PORT of a log that is there; it is not killed')
     parser.add_argument('--base-port', type=int, default=0, help='default: free ones')
-    parser.add_argument('--recordings', default=str(ROOT.parent / 'shared' / 'data'))
+    parser.add_argument('--recordings', default=os.environ.get('EDGELOG_RECORDINGS', str(ROOT / 'recordings')))
     parser.add_argument('--rate', type=int, default=0, help='events per second of each agent\'s devices in `house`')
     parser.add_argument('--seed', type=int, default=1)
     parser.add_argument('--keep', help='directory for data and logs, which then stay')

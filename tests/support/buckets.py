@@ -56,7 +56,7 @@ def install(program: str) -> Path:
         if (folder / 'bin' / program).exists():
             return folder / 'bin' / program
         if not shutil.which('micromamba'):
-            raise Unavailable(f'{package} comes from conda-forge, and micromamba is not installed')
+            raise Unavailable(f'{package} comes from conda-forge, and micromamba is not installed; put it on the PATH')
         shutil.rmtree(folder, ignore_errors=True)
         done = subprocess.run(['micromamba', 'create', '-y', '-q', '-p', str(folder), '--override-channels', '-c',
                                'conda-forge', f'{package}={version}'], capture_output=True, text=True, timeout=900,

@@ -11,6 +11,7 @@ A test file in tests/FOLDER begins with these lines, which also make the modules
 It derives its classes from harness.TestCase and ends with `sys.exit(harness.main())`.
 """
 import argparse
+import os
 import shutil
 import socket
 import subprocess
@@ -31,7 +32,8 @@ __all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'sk
 
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
-SHARED_DATA = ROOT.parent / 'shared' / 'data'  # recorded buildings; a test that needs them skips if they are absent
+# Recorded buildings; docs/testing.md says where to get them. A test that needs them skips if they are absent.
+SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
 
 
 def parser(description: str | None = None, prog: str | None = None, builds: bool = False) -> argparse.ArgumentParser:

@@ -150,7 +150,8 @@ TEST_F(ReplayTest, SaysWhatIsWrongWithAFile) {
 
 // The recordings themselves, where they are.
 TEST_F(ReplayTest, TheRecordedHouse) {
-  const std::filesystem::path recordings = "../shared/data/nordwijk";
+  const char* const folder = std::getenv("EDGELOG_RECORDINGS");
+  const auto recordings = std::filesystem::path(folder != nullptr ? folder : "recordings") / "nordwijk";
   if (!std::filesystem::exists(recordings)) GTEST_SKIP() << "no recordings in " << recordings;
   ReplayConfig config;
   for (const char* day : {"20230107", "20230320", "20230331", "20230412", "20241119"})

@@ -1,0 +1,63 @@
+# Checks every change on both Debians, runs the long tests each week, and drafts a release for a tag.
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    name: Debian ${{ matrix.debian }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [12, 13]
+    container:
+      image: debian:${{ matrix.debian }}
+      # The tests make network namespaces and mount small disks.
+      options: --privileged --init
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl bzip2
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # Lint and the upgrade tests read released commits.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2  # It installs the S3 servers.
+        with:
+          init-shell: none
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/ccache
+          key: ccache-${{ matrix.debian }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.debian }}-
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: ./run test --full
+
+  release:
+    if: startsWith(github.ref, 'refs/tags/v')
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo ./run release
+      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "docs/upgrade.md lists what has changed." "build/releases/${GITHUB_REF_NAME#v}"/*
+        env:
+          GH_TOKEN: ${{ github.token }}

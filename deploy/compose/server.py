@@ -1,0 +1,101 @@
+#!/usr/bin/python3 -B
+"""The entry point of the container in server.yml. It has the files and services of an installed server.
+
+  server.py              runs the server under the name in $EDGELOG_HOST
+  server.py COMMAND...   runs a command, such as `edgelog restore`, on the volumes of a server that is stopped
+"""
+import fcntl
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+import tomllib
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'setup'))
+import runit
+
+ETC, VOLUME = Path('/etc/edgelog'), Path('/var/lib/edgelog')
+CORE = ('mqtt', 'enrol', 'broker', 'gateway', 'console', 'watch')  # in the order in which they start
+WORKERS = ('connect', 'streams')
+# Each of these is /var/lib/edgelog-NAME, with its owner, group and mode.
+DATA = {'enrol': ('edgelog-enrol', 'edgelog-enrol', 0o700), 'mosquitto': ('edgelog-enrol', 'edgelog-mosquitto', 0o2750),
+        **{name: (f'edgelog-{name}', f'edgelog-{name}', 0o700) for name in ('broker', 'gateway', *WORKERS)}}
+SETUP_RETRY_SECONDS = 30
+
+
+def link_data(name: str) -> None:
+    folder, link = VOLUME / name, Path(f'/var/lib/edgelog-{name}')
+    if not folder.exists():
+        owner, group, mode = DATA[name]
+        new = VOLUME / f'.{name}.new'
+        new.mkdir(exist_ok=True)
+        shutil.chown(new, owner, group)
+        new.chmod(mode)
+        new.rename(folder)
+    if not link.is_symlink():
+        link.symlink_to(folder)
+
+
+def has_work(worker: str) -> bool:
+    """A worker whose settings cannot be read is started too, so that its log says why."""
+    if worker == 'streams':
+        return any((ETC / 'queries').glob('*.toml'))
+    try:
+        return bool({'sink', 'source', 'lake'} & tomllib.loads((ETC / 'connect.toml').read_text()).keys())
+    except FileNotFoundError:
+        return False
+    except ValueError:
+        return True
+
+
+def control(verb: str, name: str) -> None:
+    subprocess.run(runit.command(verb, name), stdout=subprocess.DEVNULL, check=False)
+
+
+def run_server(host: str) -> None:
+    """Returns only by an exception. A server that was set up before starts at once, even if setup then fails."""
+    while not all(map(runit.is_supervised, (*CORE, *WORKERS))):
+        time.sleep(0.1)
+    if (ETC / 'watch.toml').exists():
+        for name in (*CORE, *filter(has_work, WORKERS)):
+            if name in WORKERS:
+                link_data(name)
+            control('start', name)
+    while subprocess.run(['edgelog', 'setup', host], check=False).returncode != 0:
+        print(f'Setup runs again in {SETUP_RETRY_SECONDS} s.', file=sys.stderr, flush=True)
+        time.sleep(SETUP_RETRY_SECONDS)
+    while True:
+        signal.pause()
+
+
+def main() -> int:
+    lock = os.open(VOLUME, os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        print('The server runs in another container. Use `docker compose exec`, or stop it first: docker compose stop', file=sys.stderr)
+        return 1
+    for name in DATA.keys() - WORKERS:
+        link_data(name)
+    if sys.argv[1:]:
+        os.set_inheritable(lock, True)
+        os.execvp(sys.argv[1], sys.argv[1:])
+    for name in (*CORE, *WORKERS):
+        runit.define(name)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    supervisor = subprocess.Popen(['runsvdir', '-P', runit.FOLDER])
+    try:
+        run_server(os.environ['EDGELOG_HOST'])
+    except KeyboardInterrupt:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        for name in reversed((*CORE, *WORKERS)):
+            control('stop', name)
+    supervisor.send_signal(signal.SIGHUP)
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

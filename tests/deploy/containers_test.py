@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""The image on a real Docker engine: the demo, a server that a site joins and that is restored, and a test container.
+
+It builds the image from the Dockerfile, which takes long. `--image local` puts the programs of --bin into the
+Dockerfile's last stage instead, and `--image present` takes the image `edgelog` that the engine has. The server uses
+the ports of this machine, so run it where nothing else does. It is skipped where there is no engine.
+"""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / 'tests/support'))
+import harness
+from harness import until
+
+TESTCONTAINERS = 'testcontainers==4.13.2'
+
+
+def docker(*words, stdin='', env=None, check=True, seconds=600):
+    done = subprocess.run(['docker', *map(str, words)], cwd=ROOT, input=stdin, capture_output=True, text=True,
+                          env={**os.environ, **(env or {})}, timeout=seconds, check=False)
+    assert done.returncode == 0 or not check, f'docker {words}:\n{done.stdout[-3000:]}{done.stderr[-3000:]}'
+    return done.stdout
+
+
+def build_around(programs):
+    """Builds the Dockerfile with a first stage that only copies programs which were built here."""
+    first, _, last = (ROOT / 'Dockerfile').read_text().split('\nFROM ')
+    with tempfile.TemporaryDirectory() as folder:
+        for name in ('deploy', 'examples', 'firmware-sim/profiles', 'edge-agent/mappings'):
+            shutil.copytree(ROOT / name, Path(folder, name))
+        shutil.copytree(programs, Path(folder, 'package/bin'))
+        packages = subprocess.check_output([ROOT / 'tools/runtime_packages.sh', *programs.iterdir()], text=True)
+        Path(folder, 'package/packages.txt').write_text(packages)
+        Path(folder, 'Dockerfile').write_text(f'{first}\nFROM scratch AS build\nCOPY package /src/build/package\nFROM {last}')
+        release = re.search(r'VERSION_CODENAME=(\w+)', Path('/etc/os-release').read_text())[1]
+        docker('build', '--network', 'host', '--build-arg', f'DEBIAN={release}-slim', '--tag', 'edgelog', folder, seconds=1800)
+
+
+def setUpModule():
+    if not shutil.which('docker') or subprocess.run(['docker', 'info'], capture_output=True, check=False).returncode:
+        harness.skip('no Docker engine')
+    if harness.TestCase.args.image == 'dockerfile':
+        docker('build', '--network', 'host', '--tag', 'edgelog', '.', seconds=3600)
+    elif harness.TestCase.args.image == 'local':
+        build_around(Path(harness.TestCase.args.bin).resolve())
+
+
+class Project(harness.TestCase):
+    """A Compose project whose name is new, so that no volume of the user is touched."""
+    variables = None
+
+    def setUp(self):
+        super().setUp()
+        self.project = f'edgelog-test-{os.getpid()}'
+        self.addCleanup(self.compose, 'down', '--volumes')
+
+    def compose(self, *words, **more):
+        return docker('compose', '--project-name', self.project, *words, env=self.variables, **more)
+
+    def up(self):
+        try:
+            self.compose('up', '--detach', '--no-build', '--wait')
+        except AssertionError:
+            print(self.compose('logs', '--tail', '40'))
+            raise
+
+
+class Image(harness.TestCase):
+    def test_every_program_starts(self):
+        for program in ('edgelog', *(f'edgelog-{name}' for name in ('agent', 'broker', 'connect', 'enrol', 'gateway', 'streams'))):
+            self.assertRegex(docker('run', '--rm', '--network', 'none', 'edgelog', program, '--version'), r'\d+\.\d+\.\d+')
+
+
+class Demo(Project):
+    def sites_with_events(self):
+        records = self.compose('exec', '-T', 'broker', 'edgelog', 'consume', 'climate', '--from', '5m', check=False)
+        return set(re.findall(r'house-\d', records))
+
+    def test_events_of_every_site_arrive(self):
+        began = time.monotonic()
+        self.up()
+        print(f'healthy after {time.monotonic() - began:.0f} s')
+        until(lambda: len(self.sites_with_events()) == 3, 'events of three sites', pause=2)
+        began = time.monotonic()
+        self.compose('down')
+        print(f'down after {time.monotonic() - began:.0f} s')
+
+
+class Server(Project):
+    variables = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}
+
+    def server(self, *words, **more):
+        return self.compose('exec', '-T', 'server', *words, **more)
+
+    def site(self, *words, **more):
+        return docker('run', '--rm', '-i', '--network', 'host', '--volume', f'{self.project}-site:/data', 'edgelog',
+                      'edgelog-agent', *words, **more)
+
+    def send(self, numbers):
+        """The agent reads its standard input, and ends when the log has everything."""
+        lines = ''.join(json.dumps({'stream': 'doors', 'device': 'front', 'n': n}) + '\n' for n in numbers)
+        self.site('--data', '/data/agent', '--stdin', 'json', '--drain', '2m', stdin=lines)
+
+    def stored(self):
+        return [int(n) for n in re.findall(r'"n": ?(\d+)', self.server('edgelog', 'consume', 'doors', '--from', '1h'))]
+
+    def test_a_site_delivers_through_a_killed_broker_and_a_restore(self):
+        self.addCleanup(docker, 'volume', 'rm', '--force', f'{self.project}-site')
+        self.up()
+        code = re.search(r'EL1-\S+', self.server('edgelog', 'agent', 'invite', 'site-1'))[0]
+        self.site('enrol', code, '--data', '/data/agent', '--no-start')
+        self.send(range(10))
+        self.server('sv', 'kill', 'edgelog-broker')
+        self.send(range(10, 20))
+        self.assertEqual(self.stored(), list(range(20)))
+
+        self.server('edgelog', 'backup', '/tmp/edgelog.backup')
+        self.compose('cp', 'server:/tmp/edgelog.backup', self.folder)
+        self.compose('down', '--volumes')
+        self.compose('run', '--rm', '-T', '--volume', f'{self.folder}:/backup', 'server', 'edgelog', 'restore', '/backup/edgelog.backup')
+        self.up()
+        self.server('edgelog', 'restore', '--take-over')
+        self.send(range(20, 30))  # with the certificate from before
+        self.assertEqual(self.stored(), list(range(30)))
+
+        self.server('edgelog', 'setup', 'localhost', '--lake', 'doors')
+        self.compose('up', '--detach', '--no-build', '--wait', '--force-recreate')
+        until(lambda: self.server('sv', 'status', 'edgelog-connect').startswith('run'), 'the lake runs in a new container')
+        self.assertTrue(self.server('ls', '/var/lib/edgelog/connect').strip(), 'the lake is in the volume')
+
+
+class Testcontainers(harness.TestCase):
+    def test_the_example_writes_and_reads(self):
+        libraries = ROOT / 'build/python-testcontainers'
+        if not libraries.exists():
+            subprocess.run([sys.executable, '-m', 'venv', '--system-site-packages', self.folder / 'pip'], check=True)
+            subprocess.run([self.folder / 'pip/bin/pip', 'install', '--quiet', '--target', libraries, TESTCONTAINERS], check=True)
+        variables = {**os.environ, 'PYTHONPATH': str(libraries), 'TESTCONTAINERS_RYUK_DISABLED': 'true'}
+        done = subprocess.run([sys.executable, ROOT / 'examples/test_container.py'], env=variables, capture_output=True, text=True,
+                              timeout=120, check=False)
+        self.assertIn('read {"open":true}', done.stdout, done.stderr)
+        print(done.stdout)
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main(lambda parser: parser.add_argument('--image', choices=('dockerfile', 'local', 'present'), default='dockerfile')))
