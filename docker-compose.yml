@@ -29,6 +29,7 @@ x-after-secrets: &after-secrets {secrets: {condition: service_completed_successf
 x-broker: &broker
   <<: *edgelog
   mem_limit: 512m
+  stop_grace_period: 3s  # When all stop together, the last would wait for a broker to take its partitions.
   depends_on: *after-secrets
   environment: {EDGELOG_BROKERS: *brokers , EDGELOG_KAFKA_CONFIG: /secrets/kafka.toml}
   healthcheck:
@@ -110,7 +111,8 @@ services:
     <<: *edgelog
     restart: "no"
     command: ["python3", "/opt/edgelog/deploy/compose/provision.py", "users", "/secrets", "--log", *log , "--brokers", *brokers ]
-    depends_on: {broker: {condition: service_healthy}}
+    # Through these, all brokers also stop after the services that use them.
+    depends_on: {broker: {condition: service_healthy}, broker-2: {condition: service_started}, broker-3: {condition: service_started}}
     volumes: ["secrets:/secrets"]
 
   # Between agents and gateway: Mosquitto, and the service at which agents enrol.

@@ -116,7 +116,7 @@ void describe_transactions(config::Settings& settings, Config& config) {
 void describe_cluster(config::Settings& settings, Config& config) {
   settings.add("cluster", config.cluster,
                "the three to five brokers of a cluster and where each listens for the others, the same on all of them: "
-               "\"1=log1:9192\", \"2=log2:9192\", \"3=log3:9192\"",
+               "\"1=log1:9094\", \"2=log2:9094\", \"3=log3:9094\"",
                "empty: this broker is alone");
   settings
       .add("cluster_secret", config.cluster_secret,

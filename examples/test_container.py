@@ -19,8 +19,8 @@ def broker() -> Iterator[str]:
     with socket.socket() as probe:
         probe.bind(('127.0.0.1', 0))
         port = probe.getsockname()[1]
-    container = DockerContainer('edgelog')
-    container.with_command(f'edgelog-broker --data /data --listen 0.0.0.0:9092 --advertised 127.0.0.1:{port} --admin 0.0.0.0:9292')
+    command = f'edgelog-broker --data /data --listen 0.0.0.0:9092 --advertised 127.0.0.1:{port} --admin 0.0.0.0:9292'
+    container = DockerContainer('edgelog').with_command(command)
     container.ports = {'9092/tcp': ('127.0.0.1', port), '9292/tcp': ('127.0.0.1', None)}
     with container.waiting_for(HttpWaitStrategy(9292, '/readyz').with_poll_interval(0.05)):
         yield f'127.0.0.1:{port}'

@@ -16,13 +16,14 @@ from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / 'setup'))
 import runit
+from runit import VOLUME
 
-ETC, VOLUME = Path('/etc/edgelog'), Path('/var/lib/edgelog')
+ETC = Path('/etc/edgelog')
 CORE = ('mqtt', 'enrol', 'broker', 'gateway', 'console', 'watch')  # in the order in which they start
 WORKERS = ('connect', 'streams')
-# Each of these is /var/lib/edgelog-NAME, with its owner, group and mode.
+# The folders that setup and a restore expect in /var/lib, each with its owner, group and mode.
 DATA = {'enrol': ('edgelog-enrol', 'edgelog-enrol', 0o700), 'mosquitto': ('edgelog-enrol', 'edgelog-mosquitto', 0o2750),
-        **{name: (f'edgelog-{name}', f'edgelog-{name}', 0o700) for name in ('broker', 'gateway', *WORKERS)}}
+        'broker': ('edgelog-broker', 'edgelog-broker', 0o700)}
 SETUP_RETRY_SECONDS = 30
 
 
@@ -61,8 +62,6 @@ def run_server(host: str) -> None:
         time.sleep(0.1)
     if (ETC / 'watch.toml').exists():
         for name in (*CORE, *filter(has_work, WORKERS)):
-            if name in WORKERS:
-                link_data(name)
             control('start', name)
     while subprocess.run(['edgelog', 'setup', host], check=False).returncode != 0:
         print(f'Setup runs again in {SETUP_RETRY_SECONDS} s.', file=sys.stderr, flush=True)
@@ -76,9 +75,9 @@ def main() -> int:
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        print('The server runs in another container. Use `docker compose exec`, or stop it first: docker compose stop', file=sys.stderr)
+        print('The server runs in another container. Use `docker compose exec`, or first `docker compose stop`.', file=sys.stderr)
         return 1
-    for name in DATA.keys() - WORKERS:
+    for name in {*DATA, *(worker for worker in WORKERS if (VOLUME / worker).exists())}:
         link_data(name)
     if sys.argv[1:]:
         os.set_inheritable(lock, True)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 FOLDER = Path('/run/edgelog-services')  # It exists only in the container of deploy/compose/server.yml.
 UNITS = Path(__file__).resolve().parents[1] / 'systemd'
+VOLUME = Path('/var/lib/edgelog')  # /var/lib/edgelog-NAME is a link to its folder NAME.
 STOP_SECONDS = 20
 
 
@@ -14,13 +15,17 @@ def user_of(name: str) -> str:
 
 def define(name: str) -> None:
     """Creates a stopped service that runs the command of the systemd unit."""
-    command = re.findall(r'^ExecStart=(.*)', (UNITS / f'edgelog-{name}.service').read_text(), re.M)[0]
+    unit, user = (UNITS / f'edgelog-{name}.service').read_text(), user_of(name)
+    lines = ['umask 077', 'cd /']
+    if 'StateDirectory=' in unit:
+        lines += [f'install -d -o {user} -g {user} -m 700 {VOLUME / name}', f'ln -sfT {VOLUME / name} /var/lib/edgelog-{name}']
+    lines.append(f'exec chpst -u {user} {re.findall("^ExecStart=(.*)", unit, re.M)[0]} 2>&1')
     folder = FOLDER / f'edgelog-{name}'
     folder.mkdir(parents=True, exist_ok=True)
     (folder / 'down').touch()
     (folder / 'exits').write_text('')
-    for script, line in {'run': f'umask 077; cd /; exec chpst -u {user_of(name)} {command} 2>&1', 'finish': 'echo "$1" >>exits'}.items():
-        (folder / script).write_text(f'#!/bin/sh\n{line}\n')
+    for script, line in {'run': '\n'.join(lines), 'finish': 'echo "$1" >>exits'}.items():
+        (folder / script).write_text(f'#!/bin/sh -e\n{line}\n')
         (folder / script).chmod(0o755)
 
 

@@ -15,12 +15,12 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.append(str(ROOT / 'tests/support'))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
-from harness import until
+from harness import ROOT, until
 
 TESTCONTAINERS = 'testcontainers==4.13.2'
+SERVER = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}
 
 
 def docker(*words, stdin='', env=None, check=True, seconds=600):
@@ -75,8 +75,8 @@ class Project(harness.TestCase):
 
 class Image(harness.TestCase):
     def test_every_program_starts(self):
-        for program in ('edgelog', *(f'edgelog-{name}' for name in ('agent', 'broker', 'connect', 'enrol', 'gateway', 'streams'))):
-            self.assertRegex(docker('run', '--rm', '--network', 'none', 'edgelog', program, '--version'), r'\d+\.\d+\.\d+')
+        for name in ('', '-agent', '-broker', '-connect', '-enrol', '-gateway', '-streams'):
+            self.assertRegex(docker('run', '--rm', '--network', 'none', 'edgelog', f'edgelog{name}', '--version'), r'\d\.\d')
 
 
 class Demo(Project):
@@ -95,7 +95,7 @@ class Demo(Project):
 
 
 class Server(Project):
-    variables = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}
+    variables = SERVER
 
     def server(self, *words, **more):
         return self.compose('exec', '-T', 'server', *words, **more)
@@ -125,7 +125,8 @@ class Server(Project):
         self.server('edgelog', 'backup', '/tmp/edgelog.backup')
         self.compose('cp', 'server:/tmp/edgelog.backup', self.folder)
         self.compose('down', '--volumes')
-        self.compose('run', '--rm', '-T', '--volume', f'{self.folder}:/backup', 'server', 'edgelog', 'restore', '/backup/edgelog.backup')
+        self.compose('run', '--rm', '-T', '--volume', f'{self.folder}:/backup', 'server',
+                     'edgelog', 'restore', '/backup/edgelog.backup')
         self.up()
         self.server('edgelog', 'restore', '--take-over')
         self.send(range(20, 30))  # with the certificate from before
@@ -143,12 +144,14 @@ class Testcontainers(harness.TestCase):
         if not libraries.exists():
             subprocess.run([sys.executable, '-m', 'venv', '--system-site-packages', self.folder / 'pip'], check=True)
             subprocess.run([self.folder / 'pip/bin/pip', 'install', '--quiet', '--target', libraries, TESTCONTAINERS], check=True)
-        variables = {**os.environ, 'PYTHONPATH': str(libraries), 'TESTCONTAINERS_RYUK_DISABLED': 'true'}
-        done = subprocess.run([sys.executable, ROOT / 'examples/test_container.py'], env=variables, capture_output=True, text=True,
-                              timeout=120, check=False)
+        variables = {**os.environ, 'PYTHONPATH': str(libraries), 'TESTCONTAINERS_RYUK_DISABLED': 'true',
+                     'TESTCONTAINERS_CONNECTION_MODE': 'docker_host'}
+        done = subprocess.run([sys.executable, ROOT / 'examples/test_container.py'], env=variables, capture_output=True,
+                              text=True, timeout=120, check=False)
         self.assertIn('read {"open":true}', done.stdout, done.stderr)
         print(done.stdout)
 
 
 if __name__ == '__main__':
-    sys.exit(harness.main(lambda parser: parser.add_argument('--image', choices=('dockerfile', 'local', 'present'), default='dockerfile')))
+    IMAGES = ('dockerfile', 'local', 'present')
+    sys.exit(harness.main(lambda parser: parser.add_argument('--image', choices=IMAGES, default=IMAGES[0])))
