@@ -8,6 +8,7 @@
 #include <span>
 
 #include "connect/adapters/postgres_arrays.h"
+#include "connect/core/fit.h"
 
 namespace edgelog::connect {
 namespace {
@@ -136,6 +137,8 @@ Outcome insert_arrays(Postgres& database, const Write& write, const Sheet& sheet
   if (!key.empty())
     sql += fmt::format(" ON CONFLICT ({}) DO {}{}", database.quoted(key), updates.empty() ? "NOTHING" : "UPDATE SET ",
                        fmt::join(updates, ", "));
+  if (write.keeps_newer_windows && !updates.empty())
+    sql += fmt::format(" WHERE (EXCLUDED.{0} < target.{0}) IS NOT TRUE", window_column);
   return outcome_of(database, parameters.run(database.get(), sql));
 }
 
@@ -181,6 +184,33 @@ Outcome insert_rows(Postgres& database, const Write& write) {
   return outcome;
 }
 
+// Rows with and without a key need a statement each, because only plain = can use the index.
+Outcome delete_windows(Postgres& database, const Write& write, const Column& key, bool with_keys) {
+  std::vector<std::string> windows;
+  std::vector<std::string_view> keys, queries;
+  for (const Replaced& rows : write.replaced) {
+    if (rows.key.has_value() != with_keys) continue;
+    const std::string_view name = rows.key.value_or("");
+    // No row has a key that its column cannot hold.
+    if (with_keys && (name.find('\0') != std::string_view::npos || !fit(key, {Json::string, name, name}))) continue;
+    windows.push_back(std::to_string(rows.window_ms));
+    keys.push_back(name);
+    queries.push_back(rows.query);
+  }
+  if (windows.empty()) return {};
+  ArrayParameters parameters;
+  parameters.add_texts(std::vector<std::string_view>(windows.begin(), windows.end()));
+  parameters.add_texts(keys);
+  parameters.add_texts(queries);
+  const std::string sql = fmt::format(
+      "DELETE FROM {} AS target USING unnest($1::text[], $2::text[], $3::text[]) AS u(w, k, q) "
+      "WHERE target.{} = u.w::bigint AND target.{} {}{}",
+      database.quoted_table(write.table), window_column, database.quoted(key.name),
+      with_keys ? "= " + converted(key, "u.k") : "IS NULL",
+      queries.front().empty() ? "" : fmt::format(" AND target.{} = u.q", query_column));
+  return outcome_of(database, parameters.run(database.get(), sql));
+}
+
 bool suits_copy(const Write& write) {
   const auto structured = [&](std::size_t i) { return write.columns[i].structured(); };
   const auto& columns = write.sheet.columns;
@@ -211,6 +241,13 @@ Outcome delete_rows(Postgres& database, const Write& write, const std::string& k
   ArrayParameters parameters;
   parameters.add_texts(write.deleted);
   return outcome_of(database, parameters.run(database.get(), "DELETE " + rows_with_keys(database, write, key)));
+}
+
+Outcome delete_replaced(Postgres& database, const Write& write, const std::string& key) {
+  const auto column = std::ranges::find(write.columns, key, &Column::name);
+  ASSERT(column != write.columns.end());  // The sink revises only tables that have the key's column.
+  const Outcome outcome = delete_windows(database, write, *column, true);
+  return outcome.verdict == Verdict::written ? delete_windows(database, write, *column, false) : outcome;
 }
 
 Outcome check_deleted(Postgres& database, const Write& write, const std::string& key, bool row_security) {

@@ -11,6 +11,8 @@ namespace edgelog::connect {
 Outcome append_rows(Postgres& database, const Write& write, bool may_copy);
 Outcome upsert_rows(Postgres& database, const Write& write, const std::string& key);
 Outcome delete_rows(Postgres& database, const Write& write, const std::string& key);
+// Deletes Write::replaced.
+Outcome delete_replaced(Postgres& database, const Write& write, const std::string& key);
 // After delete_rows() and upsert_rows(): rejects the write if a key that should be gone has a row. Row-level security
 // skips a DELETE without an error, and "01" and "1" can be one key.
 Outcome check_deleted(Postgres& database, const Write& write, const std::string& key, bool row_security);

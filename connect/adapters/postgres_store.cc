@@ -132,14 +132,14 @@ Status PostgresStore::begin_at(const Place& place, std::int64_t offset) {
   return Ok{};
 }
 
-Result<Description> PostgresStore::describe(const std::string& table) {
+Result<Description> PostgresStore::describe(const std::string& table, bool for_results) {
   for (int tries = 0; tries < 2; ++tries) {
     auto current = read_version(database_, table);
     if (!current) return std::move(current).error();
     auto columns = read_columns(database_, table);
     if (!columns) return std::move(columns).error();
     if (columns->empty()) {
-      TRY(create(table));
+      TRY(create(table, for_results));
       continue;
     }
     if (settings_.latest) TRY(check_key(table));
@@ -156,7 +156,7 @@ Result<Description> PostgresStore::describe(const std::string& table) {
   return Error{Code::not_found, fmt::format("database: table {} has no columns", table)};
 }
 
-Status PostgresStore::create(const std::string& table) {
+Status PostgresStore::create(const std::string& table, bool for_results) {
   const TableRules& names = settings_.rules;
   std::string sql = fmt::format(
       R"({0}; SELECT pg_advisory_xact_lock(hashtext('edgelog_offsets'));
@@ -165,6 +165,9 @@ Status PostgresStore::create(const std::string& table) {
       settings_.latest ? " PRIMARY KEY" : "", database_.quoted(names.at), database_.quoted(names.misfits),
       names.add_device_time ? fmt::format(", {} timestamptz, {} text", device_time_column, device_clock_column) : "",
       device_time_comment);
+  if (for_results)
+    sql += fmt::format("; ALTER TABLE {0} ADD {1} bigint, ADD {2} text; CREATE INDEX ON {0} ({1}, {3})",
+                       database_.quoted_table(table), window_column, query_column, database_.quoted(names.key));
   // EXECUTE refuses a COMMIT, which would make a rehearsal permanent.
   for (const std::string& statement : settings_.on_create) {
     const std::string more = with_table(statement, table, database_.quoted_table(table));
@@ -295,6 +298,7 @@ Outcome PostgresStore::replace(const Write& write) {
 Outcome PostgresStore::transact(const Write& write) {
   Outcome outcome = begin(write.advances);
   const auto good = [&] { return outcome.verdict == Verdict::written; };
+  if (good() && !write.replaced.empty()) outcome = delete_replaced(database_, write, settings_.rules.key);
   if (good())
     outcome = settings_.latest ? replace(write) : append_rows(database_, write, traits_[write.table].may_copy);
   // Writing has locked the table. With outdated types, PostgreSQL may have rounded a value without an error.
@@ -327,7 +331,8 @@ Outcome PostgresStore::write(const Write& write) {
   if (write.next_slice) return outcome;
   for (int tries = 1; outcome.sqlstate == "55P03" && tries < lock_tries; ++tries) outcome = transact(write);
   // Slow triggers can make every full batch exceed the statement's timeout. A rejected one is halved.
-  if (outcome.sqlstate == "57014" && write.sheet.rows.size() + write.deleted.size() > 1)
+  if (outcome.sqlstate == "57014" &&
+      std::max(write.sheet.rows.size(), write.replaced.size()) + write.deleted.size() > 1)
     return {Verdict::rejected, outcome.reason};
   if (outcome.verdict != Verdict::rejected) return outcome;
   if (outcome.blame == Blame::record && outcome.sqlstate.starts_with("22") && write.sheet.rows.size() == 1 &&

@@ -164,7 +164,7 @@ bool SqliteStore::is_strict(const std::string& table) {
   return found && !found->empty();
 }
 
-Result<Description> SqliteStore::describe(const std::string& table) {
+Result<Description> SqliteStore::describe(const std::string& table, bool for_results) {
   for (int tries = 0; tries < 2; ++tries) {
     const auto sql = version(table);
     if (!sql) return sql.error();
@@ -179,12 +179,12 @@ Result<Description> SqliteStore::describe(const std::string& table) {
     for (const auto& row : *found)
       description.columns.push_back({row[0], type_declared(row[1], strict), row[1], 0, row[2] == "1", row[3] == "1"});
     if (!description.columns.empty()) return description;
-    TRY(create(table));
+    TRY(create(table, for_results));
   }
   return Error{Code::not_found, fmt::format("table {} has no columns", table)};
 }
 
-Status SqliteStore::create(const std::string& table) {
+Status SqliteStore::create(const std::string& table, bool for_results) {
   const TableRules& names = settings_.rules;
   TRY(database_.execute("SAVEPOINT edgelog"));
   auto status = database_.execute(fmt::format(
@@ -192,6 +192,11 @@ Status SqliteStore::create(const std::string& table) {
       sqlite::identifier(names.key), settings_.latest ? " PRIMARY KEY" : "", sqlite::identifier(names.at),
       device_time_comment, sqlite::identifier(names.misfits),
       names.add_device_time ? fmt::format(", {} TEXT, {} TEXT", device_time_column, device_clock_column) : ""));
+  if (status && for_results)
+    status = database_.execute(
+        fmt::format("ALTER TABLE {0} ADD {1} INTEGER; ALTER TABLE {0} ADD {2} TEXT; CREATE INDEX {3} ON {0} ({1}, {4})",
+                    sqlite::identifier(table), window_column, query_column, sqlite::identifier(table + " by window"),
+                    sqlite::identifier(names.key)));
   for (const std::string& more : settings_.on_create)
     if (status) status = database_.execute(with_table(more, table, sqlite::identifier(table)));
   if (!status) {
@@ -240,6 +245,7 @@ Outcome SqliteStore::write(const Write& write) {
   if (const auto current = version(write.table); good() && (!current || *current != write.version))
     outcome = {Verdict::changed, fmt::format("table {} is being altered", write.table)};
   if (good() && !write.deleted.empty()) outcome = remove(write);
+  if (good() && !write.replaced.empty()) outcome = remove_replaced(write);
   if (good()) outcome = insert(write);
   if (good() && !write.probe) outcome = classify_error(database_.execute(rehearses_ ? "RELEASE edgelog" : "COMMIT"));
   if (good() && !write.probe) return outcome;
@@ -276,6 +282,7 @@ Result<sqlite::Statement> SqliteStore::prepare_insert(const Write& write, const 
   if (settings_.latest)
     sql += fmt::format(" ON CONFLICT ({}) DO UPDATE SET {}", sqlite::identifier(settings_.rules.key),
                        fmt::join(updates, ", "));
+  if (write.keeps_newer_windows) sql += fmt::format(" WHERE (excluded.{0} < target.{0}) IS NOT 1", window_column);
   return database_.prepare(sql);
 }
 
@@ -300,6 +307,21 @@ Outcome SqliteStore::insert(const Write& write) {
       outcome.columns = sqlite_violated_columns(sqlite3_errmsg(database_.handle()), write.version, write.columns);
       return outcome;
     }
+  }
+  return {};
+}
+
+Outcome SqliteStore::remove_replaced(const Write& write) {
+  const bool names_query = !write.replaced.front().query.empty();
+  auto statement = database_.prepare(fmt::format(
+      "DELETE FROM {0} WHERE {0}.{1} = ? AND {0}.{2} IS ?{3}", sqlite::identifier(write.table), window_column,
+      sqlite::identifier(settings_.rules.key), names_query ? fmt::format(" AND {} = ?", query_column) : ""));
+  if (!statement) return {Verdict::failed, statement.error().what};
+  for (const Replaced& rows : write.replaced) {
+    statement->bind(1, rows.window_ms).bind_null(2);
+    if (rows.key) statement->bind(2, *rows.key);
+    if (names_query) statement->bind(3, rows.query);
+    if (const auto status = statement->run(); !status) return classify_error(status);
   }
   return {};
 }

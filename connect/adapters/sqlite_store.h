@@ -19,13 +19,13 @@ class SqliteStore : public TableStore {
   void disconnect() override { database_ = {}; }
   Result<std::map<Place, Stored>> offsets() override;
   Status begin_at(const Place& place, std::int64_t offset) override;
-  Result<Description> describe(const std::string& table) override;
+  Result<Description> describe(const std::string& table, bool for_results) override;
   Status add_columns(const std::string& table, const std::vector<Column>& columns) override;
   Outcome write(const Write& write) override;
   void rehearse() override { rehearses_ = true; }
 
  private:
-  Status create(const std::string& table);
+  Status create(const std::string& table, bool for_results);
   Status prepare_offsets();
   Result<std::vector<std::vector<std::string>>> rows(const char* sql, const std::string& parameter);
   Result<std::string> version(const std::string& table);
@@ -35,6 +35,7 @@ class SqliteStore : public TableStore {
   Outcome move(const std::vector<Advance>& advances);
   Outcome insert(const Write& write);
   Outcome remove(const Write& write);
+  Outcome remove_replaced(const Write& write);
 
   std::string path_;
   sqlite::Database database_;

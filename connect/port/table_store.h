@@ -4,7 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -60,6 +64,20 @@ struct Outcome {
 
 enum class Slice : unsigned char { more, end, abandon };
 
+// A table that has these two columns and the key's holds the current results of queries.
+inline constexpr const char* window_column = "window_start_ms";
+inline constexpr const char* query_column = "edgelog_query";
+
+// The rows that a query's correction or retraction makes obsolete.
+struct Replaced {
+  std::int64_t window_ms = 0;
+  std::optional<std::string_view> key;
+  std::string query;  // empty if the table does not name queries
+  bool operator<(const Replaced& other) const {
+    return std::tie(window_ms, key, query) < std::tie(other.window_ms, other.key, other.query);
+  }
+};
+
 struct Write {
   const std::string& table;
   const std::vector<Column>& columns;  // of the table
@@ -71,6 +89,8 @@ struct Write {
   // If set, `sheet` is the first slice of the rows, and each call replaces it by the next one while the database works
   // on the previous. All slices are one transaction. If it is not written, the outcome does not say why.
   std::function<Slice()> next_slice = {};
+  std::span<const Replaced> replaced = {};  // deleted before the rows are written
+  bool keeps_newer_windows = false;         // with rows = "latest": a row does not replace that of a later window
 };
 
 struct StoreSettings {
@@ -94,8 +114,8 @@ class TableStore {
   virtual Result<std::map<Place, Stored>> offsets() = 0;
   // Stores the first offset of a partition, unless there is one.
   virtual Status begin_at(const Place& place, std::int64_t offset) = 0;
-  // Creates the table if it does not exist.
-  virtual Result<Description> describe(const std::string& table) = 0;
+  // Creates the table if it does not exist; `for_results` gives it window_column, query_column and their index.
+  virtual Result<Description> describe(const std::string& table, bool for_results) = 0;
   // A column that the table can never have becomes a reserved name of rules(). Code::unsupported: we cannot add any.
   virtual Status add_columns(const std::string& table, const std::vector<Column>& columns) = 0;
   virtual Outcome write(const Write& write) = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "connect/sink/results.h"
+
 namespace edgelog::connect {
 
 void Batch::read(std::span<const Record* const> records, const std::vector<Column>& table, const TableRules& rules) {
@@ -14,6 +16,8 @@ void Batch::read(std::span<const Record* const> records, const std::vector<Colum
   sample_ = nullptr;
   deleted_.clear();
   bad_.clear();
+  queries_.clear();
+  names_queries_ = std::ranges::find(table, query_column, &Column::name) != table.end();
   if (!latest_) {
     // A tombstone is a row too: it says when the key was deleted.
     for (const Record* record : records) add_row(*record, opened(record->key), opened(record->value));
@@ -33,6 +37,10 @@ Row* Batch::add_row(const Record& record, Text key, Text value) {
   if (const Status status = value ? json_.read(*value, row.fields) : Ok{}; !status) {
     bad_.emplace_back(&record, status.error().what);
     return nullptr;
+  }
+  if (auto result = names_queries_ ? window_result_of(reader_, record) : std::nullopt) {
+    const std::string_view query = queries_.emplace_back(std::move(result->query));
+    row.fields.push_back({query_column, {Json::string, query, query}});
   }
   row.key = key;
   row.at_ms = record.at_ms;

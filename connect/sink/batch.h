@@ -1,5 +1,6 @@
 #pragma once
 // Reads records as the rows and deletes that have the same effect as writing them one by one. One thread.
+#include <deque>
 #include <optional>
 #include <span>
 #include <string>
@@ -38,7 +39,9 @@ class Batch {
   bool latest_, unwrap_;
   json::Reader json_;
   Envelope envelope_;
-  std::vector<Row> rows_;  // may have more than count_, kept for their memory
+  std::vector<Row> rows_;            // may have more than count_, kept for their memory
+  bool names_queries_ = false;       // the table has query_column
+  std::deque<std::string> queries_;  // its cells
   std::size_t count_ = 0;
   const Record* sample_ = nullptr;
   std::vector<std::string_view> deleted_;

@@ -50,7 +50,7 @@ std::string Health::why_stuck() {
 }
 
 void Health::busy() {
-  report_.state(forbidden_.empty() ? "running" : "waiting", forbidden_.empty() ? absent_ : forbidden_);
+  report_.state(forbidden_.empty() ? "running" : "waiting", forbidden_.empty() ? remark() : forbidden_);
 }
 
 void Health::look_for(const std::vector<std::string>& topics) {
@@ -74,7 +74,7 @@ void Health::running(const std::string& stopped) {
   const std::string stuck = forbidden_.empty() ? why_stuck() : forbidden_;
   worked(stopped.empty() && stuck.empty());
   if (stopped.empty())
-    report_.state(stuck.empty() ? "running" : "waiting", stuck.empty() ? absent_ : stuck);
+    report_.state(stuck.empty() ? "running" : "waiting", stuck.empty() ? remark() : stuck);
   else
     report_.state("stopped", stopped);
 }

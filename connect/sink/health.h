@@ -24,16 +24,19 @@ class Health {
   void look_for(const std::vector<std::string>& topics);
   // After a turn in which nothing failed. `stopped`: why a partition needs a person; empty if none does.
   void running(const std::string& stopped);
+  // Shows a fact that does not stop the sink as the reason of the state "running".
+  void note(const std::string& notice) { notice_ = notice; }
 
  private:
   std::string why_stuck();
   void worked(bool good);
+  const std::string& remark() const { return absent_.empty() ? notice_ : absent_; }
 
   LogReader& reader_;
   Report& report_;
   Clock clock_;
   Instant worked_;
-  std::string fetch_problem_;
+  std::string fetch_problem_, notice_;
   std::string absent_, forbidden_;  // of look_for(): a topic does not exist, or may not be read
   Instant next_look_{};
   Positions positions_;

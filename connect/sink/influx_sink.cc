@@ -38,7 +38,28 @@ std::string_view remedy_for_status(int status) {
 
 }  // namespace
 
+// Writing cannot delete a point, so each one says in the field `retracted` whether it counts. A correction first marks
+// the further rows that it replaces; those that it still has follow, and overwrite the mark.
+Status InfluxSink::append_result(const Record& record, const WindowResult& result, std::string& body) {
+  constexpr std::uint32_t marks_max = 100'000;
+  const auto append_row = [&](std::uint32_t row, std::string_view value) {
+    return lines_.append(
+        {reader_.place(record.place).topic, 0, row, result.window_ms, record.key.value_or(""), value, result.query},
+        body);
+  };
+  std::string value(*record.value);
+  if (!result.retracted) value.insert(value.size() - 1, R"(,"retracted":false)");
+  TRY(append_row(result.row, value));
+  for (std::uint32_t row = 1; row < std::min(result.replaces, marks_max); ++row)
+    TRY(append_row(row, R"({"retracted":true})"));
+  return Ok{};
+}
+
 Status InfluxSink::append(const Record& record, std::string& body) {
+  if (const auto result = window_result_of(reader_, record)) {
+    if (overwrites_) return append_result(record, *result, body);
+    health_.note("VictoriaMetrics cannot replace a value, so it holds a query's corrections as further samples");
+  }
   const Place& place = reader_.place(record.place);
   const bool trusted = reader_.header(record, "edgelog.clock") == "ok";
   const auto own_ms = text::to_number<std::int64_t>(reader_.header(record, trusted ? "edgelog.time" : "edgelog.taken"));

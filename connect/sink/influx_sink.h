@@ -2,6 +2,7 @@
 // Writes topics to InfluxDB or VictoriaMetrics in batches. A record that is sent again after a kill replaces its own
 // point (line_protocol.h). Offsets, pauses and health are those of a webhook. One thread: run().
 #include "connect/sink/line_protocol.h"
+#include "connect/sink/results.h"
 #include "connect/sink/webhook_sink.h"
 
 namespace edgelog::connect {
@@ -10,12 +11,16 @@ class InfluxSink final : public WebhookSink {
  public:
   // `queries` posts to query_url(). The further arguments are those of a WebhookSink.
   InfluxSink(bool numbers_only, Webhook& queries, auto&&... rest)
-      : WebhookSink(std::forward<decltype(rest)>(rest)...), lines_(numbers_only), queries_(queries) {}
+      : WebhookSink(std::forward<decltype(rest)>(rest)...),
+        overwrites_(!numbers_only),
+        lines_(numbers_only),
+        queries_(queries) {}
 
  private:
   std::size_t records_at_once() const override { return 5000; }  // as InfluxDB's manual advises
   Status deliver_records(const std::atomic<bool>& stop) override;
   Status append(const Record& record, std::string& body);
+  Status append_result(const Record& record, const WindowResult& result, std::string& body);
   // Halves a refused batch until the records at fault stand alone. Those become dead letters.
   Status write(std::vector<const Record*> points, const std::atomic<bool>& stop);
 
@@ -23,6 +28,7 @@ class InfluxSink final : public WebhookSink {
   Result<std::string> lines_of(std::vector<const Record*>& points);
   Status ask_for_types();
 
+  const bool overwrites_;  // VictoriaMetrics keeps every value that it gets for one time
   LineProtocol lines_;
   Webhook& queries_;
   bool has_warned_ = false;

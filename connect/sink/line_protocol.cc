@@ -93,7 +93,8 @@ Status LineProtocol::append(const LineEvent& event, std::string& lines) {
   const std::string_view site = device.find('/') == std::string_view::npos ? "" : text::take_until(device, '/');
   lines += event.topic;
   append_tag(lines, "device", device);
-  append_tag(lines, "partition", std::to_string(event.partition));
+  append_tag(lines, "edgelog_query", event.query);
+  if (event.query.empty()) append_tag(lines, "partition", std::to_string(event.partition));
   append_tag(lines, "site", site);
   std::set<std::string> written;
   for (const json::Field& field : fields_) {

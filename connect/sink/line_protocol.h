@@ -20,6 +20,9 @@ struct LineEvent {
   std::int32_t partition = 0;
   std::int64_t offset = 0, time_ms = 0;
   std::string_view key, value;
+  // Set for the result of a query's window. The tag edgelog_query then takes the place of the partition, and `offset`
+  // is the number of the row, so that a correction overwrites the point.
+  std::string_view query = {};
 };
 
 class LineProtocol {

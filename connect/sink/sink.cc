@@ -54,6 +54,7 @@ void Sink::step() {
   gather();
   if (generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (const auto status = write(); !status) return pause(status.error());
+  health_.note(writer_.notice());
   look_at_stopped();
   // After a failure, only a written batch or an empty backlog shows that it is over.
   if (paused_ && records_.empty())

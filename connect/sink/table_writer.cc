@@ -59,10 +59,38 @@ Status TableWriter::write(const std::vector<Record>& records) {
       if (!write_in_slices(table, part)) status = write_part(table, part);
       table.clean = status && dead == report_.dead_letters.value();
     }
+    if (status) note_appended_results(table);
     table.records.clear();
     if (!status) table.known = false;
   }
   return status;
+}
+
+bool TableWriter::has_results(Records records) const {
+  return std::ranges::any_of(records,
+                             [&](const Record* record) { return window_result_of(reader_, *record).has_value(); });
+}
+
+bool TableWriter::follows_corrections(const Table& table) const {
+  const TableRules& rules = store_.rules();
+  bool has_key = false, has_window = false, has_query = settings_.latest;
+  for (const Column& column : table.description.columns) {
+    const bool holds_milliseconds = column.type == Type::int64 || column.type == Type::float64 ||
+                                    column.type == Type::numeric || column.type == Type::number;
+    has_key |= folded(column.name, rules.ignores_case) == folded(rules.key, rules.ignores_case);
+    has_window |= column.name == window_column && holds_milliseconds;
+    has_query |= column.name == query_column;
+  }
+  return has_key && has_window && has_query;
+}
+
+void TableWriter::note_appended_results(const Table& table) {
+  if (!notice_.empty() || settings_.latest || follows_corrections(table) || !has_results(table.records)) return;
+  notice_ = fmt::format(
+      "table {} holds a query's corrections and retractions as further rows, so sums over it are too high; for a "
+      "table of the current rows, give the sink a new name, a new table, and no setting `rows`",
+      table.name);
+  LOG(warning, "{}: {}", settings_.name, notice_);
 }
 
 // The fast path: the database stores one slice while the next is parsed. Anything unusual is left to write_part().
@@ -70,6 +98,7 @@ bool TableWriter::write_in_slices(Table& table, Records records) {
   constexpr std::size_t slice_records = 1'000;  // their rows fit into a socket's buffer
   if (!store_.takes_slices() || !table.clean || !dead_.empty() || records.size() <= slice_records || !going_on_())
     return false;
+  if (follows_corrections(table)) return false;
   const Description& description = table.description;
   const TableRules rules = rules_for(table);
   Records left = records;
@@ -208,7 +237,8 @@ std::vector<Advance> TableWriter::advances(Records records, const std::string& m
 }
 
 Status TableWriter::describe(Table& table) {
-  auto description = store_.describe(table.name);
+  auto description =
+      store_.describe(table.name, !settings_.latest && !settings_.keeps_history && has_results(table.records));
   if (!description) return std::move(description).error();
   if (description->version != table.description.version) {
     table.credit = 0;
@@ -246,7 +276,7 @@ TableRules TableWriter::rules_for(const Table& table) const {
   return rules;
 }
 
-Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
+Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision) {
   if (const Status status = table.known ? Ok{} : describe(table); !status)
     return {Verdict::failed, status.error().what};
   if (!table.credited &&
@@ -254,8 +284,13 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
     table.credit = refusals_in_a_row;
     table.credited = true;
   }
+  // A correction that became a dead letter still deletes the rows that it makes obsolete.
+  if (follows_corrections(table))
+    revision = settings_.latest ? revise_latest(reader_, records) : revise_windows(reader_, records);
+  else
+    revision = {{records.begin(), records.end()}};
   std::vector<const Record*> alive;
-  for (const Record* record : records)
+  for (const Record* record : revision.records)
     if (dead_.empty() || !dead_.contains({reader_.place(record->place), record->offset})) alive.push_back(record);
   const TableRules rules = rules_for(table);
   batch_.read(alive, table.description.columns, rules);
@@ -275,13 +310,26 @@ Outcome TableWriter::lay_out_rows(Table& table, Records records, Sheet& sheet) {
 
 Outcome TableWriter::try_write(Table& table, Records records, bool probe) {
   Sheet sheet;
-  if (auto outcome = lay_out_rows(table, records, sheet); outcome.verdict != Verdict::written) return outcome;
+  Revision revision;
+  if (auto outcome = lay_out_rows(table, records, sheet, revision); outcome.verdict != Verdict::written) return outcome;
   const Description& description = table.description;
-  if (probe) return store_.write({table.name, description.columns, description.version, sheet, {}, {}, true});
+  const auto store = [&](const std::vector<std::string_view>& deleted, const std::vector<Advance>& offsets) {
+    return store_.write({table.name,
+                         description.columns,
+                         description.version,
+                         sheet,
+                         deleted,
+                         offsets,
+                         probe,
+                         {},
+                         revision.replaced,
+                         settings_.latest && revision.has_results});
+  };
+  if (probe) return store({}, {});
   for (const auto& [record, reason] : batch_.bad())
     if (auto status = refuse(*record, reason); !status) return {Verdict::failed, status.error().what};
   const auto moves = advances(records, !sheet.rows.empty() || table.credit > 0 ? accepting_mark(description) : "");
-  auto outcome = store_.write({table.name, description.columns, description.version, sheet, batch_.deleted(), moves});
+  auto outcome = store(batch_.deleted(), moves);
   if (outcome.verdict == Verdict::written) note_written(table, records, moves, sheet);
   return outcome;
 }

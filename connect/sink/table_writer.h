@@ -15,6 +15,7 @@
 #include "connect/port/table_store.h"
 #include "connect/sink/batch.h"
 #include "connect/sink/dead_letters.h"
+#include "connect/sink/results.h"
 
 namespace edgelog::connect {
 
@@ -29,6 +30,7 @@ struct SinkSettings {
   bool unwrap = false;         // Kafka Connect's envelope
   bool device_time = true;     // in tables that the sink has created
   bool blame_records = false;  // also when the table refuses all of them
+  bool keeps_history = false;  // even a new table gets corrections as further rows
 };
 
 // The first word of Stored::last_record.
@@ -51,6 +53,9 @@ class TableWriter {
     recalled_[place] = last_record;
     epoch_words_[place] = epoch_word(epoch);
   }
+
+  // Not empty once a table has got corrections as further rows. It names the remedy.
+  const std::string& notice() const { return notice_; }
 
  private:
   using Records = std::span<const Record* const>;
@@ -78,7 +83,11 @@ class TableWriter {
   // False if nothing was written, for any reason.
   bool write_in_slices(Table& table, Records records);
   Outcome try_write(Table& table, Records records, bool probe);
-  Outcome lay_out_rows(Table& table, Records records, Sheet& sheet);
+  Outcome lay_out_rows(Table& table, Records records, Sheet& sheet, Revision& revision);
+  // Whether a correction can find the rows that it replaces.
+  bool follows_corrections(const Table& table) const;
+  bool has_results(Records records) const;
+  void note_appended_results(const Table& table);
   Status describe(Table& table);
   Status add_columns(Table& table, const std::vector<Column>& columns);
   Status blame(Table& table, Records record, const Outcome& outcome);
@@ -98,6 +107,7 @@ class TableWriter {
   Positions& stored_;
   std::function<bool()> going_on_;
   Batch batch_;
+  std::string notice_;
   std::map<std::string, Table> tables_;
   std::map<Place, std::string> recalled_, epoch_words_;
   std::set<std::pair<Place, std::int64_t>> dead_;  // dead letters that are written, but not yet their batch

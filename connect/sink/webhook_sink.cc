@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "connect/core/start.h"
+#include "connect/sink/results.h"
 
 namespace edgelog::connect {
 namespace {
@@ -122,6 +123,11 @@ Status WebhookSink::deliver(const Record& record) {
   std::string key = fmt::format("{}-{}-{}", place.topic, place.partition, record.offset);
   if (record.offset >= reused_from_[place]) key += fmt::format("-{}", record.at_ms);
   std::vector<Header> headers{{"Idempotency-Key", key}, {"X-Kafka-Timestamp", std::to_string(record.at_ms)}};
+  if (const auto result = window_result_of(reader_, record)) {
+    headers.emplace_back("X-Edgelog-Query", header_value(result->query.substr(0, 256)));
+    headers.emplace_back("X-Edgelog-Row", std::to_string(result->row));
+    if (result->replaces > 0) headers.emplace_back("X-Edgelog-Replaces", std::to_string(result->replaces));
+  }
   if (record.key) headers.emplace_back("X-Kafka-Key", header_value(*record.key));
   constexpr std::size_t key_bytes_max = 64 << 10;  // servers drop the connection instead of answering
   const auto reply = headers.back().second.size() > key_bytes_max

@@ -166,6 +166,7 @@ SinkSettings sink_settings(const SinkConfig& config) {
   settings.topics = config.topics;
   settings.table = config.table;
   settings.latest = config.latest;
+  settings.keeps_history = config.keeps_history;
   settings.batch_records = static_cast<std::size_t>(config.batch);
   settings.linger = config.linger;
   settings.unwrap = config.unwrap;

@@ -25,7 +25,8 @@ constexpr const char* sample = R"TOML(
 # topics = ["climate"]
 # database = "postgresql://edgelog@db/building"    # or "sqlite:/var/lib/edgelog-connect/building.db"
 # password_file = "/run/secrets/building"
-# rows = "all"                             # "latest": one row per key; a tombstone deletes it
+# rows = "latest"                          # one row per key; default: one per record, with a query's corrections
+#                                          # applied; "all": also corrections are further rows
 # table = "climate"                        # default: the topic's name
 # key_column = "key"
 # time_column = "at"
@@ -138,6 +139,7 @@ SinkConfig read_sink(const std::string& name, const config::Table& table) {
   sink.database = read_database(table);
   sink.table = table.text("table", "");
   sink.latest = table.choice("rows", "all", {"all", "latest"}) == "latest";
+  sink.keeps_history = table.has("rows") && !sink.latest;
   sink.key_column = table.text("key_column", sink.key_column);
   sink.time_column = table.text("time_column", sink.time_column);
   sink.misfits_column = table.text("misfits_column", sink.misfits_column);

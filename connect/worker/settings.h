@@ -27,6 +27,7 @@ struct SinkConfig {
   std::string webhook, proxy, headers_file, format = "json";
   std::string table, key_column = "key", time_column = "at", misfits_column = "misfits";
   bool latest = false, add_columns = true, unwrap = false, blame_records = false;
+  bool keeps_history = false;       // the file says rows = "all"
   std::optional<bool> device_time;  // nothing: only in tables that the sink has created
   std::vector<std::string> on_create;
   std::int64_t batch = 10'000;

@@ -49,9 +49,6 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
   TrialStore trial(*store);
   if (const auto status = trial.connect(); !status) return say(config.name, status.error());
   std::printf("%s:\n", config.name.c_str());
-  for (const std::string& table : config.table.empty() ? config.topics : std::vector{config.table})
-    if (const auto described = trial.describe(table); !described)
-      return say(config.name, {Code::invalid, described.error().what});
   TrialReader reader(log, std::move(*places));
   TrialWriter writer;
   DeadLetters dead_letters(writer, config.name);
@@ -66,6 +63,11 @@ int try_sink(rdkafka::KafkaReader& log, const SinkConfig& config, const std::vec
     sink.step();
     const auto at_end = reader.at_end();
     end = at_end && *at_end;
+  }
+  // The records decide which columns a new table has, so the tables that got none are tried last.
+  for (const std::string& table : config.table.empty() ? config.topics : std::vector{config.table}) {
+    if (!problem.empty()) break;
+    if (const auto described = trial.describe(table, false); !described) problem = described.error().what;
   }
   trial.disconnect();
   if (!problem.empty()) return say(config.name, {Code::invalid, problem});

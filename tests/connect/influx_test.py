@@ -11,6 +11,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import harness
 
 # isort: split
+import results
 from procs import get
 from world import World, free_port
 
@@ -70,6 +71,16 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         self.assertEqual(
             {(point['time'] // 1_000_000, point['site'], point['device']) for point in points}, {(NOON, 'ams', 'front')}
         )
+
+    def test_the_manuals_query_sums_corrected_results(self):
+        self.query('CREATE DATABASE building')
+        results.first_results(self.world)
+        self.sink('hourly').start()
+        manual = (harness.ROOT / 'docs/connect.md').read_text()
+        query = next(line for line in manual.splitlines() if line.startswith('SELECT sum(kwh) FROM hourly WHERE retracted'))
+        self.world.expect(lambda: [point['sum'] for point in self.query(query)], [132])
+        results.corrections(self.world)
+        self.world.expect(lambda: [point['sum'] for point in self.query(query)], [141])
 
     def test_awkward_names_and_changing_types_read_back(self):
         self.query('CREATE DATABASE building')

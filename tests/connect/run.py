@@ -31,6 +31,7 @@ import kills
 import lifecycle
 import neighbours
 import refusals
+import results
 import sink_tables
 import sink_values
 import sinks
@@ -41,7 +42,7 @@ from databases import Postgres, find_postgres
 from world import World, free_port
 
 SCENARIOS = [*sinks.ALL, *sources.ALL, *changes.ALL, *webhooks.ALL, *sink_tables.ALL, *source_tables.ALL, *lifecycle.ALL,
-             *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *kills.ALL]
+             *refusals.ALL, *sink_values.ALL, *neighbours.ALL, *results.ALL, *kills.ALL]
 LONG = [*java_worker.ALL]  # only when named, or with --full
 
 

@@ -1,0 +1,127 @@
+"""A query's corrections and retractions in PostgreSQL, SQLite and webhooks."""
+import contextlib
+import sqlite3
+import threading
+from collections.abc import Callable
+
+from databases import Postgres
+from sinks import count, sink
+from webhooks import Hook
+from world import World
+
+HOUR = 3_600_000
+
+
+def result(world: World, key: str | None, hour: int, *values: object, query: str = 'hourly', replaces: int = 0) -> None:
+    """Writes the rows of one key and window as a query does; without values, a retraction."""
+    for row, fields in enumerate([f'"kwh":{value}' for value in values] or ['"retracted":true']):
+        headers = {'edgelog.query': query, **({'edgelog.row': str(row)} if row else {})}
+        if replaces and not row:
+            headers['edgelog.replaces'] = str(replaces)
+        world.produce('hourly', [(key, f'{{"window_start_ms":{hour * HOUR},{fields}}}')], 0, headers)
+
+
+def first_results(world: World) -> None:
+    world.create('hourly')
+    for key, hour, values in [('a', 1, [10]), ('a', 2, [7]), ('a', 3, [5]), ('b', 1, [1, 2, 3]), (None, 1, [4])]:
+        result(world, key, hour, *values)
+    result(world, 'a', 1, 100, query='other')
+
+
+def corrections(world: World) -> None:
+    result(world, 'a', 3, replaces=1)
+    result(world, 'a', 2, 7, replaces=1)
+    result(world, 'b', 1, 8, 9, replaces=3)
+    result(world, None, 1, 6, replaces=1)
+    result(world, 'a', 1, 11, replaces=1)
+
+
+def readers(world: World, postgres: Postgres) -> list[tuple[str, Callable[[str], list[int]]]]:
+    """For each database, its URL and what gives the sorted values of a table."""
+    def of_postgres(table: str) -> list[int]:
+        return [int(row[0] or -1) for row in postgres.sql(f'SELECT kwh FROM {table} ORDER BY 1')] if count(postgres, table) else []
+
+    def of_sqlite(table: str) -> list[int]:
+        with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(world.data / 'r.db')) as database:
+            return [row[0] or -1 for row in database.execute(f'SELECT kwh FROM {table} ORDER BY 1 NULLS LAST')]
+        return []
+    return [(postgres.url, of_postgres), (f'sqlite:{world.data}/r.db', of_sqlite)]
+
+
+def tables_follow_corrections_and_retractions(world: World, postgres: Postgres) -> None:
+    """One batch for each record, one for all, and rows = "all"."""
+    first_results(world)
+    modes = {'single': 'batch = 1', 'current': '', 'history': 'rows = "all"'}
+    databases = readers(world, postgres)
+    config = '[sink.{0}{1}]\ntopics = ["hourly"]\ntable = "{0}"\ndatabase = "{2}"\n{3}\n'
+    worker = world.worker(''.join(config.format(name, n, url, more) for n, (url, _) in enumerate(databases)
+                                  for name, more in modes.items())).start()
+    for _, values in databases:
+        world.expect(lambda values=values: values('current'), [1, 2, 3, 4, 5, 7, 10, 100])
+    corrections(world)
+    late = world.worker(''.join(config.format('late', n, url, '') for n, (url, _) in enumerate(databases))).start()
+    for _, values in databases:
+        for table in ('single', 'current', 'late'):
+            world.expect(lambda values=values, table=table: values(table), [6, 7, 8, 9, 11, 100])
+        world.expect(lambda values=values: len(values('history')), 14)
+    world.wait(lambda: 'sums over it are too high' in worker.reason('history0'), 'the notice')
+    assert (worker.state('history0'), worker.reason('current0'), late.reason('late1')) == ('running', '', '')
+
+
+def the_latest_row_is_that_of_the_newest_window(world: World, postgres: Postgres) -> None:
+    world.create('hourly')
+    result(world, 'a', 1, 10)
+    result(world, 'a', 2, 7)
+    result(world, 'b', 2, 5)
+    databases = readers(world, postgres)
+    world.worker(''.join(f'[sink.s{n}]\ntopics = ["hourly"]\ndatabase = "{url}"\nrows = "latest"\n'
+                         for n, (url, _) in enumerate(databases))).start()
+    for _, values in databases:
+        world.expect(lambda values=values: values('hourly'), [5, 7])
+    result(world, 'a', 1, 11)
+    result(world, 'a', 0)
+    result(world, 'b', 2)
+    result(world, 'c', 1, 20)
+    for _, values in databases:
+        world.expect(lambda values=values: values('hourly'), [7, 20])
+
+
+def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: World, postgres: Postgres) -> None:
+    postgres.sql('CREATE TABLE hourly (key text, at timestamptz, misfits jsonb, window_start_ms float8, kwh float8)')
+    first_results(world)
+    corrections(world)
+    worker = world.worker(sink(postgres, 'hourly', 'hourly')).start()
+    world.expect(lambda: count(postgres, 'hourly'), 14)
+    world.wait(lambda: 'a new name, a new table' in worker.reason('hourly'), 'the remedy')
+
+
+def a_rejected_correction_still_removes_the_old_row(world: World, postgres: Postgres) -> None:
+    postgres.sql('CREATE TABLE hourly (key text, window_start_ms bigint, edgelog_query text, kwh float8 CHECK (kwh < 50), '
+                 'UNIQUE (key, window_start_ms))')
+    world.create('hourly')
+    result(world, 'a', 1, 10)
+    result(world, 'a', 2, 7)
+    world.worker(sink(postgres, 'hourly', 'hourly')).start()
+    world.expect(lambda: count(postgres, 'hourly'), 2)
+    result(world, 'a', 1, 99)
+    result(world, 'a', 2, 8)
+    world.expect(lambda: postgres.sql('SELECT kwh FROM hourly'), [['8']])
+    assert len(world.dead_letters('hourly')) == 1
+
+
+def a_webhook_is_told_what_a_result_replaces(world: World, _: Postgres) -> None:
+    world.create('hourly')
+    result(world, 'a', 1, 10, 20)
+    result(world, 'a', 1, replaces=2)
+    with Hook([]) as hook:
+        threading.Thread(target=hook.serve_forever, daemon=True).start()
+        world.worker(f'[sink.hook]\ntopics = ["hourly"]\nurl = "http://127.0.0.1:{hook.server_port}/"\n').start()
+        world.expect(lambda: [tuple(headers.get(f'X-Edgelog-{name}') for name in ('Query', 'Row', 'Replaces'))
+                              for _, headers in hook.accepted],
+                     [('hourly', '0', None), ('hourly', '1', None), ('hourly', '0', '2')])
+        hook.shutdown()
+
+
+ALL = [tables_follow_corrections_and_retractions, the_latest_row_is_that_of_the_newest_window,
+       a_table_of_an_earlier_version_keeps_its_rows_and_says_so, a_rejected_correction_still_removes_the_old_row,
+       a_webhook_is_told_what_a_result_replaces]
