@@ -24,7 +24,7 @@ Delivered delivered_by(const std::vector<std::pair<std::int32_t, Checkpoint>>& c
   Delivered all{end_of_time, end_of_time};
   for (std::int32_t task = 0; task < std::max<std::int64_t>(newest[0]->tasks, 1); ++task) {
     if (!newest.contains(task) || newest[task]->done == no_time) return {};
-    all.join({newest[task]->done, newest[task]->due});
+    all.join({newest[task]->done, newest[task]->due, newest[task]->ends});
   }
   return all;
 }

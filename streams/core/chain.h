@@ -14,6 +14,7 @@ struct Delivered {
   // The time on the clock at which `done` should move next. If it is later than `done`, then `done` is the start of a
   // window, and nothing older is on its way.
   Millis due = 0;
+  Millis ends = no_time;  // the end of the window that starts at `done`, if the query tells it
 
   // The event time of a partition that is read to its end, for a query that closes its windows `wait` after theirs.
   Millis event_time(Millis wait) const;

@@ -10,7 +10,7 @@
 namespace edgelog::streams {
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 11> checkpoint_numbers{{
+constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 15> checkpoint_numbers{{
     {"origin", &Checkpoint::origin},
     {"from", &Checkpoint::from},
     {"open", &Checkpoint::open},
@@ -22,6 +22,17 @@ constexpr std::array<std::pair<std::string_view, std::int64_t Checkpoint::*>, 11
     {"done", &Checkpoint::done},
     {"due", &Checkpoint::due},
     {"tasks", &Checkpoint::tasks},
+    {"ends", &Checkpoint::ends},
+    {"reads", &Checkpoint::reads},
+    {"edited", &Checkpoint::edited},
+    {"frozen", &Checkpoint::frozen},
+}};
+
+// None of them needs escapes: they have only the characters of topics, queries and time zones.
+constexpr std::array<std::pair<std::string_view, std::string Checkpoint::*>, 3> checkpoint_texts{{
+    {"writer", &Checkpoint::writer},
+    {"windows", &Checkpoint::grid},
+    {"to", &Checkpoint::to},
 }};
 
 // Also takes the separator after the number.
@@ -44,7 +55,8 @@ bool read_member(const json::Field& field, Checkpoint& checkpoint) {
   for (const auto& [name, member] : checkpoint_numbers)
     if (field.name == name) return take_number(text, checkpoint.*member);
   if (field.name == "timeline") return read_timeline(text, checkpoint.timeline);
-  if (field.name == "writer") checkpoint.writer = field.value.text;
+  for (const auto& [name, member] : checkpoint_texts)
+    if (field.name == name) checkpoint.*member = field.value.text;
   if (field.name != "dirty") return true;
   for (text.remove_prefix(1); !text.empty();) {
     Range range;
@@ -61,7 +73,8 @@ std::string write_metadata(const Checkpoint& checkpoint) {
   std::string text = R"({"v":1)";
   for (const auto& [name, member] : checkpoint_numbers)
     if (checkpoint.*member != defaults.*member) text += fmt::format(R"(,"{}":{})", name, checkpoint.*member);
-  if (!checkpoint.writer.empty()) text += fmt::format(R"(,"writer":"{}")", checkpoint.writer);
+  for (const auto& [name, member] : checkpoint_texts)
+    if (!(checkpoint.*member).empty()) text += fmt::format(R"(,"{}":"{}")", name, checkpoint.*member);
   if (!checkpoint.dirty.empty()) {
     text += R"(,"dirty":[)";
     for (const Range range : checkpoint.dirty.all()) text += fmt::format("{},{},", range.from, range.to);

@@ -24,8 +24,14 @@ struct Checkpoint {
   std::int64_t split = 0;  // 1 if a task of a split query wrote it
   Millis first = no_time;  // with `empty`: the first window that runs although it has no records
 
+  // What the query's file said, so that the next start notices an edit; see kafka/edits.h.
+  std::string grid = {}, to = {};  // empty: written before version 0.5
+  std::int64_t reads = 0;          // a hash of the keys that decide which records are usable
+  std::int64_t edited = 0;         // `offset` when that last changed
+  Millis frozen = no_time;         // earlier windows were computed from other topics
+
   // For the queries that read this one's results; see core/chain.h.
-  Millis done = no_time, due = no_time;
+  Millis done = no_time, due = no_time, ends = no_time;
   std::int64_t tasks = 0;   // of a split query
   std::string writer = {};  // the query that wrote this partition's newest record, if one did
 

@@ -17,17 +17,30 @@ Status Correction::take_written(const Output& result) {
 }
 
 // A bad record became a dead letter when it was first read.
-Status Correction::take(const Event& event, std::int64_t origin, Millis now) {
-  if (!evaluator_.time_fault(event, now).empty()) return Ok{};
+Status Correction::take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited) {
+  const bool before_edit = event.offset < edited && event.offset >= origin && event.value;
+  const bool has_time = evaluator_.time_fault(event, now).empty();
   const bool started = event.time >= query_.start && event.offset >= origin;
   for (std::size_t i = event.source; i < query_.sources.size(); ++i) {
     const Source& source = query_.sources[i];
-    if (source.first_of_topic != event.source || !(started || source.around)) continue;
-    if (!pending_.overlaps(windows_reached(query_, source, event.time))) continue;
-    if (const auto row = evaluator_.decode(event, i))
-      TRY(store_.add(query_.windows.pane_of(event.time), *row, started));
+    if (source.first_of_topic != event.source) continue;
+    const Range reached = windows_reached(query_, source, event.time);
+    if (!pending_.overlaps(reached)) continue;
+    bool usable = has_time && (started || source.around);
+    if (usable) {
+      const auto row = evaluator_.decode(event, i);
+      usable = static_cast<bool>(row);
+      if (row && !row->unrelated) TRY(store_.add(query_.windows.pane_of(event.time), *row, started));
+    }
+    if (!usable && before_edit) unusable_.add(reached);
   }
   return store_.relieve();
+}
+
+Ranges Correction::give_up_unusable() {
+  Ranges lost;
+  for (const Range range : unusable_.all()) lost.add(pending_.take(range));
+  return lost;
 }
 
 Result<bool> Correction::correct_next() {

@@ -15,18 +15,22 @@ class Correction {
 
   // Both ignore what belongs to other windows. Code::full: try fewer windows.
   Status take_written(const Output& result);
-  Status take(const Event& event, std::int64_t origin, Millis now);  // `origin` is that of its partition
+  // `origin` and `edited` are those of its partition's checkpoint.
+  Status take(const Event& event, std::int64_t origin, Millis now, std::int64_t edited = 0);
 
   // Computes one window into the outbox; false if none is left.
   Result<bool> correct_next();
   Ranges give_up_before(Millis window) { return pending_.take({no_time, window}); }
+  // Gives up and returns the windows with records that the query could perhaps use before its file was edited, and
+  // cannot use now. Call it after the last take().
+  Ranges give_up_unusable();
   // A commit has to store these as dirty.
   const Ranges& pending() const { return pending_; }
 
  private:
   Evaluator& evaluator_;
   const Query& query_;
-  Ranges pending_;
+  Ranges pending_, unusable_;
   WindowStore store_;
 };
 

@@ -100,8 +100,8 @@ Status Engine::take_row(Arrival& arrival, const StoredRow& row) {
     if (!first) return first.error();
     if (*first > pane)
       arrival.fault =
-          "too late: the log may have deleted records of its window; raise the topic's retention.ms, or its "
-          "min.compaction.lag.ms if it is compacted";
+          "too late: the log may have deleted records of its window, or the query read other topics then; raise the "
+          "topic's retention.ms, or its min.compaction.lag.ms if it is compacted";
   }
   return keep_row(arrival, row, pane, reached.to);
 }
@@ -229,14 +229,17 @@ Result<bool> Engine::preview_next() {
   if (restoring() || event_time() == no_time) return false;  // S2
   if (next_preview_ == end_of_time) {
     const Millis newest = windows_.pane_of(event_time());
-    if (!std::exchange(has_new_rows_, false) && newest == previewed_until_) return false;
+    const bool grows_with_time = query_.sql.find("until_ms") != std::string::npos;
+    if (!std::exchange(has_new_rows_, false) && newest == previewed_until_ && !grows_with_time) return false;
     previewed_until_ = newest;
     next_preview_ = no_time;
   }
   const Millis window = store_.next_to_run(std::max(next_preview_, open_));
   next_preview_ = window > previewed_until_ ? end_of_time : windows_.next(window);
   if (window > previewed_until_) return false;
-  TRY(evaluator_.run_early(store_, window));
+  Millis known_until = no_time;
+  for (const Input& input : inputs_) known_until = std::max(known_until, input.time + 1);
+  TRY(evaluator_.run_early(store_, window, std::min(known_until, end_of_time - 1)));
   TRY(make_room());
   return true;
 }

@@ -17,6 +17,13 @@ bool has_column(Select& select, std::string_view name) {
   return std::ranges::find(columns, name) != columns.end();
 }
 
+// A topic may mix several kinds of records. The field of `by` is in all of them, so it counts only if it is alone.
+bool has_no_field(const Decoder& decoder, const Source& view) {
+  for (std::size_t i = 0; i < view.declared.size(); ++i)
+    if ((view.by != i || view.declared.size() == 1) && decoder.has_member(view.declared[i].name)) return false;
+  return !view.declared.empty();
+}
+
 }  // namespace
 
 bool is_early(const Query& query, const Output& result) {
@@ -65,7 +72,8 @@ Result<StoredRow> Evaluator::decode(const Event& event, std::size_t index) {
                    "another query has retracted a result; give this query a window, so that it can follow"};
     TRY(decoded);
   }
-  return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision, tombstone};
+  const bool unrelated = source.last > 0 && !revision && !tombstone && has_no_field(decoder_, source);
+  return StoredRow{index, {event.partition, event.offset, event.key, cells_}, revision, tombstone, unrelated};
 }
 
 void Evaluator::reject(const Event& event, const std::string& reason) {
@@ -118,12 +126,12 @@ Status Evaluator::run_alone(const Event& event, const Row& row) {
   return Ok{};
 }
 
-Status Evaluator::run_window(WindowStore& store, Millis window) { return write_window(store, window, true); }
+Status Evaluator::run_window(WindowStore& store, Millis window) { return write_window(store, window, end_of_time); }
 
-Status Evaluator::run_early(WindowStore& store, Millis window) {
+Status Evaluator::run_early(WindowStore& store, Millis window, Millis known_until) {
   const std::size_t dead_letters = outbox_.dead_letters.size();
   const Rejections rejections = rejections_;
-  TRY(write_window(store, window, false));
+  TRY(write_window(store, window, known_until));
   outbox_.dead_letters.resize(dead_letters);
   rejections_ = rejections;
   return Ok{};
@@ -138,10 +146,10 @@ void Evaluator::add_window_members(std::vector<Output>& results, Millis window, 
   for (Output& result : results) result.value.replace(result.value.size() - 1, 1, closed ? final_ending : early_ending);
 }
 
-Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
+Status Evaluator::write_window(WindowStore& store, Millis window, Millis known_until) {
   std::vector<Output> results;
   const auto run = [&](const BadRows::Rows& rows) { return run_rows(rows, store, window, results); };
-  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, take); };
+  const BadRows::Rows all = [&](const BadRows::Take& take) { return store.read(window, known_until, take); };
   BadRows bad({all, run,
                [&](std::size_t source, const Row& row, const std::string& reason) {
                  reject({.source = source, .partition = row.partition, .offset = row.offset, .key = row.key}, reason);
@@ -154,7 +162,7 @@ Status Evaluator::write_window(WindowStore& store, Millis window, bool closed) {
     reject({.partition = -1, .offset = -1, .key = result.key, .value = result.value}, select_.too_large(result).what);
     return true;
   });
-  add_window_members(results, window, closed);
+  add_window_members(results, window, known_until == end_of_time);
   auto changes = store.written().revise(window, std::move(results));
   if (!changes) return changes.error();
   const std::size_t first = outbox_.results.size();

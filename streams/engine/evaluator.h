@@ -35,10 +35,9 @@ class Evaluator {
   Status decode_for_all(const Event& event, bool started, std::string& fault, Take take) {
     for (std::size_t i = event.source; i < query_.sources.size(); ++i) {
       if (query_.sources[i].first_of_topic != event.source || !(started || query_.sources[i].around)) continue;
-      if (const auto row = decode(event, i))
-        TRY(take(*row));
-      else if (fault.empty())
-        fault = row.error().what;
+      const auto row = decode(event, i);
+      if (row && !row->unrelated) TRY(take(*row));
+      if (!row && fault.empty()) fault = row.error().what;
     }
     return Ok{};
   }
@@ -50,8 +49,8 @@ class Evaluator {
   void use_batches() { batches_ = true; }
   Status run_batch();
   Status run_window(WindowStore& store, Millis window);
-  // For a window that is still open. Its dead letters wait until it closes.
-  Status run_early(WindowStore& store, Millis window);
+  // For a window that is still open at `known_until`. Its dead letters wait until it closes.
+  Status run_early(WindowStore& store, Millis window, Millis known_until);
 
   const Query& query() const { return query_; }
   bool uses_previous() const { return select_.uses_previous(); }
@@ -60,7 +59,7 @@ class Evaluator {
 
  private:
   Status run_alone(const Event& event, const Row& row);
-  Status write_window(WindowStore& store, Millis window, bool closed);
+  Status write_window(WindowStore& store, Millis window, Millis known_until);  // end_of_time: it is closed
   void add_window_members(std::vector<Output>& results, Millis window, bool closed) const;
   Status run_rows(const BadRows::Rows& rows, const WindowStore& store, Millis window, std::vector<Output>& results);
   Status remember_from(std::size_t first_result);

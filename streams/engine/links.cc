@@ -1,8 +1,11 @@
 #include "streams/engine/links.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
+#include "streams/query/reach.h"
 #include "streams/sql/tokens.h"
 
 namespace edgelog::streams {
@@ -28,9 +31,13 @@ bool has_topic(const std::vector<std::string>& topics, const std::string& topic)
 }  // namespace
 
 Links::Links(const std::vector<const Query*>& queries) {
-  for (const Query* query : queries)
+  for (const Query* query : queries) {
     nodes_.push_back({query->name, query->to, query->topics(), static_cast<bool>(query->windows),
-                      query->windows && !calls_previous(*query)});
+                      query->windows && !calls_previous(*query), query->sql, query->grid, query->zone_name,
+                      query->windows});
+    for (const std::string& topic : query->topics())
+      reaches_[topic] = std::max(reaches_[topic], reach_of(*query, topic));
+  }
 }
 
 // The queries whose results reach `node`, directly or through others.
@@ -75,10 +82,41 @@ bool Links::is_read(const std::string& query) const {
          std::ranges::any_of(nodes_, [&](const Node& reader) { return has_topic(reader.topics, writer->to); });
 }
 
+bool Links::are_copies(const std::string& one, const std::string& other) const {
+  const auto first = std::ranges::find(nodes_, one, &Node::name),
+             second = std::ranges::find(nodes_, other, &Node::name);
+  return first != nodes_.end() && second != nodes_.end() && first->to == second->to && first->sql == second->sql &&
+         first->topics == second->topics && first->grid == second->grid;
+}
+
+Millis Links::reach_of_readers(const std::string& topic) const {
+  return reaches_.contains(topic) ? reaches_.at(topic) : 0;
+}
+
+// A result counts at the start of its window, so a month in UTC would get the first local day of the next month.
+Status Links::check_zones(const Query& reader, const Node& writer) {
+  constexpr Millis winter = 1'768'435'200'000, summer = 1'784'073'600'000;  // 15 January and 15 July 2026
+  const bool in_from = std::ranges::any_of(
+      reader.sources, [&](const Source& source) { return source.topic == writer.to && !source.around; });
+  if (!in_from || !writer.has_window || reader.zone_name == writer.zone || reader.windows.every < writer.windows.every)
+    return Ok{};
+  const auto cuts_through = [&](Millis time) {
+    const Millis start = reader.windows.pane_of(time);
+    return writer.windows.pane_of(start) != start;
+  };
+  if (!cuts_through(winter) && !cuts_through(summer)) return Ok{};
+  return Error{
+      Code::invalid,
+      fmt::format("{}: its windows ({}) would cut through those of the query {} ({}), so that results count in "
+                  "the wrong one; give both queries the same `zone`",
+                  reader.path, reader.grid, writer.name, writer.grid)};
+}
+
 Status Links::check(const Query& query) const {
   if (!query.windows) return Ok{};
   for (const Node& writer : nodes_) {
     if (!has_topic(query.topics(), writer.to)) continue;
+    TRY(check_zones(query, writer));
     const Node* const behind = corrector_behind(writer);
     if ((writer.corrects || behind != nullptr) && calls_previous(query))
       return query.sql_error(Code::invalid,

@@ -1,5 +1,6 @@
 #pragma once
 // Which queries of one directory read each other's results.
+#include <map>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,11 @@ class Links {
   bool knows(const std::string& query) const;
   // Whether another query reads this one's results.
   bool is_read(const std::string& query) const;
-  // Refuses a query that could not follow the corrections of its input.
+  // Whether the two files compute the same results for the same topic.
+  bool are_copies(const std::string& one, const std::string& other) const;
+  // The longest reach_of() among the queries that read `topic`.
+  Millis reach_of_readers(const std::string& topic) const;
+  // Refuses a query that could not follow the corrections of its input, or that would cut through its windows.
   Status check(const Query& query) const;
 
  private:
@@ -26,12 +31,16 @@ class Links {
     std::string name, to;
     std::vector<std::string> topics;
     bool has_window = false, corrects = false;
+    std::string sql, grid, zone;
+    Windows windows;
   };
+  static Status check_zones(const Query& reader, const Node& writer);
   const Node* corrector_behind(const Node& filter) const;
   std::vector<const Node*> upstream_of(const Node& node, bool through_windows) const;
   bool feeds(const std::string& from, const Node& to) const;
 
   std::vector<Node> nodes_;
+  std::map<std::string, Millis> reaches_;  // by topic
 };
 
 }  // namespace edgelog::streams

@@ -16,6 +16,7 @@ struct StoredRow {
   Row row;  // a retraction or a tombstone has no cell but the time
   Revision revision = {};
   bool tombstone = false;  // in a view with `last`, it ends the key's row
+  bool unrelated = false;  // it has none of the fields of a view with `last`, and is not stored
 
   Millis time() const {
     std::string_view cells = row.cells;

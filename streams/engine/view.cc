@@ -43,8 +43,8 @@ Status View::read_panes(Span panes, Take take) {
   return Ok{};
 }
 
-Status View::read(Millis window, const TakeRow& take) {
-  const Span span{window - source_.before, query_.windows.end_of(window) + source_.after};
+Status View::read(Millis window, Millis known_until, const TakeRow& take) {
+  const Span span{window - source_.before, query_.windows.end_of(window) + source_.after, known_until};
   const Span panes{query_.windows.pane_of(span.from), span.to};
   bool needs_sorting = source_.last > 0;
   std::size_t bytes = 0;
@@ -84,7 +84,8 @@ Status View::pass_on(std::span<const StoredRow> rows, Span span, const TakeRow& 
   for (std::size_t i = 0; i < rows.size(); ++i) {
     Row row = rows[i].row;
     if (source_.last > 0) {
-      const Millis until = i + 1 < rows.size() ? rows[i + 1].time() : span.to;
+      const Millis known = std::min(span.to, std::max({span.known_until, span.from, rows[i].time() + 1}));
+      const Millis until = i + 1 < rows.size() ? rows[i + 1].time() : known;
       if (until < span.from || rows[i].tombstone) continue;
       add_cell(cells = row.cells, until);
       row.cells = cells;

@@ -16,7 +16,7 @@ class View {
 
   Status add(Millis pane, const StoredRow& row);
   // The order of a key's rows does not depend on the order in which partitions were read.
-  Status read(Millis window, const TakeRow& take);
+  Status read(Millis window, Millis known_until, const TakeRow& take);
   // Keeps what `window` and later ones need.
   Status drop_before(Millis window);
   Status spill(Scratch& scratch);
@@ -34,6 +34,7 @@ class View {
   using Parts = std::map<std::pair<Millis, std::int32_t>, Part>;
   struct Span {
     Millis from = 0, to = 0;
+    Millis known_until = end_of_time;
   };
 
   Parts::iterator first_part(Millis pane) { return parts_.lower_bound({pane, INT32_MIN}); }

@@ -16,9 +16,9 @@ Status WindowStore::add(Millis pane, const StoredRow& row, bool started) {
   return views_[row.source].add(pane, row);
 }
 
-Status WindowStore::read(Millis window, const TakeRow& take) {
+Status WindowStore::read(Millis window, Millis known_until, const TakeRow& take) {
   if (query_.session) TRY(sessions_.read(window, take));
-  for (View& view : views_) TRY(view.read(window, take));
+  for (View& view : views_) TRY(view.read(window, known_until, take));
   return Ok{};
 }
 

@@ -17,8 +17,9 @@ class WindowStore {
 
   // A row from before the query's start is only seen by the margins of later windows, so it makes no window run.
   Status add(Millis pane, const StoredRow& row, bool started);
-  // Gives the rows that the window sees. While nothing is added, they come in the same order each time.
-  Status read(Millis window, const TakeRow& take);
+  // Gives the rows that the window sees. While nothing is added, they come in the same order each time. No row's
+  // until_ms is later than `known_until`.
+  Status read(Millis window, Millis known_until, const TakeRow& take);
   WrittenResults& written() { return written_; }
 
   // From `window` on, windows run although they have no rows. end_of_time: none does.

@@ -26,12 +26,14 @@ void number_rows(std::vector<Output>& results) {
 Status keep_changes(const Bucket& written, Millis window, std::vector<Output>& results) {
   struct Versions {
     Fingerprint before = 0, after = 0;
+    std::uint32_t rows_before = 0;
   };
   std::map<std::string, Versions> keys;
   TRY(written.read([&](std::string_view& rest) -> Status {
-    Fingerprint& before = keys[std::string(unpack_text(rest))].before;
-    if (unpack<std::uint32_t>(rest) == 0) before = 0;
-    before += unpack<Fingerprint>(rest);
+    Versions& known = keys[std::string(unpack_text(rest))];
+    const auto row = unpack<std::uint32_t>(rest);
+    known.before = (row == 0 ? 0 : known.before) + unpack<Fingerprint>(rest);
+    known.rows_before = known.before == 0 ? 0 : row + 1;
     return Ok{};
   }));
   for (const Output& result : results) keys[result.key].after += fingerprint_of(result);
@@ -41,6 +43,8 @@ Status keep_changes(const Bucket& written, Millis window, std::vector<Output>& r
   });
   for (const auto& [key, versions] : keys)
     if (versions.before != 0 && versions.after == 0) results.push_back(retraction(key, window));
+  for (Output& result : results)
+    if (result.row == 0) result.replaces = keys[result.key].rows_before;
   return Ok{};
 }
 

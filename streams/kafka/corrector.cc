@@ -35,14 +35,17 @@ Ranges Corrector::dirty() const {
 Status Corrector::give_up_deleted() {
   const auto complete_from = retention_.complete_from(engine_, Duration{});
   if (!complete_from) return complete_from.error();
-  const Ranges lost = correction_->give_up_before(query_.windows.first_from(*complete_from));
-  if (lost.empty()) return Ok{};
-  const std::string reason = fmt::format(
-      "the windows from {} to {} may lack late records: retention deleted part of them before their correction",
-      show_time(lost.all().front().from), show_time(lost.all().back().to));
+  report_lost(correction_->give_up_before(query_.windows.first_from(*complete_from)),
+              "retention deleted part of them before their correction");
+  return Ok{};
+}
+
+void Corrector::report_lost(const Ranges& lost, std::string_view why) {
+  if (lost.empty()) return;
+  const std::string reason = fmt::format("the windows from {} to {} may lack late records: {}",
+                                         show_time(lost.all().front().from), show_time(lost.all().back().to), why);
   LOG(warning, "{}: {}", task_.name(), reason);
   evaluator_.outbox().dead_letters.push_back(dead_letter_json(query_, {reason, query_.sources.front().topic}));
-  return Ok{};
 }
 
 Status Corrector::begin() {
@@ -72,6 +75,7 @@ Status Corrector::start_input() {
   for (std::size_t i = 0; i < task_.inputs.size(); ++i) {
     const Checkpoint checkpoint = engine_.checkpoint(i);
     origins_[task_.inputs[i]] = checkpoint.origin;
+    edits_[task_.inputs[i]] = checkpoint.edited;
     until[task_.inputs[i]] = checkpoint.offset;
     ahead = std::max(ahead, checkpoint.ahead);
   }
@@ -88,8 +92,10 @@ Status Corrector::start_input() {
 }
 
 Status Corrector::take(const Record& record) {
-  if (phase_ == Phase::input)
-    return correction_->take(event_of(query_, *reader_, record), origins_.at(reader_->place(record.place)), now_);
+  if (phase_ == Phase::input) {
+    const Place& place = reader_->place(record.place);
+    return correction_->take(event_of(query_, *reader_, record), origins_.at(place), now_, edits_.at(place));
+  }
   return reader_->header(record, task_header) == task_.name() ? correction_->take_written(result_of(*reader_, record))
                                                               : Ok{};
 }
@@ -108,6 +114,8 @@ Status Corrector::step() {
     scan_.reset();
     reader_.reset();
     phase_ = Phase::windows;
+    report_lost(correction_->give_up_unusable(),
+                "they have records that the query cannot use since its file was edited; declare new fields with ?");
   }
   return Ok{};
 }

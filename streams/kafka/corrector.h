@@ -27,6 +27,8 @@ class Corrector {
  private:
   enum class Phase : unsigned char { results, input, windows };
   Status give_up_deleted();
+  // Writes a dead letter about windows that keep their earlier results.
+  void report_lost(const Ranges& lost, std::string_view why);
   Status start_input();
   Status take(const Record& record);
   Status retry_with_half(const Error& error);
@@ -41,7 +43,7 @@ class Corrector {
   std::optional<Correction> correction_;
   std::optional<Scan> scan_;
   Phase phase_ = Phase::results;
-  Positions origins_;
+  Positions origins_, edits_;
   Millis now_ = 0;                 // when the reading of the input began
   Millis span_max_ = end_of_time;  // of one pass
   Instant clean_at_ = never, late_at_{}, begun_{}, not_before_{};

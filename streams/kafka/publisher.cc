@@ -85,7 +85,9 @@ Result<Millis> Publisher::input_retention() {
 Status Publisher::ensure_result_topic() {
   constexpr Millis day = 86'400'000, history_min = 30 * day, kafka_default = 7 * day, century = 36'500 * day;
   if (reader_.partitions(query_.to)) return Ok{};
-  const Millis history = std::max(query_.keep, history_min);
+  const Millis reach = task_.environment.links()->reach_of_readers(query_.to);
+  const Millis for_readers = reach > day ? reach + kafka_default : 0;
+  const Millis history = std::max({query_.keep, history_min, for_readers});
   const auto of_input = input_retention();
   if (!of_input) return of_input.error();
   // A query that reads these results can correct its windows only as far back as compaction has left them alone.
@@ -93,7 +95,8 @@ Status Publisher::ensure_result_topic() {
     return ensure_topic(query_.to, task_.topic_partitions,
                         {{"cleanup.policy", "compact"},
                          {"min.compaction.lag.ms", std::to_string(std::max(history, std::min(*of_input, century)))}});
-  const Millis retention = query_.windows || query_.keep > 0 ? std::max(history, *of_input) : *of_input;
+  const Millis retention =
+      query_.windows || query_.keep > 0 ? std::max(history, *of_input) : std::max(for_readers, *of_input);
   rdkafka::KafkaProperties settings;
   if (retention > kafka_default)
     settings = {{"retention.ms", std::to_string(retention == end_of_time ? -1 : retention)}};
@@ -108,8 +111,12 @@ Status Publisher::send(const Output& result, Millis now, bool newest) {
   if (uses_previous_ && task_.partition) record.partition = *task_.partition;
   // One header in a batch shows that the query has run, should its offsets expire.
   if (newest && headers_.empty()) return writer_->send(query_.to, record, {{writer_header, task_.name()}});
-  if (result.row == 0) return writer_->send(query_.to, record, headers_);
-  return writer_->send(query_.to, record, {headers_.front(), {row_header, std::to_string(result.row)}});
+  if (!newest && result.row == 0 && result.replaces == 0) return writer_->send(query_.to, record, headers_);
+  std::vector<rdkafka::Header> headers = headers_;
+  if (result.row > 0) headers.emplace_back(row_header, std::to_string(result.row));
+  if (result.replaces > 0) headers.emplace_back(replaces_header, std::to_string(result.replaces));
+  if (newest && query_.windows) headers.emplace_back(windows_header, query_.grid);
+  return writer_->send(query_.to, record, headers);
 }
 
 Status Publisher::send(const Outbox& outbox) {

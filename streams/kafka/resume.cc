@@ -8,6 +8,7 @@
 #include "common/rdkafka/transactions.h"
 #include "common/text/iso8601.h"
 #include "streams/engine/engine.h"
+#include "streams/kafka/edits.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -19,7 +20,8 @@ using Checkpoints = std::vector<Checkpoint>;
 Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata) {
   auto checkpoint = read_checkpoint(metadata.empty() ? offset : INT64_MAX, metadata);
   if (!checkpoint) return checkpoint;
-  for (std::int64_t* const each : {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at})
+  for (std::int64_t* const each :
+       {&checkpoint->offset, &checkpoint->origin, &checkpoint->from, &checkpoint->closed_at, &checkpoint->edited})
     *each = std::min(*each, offset);
   for (Timeline::Stretch& stretch : checkpoint->timeline.stretches) stretch.end = std::min(stretch.end, offset);
   return checkpoint;
@@ -28,12 +30,17 @@ Result<Checkpoint> read_lowered(std::int64_t offset, const std::string& metadata
 class Resumption {
  public:
   Resumption(const Assignment& task, KafkaReader& reader, Select& select)
-      : task_(task), query_(task.query), reader_(reader), select_(select) {}
+      : task_(task), query_(task.query), reader_(reader), select_(select), edits_(task, reader) {}
 
   Result<Checkpoints> run(const rdkafka::GroupOffsets& stored, Outbox& outbox, const std::atomic<bool>& stop) {
     const bool moved =
         query_.windows && std::ranges::any_of(stored, [](const auto& each) { return each.second.metadata.empty(); });
-    if (select_.uses_previous() || stored.empty() || moved) TRY(read_results(stop));
+    for (const auto& [place, committed] : stored)
+      if (const auto checkpoint = read_lowered(committed.offset, committed.metadata);
+          checkpoint && !committed.metadata.empty())
+        edits_.take(*checkpoint);
+    if (select_.uses_previous() || moved || edits_.needs_results()) TRY(read_results(stop));
+    TRY(edits_.check());
     const auto first = offsets_from(reader_, task_.inputs, no_time);
     if (!first) return first.error();
     first_ = *first;
@@ -42,6 +49,7 @@ class Resumption {
     if (looks_back(query_)) TRY(rewind_for_margins());
     TRY(fit_into_log(outbox));
     for (Checkpoint& checkpoint : checkpoints_) checkpoint.split = query_.split;
+    edits_.stamp(checkpoints_);
     return checkpoints_;
   }
 
@@ -73,6 +81,7 @@ class Resumption {
   }
 
   Status take_result(const Record& record) {
+    edits_.take_result(record);
     const Output result = result_of(reader_, record);
     const std::string writer = reader_.header(record, task_header);
     if ((writer == task_.name() || reader_.header(record, writer_header) == task_.name()) &&
@@ -99,6 +108,9 @@ class Resumption {
                                "so it could repeat or skip records; set start = \"{}\" to continue after the newest "
                                "result, or set the offsets of the group {}",
                                query_.path, query_.to, text::format_iso8601(WallMillis{next}), offsets_group(query_))};
+    const auto replaced = edits_.has_replaced_inputs();
+    if (!replaced) return replaced.error();
+    if (*replaced) return start_with_other_inputs(next);
     LOG(warning, "{}: no committed offsets; checking the results in topic {}, and continuing after them", task_.name(),
         query_.to);
     TRY(start_at(next));
@@ -108,6 +120,15 @@ class Resumption {
       checkpoint.first = oldest_result_;
       checkpoint.dirty.add({oldest_result_, next});  // late records may have arrived meanwhile
     }
+    return Ok{};
+  }
+
+  // The windows before `next` cannot be computed again from the new topics, so their results stay.
+  Status start_with_other_inputs(Millis next) {
+    LOG(warning, "{}: the query reads other topics now; its results before {} stay as they are", task_.name(),
+        text::format_iso8601(WallMillis{next}));
+    TRY(start_at(next));
+    for (Checkpoint& checkpoint : checkpoints_) checkpoint.open = checkpoint.newest = checkpoint.frozen = next;
     return Ok{};
   }
 
@@ -213,6 +234,7 @@ class Resumption {
   const Query& query_;
   KafkaReader& reader_;
   Select& select_;
+  Edits edits_;
   Positions first_;
   Millis oldest_result_ = end_of_time, newest_result_ = no_time;
   Checkpoints checkpoints_;

@@ -27,19 +27,26 @@ Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string&
   return policy;
 }
 
+// Beyond what a window reads, the log needs room for the outage of a site: a day, or for short windows their reach.
 Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task) {
-  for (const std::string& topic : task.query.topics()) {
-    const Millis margin = margin_before(task.query, topic);
-    if (margin == 0) continue;
+  constexpr Millis outage_min = 86'400'000, hour = 3'600'000;
+  const Query& query = task.query;
+  for (const std::string& topic : query.windows ? query.topics() : std::vector<std::string>()) {
+    const Millis margin = margin_before(query, topic), reach = reach_of(query, topic);
+    const Millis needed = reach + std::min(reach, outage_min);
     const auto policy = retention_policy(reader, topic, task.environment.kafka);
     if (!policy) return policy.error();
-    const bool compacts_early = policy->compaction_lag.value_or(end_of_time) < margin;
-    if (compacts_early || (policy->deletes && policy->age_max.value_or(end_of_time) < margin))
-      return fmt::format(
-          "{}: around: a view looks back {}, but topic {} keeps its records for less; raise its {} to that "
-          "plus the longest outage of a site, or look back less",
-          task.query.path, config::write_duration(milliseconds(margin)), topic,
-          compacts_early ? "min.compaction.lag.ms" : "retention.ms");
+    const bool compacts_early = policy->compaction_lag.value_or(end_of_time) < needed;
+    if (!compacts_early && (!policy->deletes || policy->age_max.value_or(end_of_time) >= needed)) continue;
+    const auto text_of_span = [](Millis span) { return config::write_duration(milliseconds(span)); };
+    const Millis advised = needed > hour ? (needed + outage_min - 1) / outage_min * outage_min : hour;
+    return fmt::format(
+        "{}: it cannot correct its windows after an outage: {}, but topic {} keeps its records for only {}; raise its "
+        "{} to at least {}, or {}",
+        query.path, margin > 0 ? "a view looks back " + text_of_span(margin) : "its windows are " + query.grid, topic,
+        text_of_span(compacts_early ? *policy->compaction_lag : *policy->age_max),
+        compacts_early ? "min.compaction.lag.ms" : "retention.ms", text_of_span(advised),
+        margin > 0 ? "look back less" : "compute them from the results of shorter windows");
   }
   return std::string();
 }
@@ -59,6 +66,7 @@ Result<Millis> Retention::complete_from(const Engine& engine, Duration age_max) 
     const std::int64_t start = starts->at(place);
     const Checkpoint checkpoint = engine.checkpoint(i);
     ahead = std::max(ahead, checkpoint.ahead);
+    complete_from_ = std::max(complete_from_, checkpoint.frozen);
     const std::int64_t first_used = margin_before(task_.query, place.topic) > 0 ? 0 : checkpoint.origin;
     if (start <= first_used || std::exchange(log_starts_[place], start) == start) continue;
     const auto newest = newest_deleted(place, start, checkpoint);

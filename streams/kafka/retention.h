@@ -20,7 +20,7 @@ struct RetentionPolicy {
 
 Result<RetentionPolicy> retention_policy(KafkaReader& reader, const std::string& topic, const KafkaSettings& kafka);
 
-// Names a topic that keeps its records for less time than a view looks back; empty if there is none.
+// Names a topic that deletes records too soon for late ones to correct their windows; empty if there is none.
 Result<std::string> too_short_retention(KafkaReader& reader, const Assignment& task);
 
 class Retention {

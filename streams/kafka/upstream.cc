@@ -2,52 +2,17 @@
 
 #include <fmt/format.h>
 
-#include <array>
+#include <algorithm>
 
 #include "common/io/loop.h"
+#include "common/text/iso8601.h"
+#include "streams/kafka/group_checkpoints.h"
+#include "streams/query/reach.h"
 
 namespace edgelog::streams {
 namespace {
 
 constexpr std::size_t seen_writers_max = 64;
-
-using GroupCheckpoints = std::vector<std::pair<std::int32_t, Checkpoint>>;
-
-// Gives none for a group that the user may not read.
-Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
-  if (rd_kafka_event_error(event) == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED) return GroupCheckpoints();
-  if (rd_kafka_event_error(event)) return Error{Code::io, rd_kafka_event_error_string(event)};
-  std::size_t count = 0;
-  const auto* const* groups =
-      rd_kafka_ListConsumerGroupOffsets_result_groups(rd_kafka_event_ListConsumerGroupOffsets_result(event), &count);
-  if (count == 0) return Error{Code::io, "the answer names no group"};
-  if (const rd_kafka_error_t* error = rd_kafka_group_result_error(groups[0]))
-    return Error{Code::io, rd_kafka_error_string(error)};
-  GroupCheckpoints checkpoints;
-  const auto* const list = rd_kafka_group_result_partitions(groups[0]);
-  for (int i = 0; list != nullptr && i < list->cnt; ++i) {
-    const auto& item = list->elems[i];
-    if (item.err) return Error{Code::io, rd_kafka_err2str(item.err)};
-    if (item.offset < 0) continue;
-    auto checkpoint = read_checkpoint(item.offset, {static_cast<const char*>(item.metadata), item.metadata_size});
-    if (!checkpoint) return checkpoint.error();
-    checkpoints.emplace_back(item.partition, std::move(*checkpoint));
-  }
-  return checkpoints;
-}
-
-Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group, int wait_ms) {
-  std::array<char, 256> ignored{};
-  const rdkafka::Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client));
-  const rdkafka::Owned<rd_kafka_AdminOptions_t> options(rd_kafka_AdminOptions_new(client, RD_KAFKA_ADMIN_OP_ANY));
-  rd_kafka_AdminOptions_set_request_timeout(options.get(), wait_ms, ignored.data(), ignored.size());
-  rd_kafka_ListConsumerGroupOffsets_t* request = rd_kafka_ListConsumerGroupOffsets_new(group.c_str(), nullptr);
-  rd_kafka_ListConsumerGroupOffsets(client, &request, 1, options.get(), queue.get());
-  rd_kafka_ListConsumerGroupOffsets_destroy(request);
-  const rdkafka::Owned<rd_kafka_event_t> answer(rd_kafka_queue_poll(queue.get(), wait_ms + 5'000));
-  if (!answer) return Error{Code::timeout, "no answer from the group's coordinator"};
-  return checkpoints_in(answer.get());
-}
 
 }  // namespace
 
@@ -89,16 +54,28 @@ void Upstream::refresh(const std::string& name, Writer& writer, bool in_director
   if (!checkpoints) return;
   const bool publishes =
       std::ranges::any_of(*checkpoints, [](const auto& each) { return each.second.done != no_time; });
-  const Delivered delivered = delivered_by(*checkpoints);
+  std::vector<std::pair<std::int32_t, Checkpoint>> numbered;
+  for (const auto& [place, checkpoint] : *checkpoints) numbered.emplace_back(place.partition, checkpoint);
+  const Delivered delivered = delivered_by(numbered);
   if (!writer.delivered || writer.delivered->done != delivered.done) writer.moved = io::boottime_now();
   writer.delivered = publishes || in_directory ? std::optional(delivered) : std::nullopt;
 }
 
+// The result of a window that is still open cannot be in the past of any earlier window. If a view reaches it all the
+// same, it corrects those windows like any late record.
+bool Upstream::runs_ahead_of(const std::string& topic, const Delivered& delivered) const {
+  return only_looks_back_at(task_.query, topic) && delivered.ends > io::wall_now().value();
+}
+
 Millis Upstream::event_time(std::size_t input) const {
+  const std::string& topic = task_.inputs[input].topic;
   Millis time = end_of_time;
-  if (const auto writers = writers_.find(task_.inputs[input].topic); writers != writers_.end())
-    for (const auto& [name, writer] : writers->second)
-      if (writer.delivered) time = std::min(time, writer.delivered->event_time(task_.query.wait));
+  if (const auto writers = writers_.find(topic); writers != writers_.end())
+    for (const auto& [name, writer] : writers->second) {
+      if (!writer.delivered) continue;
+      const Delivered& delivered = *writer.delivered;
+      time = std::min(time, runs_ahead_of(topic, delivered) ? delivered.ends : delivered.event_time(task_.query.wait));
+    }
   return time;
 }
 
@@ -106,9 +83,25 @@ Millis Upstream::due() const {
   Millis due = no_time;
   for (const auto& [topic, writers] : writers_)
     for (const auto& [name, writer] : writers)
-      if (writer.delivered && writer.delivered->due > writer.delivered->done)
+      if (writer.delivered && writer.delivered->due > writer.delivered->done &&
+          !runs_ahead_of(topic, *writer.delivered))
         due = std::max(due, writer.delivered->due);
   return due;
+}
+
+// Whether the task has windows to compute long before the writer's next one ends.
+bool Upstream::is_held_back_by(const std::string& topic, const Delivered& delivered) const {
+  const Query& query = task_.query;
+  const auto is_long = [&](const Delivered& progress) {
+    return progress.done > 0 && progress.ends - progress.done > 2 * query.windows.size + to_millis(stall_max);
+  };
+  const auto moves_sooner = [&](const auto& input) {
+    return std::ranges::none_of(input.second, [&](const auto& each) {
+      return each.second.delivered && is_long(*each.second.delivered);
+    });
+  };
+  return is_long(delivered) && !only_looks_back_at(query, topic) &&
+         (query.empty || std::ranges::any_of(writers_, moves_sooner));
 }
 
 // A query without windows passes on whatever arrives, so nothing of it waits.
@@ -116,6 +109,11 @@ std::string Upstream::problem() const {
   if (!task_.query.windows) return {};
   for (const auto& [topic, writers] : writers_)
     for (const auto& [name, writer] : writers) {
+      if (writer.delivered && is_held_back_by(topic, *writer.delivered))
+        return fmt::format(
+            "its windows wait until {} for the longer window of the query {}; read topic {} through a view with "
+            "`before` or `last` to use its earlier results at once, or give both queries the same window",
+            text::format_iso8601(WallMillis{writer.delivered->ends}), name, topic);
       if (!writer.delivered || io::boottime_now() - writer.moved < stall_max) continue;
       if (io::wall_now().value() < writer.delivered->due + to_millis(stall_max)) continue;
       if (!writer.error.empty())

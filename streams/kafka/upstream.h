@@ -26,7 +26,7 @@ class Upstream {
   // When the windows for which the task waits should close; no_time if it follows no windows.
   Millis due() const;
   const std::string& last_writer(std::size_t input) const { return inputs_[input].last_writer; }
-  // Not empty while a writer is overdue.
+  // Not empty while a writer is overdue, or holds the task back for much longer than its own windows last.
   std::string problem() const;
 
  private:
@@ -40,6 +40,8 @@ class Upstream {
     std::uint32_t last_hash = 0;
   };
   void refresh(const std::string& name, Writer& writer, bool in_directory);
+  bool runs_ahead_of(const std::string& topic, const Delivered& delivered) const;
+  bool is_held_back_by(const std::string& topic, const Delivered& delivered) const;
 
   const Assignment& task_;
   KafkaReader& reader_;

@@ -22,6 +22,7 @@ class DateColumn {
   // `order` is the table's setting `dates`.
   void decide(DateUse use, std::string_view order);
   bool converts() const { return converts_; }
+  bool has_dates() const { return dates_ > others_; }
   Status convert(std::string_view cell, std::string_view column, std::string& row) const;
 
  private:

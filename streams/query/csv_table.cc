@@ -134,11 +134,14 @@ Status read_csv(const TableSpec& spec, const std::function<DateUse(std::string_v
     }
     return Ok{};
   }));
-  const std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
+  std::vector<Field> fields = csv_fields(spec, first->columns(), columns);
   for (std::size_t i = 0; i < fields.size(); ++i) {
-    const bool declared_as_text = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
-    dates[i].decide(fields[i].type != Type::text || declared_as_text ? DateUse::as_text : use_of(fields[i].name),
+    const bool is_declared = std::ranges::count(spec.fields, fields[i].name, &Field::name) > 0;
+    dates[i].decide(fields[i].type != Type::text || is_declared ? DateUse::as_text : use_of(fields[i].name),
                     spec.dates);
+    if (is_declared) continue;
+    if (fields[i].type == Type::integer) fields[i].guess = Field::Guess::whole_numbers;
+    if (fields[i].type == Type::text && dates[i].has_dates()) fields[i].guess = Field::Guess::dates;
   }
   TRY(begin(fields));
   return each_csv_row(*second, [&](const auto& cells) -> Status {

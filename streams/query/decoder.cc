@@ -78,6 +78,10 @@ Result<const std::vector<json::Field>*> Decoder::members(std::string_view value)
   return &members_;
 }
 
+bool Decoder::has_member(std::string_view name) const {
+  return std::ranges::find(members_, name, &json::Field::name) != members_.end();
+}
+
 Status Decoder::decode(std::string_view value, const std::vector<Field>& fields, std::string& row) {
   members_.clear();
   if (!read_flat_object(value, members_)) TRY(members(value));

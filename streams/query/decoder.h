@@ -13,6 +13,8 @@ class Decoder {
  public:
   // Appends to `row`. The error is the reason for a dead letter.
   Status decode(std::string_view value, const std::vector<Field>& fields, std::string& row);
+  // Whether the value that decode() has just read names this field, if only as null.
+  bool has_member(std::string_view name) const;
   // All members of a JSON object, valid until the next call.
   Result<const std::vector<json::Field>*> members(std::string_view value);
 

@@ -10,6 +10,9 @@ namespace edgelog::streams {
 void check_topic(const config::Table& table, std::string_view key, std::string_view topic);
 std::vector<Field> read_fields(const config::Table& table);
 
+// A duration, or a number of weeks or months. A month counts as 31 days, so that it is never too short.
+Millis read_span(const config::Table& table, std::string_view key, Millis fallback = 0);
+
 // `from`, `around` and `time`.
 void read_sources(const config::Table& root, Query& query);
 // The index of the field that `by` names, if the table has that key.

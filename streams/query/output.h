@@ -13,14 +13,17 @@ namespace edgelog::streams {
 inline constexpr const char* task_header = "edgelog.query";
 inline constexpr const char* writer_header = "edgelog.writer";  // on a sample of the results without task_header
 inline constexpr const char* row_header = "edgelog.row";
-inline constexpr std::size_t result_bytes_max = 900'000;  // fits a broker's default limit
+inline constexpr const char* replaces_header = "edgelog.replaces";
+inline constexpr const char* windows_header = "edgelog.windows";  // Query::grid, on a sample of the results
+inline constexpr std::size_t result_bytes_max = 900'000;          // fits a broker's default limit
 inline constexpr std::string_view window_member = R"({"window_start_ms":)";
 
 struct Output {
   std::string key;  // empty: none
   std::string value;
-  Millis time = 0;        // of the record, or the start of the window
-  std::uint32_t row = 0;  // among the results of one key and window; 0 replaces all earlier ones
+  Millis time = 0;             // of the record, or the start of the window
+  std::uint32_t row = 0;       // among the results of one key and window; 0 replaces all earlier ones
+  std::uint32_t replaces = 0;  // with row 0: how many earlier rows there were
 };
 
 // Says that a corrected window no longer has a result for `key`.

@@ -102,7 +102,7 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   query.to = root.text("to", "");
   check_topic(root, "to", query.to);
   query.split = root.boolean("split", false);
-  query.keep = to_millis(root.duration("keep", Duration{}));
+  query.keep = read_span(root, "keep");
   query.timeout = root.duration("timeout", seconds(20));
   query.memory = read_size(root, "memory", 256 << 20);
   query.scratch = read_size(root, "scratch", std::int64_t{8} << 30);

@@ -22,6 +22,8 @@ struct Field {
   std::string name;
   Type type = Type::text;
   bool optional = false;
+  // What the cells of an undeclared CSV column have looked like.
+  enum class Guess : unsigned char { none, whole_numbers, dates } guess = Guess::none;
 };
 
 // The member of a record's value that holds its event time.
@@ -73,6 +75,9 @@ struct Query {
 
   Windows windows;
   std::optional<Zone> zone;
+  std::string zone_name;
+  // Where the windows begin and end, such as "1d in Europe/Amsterdam". It is stored, and equal for equal windows.
+  std::string grid = "none";
   SessionSpec session;
   Millis after = 0;  // how far a window looks beyond its end, in any source
   Millis wait = 0, late = 0, keep = 0, early = 0;

@@ -39,6 +39,19 @@ Millis needs_nothing_before(const Query& query, const std::string& topic, Millis
   return forms_sessions(query, topic) ? std::max(by_margin, query.session.cut.first_from(time)) : by_margin;
 }
 
+Millis reach_of(const Query& query, const std::string& topic) {
+  // A calendar's lengths are the usual ones, and a month may have a thirtieth more.
+  const auto longest = [](const Windows& windows) { return windows.size + (windows.calendar ? windows.size / 30 : 0); };
+  const Millis session = forms_sessions(query, topic) ? longest(query.session.cut) : 0;
+  return longest(query.windows) + query.after + std::max(margin_before(query, topic), session);
+}
+
+bool only_looks_back_at(const Query& query, const std::string& topic) {
+  return std::ranges::all_of(query.sources, [&](const Source& source) {
+    return source.topic != topic || (source.around && source.after == 0);
+  });
+}
+
 bool looks_back(const Query& query) {
   return query.session ||
          std::ranges::any_of(query.sources, [](const Source& source) { return source.before + source.last > 0; });

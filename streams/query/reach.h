@@ -16,6 +16,10 @@ Millis needed_from(const Query& query, const std::string& topic, Millis window);
 Millis needs_nothing_before(const Query& query, const std::string& topic, Millis time);
 // The most that a view of `topic` looks back from a window's start.
 Millis margin_before(const Query& query, const std::string& topic);
+// The longest time from a record of `topic` until the end of the last window that depends on it.
+Millis reach_of(const Query& query, const std::string& topic);
+// Whether the query reads `topic` only through views that look back.
+bool only_looks_back_at(const Query& query, const std::string& topic);
 // Whether any window depends on records before its start.
 bool looks_back(const Query& query);
 

@@ -28,9 +28,9 @@ Source read_view(const std::string& name, const config::Table& table, const Quer
     table.refuse("",
                  fmt::format(R"(a name that no topic in `from` has: around.nearby = {{ topic = "{}", ... }})", name));
   view.around = true;
-  view.before = to_millis(table.duration("before", Duration{}));
-  view.after = to_millis(table.duration("after", Duration{}));
-  view.last = to_millis(table.duration("last", Duration{}));
+  view.before = read_span(table, "before");
+  view.after = read_span(table, "after");
+  view.last = read_span(table, "last");
   if (view.before + view.after + view.last == 0)
     table.refuse("", R"(how far to look: before = "10s", after = "2m" or last = "30d")");
   view.by = read_by(table, view);

@@ -50,8 +50,15 @@ Windows windows_of_length(Length size, Length every, const std::optional<Zone>& 
 
 void read_zone(const config::Table& root, Query& query) {
   if (!root.has("zone")) return;
-  query.zone = Zone::named(root.text("zone", ""));
+  query.zone_name = root.text("zone", "");
+  query.zone = Zone::named(query.zone_name);
   if (!query.zone) root.refuse("zone", R"(a time zone such as "Europe/Amsterdam", from the package tzdata)");
+}
+
+std::string length_text(Length length) {
+  if (length.unit == Length::Unit::months) return fmt::format("{}mo", length.millis / usual_month_ms);
+  if (length.unit == Length::Unit::weeks) return fmt::format("{}w", length.millis / week_ms);
+  return config::write_duration(milliseconds(length.millis));
 }
 
 void read_lengths(const config::Table& root, Query& query) {
@@ -64,6 +71,9 @@ void read_lengths(const config::Table& root, Query& query) {
     root.refuse("every", fmt::format("at least 100ms, and a duration that divides the window into 1 to {} equal parts",
                                      panes_per_window_max));
   query.windows = windows_of_length(size, every, query.zone);
+  query.grid = length_text(size);
+  if (length_text(every) != query.grid) query.grid += " every " + length_text(every);
+  if (query.zone && query.zone_name != "UTC") query.grid += " in " + query.zone_name;
 }
 
 void read_session(const config::Table& root, Query& query) {
@@ -92,6 +102,11 @@ void read_early(const config::Table& root, Query& query) {
 
 }  // namespace
 
+Millis read_span(const config::Table& table, std::string_view key, Millis fallback) {
+  const Length length = read_length(table, key, {fallback});
+  return length.unit == Length::Unit::months ? length.millis / usual_month_ms * 31 * day_ms : length.millis;
+}
+
 void read_windows(const config::Table& root, Query& query) {
   read_zone(root, query);
   if (!root.has("window")) {
@@ -106,7 +121,7 @@ void read_windows(const config::Table& root, Query& query) {
   for (const Source& source : query.sources) query.after = std::max(query.after, source.after);
   if (root.has("early")) read_early(root, query);
   query.wait = to_millis(root.duration("wait", seconds(10)));
-  query.late = to_millis(root.duration("late", seconds(3'600)));
+  query.late = read_span(root, "late", hour_ms);
   query.empty = root.boolean("empty", false);
   if (query.empty && query.split)
     root.refuse("split", "false with empty = true: a task would miss the other partitions' records");

@@ -181,6 +181,7 @@ Status Task::commit() {
     checkpoint.dirty = dirty;
     checkpoint.done = progress.done;
     checkpoint.due = progress.due;
+    checkpoint.ends = progress.ends;
     checkpoint.tasks = query_.split ? task_.topic_partitions : 0;
     checkpoint.writer = upstream_->last_writer(i);
   }
@@ -198,7 +199,7 @@ Delivered Task::delivered() const {
   if (!query_.windows && !is_read_) return {no_time, no_time};
   const Millis done = std::max<Millis>(engine_->done(), 0);
   const Millis due = query_.windows ? query_.windows.end_of(done) + query_.after + query_.wait : done;
-  return {done, std::max(due, upstream_->due())};
+  return {done, std::max(due, upstream_->due()), query_.windows ? query_.windows.end_of(done) : no_time};
 }
 
 bool Task::has_moved() const {

@@ -6,7 +6,6 @@
 #include <cmath>
 #include <limits>
 #include <span>
-#include <tuple>
 
 #include "streams/sql/api.h"
 #include "streams/sql/functions.h"
@@ -186,27 +185,6 @@ void step_only_value(sqlite3_context* context, int, sqlite3_value** arguments) {
   }
 }
 
-// Begins like a Choice, so that finish_choice() serves both.
-struct RecordChoice {
-  Choice choice;
-  std::int64_t time, row;
-};
-
-// The arguments are a table's column, its name, and the time and rowid of the record that is joined to it.
-void step_value_of_newest(sqlite3_context* context, int, sqlite3_value** arguments) {
-  auto* const newest = state_of<RecordChoice>(context);
-  if (newest == nullptr || any_null(1, arguments)) return;
-  const std::pair<std::int64_t, std::int64_t> record{sqlite3_value_int64(arguments[2]),
-                                                     sqlite3_value_int64(arguments[3])};
-  const std::pair kept{newest->time, newest->row};
-  if (newest->choice.value == nullptr || record > kept) {
-    std::tie(newest->time, newest->row) = record;
-    keep_copy(context, newest->choice.value, arguments[0]);
-  } else if (record == kept && compare_values(arguments[0], newest->choice.value) != 0) {
-    refuse_several_values(context, arguments[1]);
-  }
-}
-
 void finish_choice(sqlite3_context* context) {
   const auto* const choice = state_of<Choice>(context);
   if (choice == nullptr) return;
@@ -242,7 +220,6 @@ void add_aggregates(sqlite::Database& database) {
   add("earliest", 2, step_choice<false, true>, finish_choice);
   add("value_at_max", 2, step_choice<true, false>, finish_choice);
   add("value_at_min", 2, step_choice<false, false>, finish_choice);
-  add("value_of_newest", 4, step_value_of_newest, finish_choice);
   add("only_value", 2, step_only_value, finish_choice);
 }
 

@@ -44,6 +44,7 @@ inline void add_function(sqlite::Database& database, const char* name, int argum
 using sqlite::identifier;
 
 inline constexpr std::string_view json_column_type = "JSON_TEXT";  // SQLite treats it as TEXT
+inline constexpr std::string_view date_column_type = "DATE_TEXT", whole_column_type = "WHOLE_INT";  // Field::Guess
 inline constexpr const char* boolean_column_type = "BOOLEAN";
 
 inline std::string column_definition(const Field& field) {
@@ -52,6 +53,8 @@ inline std::string column_definition(const Field& field) {
   if (field.type == Type::text) type = "TEXT";
   if (field.type == Type::boolean) type = boolean_column_type;
   if (field.type == Type::json) type = json_column_type;
+  if (field.guess == Field::Guess::dates) type = date_column_type;
+  if (field.guess == Field::Guess::whole_numbers) type = whole_column_type;
   return identifier(field.name).append(" ").append(type);
 }
 

@@ -8,9 +8,9 @@
 
 #include "common/base/log.h"
 #include "streams/sql/api.h"
-#include "streams/sql/pitfalls.h"
 #include "streams/sql/rewrite.h"
 #include "streams/sql/source_table.h"
+#include "streams/sql/window_values.h"
 
 namespace edgelog::streams {
 namespace {
@@ -149,8 +149,8 @@ std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
   std::vector<ResultField> results;
   for (int column = 0; column < sqlite3_column_count(statement); ++column) {
     const char* const type = sqlite3_column_decltype(statement, column);
-    results.push_back({sqlite3_column_name(statement, column), type != nullptr && type == json_column_type,
-                       sqlite3_stricmp(type, boolean_column_type) == 0});
+    results.push_back({std::string(without_window_call(sqlite3_column_name(statement, column))),
+                       type != nullptr && type == json_column_type, sqlite3_stricmp(type, boolean_column_type) == 0});
   }
   return results;
 }
@@ -174,6 +174,7 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
     compiled.joined_expressions.push_back(std::move(*values));
   }
   compiled.statement = std::move(*statement);
+  compiled.reads_clock = rewritten->reads_clock;
   compiled.compared_as_numbers = std::move(rewritten->compared_as_numbers);
   for (std::size_t i = 0; i < compiled.results.size(); ++i) {
     compiled.results[i].json |= rewritten->kinds[i] == Kind::json;
@@ -199,7 +200,13 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   if (prepared) compiled.statement = std::move(*prepared);
   const bool one_select = prepared && is_one_select(database, compiled.statement.handle(), query.sql);
   sqlite3_set_authorizer(database.handle(), nullptr, nullptr);
-  if (!prepared) return explain_failure(database, query);
+  if (!prepared) {
+    const auto sql = query.windows ? with_window_calls(query.sql, sqlite3_errmsg(database.handle())) : std::nullopt;
+    if (!sql) return explain_failure(database, query);
+    Query changed = query;
+    changed.sql = *sql;
+    return compile(database, changed);
+  }
   if (!one_select) return query.sql_error(Code::invalid, only_select);
   if (compiled.uses_previous && query.windows.every != query.windows.size)
     return query.sql_error(Code::invalid, "previous() needs windows that do not overlap; remove `every`");
@@ -207,7 +214,6 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
     return query.sql_error(Code::invalid,
                            "a parameter such as ? or :name would be NULL; write its value, or join a table");
   if (!query.windows) TRY(check_without_window(database, query, compiled.reads));
-  TRY(check_pitfalls(database, query));
   compiled.results = declared_results(compiled.statement.handle());
   TRY(use_rewritten(database, query, compiled));
   compiled.takes_batches = !query.windows && takes_batches(database, compiled);

@@ -20,6 +20,7 @@ struct Compiled {
   std::vector<ResultField> results;
   ColumnNames reads, compared_as_numbers;
   bool uses_previous = false;
+  bool reads_clock = false;    // 'now' is the machine's time, not the record's
   bool takes_batches = false;  // one run over many records gives the results of a run for each, in the same order
 };
 

@@ -69,6 +69,11 @@ class Comparison {
                            fmt::format("{} is a date or time as text, and {} is a number; compare it with a text "
                                        "such as '06:00', or use local_hour() or unixepoch()",
                                        draft_.written(operand), draft_.written(number)));
+    if (const Column* column = plain(operand).column; orders_ && column != nullptr && column->has_dates)
+      return draft_.refuse(operand, fmt::format("{0} has dates or times as text, and {1} is a number; compare it with "
+                                                "date(local_time(time_ms, 'Europe/Amsterdam')), or write "
+                                                "unixepoch({0}) * 1000",
+                                                draft_.written(operand), draft_.written(number)));
     if (is_text_literal(operand)) return literal_with_number(operand, number);
     if (orders_) {
       convert("as_number", operand);
@@ -250,6 +255,12 @@ std::vector<const Expression*> compared_operands(const Expression& expression) {
   return all;
 }
 
+// min(x) <> max(x) asks whether x has several values, and SQLite's own order tells that for any texts.
+bool equates_extremes(const Expression& expression) {
+  return is_operation(expression, {"=", "is"}) &&
+         std::ranges::all_of(expression.operands, [](const Expression& each) { return calls(each, {"min", "max"}); });
+}
+
 }  // namespace
 
 Status compare_like_with_like(Draft& draft, const Expression& expression) {
@@ -280,10 +291,11 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
   return Ok{};
 }
 
-void compute_with_numbers(Draft& draft, const Expression& expression) {
+void compute_with_numbers(Draft& draft, const Expression& expression, const Expression* parent) {
   const auto& operands = expression.operands;
   const auto has = [&](auto wanted) { return std::ranges::any_of(operands, wanted, &Expression::kind); };
   const bool extreme = calls(expression, {"min", "max"});
+  bool collated = false;
   for (std::size_t i = 0; i < operands.size(); ++i) {
     const Expression& operand = operands[i];
     const bool is_condition =
@@ -296,11 +308,18 @@ void compute_with_numbers(Draft& draft, const Expression& expression) {
     } else if (is_cast_to_number(expression)) {
       draft.call("castable", operand);
     } else if (extreme && operand.kind != Kind::name) {
+      const bool is_text = operand.kind == Kind::text;
+      if (is_text && parent != nullptr && equates_extremes(*parent) &&
+          parent->operands[0].name != parent->operands[1].name)
+        continue;
+      collated = true;
       // One "n/a" among a device's readings is neither their maximum nor their minimum.
       draft.wrap(operand, "(", expression.name == "max" ? ") COLLATE numbers_last" : ") COLLATE numbers_first");
       if (operand.kind == Kind::from_json) draft.call("comparable_exactly", operand);
     }
   }
+  // SQLite would pass the collation on to every comparison of the result.
+  if (collated) draft.wrap(expression, "(", " COLLATE BINARY)");
   if (is_cast_to_number(expression) && expression.name.find("int") != std::string::npos)
     draft.call("within_integers", operands[0]);
   // SQLite's % cuts off fractions.

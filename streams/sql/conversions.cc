@@ -183,7 +183,8 @@ int collate_numbers(void*, int one_size, const void* one_text, int other_size, c
     if (left.real != right.real) return left.real < right.real ? -1 : 1;
     const bool whole = left.tag == Cell::is_integer && right.tag == Cell::is_integer;
     if (!whole && std::abs(left.real) >= 0x1p63) return one.compare(other);  // such as the 20 digits of a SIM card
-    return whole ? int{left.integer > right.integer} - int{left.integer < right.integer} : 0;
+    if (whole && left.integer != right.integer) return left.integer < right.integer ? -1 : 1;
+    return number_against_text == 0 ? 0 : one.compare(other);  // in a sorted list, 012 and 12 are two values
   }
   if (left.tag == right.tag || number_against_text == 0) return one.compare(other);
   return left.tag == Cell::is_null ? -number_against_text : number_against_text;

@@ -29,6 +29,7 @@ bool yields_null(sqlite::Database& database, const std::string& expression) {
 bool is_milliseconds(const Expression& expression) {
   const Expression& inner = plain(expression);
   if (inner.form == Expression::Form::column) return inner.name == "time_ms" || inner.name == "window_start_ms";
+  if (calls(inner, {"window_start_ms", "window_end_ms"})) return true;
   if (is_operation(inner, {"+", "-"})) return is_milliseconds(inner.operands[0]);
   return calls(inner, {"min", "max"}) && is_milliseconds(inner.operands[0]);
 }
@@ -134,13 +135,12 @@ void replace_now(Draft& draft, const Expression& value) {
   for (const Expression* each : alternatives(value)) replace_now(draft, *each);
 }
 
-// The machine's clock would give a replay other results, so the present is the record's time or the window's end.
-Status use_event_time(Draft& draft, const Expression& expression) {
-  if (!draft.query.windows && is_operation(expression, {"-", "<", "<=", ">", ">=", "between"}) &&
-      has_part(expression, reads_clock) && has_part(expression, is_milliseconds))
-    return draft.refuse(expression,
-                        "'now' is the record's own time, so that a replay gives the same results, and cannot tell its "
-                        "age; use `start` to skip old records, or a window, in which 'now' is the window's end");
+// The machine's clock would give a replay other results, so the present is the record's time or the window's end. Only
+// a SELECT that asks for the age of its record needs the clock.
+void use_event_time(Draft& draft, const Expression& expression) {
+  draft.reads_clock |= !draft.query.windows &&
+                       is_operation(expression, {"-", "=", "is", "in", "<", "<=", ">", ">=", "between"}) &&
+                       has_part(expression, reads_clock) && has_part(expression, is_milliseconds);
   if (is_clock_keyword(expression))
     draft.replace(expression.first,
                   fmt::format("{}(event_now())",
@@ -149,7 +149,6 @@ Status use_event_time(Draft& draft, const Expression& expression) {
     draft.replace(expression.last, expression.operands.empty() ? "event_now())" : ", event_now())");
   if (is_date_function(expression) || calls(expression, {"timediff"}))
     for (const Expression& operand : expression.operands) replace_now(draft, operand);
-  return Ok{};
 }
 
 bool gives_seconds(const Expression& expression) {
@@ -214,7 +213,7 @@ Status check_date_literals(const Draft& draft, const std::vector<const Expressio
 }
 
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected) {
-  TRY(use_event_time(draft, expression));
+  use_event_time(draft, expression);
   if (calls(expression, {"local_time", "local_hour"})) {
     if (is_seconds(expression.operands[0]) && draft.written(plain(expression.operands[0]).operands[1]) == "1000")
       return draft.refuse(expression, fmt::format("{}() takes milliseconds; remove the division", expression.name));

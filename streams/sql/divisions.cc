@@ -23,6 +23,15 @@ bool rounds_to_multiple(const Draft& draft, const Expression& division) {
 
 }  // namespace
 
+bool has_whole_numbers(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  if (inner.column != nullptr) return inner.column->has_whole_numbers;
+  if (inner.select) return !inner.select->columns.empty() && inner.select->columns[0].has_whole_numbers;
+  if (is_operation(inner, {"+", "-", "*"}) || calls(inner, {"sum", "abs"}))
+    return std::ranges::any_of(inner.operands, has_whole_numbers);
+  return std::ranges::any_of(alternatives(inner), [](const Expression* each) { return has_whole_numbers(*each); });
+}
+
 void Divisions::note_columns(const FromItem& item, const SelectTree* select) {
   const bool takes_reading = std::ranges::any_of(item.arguments, [&](const auto& each) { return is_reading(each); });
   for (std::size_t i = 0; i < item.columns.size(); ++i) {
@@ -61,7 +70,10 @@ bool Divisions::is_reading(const Expression& expression) const {
 void Divisions::keep_fraction(Draft& draft, const Expression& expression) const {
   if (!is_operation(expression, {"/"}) || rounds_to_multiple(draft, expression)) return;
   const auto is_literal = [](const Expression& each) { return plain(each).form == Expression::Form::text; };
-  if (!is_reading(expression) && std::ranges::none_of(expression.operands, is_literal)) return;
+  // In `room / 100`, the author counts on losing the fraction too.
+  const bool with_table = plain(expression.operands[1]).form != Expression::Form::number &&
+                          std::ranges::any_of(expression.operands, has_whole_numbers);
+  if (!with_table && !is_reading(expression) && std::ranges::none_of(expression.operands, is_literal)) return;
   draft.replace(expression.operands[0].last + 1, ",");
   draft.call("quotient_of", expression);
 }

@@ -7,6 +7,9 @@
 
 namespace edgelog::streams {
 
+// Whether it is computed from a CSV column that has only whole numbers so far, although a new row may have a fraction.
+bool has_whole_numbers(const Expression& expression);
+
 class Divisions {
  public:
   // `select` gives the item's columns, unless they are stored.

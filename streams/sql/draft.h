@@ -41,6 +41,7 @@ class Draft {
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
   std::map<const Expression*, int> other_uses;
   std::size_t added_columns = 0;  // to subqueries, for joins
+  bool reads_clock = false;       // a SELECT without windows compares 'now' with the time of its record
 
  private:
   struct Change {

@@ -1,5 +1,5 @@
 // A bare column is one that a grouping SELECT neither groups by nor aggregates. SQLite takes it from the row of the
-// only min() or max(), and otherwise from any row.
+// only min() or max(), and otherwise from any row; these rules take the newest record instead.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -22,6 +22,12 @@ bool is_time_column(const Column* column) {
          (column->name == "time_ms" || (column->origin == Column::Origin::topic && column->stored_name == "time_ms"));
 }
 
+bool is_window_start(const Column* column) {
+  return column != nullptr && column->origin == Column::Origin::topic && column->stored_name == "window_start_ms";
+}
+
+bool is_topic_key(const Column& column) { return column.kind == Kind::name && column.origin == Column::Origin::topic; }
+
 bool same_expression(const Expression& first, const Expression& second) {
   const Expression &one = plain(first), &other = plain(second);
   if (one.column != nullptr || other.column != nullptr) return one.column == other.column;
@@ -37,12 +43,19 @@ const FromItem* timed_item(const Expression& expression) {
   return nullptr;
 }
 
+template <class Wanted>
+bool has_operand(const Expression& expression, const Wanted& wanted) {
+  return wanted(expression) ||
+         std::ranges::any_of(expression.operands, [&](const Expression& each) { return has_operand(each, wanted); });
+}
+
 class BareColumns {
  public:
   BareColumns(Draft& draft, const SelectCore& core) : draft_(draft), core_(core) {}
 
-  Status settle(const std::vector<Expression>& order) {
-    for (const ResultItem& result : core_.results) collect(result.expression);
+  Status settle(const std::vector<Expression>& order, bool is_final) {
+    for (const ResultItem& result : core_.results)
+      if (!is_needed_before_grouping(result.expression)) collect(result.expression);
     for (const auto* clause : {&core_.having, &core_.windows, &order})
       for (const Expression& expression : *clause) collect(expression);
     if (aggregates_.empty() && core_.group.empty()) return Ok{};
@@ -50,10 +63,13 @@ class BareColumns {
       if (calls(*aggregate, {"min", "max"}) &&
           std::ranges::none_of(extremes_, [&](const Expression* each) { return same_expression(*each, *aggregate); }))
         extremes_.push_back(aggregate);
+    record_ = record_to_follow();
     for (const Expression* bare : bare_)
-      TRY(bare->form == Expression::Form::star ? settle_star(*bare) : settle(*bare, {}));
+      TRY(bare->form == Expression::Form::star ? settle_star(*bare) : settle(*bare, Wrapping{}));
     // The WHERE of a subquery allows no aggregate itself.
-    for (const Expression* bare : looked_up_) TRY(settle(*bare, {"(SELECT ", ")"}));
+    for (const Expression* bare : looked_up_) TRY(settle(*bare, Wrapping{"(SELECT ", ")"}));
+    if (is_final && record_ == nullptr && extremes_.size() != 1)
+      for (const ResultItem& result : core_.results) require_one_value(result.expression);
     return Ok{};
   }
 
@@ -69,9 +85,17 @@ class BareColumns {
         .expression;
   }
 
+  // A result whose name is in WHERE, ON or GROUP BY cannot become an aggregate.
+  bool is_needed_before_grouping(const Expression& result) const {
+    const auto names_it = [&](const Expression& clause) {
+      return has_operand(clause, [&](const Expression& each) { return each.aliased == &result; });
+    };
+    return std::ranges::any_of(core_.conditions, names_it) || std::ranges::any_of(core_.group, names_it);
+  }
+
   void collect(const Expression& expression) {
     if (is_aggregate(expression)) return aggregates_.push_back(&expression);
-    if (expression.aliased != nullptr || is_grouped(expression)) return;
+    if (expression.aliased != nullptr || is_grouped(expression) || is_window_start(expression.column)) return;
     if (is_ours(expression) || expression.form == Expression::Form::star) bare_.push_back(&expression);
     for (const auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
       for (const Expression& each : *list) collect(each);
@@ -83,7 +107,8 @@ class BareColumns {
 
   // A subquery that looks a bare column up in a table.
   void collect_in_lookup(const Expression& expression) {
-    if (is_ours(expression) && !is_grouped(expression)) looked_up_.push_back(&expression);
+    if (is_aggregate(expression) || is_grouped(expression) || is_window_start(expression.column)) return;
+    if (is_ours(expression)) looked_up_.push_back(&expression);
     for (const Expression& operand : expression.operands) collect_in_lookup(operand);
   }
 
@@ -93,8 +118,25 @@ class BareColumns {
 
   bool is_grouped(const Expression& expression) const {
     return expression.form != Expression::Form::star && std::ranges::any_of(core_.group, [&](const Expression& term) {
-             return same_expression(meaning_of(term), expression);
+             const Expression& grouped = plain(meaning_of(term));
+             const bool same_text = expression.column == nullptr && draft_.written(grouped) == draft_.written(plain(expression));
+             return same_text || same_expression(grouped, expression);
            });
+  }
+
+  // The table whose newest record gives keys and the columns of other tables. Null leaves them to SQLite.
+  const FromItem* record_to_follow() const {
+    for (const Expression& term : core_.group) {
+      const Expression& grouped = plain(meaning_of(term));
+      if (is_ours(grouped) && grouped.item->is_topic && grouped.name == "key") return grouped.item;
+    }
+    for (const auto* list : {&bare_, &looked_up_})
+      for (const Expression* bare : *list) {
+        if (bare->item != nullptr && has_time(*bare->item) && !is_topic_key(*bare->column)) return bare->item;
+        const auto timed = std::ranges::find_if(core_.from, has_time);
+        if (bare->form == Expression::Form::star && timed != core_.from.end()) return &*timed;
+      }
+    return nullptr;
   }
 
   Status settle(const Expression& bare, const Wrapping& outer) {
@@ -122,42 +164,35 @@ class BareColumns {
   }
 
   Result<Wrapping> choose_row(const Expression& use, const FromItem& item, const Column& column) const {
-    if (column.origin == Column::Origin::topic && column.stored_name == "window_start_ms") return Wrapping{};
-    const bool is_key = column.kind == Kind::name && column.origin == Column::Origin::topic;
     const bool sums = std::ranges::any_of(aggregates_, [](const Expression* each) { return takes_numbers(*each); });
-    if (is_key && core_.group.empty() && (sums || extremes_.size() != 1))
+    if (is_topic_key(column) && core_.group.empty() && (sums || extremes_.size() != 1))
       return draft_.refuse(use,
                            "the SELECT aggregates all records of a window, but would give the result the key of only "
                            "one; add GROUP BY, or a constant such as 'all' AS key");
     if (extremes_.size() == 1) return row_of(*extremes_[0], false);
+    if (record_ == nullptr) return Wrapping{};
     std::vector<const Expression*> of_time;
     for (const Expression* extreme : extremes_)
       if (orders_in_time(*extreme)) of_time.push_back(extreme);
-    if (of_time.size() == 1 && !is_key && column.origin != Column::Origin::table) return row_of(*of_time[0], true);
-    if (is_time_column(&column) && !extremes_.empty())
+    if (of_time.size() == 1 && column.origin != Column::Origin::table) return row_of(*of_time[0], true);
+    const bool is_result =
+        std::ranges::any_of(core_.results, [&](const ResultItem& result) { return &result.expression == &use; });
+    if (is_time_column(&column) && !extremes_.empty() && is_result)
       return draft_.refuse(use,
                            "with several min() and max(), it is open which record's time_ms is meant; write "
                            "max(time_ms) for the newest, or latest(time_ms, x) for the time of the greatest x");
-    // One device that changes its room must not stop the query.
-    if (const FromItem* topic = grouped_by_key_of(); topic != nullptr && !has_time(item))
-      return Wrapping{"value_of_newest(", fmt::format(", {}, {}, {})", quoted_name(column),
-                                                      qualified(*topic, "time_ms"), qualified(*topic, "rowid"))};
-    if (is_key || !has_time(item)) return Wrapping{"only_value(", fmt::format(", {})", quoted_name(column))};
-    return Wrapping{"value_at_max(", fmt::format(", {})", qualified(item, "time_ms"))};
+    return Wrapping{"value_at_max(", fmt::format(", {})", qualified(has_time(item) ? item : *record_, "time_ms"))};
   }
 
-  const FromItem* grouped_by_key_of() const {
-    for (const Expression& term : core_.group) {
-      const Expression& grouped = plain(meaning_of(term));
-      if (is_ours(grouped) && grouped.item->is_topic && grouped.name == "key") return grouped.item;
-    }
-    return nullptr;
-  }
-
-  static std::string quoted_name(const Column& column) {
-    std::string name = column.name;
-    std::erase(name, '\'');
-    return fmt::format("'{}'", name);
+  // If this result has several values in a group, SQLite's choice is certainly arbitrary. No other case may stop a
+  // query, because an aggregate, a subquery or a later clause can make the choice irrelevant.
+  void require_one_value(const Expression& result) {
+    const auto is_bare = [&](const Expression& each) { return each.column && std::ranges::count(bare_, &each) > 0; };
+    const auto is_complex = [](const Expression& each) { return is_aggregate(each) || each.over || each.select; };
+    if (!has_operand(result, is_bare) || has_operand(result, is_complex) || result.kind == Kind::from_json) return;
+    std::string name;
+    for (const char letter : draft_.written(result)) name.append(letter == '\'' ? 2 : 1, letter);
+    draft_.wrap(result, "only_value(", fmt::format(", '{}')", name));
   }
 
   static bool orders_in_time(const Expression& extreme) {
@@ -178,6 +213,7 @@ class BareColumns {
   const SelectCore& core_;
   std::vector<const Expression*> bare_, looked_up_, aggregates_;
   std::vector<const Expression*> extremes_;  // the different calls of min() and max()
+  const FromItem* record_ = nullptr;         // see record_to_follow()
 };
 
 Status add_time_argument(Draft& draft, const SelectCore& core, const Expression& call) {
@@ -211,8 +247,8 @@ Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression
   return Ok{};
 }
 
-Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order) {
-  return BareColumns(draft, core).settle(order);
+Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order, bool is_final) {
+  return BareColumns(draft, core).settle(order, is_final);
 }
 
 }  // namespace edgelog::streams

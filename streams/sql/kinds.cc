@@ -22,7 +22,7 @@ Kind kind_of_call(const Expression& call) {
   if (calls(call, {"date", "time", "datetime", "local_time"})) return Kind::time;
   if (calls(call, {"count", "length", "instr", "unicode", "random", "unixepoch", "julianday", "local_hour", "pi",
                    "row_number", "rank", "dense_rank", "ntile", "percent_rank", "cume_dist", "json_valid",
-                   "json_array_length"}))
+                   "json_array_length", "window_start_ms", "window_end_ms"}))
     return Kind::number;
   if (calls(call, {"substr", "substring", "split_part", "trim", "ltrim", "rtrim", "replace", "lower", "upper", "printf",
                    "format", "concat", "concat_ws", "group_concat", "string_agg", "hex", "char", "typeof"}))

@@ -7,9 +7,11 @@
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "streams/sql/api.h"
+#include "streams/sql/compile.h"
 #include "streams/sql/divisions.h"
 #include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
+#include "streams/sql/window_values.h"
 
 namespace edgelog::streams {
 namespace {
@@ -41,6 +43,8 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
     column.table = origin == Column::Origin::table ? table->name : name;
     column.stored_name = column.name;
     column.hidden = list->integer(2) != 0;
+    column.has_whole_numbers = list->text(1) == whole_column_type;
+    column.has_dates = list->text(1) == date_column_type;
     if (origin == Column::Origin::topic && column.name == "key") column.kind = Kind::name;
     if (origin == Column::Origin::computed && column.name == "value") column.kind = Kind::from_json;  // json_each()
   }
@@ -98,7 +102,10 @@ class Resolver {
           term.form == Expression::Form::number && place > 0 && place <= core.results.size())
         term.aliased = &core.results[place - 1].expression;
     }
-    TRY(settle_bare_columns(draft_, core, order));
+    TRY(check_aliases(draft_, core));
+    const SelectTree& tree = *scope.outer->tree;
+    const bool is_final = scope.outer->outer == nullptr && tree.cores.size() == 1 && !tree.has_limit;
+    TRY(settle_bare_columns(draft_, core, order, is_final && core.having.empty()));
     for (const Expression& term : order) sort_numbers_by_value(draft_, term);
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
@@ -131,11 +138,9 @@ class Resolver {
     return Ok{};
   }
 
-  Status visit(Expression& expression, const Scope& scope, bool null_expected = false) {
-    const bool tests_null = calls(expression, {"coalesce", "ifnull"}) || is_operation(expression, {"isnull"}) ||
-                            (is_operation(expression, {"is"}) && expression.operands[1].form == Expression::Form::null);
+  Status visit(Expression& expression, const Scope& scope, const Expression* parent = nullptr) {
     for (auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
-      for (Expression& each : *list) TRY(visit(each, scope, tests_null));
+      for (Expression& each : *list) TRY(visit(each, scope, &expression));
     if (expression.select) {
       TRY(visit(*expression.select, &scope, true));
       if (!expression.select->columns.empty()) expression.kind = expression.select->columns[0].kind;
@@ -144,18 +149,27 @@ class Resolver {
     } else {
       expression.kind = infer_kind(expression);
     }
-    return apply_rules(expression, *scope.core, null_expected);
+    return apply_rules(expression, *scope.core, parent);
   }
 
-  Status apply_rules(const Expression& expression, const SelectCore& core, bool null_expected) {
+  static bool tests_null(const Expression& expression) {
+    return calls(expression, {"coalesce", "ifnull"}) || is_operation(expression, {"isnull"}) ||
+           (is_operation(expression, {"is"}) && expression.operands[1].form == Expression::Form::null);
+  }
+
+  Status apply_rules(const Expression& expression, const SelectCore& core, const Expression* parent) {
+    // An empty OVER () needs no sorting, so the query plan does not show it.
+    if (expression.over && !draft_.query.windows && std::ranges::any_of(core.from, &FromItem::is_topic))
+      return needs_window(draft_.query, "has a function with OVER");
+    read_window_start(draft_, expression, parent);
     TRY(compare_like_with_like(draft_, expression));
-    compute_with_numbers(draft_, expression);
+    compute_with_numbers(draft_, expression, parent);
     divisions_.keep_fraction(draft_, expression);
     extract_exactly(draft_, expression);
     nest_json(draft_, expression);
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
     for (const Expression& term : expression.order) sort_numbers_by_value(draft_, term);
-    TRY(check_dates(draft_, database_, expression, null_expected));
+    TRY(check_dates(draft_, database_, expression, parent != nullptr && tests_null(*parent)));
     return complete_aggregate(draft_, core, expression);
   }
 
@@ -254,6 +268,7 @@ class Resolver {
       Column& column = columns.emplace_back(source == nullptr ? Column{"", result.expression.kind} : *source);
       column.name = core.is_values ? fmt::format("column{}", columns.size()) : name_of(result);
       column.hidden = false;
+      column.has_whole_numbers = has_whole_numbers(result.expression);
       if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
         column.extraction = &result.expression;
     }
@@ -262,7 +277,9 @@ class Resolver {
       // Readers of the column know only the first SELECT's.
       if (&core != tree.cores.data() && columns[i].extraction != nullptr) ++draft_.other_uses[columns[i].extraction];
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
-      if (tree.columns[i].origin != columns[i].origin) tree.columns[i].origin = Column::Origin::computed;
+      const bool mixes_window = tree.columns[i].stored_name == "window_start_ms" && &core != tree.cores.data();
+      if (tree.columns[i].origin != columns[i].origin || mixes_window)
+        tree.columns[i].origin = Column::Origin::computed;
     }
     return columns;
   }
@@ -302,7 +319,8 @@ Result<Rewritten> rewrite(sqlite::Database& database, const Query& query) {
   auto tree = parse_select(query.sql, draft.tokens);
   if (!tree) return query.sql_error(Code::unsupported, "the SELECT has a syntax that cannot be checked");
   TRY(Resolver(draft, database).visit(*tree, nullptr));
-  Rewritten rewritten{draft.text(), {}, std::move(draft.compared_as_numbers), std::move(draft.joined_expressions)};
+  Rewritten rewritten{
+      draft.text(), {}, std::move(draft.compared_as_numbers), std::move(draft.joined_expressions), draft.reads_clock};
   for (const Column& column : tree->columns) rewritten.kinds.push_back(column.kind);
   return rewritten;
 }

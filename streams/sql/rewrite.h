@@ -14,6 +14,7 @@ struct Rewritten {
   std::vector<Kind> kinds;          // of the result columns
   ColumnNames compared_as_numbers;  // see Draft
   std::vector<std::string> joined_expressions;
+  bool reads_clock = false;  // see Draft
 };
 
 // `database` has prepared the query's SELECT without an error.

@@ -8,7 +8,8 @@ namespace edgelog::streams {
 
 // conversion_rules.cc
 Status compare_like_with_like(Draft& draft, const Expression& expression);
-void compute_with_numbers(Draft& draft, const Expression& expression);
+// `parent` is the expression that has it as an operand, if there is one.
+void compute_with_numbers(Draft& draft, const Expression& expression, const Expression* parent);
 void test_as_number(Draft& draft, const Expression& condition);
 void sort_numbers_by_value(Draft& draft, const Expression& term);
 void extract_exactly(Draft& draft, const Expression& expression);
@@ -27,10 +28,13 @@ void match_compound(Draft& draft, SelectTree& tree, const std::vector<std::vecto
 // join_rules.cc. `condition` is an ON or a WHERE.
 void index_joined_expressions(Draft& draft, const SelectCore& core, const Expression& condition);
 
+// name_rules.cc. In GROUP BY and HAVING, an input column hides a result of the same name.
+Status check_aliases(const Draft& draft, const SelectCore& core);
+
 // group_rules.cc
 Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression& expression);
-// `order` is the ORDER BY that belongs to `core` alone.
-Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order);
+// `order` is the ORDER BY that belongs to `core` alone. `is_final`: each of its groups becomes a result of the query.
+Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order, bool is_final);
 
 // The columns that `*` or `TABLE.*` stands for; rewrite.cc.
 std::vector<std::pair<const FromItem*, const Column*>> columns_of_star(const SelectCore& core, const Expression& star);

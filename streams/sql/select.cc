@@ -36,24 +36,42 @@ Status Select::set_up(const std::string& directory) {
   TRY(database_.execute("PRAGMA journal_mode = OFF; BEGIN"));
   add_functions(database_, query_, previous_);
   add_conversions(database_, non_numbers_);
-  // This stands for 'now': the time of the record, or the end of the window.
-  const SqlFunction event_now = [](sqlite3_context* context, int, sqlite3_value**) {
-    const auto& self = *static_cast<const Select*>(sqlite3_user_data(context));
-    Millis now = self.query_.windows ? self.query_.windows.end_of(self.sources_.front().window) : 0;
-    if (self.timed_by_ != nullptr) {
-      std::string_view cells = self.timed_by_->records[self.timed_by_->current].cells;
-      now = take_cell(cells).integer;
-    }
-    const std::string iso = text::format_iso8601(WallMillis{now});
-    return_text(context, std::string_view(iso).substr(0, iso.size() - 1));
-  };
-  sqlite3_create_function(database_.handle(), "event_now", 0, SQLITE_UTF8, this, event_now, nullptr, nullptr);
+  add_time_values();
   for (const Source& source : query_.sources)
     if (!sources_.emplace_back(query_, source, directory).create(database_))
       return Error{Code::invalid,
                    fmt::format("{}: from.{}: {}", query_.path, source.name, sqlite3_errmsg(database_.handle()))};
   for (const TableSpec& spec : query_.tables) TRY(tables_.emplace_back(database_, query_, spec).load());
   return Ok{};
+}
+
+Millis Select::now() const {
+  if (query_.windows) return query_.windows.end_of(sources_.front().window);
+  if (compiled_.reads_clock) return io::wall_now().value();
+  if (timed_by_ == nullptr) return 0;
+  std::string_view cells = timed_by_->records[timed_by_->current].cells;
+  return take_cell(cells).integer;
+}
+
+// SQLite calls a deterministic function without arguments once in each run.
+void Select::add_time_values() {
+  static constexpr auto self = [](sqlite3_context* context) {
+    return static_cast<Select*>(sqlite3_user_data(context));
+  };
+  const SqlFunction event_now = [](sqlite3_context* call, int, sqlite3_value**) {
+    const std::string iso = text::format_iso8601(WallMillis{self(call)->now()});
+    return_text(call, std::string_view(iso).substr(0, iso.size() - 1));
+  };
+  sqlite3_create_function(database_.handle(), "event_now", 0, SQLITE_UTF8, this, event_now, nullptr, nullptr);
+  if (!query_.windows) return;
+  const SqlFunction start = [](sqlite3_context* call, int, sqlite3_value**) {
+    sqlite3_result_int64(call, self(call)->sources_.front().window);
+  };
+  const SqlFunction end = [](sqlite3_context* call, int, sqlite3_value**) {
+    sqlite3_result_int64(call, self(call)->now());
+  };
+  add_function(database_, "window_start_ms", 0, start, this);
+  add_function(database_, "window_end_ms", 0, end, this);
 }
 
 Status Select::prepare() {
@@ -143,7 +161,7 @@ void Select::recycle(std::vector<Output>& results) {
 Output& Select::add_result(Millis time, std::vector<Output>& results) {
   Output& result = spare_.empty() ? results.emplace_back() : results.emplace_back(std::move(spare_.back()));
   if (!spare_.empty()) spare_.pop_back();
-  result.row = 0;
+  result.row = result.replaces = 0;
   result.time = time;
   if (timed_by_ != nullptr) {
     std::string_view cells = timed_by_->records[timed_by_->current].cells;

@@ -31,6 +31,8 @@ class Select {
   // The same for a query without windows. Each result gets the time of its record. Several records are allowed if
   // takes_batches(); after an error, run each alone.
   Status run_records(std::size_t source, std::span<const Row> records, std::vector<Output>& results);
+  // The result columns, in the order of the SELECT.
+  const std::vector<ResultField>& columns() const { return compiled_.results; }
   bool takes_batches() const { return compiled_.takes_batches; }
   // A window's results can be larger than result_bytes_max. No single row is the cause, so the caller leaves them out.
   Error too_large(const Output& result) const;
@@ -52,6 +54,8 @@ class Select {
         previous_(query),
         non_numbers_(query) {}
   Status set_up(const std::string& directory);
+  void add_time_values();
+  Millis now() const;  // what 'now' stands for in this run
   Status prepare();
   Status check_without_rows();
   Output& add_result(Millis time, std::vector<Output>& results);

@@ -53,6 +53,16 @@ class Parser {
     return tree;
   }
 
+  std::vector<std::string> tables() const {
+    std::vector<std::string> all;
+    for (const Token* name : tables_) {
+      const std::size_t quote = name->is_quoted ? 1 : 0;
+      if (name->is_name && name->end - name->at > 2 * quote && std::ranges::count(defined_, name->text) == 0)
+        all.emplace_back(sql_.substr(name->at + quote, name->end - name->at - 2 * quote));
+    }
+    return all;
+  }
+
  private:
   const Token& peek(std::size_t ahead = 0) const { return tokens_[std::min(at_ + ahead, tokens_.size() - 1)]; }
 
@@ -123,6 +133,7 @@ class Parser {
         tree.cores.push_back(core());
     }
     tree.order = terms_by("order");
+    tree.has_limit = peek().is("limit");
     for (bool more = skip("limit"); more; more = skip("offset") || skip(",")) expression();
     return tree;
   }
@@ -130,7 +141,7 @@ class Parser {
   SelectTree::With with() {
     SelectTree::With named;
     skip("recursive");
-    named.name = take().text;
+    named.name = defined_.emplace_back(take().text);
     if (skip("(")) named.columns = names();
     expect("as");
     skip("not");
@@ -205,6 +216,8 @@ class Parser {
       if (skip("(")) {
         item.arguments = expressions();
         expect(")");
+      } else {
+        tables_.push_back(&tokens_[item.first]);
       }
     }
     const auto token = alias();
@@ -312,7 +325,8 @@ class Parser {
 
   Expression cast() {
     Expression made = begin(Form::cast, "");
-    at_ += 2;
+    take();
+    take();
     made.operands.push_back(expression());
     expect("as");
     made.name = peek().text;
@@ -322,7 +336,8 @@ class Parser {
 
   Expression call() {
     Expression made = begin(Form::call, peek().text);
-    at_ += 2;
+    take();
+    take();
     if (!skip("distinct")) skip("all");
     if (!skip("*")) made.operands = expressions();
     made.order = terms_by("order");
@@ -347,12 +362,21 @@ class Parser {
   const std::vector<Token>& tokens_;
   std::size_t at_ = 0;
   bool failed_ = false;
+  std::vector<const Token*> tables_;  // the names in FROM
+  std::vector<std::string> defined_;  // the names in WITH
 };
 
 }  // namespace
 
 std::optional<SelectTree> parse_select(std::string_view sql, const std::vector<Token>& tokens) {
   return Parser(sql, tokens).statement();
+}
+
+std::vector<std::string> tables_named(std::string_view sql) {
+  const std::vector<Token> tokens = tokens_of(sql);
+  Parser parser(sql, tokens);
+  parser.statement();
+  return parser.tables();
 }
 
 }  // namespace edgelog::streams

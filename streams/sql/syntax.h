@@ -34,9 +34,10 @@ struct Column {
   std::string name;  // as SQLite spells it
   Kind kind = Kind::unknown;
   enum class Origin : unsigned char { computed, topic, table } origin = Origin::computed;
-  std::string table = {}, stored_name = {};  // where it is stored, unless it is computed
-  bool hidden = false;                       // from SELECT *
-  const Expression* extraction = nullptr;    // the json_extract() of a subquery that gives it
+  std::string table = {}, stored_name = {};           // where it is stored, unless it is computed
+  bool hidden = false;                                // from SELECT *
+  const Expression* extraction = nullptr;             // the json_extract() of a subquery that gives it
+  bool has_whole_numbers = false, has_dates = false;  // as Field::Guess says, for a column of a CSV table
 };
 
 struct Expression {
@@ -101,10 +102,14 @@ struct SelectTree {
   std::vector<With> with;
   std::vector<SelectCore> cores;
   std::vector<Expression> order;
+  bool has_limit = false;
   std::vector<Column> columns;  // the resolver fills them in
 };
 
 // Nothing if the parser does not know the statement's syntax.
 std::optional<SelectTree> parse_select(std::string_view sql, const std::vector<Token>& tokens);
+// The tables that a SELECT reads, as it spells them, apart from those that it defines in WITH. The text may be
+// anything.
+std::vector<std::string> tables_named(std::string_view sql);
 
 }  // namespace edgelog::streams

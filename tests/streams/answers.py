@@ -56,8 +56,8 @@ def energy(events, group):
     for key, readings in series(events, 'meters').items():
         for before, now in itertools.pairwise(readings):
             day, step = local_day(now.time), now.value['kwh'] - before.value['kwh']
-            if before.time >= day[0] - 7 * DAY:
-                used[group(key), day] += step if step >= 0 else now.value['kwh']
+            if before.time >= day[0] - 2 * DAY:
+                used[group(key), day] += now.value['kwh'] if now.value['kwh'] < 0.9 * before.value['kwh'] else step
     return [(key, start, {'window_end_ms': end, 'used_kwh': kwh}) for (key, (start, end)), kwh in used.items()]
 
 
@@ -130,6 +130,14 @@ def too_warm(events):
     return [(e.key, e.time, e.value) for e in events if e.topic == 'climate' and e.value['temperature_c'] > 23]
 
 
+def setpoint_history(events):
+    return [(e.key, e.time, e.value) for e in events if e.topic == 'setpoints']
+
+
+def temperature_history(events):
+    return [(e.key, e.time, e.value) for e in events if e.topic == 'climate']
+
+
 def below_setpoint(events):
     setpoints = series(events, 'setpoints')
     for key, readings in series(events, 'climate').items():
@@ -144,7 +152,7 @@ def gone_silent(events):
     starts = hours(events, 'climate')
     for key, readings in series(events, 'climate').items():
         for start in starts:
-            for last in between(readings, start - 7 * DAY, start + HOUR - 1)[-1:]:
+            for last in between(readings, start - 3 * DAY, start + HOUR - 1)[-1:]:
                 if last.time < start:
                     yield key, start, {'heard_ms': last.time}
 
@@ -161,6 +169,7 @@ QUESTIONS = {
     for question in (
         daily_energy, door_held_open, door_without_badge, badge_at_two_sites, who_is_inside, weighted_average,
         occupancy_sessions, too_warm, below_setpoint, gone_silent, energy_today, monthly_percentile,
+        setpoint_history, temperature_history,
     )
 }  # fmt: skip
 

@@ -237,11 +237,12 @@ def a_longer_window_gets_all_its_records(stage):
         stage.send('steady', {}, start + hour * HOUR)
     stage.query('growing', *lines, 'window = "1h"', f'wait = "{now() - start - 5 * HOUR}ms"')
     instance = stage.start()
-    found = stage.results('growing')
-    eventually(lambda: found.values('n'), [1] * 5)
-    stage.query('growing', *lines, 'window = "1d"')
+    hours = stage.results('growing')
+    eventually(lambda: hours.values('n'), [1] * 5)
+    stage.query('growing', *lines, 'window = "1d"', to='grown')
     instance.reload()
-    eventually(lambda: found.values('n'), [1] * 5 + [24])
+    days = stage.results('grown')
+    eventually(lambda: days.values('n'), [24])
 
 
 def live_windows_go_on_during_a_correction(stage):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The twelve queries in examples/queries/questions equal an independent computation: in `try`, and in the service with a
+"""The queries in examples/queries/questions equal an independent computation: in `try`, and in the service with a
 site that returns after a week and with kill -9.
 
 questions_test.py --bin DIR [--short]     on two recorded buildings, which are not part of the repository
@@ -12,6 +12,7 @@ import random
 import shutil
 import sys
 import time
+import tomllib
 import zlib
 from pathlib import Path
 
@@ -36,6 +37,12 @@ def events_and_answers():
     return events, {name: list(question(events)) for name, question in QUESTIONS.items()}
 
 
+@functools.cache
+def topics_of(text):
+    query = tomllib.loads(text)
+    return {*query.get('from', ()), *(view.get('topic', name) for name, view in query.get('around', {}).items())}
+
+
 def late_site(events):
     """Splits off one week of the site `south`, in each building."""
     begins = {}
@@ -55,13 +62,15 @@ class Questions(live.TestCase):
         lines = [
             (e.topic, json.dumps({'topic': e.topic, 'key': e.key, 'time_ms': e.time, **e.value})) for e in on_time + late
         ]
-        for name, wanted in answers.items():
+        for name, wanted in sorted(answers.items(), key=lambda each: not each[0].endswith('-history')):
             with self.subTest(name):
                 text = (FILES / f'{name}.toml').read_text()
-                stdin = '\n'.join(line for topic, line in lines if topic in text)
+                stdin = '\n'.join(line for topic, line in lines if topic in topics_of(text))
                 done = self.call('edgelog-streams', 'try', FILES / f'{name}.toml', stdin=stdin)
                 self.assertEqual(done.returncode, 0, done.stderr)
-                results = map(json.loads, done.stdout.splitlines())
+                results = list(map(json.loads, done.stdout.splitlines()))
+                if name.endswith('-history'):  # Other questions read these results.
+                    lines += [(name, json.dumps({'topic': name, **result})) for result in results]
                 found = [(r.pop('key'), r.pop('window_start_ms', None) or r.pop('time_ms'), r) for r in results]
                 self.assertEqual(differences(found, wanted), [])
                 self.assertTrue(wanted)

@@ -10,6 +10,7 @@ import sqlite3
 import statistics
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
@@ -676,7 +677,6 @@ class ExactValues(Queries):
         records = [record(), record(at=HOUR)]
         self.expect([(f'SELECT {x} AS r FROM t', ['2026-01-01 00:00:00', '2026-01-01 01:00:00']) for x in forms], records)
         self.expect([("SELECT unixepoch('now') - max(time_ms) / 1000 AS r FROM t", [23 * 3600])], records, '', WINDOW)
-        self.refused([("SELECT unixepoch('now') - time_ms / 1000 FROM t", "record's own time")], records)
         self.expect([("SELECT date(v, '+1 day') AS r FROM t", ['2026-01-02'])], readings('now', '2026-01-01'), 'v = "text"')
 
 
@@ -721,7 +721,113 @@ class OneBadDevice(Queries):
         arguments = records, 'room = "integer"', WINDOW + 'tables.r = "r.csv"'
         sql = 'SELECT key, name AS r, count(*) FROM t JOIN r ON {} GROUP BY key'
         self.expect([(sql.format('id = room'), ['Hall', 'Lab', 'Hall'])], *arguments)
-        self.refused([(sql.format('id >= room'), 'name has several values')], *arguments, code=1)
+
+
+class RightInSqlite(Queries):
+    """No guard stops or changes these."""
+
+    RECORDS = [
+        record('ams/m1', 1, kwh=100, room='1.10', card='0012'),
+        record('ams/m1', 2, kwh=104, room='1.10', card='12'),
+        record('ams/m2', 3, kwh=46, room='1.1', card='12'),
+        record('ams/m2', 4, kwh=0, room='1.1', card='AB12'),
+    ]
+    SITE = "split_part(key, '/', 1)"
+
+    def answers(self, cases):
+        (self.folder / 'rooms.csv').write_text('device,floor,area,number\nams/m1,1,20,101\nams/m2,1,30,250\n')
+        (self.folder / 'uses.csv').write_text('number,purpose\n1.1,store\n1.10,kitchen\n')
+        more = WINDOW + 'tables.rooms = "rooms.csv"\ntables.uses = "uses.csv"'
+        self.expect(cases, self.RECORDS, 'kwh = "integer", room = "text", card = "text"', more)
+
+    def test_a_bare_column_whose_choice_does_not_matter(self):
+        area = f"(SELECT sum(area) FROM rooms WHERE split_part(device, '/', 1) = {self.SITE})"
+        joined = 'FROM t JOIN rooms ON device = key'
+        self.answers([
+            (f'SELECT {self.SITE} AS site, sum(kwh) / {area} AS r FROM t GROUP BY site', [5.0]),
+            (f'SELECT floor, {self.SITE} AS r, sum(kwh) {joined} GROUP BY floor', ['ams']),
+            (f"SELECT floor, {self.SITE} AS r, sum(kwh) {joined} WHERE r = 'ams' GROUP BY floor", ['ams']),
+            (f"SELECT iif(count(*) = 1, key, 'several') AS r {joined} GROUP BY floor", ['several']),
+            ('SELECT key AS r FROM t GROUP BY card HAVING count(*) = 1 ORDER BY 1', ['ams/m1', 'ams/m2']),
+            ("SELECT date(time_ms / 1000, 'unixepoch') AS d, max(kwh) - min(kwh) AS r FROM t GROUP BY key", [4, 46]),
+        ])  # fmt: skip
+
+    def test_the_greatest_text_is_a_text_like_any_other(self):
+        rooms = '(SELECT key, max(room) AS room FROM t GROUP BY key)'
+        self.answers([
+            (f'SELECT purpose AS r FROM {rooms} m JOIN uses ON m.room = uses.number ORDER BY 1', ['kitchen', 'store']),
+            (f'SELECT count(DISTINCT room) AS r FROM {rooms}', [2]),
+            ('SELECT key AS r FROM t GROUP BY key HAVING min(card) <> max(card)', ['ams/m1', 'ams/m2']),
+        ])  # fmt: skip
+
+    def test_a_whole_number_of_a_table_keeps_the_fraction_unless_a_constant_divides_it(self):
+        joined = 'FROM t JOIN rooms ON device = key GROUP BY key'
+        self.answers([
+            (f'SELECT count(*) * 3 / area AS r {joined}', [0.3, 0.2]),
+            (f'SELECT number / 100 AS r {joined}', [1, 2]),
+        ])  # fmt: skip
+
+    def test_the_age_of_a_record_goes_by_the_clock(self):
+        records = [record('old'), record('new', int(time.time() * 1000) - START + HOUR)]
+        self.expect([("SELECT key AS r FROM t WHERE time_ms > (unixepoch('now') - 300) * 1000", ['new'])], records)
+        self.expect([("SELECT key AS r FROM t WHERE date(time_ms / 1000, 'unixepoch') = date('now')", [])], records[:1])
+
+
+class ValuesOfTheWindow(Queries):
+    def test_they_exist_where_rows_are_missing(self):
+        (self.folder / 'r.csv').write_text('device\na\nb\n')
+        day, silent = 24 * HOUR, 'FROM r LEFT JOIN t ON key = device'
+        self.expect(
+            [
+                (f"SELECT device AS r {silent} WHERE key IS NULL AND local_hour(window_start_ms, 'UTC') = 0", [*'babb']),
+                (f'SELECT device AS r {silent} WHERE t.window_start_ms IS NULL', [*'babb']),
+                (f'SELECT device AS r {silent} AND time_ms < window_end_ms WHERE key IS NOT NULL', [*'aa']),
+                ('SELECT window_start_ms AS r, count(*) FROM t HAVING count(*) = 0', [START + day]),
+                ('SELECT window_end_ms AS r FROM t', [START + day, START + 3 * day]),
+                ('SELECT s.window_start_ms AS r FROM (SELECT * FROM t) s', [START, START + 2 * day]),
+                ('SELECT window_start_ms AS r FROM t a JOIN t b USING (key)', [START, START + 2 * day]),
+                ('SELECT count(*) AS r FROM t a JOIN t b USING (key, window_start_ms)', [1, 0, 1]),
+            ],
+            [record(), record(at=2 * day)],
+            '',
+            WINDOW + 'empty = true\ntables.r = "r.csv"',
+        )
+
+    def test_selecting_them_names_each_once(self):
+        rows = self.query('SELECT window_end_ms, window_start_ms FROM (SELECT * FROM t)', [record()], '', WINDOW + 'zone = "UTC"')
+        self.assertEqual(rows, [{'key': None, 'window_start_ms': START, 'window_end_ms': START + 24 * HOUR}])
+
+    def test_dates_of_a_table_are_no_milliseconds(self):
+        for date in ('2025-12-31', '31.12.2025'):
+            (self.folder / 'r.csv').write_text(f'badge,valid_until\na,{date}\n')
+            arguments = [record()], '', 'tables.r = "r.csv"'
+            sql = 'SELECT key AS r FROM t JOIN r ON badge = key WHERE time_ms > '
+            self.refused([(sql + 'valid_until', r'unixepoch\(valid_until\) \* 1000')], *arguments)
+            self.expect([(sql + 'unixepoch(valid_until) * 1000', ['a'])], *arguments)
+
+    def test_last_skips_records_of_another_kind(self):
+        records = [record(setpoint=21), record(at=HOUR, c=15), record(at=2 * HOUR, setpoint=None), record(at=3 * HOUR, c=15)]
+        self.expect(
+            [('SELECT setpoint - c AS r FROM t JOIN s ON t.time_ms >= s.time_ms AND t.time_ms < until_ms WHERE c', [6.0, None])],
+            records,
+            'c = "number?"',
+            'window = "1m"\nkeep = "1w"\naround.s = { topic = "t", last = "1mo", fields = { setpoint = "number?" } }',
+        )
+
+    def test_a_dip_of_a_meter_is_no_reset(self):
+        readings_kwh = [3598.3, 3598.2, 3599.5, 0.5]
+        lines = ''.join(json.dumps(record(at=n, kwh=kwh)) + '\n' for n, kwh in enumerate(readings_kwh))
+        done = self.call('edgelog-streams', 'try', harness.ROOT / 'examples/queries/questions/daily-energy.toml', stdin=lines)
+        self.assertAlmostEqual(json.loads(done.stdout)['used_kwh'], 1.2 + 0.5)
+
+    def test_months_must_follow_the_zone_of_their_days(self):
+        sql = 'sql = "SELECT key, count(*) AS n FROM {0} GROUP BY key"\nfrom.{0} = {{}}\n'
+        zone = 'zone = "Europe/Amsterdam"\n'
+        (self.folder / 'days.toml').write_text(sql.format('t') + 'to = "days"\n' + WINDOW + zone)
+        for more, code in (('', 2), (zone, 0), ('zone = "Europe/Berlin"', 0)):
+            (self.folder / 'months.toml').write_text(sql.format('days') + 'to = "months"\nwindow = "1mo"\n' + more)
+            done = self.call('edgelog-streams', '--queries', self.folder, '--check-config')
+            self.assertEqual((done.returncode, 'same `zone`' in done.stderr), (code, code != 0), done.stderr)
 
 
 class OtherDialects(Queries):

@@ -121,9 +121,9 @@ class Stage:
     def flush(self):
         assert self.producer.flush(120) == 0 and not self.failures, self.failures[:1]
 
-    def query(self, name, sql, *lines):
-        """Its results go to the topic of its name."""
-        (self.dir / f'{name}.toml').write_text('\n'.join([f'sql = """{sql}"""', f'to = "{name}"', *lines]))
+    def query(self, name, sql, *lines, to=None):
+        """Its results go to the topic of its name, unless `to` is given."""
+        (self.dir / f'{name}.toml').write_text('\n'.join([f'sql = """{sql}"""', f'to = "{to or name}"', *lines]))
 
     def start(self, *flags):
         self.flush()
@@ -139,9 +139,9 @@ class Stage:
             with raw.Connection(int(address.split(':')[1])) as connection:
                 yield connection.call(api, 1, **values)
 
-    def delete_records(self, topic, before):
+    def delete_records(self, topic, before, partition=0):
         answers = self.ask_each_broker(
-            'DeleteRecords', timeout_ms=30_000, topics=[{'name': topic, 'partitions': [{'index': 0, 'offset': before}]}]
+            'DeleteRecords', timeout_ms=30_000, topics=[{'name': topic, 'partitions': [{'index': partition, 'offset': before}]}]
         )
         assert any(answer['topics'][0]['partitions'][0]['error'] == 0 for answer in answers)
 

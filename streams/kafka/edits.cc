@@ -1,0 +1,121 @@
+#include "streams/kafka/edits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/hash.h"
+#include "common/io/loop.h"
+#include "common/text/iso8601.h"
+#include "streams/kafka/group_checkpoints.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t result_writers_max = 1'000;
+
+// Optional fields count too, because a record may have them with another type.
+std::int64_t hash_of_reading(const Query& query) {
+  std::string text = fmt::format("{} {}", query.start, query.device_time);
+  for (const Source& source : query.sources) {
+    text += fmt::format("\n{} {}", source.topic, source.time.name);
+    for (const Field& field : source.declared)
+      text += fmt::format(" {}:{}:{}", field.name, name_of(field.type), field.optional);
+  }
+  return static_cast<std::int64_t>(fnv1a(text) >> 32) + 1;
+}
+
+bool reads_any(const Query& query, const GroupCheckpoints& checkpoints) {
+  const std::vector<std::string> topics = query.topics();
+  return std::ranges::any_of(checkpoints,
+                             [&](const auto& each) { return std::ranges::count(topics, each.first.topic) > 0; });
+}
+
+}  // namespace
+
+// A checkpoint of version 0.4 names no windows, but the start of its oldest open one shows many changes.
+void Edits::take(const Checkpoint& checkpoint) {
+  has_history_ = true;
+  has_moved_ |= !checkpoint.to.empty() && checkpoint.to != query_.to;
+  if (!checkpoint.grid.empty())
+    earlier_grid_ = checkpoint.grid;
+  else if (checkpoint.open != no_time &&
+           (!query_.windows || query_.windows.pane_of(checkpoint.open) != checkpoint.open))
+    earlier_grid_ = "others";
+  else if (earlier_grid_.empty())
+    earlier_grid_ = query_.grid;
+}
+
+void Edits::take_result(const Record& record) {
+  std::string task = reader_.header(record, task_header);
+  if (task.empty()) task = reader_.header(record, writer_header);
+  const std::string name = task.substr(0, task.find('.'));
+  if (!is_name(name, "_-") || (writers_.size() >= result_writers_max && name != query_.name)) return;
+  const auto window = window_of(record.value.value_or(""));
+  Writer& writer = writers_[name];
+  writer.newest = std::max(writer.newest, window.value_or(record.at_ms));
+  writer.has_windows |= window.has_value();
+  if (std::string grid = reader_.header(record, windows_header); !grid.empty()) writer.grid = std::move(grid);
+}
+
+Status Edits::check() const {
+  if (const auto own = writers_.find(query_.name); own != writers_.end()) return check_windows(own->second);
+  if (has_history_ && !has_moved_) return Ok{};
+  for (const auto& [name, writer] : writers_) TRY(check_predecessor(name, writer));
+  return Ok{};
+}
+
+Status Edits::check_windows(const Writer& own) const {
+  std::string earlier = own.grid;
+  if (earlier.empty() && !has_moved_) earlier = earlier_grid_;
+  if (earlier.empty() && own.has_windows != static_cast<bool>(query_.windows))
+    earlier = own.has_windows ? "others" : "none";
+  if (earlier.empty() && query_.windows && query_.windows.pane_of(own.newest) != own.newest) earlier = "others";
+  if (earlier.empty() || earlier == query_.grid) return Ok{};
+  return Error{Code::invalid,
+               fmt::format("{}: the query's windows were {} and are now {}, so it would count records twice beside its "
+                           "results in topic {}; change `window`, `every` and `zone` back, or give the query a new "
+                           "name and a new topic in `to`",
+                           query_.path, earlier, query_.grid, query_.to)};
+}
+
+bool Edits::starts_after(const Writer& writer) const {
+  const Millis start = query_.start_latest ? io::wall_now().value() : query_.start;
+  if (start == no_time || has_history_) return false;
+  if (!query_.windows) return !writer.has_windows && start > writer.newest;
+  return (writer.grid.empty() || writer.grid == query_.grid) && query_.windows.first_containing(start) > writer.newest;
+}
+
+// Different queries may share a topic. One that is gone and read the same input was most likely this one.
+Status Edits::check_predecessor(const std::string& name, const Writer& writer) const {
+  const auto links = task_.environment.links();
+  if (starts_after(writer) || (links->knows(name) && !links->are_copies(name, query_.name))) return Ok{};
+  if (has_moved_ && !query_.windows) return Ok{};  // It continues at its offsets, and repeats nothing.
+  const auto checkpoints = read_group(reader_.handle(), offsets_group(name), task_.environment.kafka.request_ms);
+  if (!checkpoints) return checkpoints.error();
+  if (!checkpoints->empty() && !reads_any(query_, *checkpoints)) return Ok{};
+  const Millis next = query_.windows ? query_.windows.end_of(query_.windows.pane_of(writer.newest)) : writer.newest + 1;
+  return Error{Code::invalid,
+               fmt::format("{0}: topic {1} has results of the query {2}, and under a new name they would all count "
+                           "twice; name the file {2}.toml again, give it a new topic in `to`, or continue after them "
+                           "with start = \"{3}\"",
+                           query_.path, query_.to, name, text::format_iso8601(WallMillis{next}))};
+}
+
+Result<bool> Edits::has_replaced_inputs() const {
+  const auto checkpoints = read_group(reader_.handle(), offsets_group(query_), task_.environment.kafka.request_ms);
+  if (!checkpoints) return checkpoints.error();
+  return !checkpoints->empty() && !reads_any(query_, *checkpoints);
+}
+
+void Edits::stamp(std::vector<Checkpoint>& checkpoints) const {
+  const std::int64_t reads = hash_of_reading(query_);
+  for (Checkpoint& checkpoint : checkpoints) {
+    if (checkpoint.reads != 0 && checkpoint.reads != reads) checkpoint.edited = checkpoint.offset;
+    checkpoint.reads = reads;
+    checkpoint.grid = query_.grid;
+    checkpoint.to = query_.to;
+  }
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,47 @@
+#pragma once
+// Keeps an edited or renamed query file from falsifying the results that are in its topic. One thread.
+#include <map>
+#include <string>
+#include <vector>
+
+#include "streams/core/checkpoint.h"
+#include "streams/kafka/assignment.h"
+
+namespace edgelog::streams {
+
+class Edits {
+ public:
+  Edits(const Assignment& task, KafkaReader& reader) : task_(task), query_(task.query), reader_(reader) {}
+
+  // Takes each committed checkpoint, before anything else.
+  void take(const Checkpoint& checkpoint);
+  // Whether check() needs to have seen all records of the result topic.
+  bool needs_results() const { return !has_history_ || has_moved_ || earlier_grid_ != query_.grid; }
+  void take_result(const Record& record);
+  // Refuses other windows over the query's own results, and a new name over those of an old one.
+  Status check() const;
+  // Whether the query's group has offsets, but only of topics that the query no longer reads.
+  Result<bool> has_replaced_inputs() const;
+  // Stores what the file says now, and where an edit has changed which records are usable.
+  void stamp(std::vector<Checkpoint>& checkpoints) const;
+
+ private:
+  struct Writer {
+    Millis newest = no_time;  // of its results
+    std::string grid;         // empty if no result tells it
+    bool has_windows = false;
+  };
+  Status check_windows(const Writer& own) const;
+  Status check_predecessor(const std::string& name, const Writer& writer) const;
+  bool starts_after(const Writer& writer) const;
+
+  const Assignment& task_;
+  const Query& query_;
+  KafkaReader& reader_;
+  bool has_history_ = false;               // the query has committed a checkpoint
+  bool has_moved_ = false;                 // `to` has changed since
+  std::string earlier_grid_;               // empty if it is unknown
+  std::map<std::string, Writer> writers_;  // of the result topic, by the query's name
+};
+
+}  // namespace edgelog::streams
