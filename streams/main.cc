@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/io/process.h"
 #include "common/worker/pause.h"
+#include "streams/ask/command.h"
 #include "streams/runtime/routes.h"
 #include "streams/runtime/settings.h"
 #include "streams/trial/command.h"
@@ -43,7 +44,6 @@ void keep_freed_memory() {
 Status serve(const streams::StreamsConfig& config) {
   const io::Signals signals{SIGHUP, SIGINT, SIGTERM};
   io::raise_open_files_limit();  // each task has several clients, each with three descriptors for each broker
-  keep_freed_memory();
   TRY(streams::query_files(config.queries));
   TRY(claim_directory(config.environment.data));
   http::Readiness readiness;
@@ -68,6 +68,8 @@ Status serve(const streams::StreamsConfig& config) {
 
 int main(int argc, char** argv) {
   streams::count_sqlite_memory();
+  keep_freed_memory();
+  if (argc > 1 && std::string_view(argv[1]) == "ask") return streams::ask_command(argc - 1, argv + 1);
   if (argc > 1 && std::string_view(argv[1]) == "try") return streams::try_command(argc - 1, argv + 1);
   streams::StreamsConfig config;
   if (const auto code = streams::read_config(argc, argv, config)) return *code;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/commands/device.h"
+#include "cli/commands/query.h"
 #include "cli/kafka/roles.h"
 
 namespace edgelog::cli {
@@ -193,8 +194,8 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), device_commands(), log_commands(), broker_commands(), user_commands(),
-                               quota_commands(), backup_commands()})
+    for (const auto& family : {fleet_commands(), device_commands(), log_commands(), query_commands(), broker_commands(),
+                               user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

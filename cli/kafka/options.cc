@@ -59,6 +59,8 @@ Result<std::vector<Address>> parse_addresses(std::string_view setting, std::stri
   return addresses;
 }
 
+Result<std::string> login_file(const ClusterSettings& settings) { return find_login_file(settings); }
+
 Result<std::vector<Address>> registered_workers(const ClusterSettings& settings) {
   const auto file = find_login_file(settings);
   if (!file) return file.error();

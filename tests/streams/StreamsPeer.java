@@ -79,6 +79,7 @@ public class StreamsPeer {
       settings.put("num.stream.threads", arguments[2]);
       settings.put("application.id", round[2]);
       settings.put("processing.guarantee", "exactly_once_v2");
+      settings.put("commit.interval.ms", 1000);  // as edgelog-streams commits while it reads a backlog
       if (!round[0].equals("interval"))
         settings.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
       settings.put("default.key.serde", Serdes.StringSerde.class);

@@ -10,14 +10,18 @@ committed. The results of each side's last round are checked.
 
 `scale` gives us ten times the records: in the same five windows for the average, and over ten times as long for the
 interval join.
+
+`question` times `edgelog query` beside kcat piped into DuckDB, from the start of the command to its last row.
 """
 
+import csv
 import itertools
 import json
 import math
 import os
 import re
 import select
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -32,6 +36,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from stage import ROOT, Stage, eventually, now
 
 sys.path.insert(0, str(ROOT / 'tests/bench'))
+import lake_readers
 import logs
 import packages
 import rounds
@@ -249,13 +254,47 @@ def scale(stage, query, records):
     return {'once': small, 'tenfold': large}
 
 
+def question(stage, args):
+    """kcat prints only key and value, which is the least that DuckDB could parse."""
+    topic = Load(stage, 'filter', args.records).topic
+    sql = 'SELECT key, max({}) AS top, count(*) AS n FROM {} GROUP BY key ORDER BY top DESC, key LIMIT 10'
+    columns = "{key: 'VARCHAR', v: 'STRUCT(temperature_c DOUBLE)'}"
+    piped = sql.format('v.temperature_c', f"read_json('/dev/stdin', format = 'newline_delimited', columns = {columns})")
+    duckdb = next(path for path in (lake_readers.python_packages() / 'duckdb_cli').rglob('duckdb*') if os.access(path, os.X_OK))
+    kcat = ['kcat', '-b', stage.brokers, '-C', '-t', topic, '-e', '-q', '-f', r'{"key":"%k","v":%s}\n']
+    commands = {
+        'edgelog query': shlex.join([str(stage.bin / 'edgelog'), 'query', sql.format('temperature_c', topic), '--brokers',
+                                     stage.brokers, '--csv']),
+        'kcat | duckdb': f'{shlex.join(kcat)} | {shlex.join([str(duckdb), "-csv", "-c", piped])}',
+    }  # fmt: skip
+    answers, figures = {}, {}
+
+    def seconds(title):
+        begin = time.monotonic()
+        done = subprocess.run(commands[title], shell=True, capture_output=True, encoding='utf-8-sig', check=True)
+        answers[title] = [(key, float(top), int(n)) for key, top, n in csv.reader(done.stdout.splitlines()[1:])]
+        return time.monotonic() - begin
+
+    for title in commands:
+        figure = rounds.Figure([seconds(title) for _ in range(1 if args.quick else 5)])
+        say(f'question {args.records:>9,} records  {title:16} {figure:.2f} s')
+        figures[title] = {'seconds': round(figure.median, 3)}
+    ours, theirs = answers.values()
+    assert len(ours) == 10 and ours == theirs, answers
+    ours, theirs = (each['seconds'] for each in figures.values())
+    say(f'question {theirs / ours:.1f} times as fast (goal: more than 1)')
+    return figures
+
+
 def compare(stage, args):
     figures = {}
     stage.topic('rooms', **{'cleanup.policy': 'compact'})
     for n, key in enumerate(KEYS):
         stage.send('rooms', json.dumps({'name': f'Room {n}'}), key=key)
-    for part in args.only or [*QUERIES, 'scale']:
-        if part == 'scale':
+    for part in args.only or [*QUERIES, 'scale', 'question']:
+        if part == 'question':
+            figures[part] = question(stage, args)
+        elif part == 'scale':
             figures[part] = {query: scale(stage, query, args.records // 2) for query in ('average', 'interval')}
         else:
             records = {'average': args.records // 2, 'interval': max(args.records // 10, 4 * DEVICES)}.get(part, args.records)
@@ -269,7 +308,7 @@ def main():
     parser.add_argument('--base-port', type=int, default=31092)
     parser.add_argument('--log', choices=logs.LOGS, default='cloud-broker')
     parser.add_argument('--records', type=int, default=1_000_000, help='of one round; a multiple of 100,000')
-    parser.add_argument('--only', choices=[*QUERIES, 'scale'], action='append')
+    parser.add_argument('--only', choices=[*QUERIES, 'scale', 'question'], action='append')
     parser.add_argument('--alone', action='store_true', help='without Kafka Streams')
     parser.add_argument('--quick', action='store_true', help='one cold round each, to see that it works')
     args = parser.parse_args()

@@ -1,0 +1,93 @@
+// The engine stays in edgelog-streams (docs/decisions/0142). This command finds the brokers, the login and the period
+// as every other command does, and then becomes that program.
+#include "cli/commands/query.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/adapters/machine.h"
+#include "cli/commands/call.h"
+#include "cli/kafka/options.h"
+#include "cli/kafka/topics.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+using QueryArguments = std::vector<std::string>;
+
+Status add_query_period(const Call& call, QueryArguments& arguments) {
+  std::int64_t from_ms = at_start, to_ms = at_end;
+  TRY(call.time("from", from_ms));
+  TRY(call.time("to", to_ms));
+  if (from_ms == at_end || (to_ms != at_end && to_ms <= std::max<std::int64_t>(from_ms, 0)))
+    return Error{Code::invalid, "expected --from to be earlier than --to"};
+  if (from_ms >= 0) arguments.push_back(fmt::format("--from-ms={}", from_ms));
+  if (to_ms >= 0) arguments.push_back(fmt::format("--to-ms={}", to_ms));
+  if (to_ms < 0 && config::parse_duration(call.text("from"))) arguments.push_back("--period=" + call.text("from"));
+  return Ok{};
+}
+
+Status add_query_format(const Call& call, QueryArguments& arguments) {
+  if (call.has("csv") && call.has("json")) return Error{Code::invalid, "--csv cannot be combined with --json"};
+  if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
+  if (call.has("json")) arguments.emplace_back("--format=json");
+  if (call.has("csv")) arguments.emplace_back(call.has("semicolons") ? "--format=semicolons" : "--format=csv");
+  return Ok{};
+}
+
+// Connecting first gives the usual advice if the brokers are unreachable or refuse the login.
+Status add_query_log(Call& call, QueryArguments& arguments) {
+  TRY(call.connect());
+  const ClusterSettings settings{call.text("brokers"), seconds(10), call.text("kafka-config"), true};
+  const auto login = login_file(settings);
+  if (!login) return login.error();
+  if (!login->empty()) arguments.push_back("--kafka-config=" + *login);
+  const auto options = cluster_options(settings);
+  if (!options) return options.error();
+  std::vector<std::string> brokers;
+  for (const Address& address : options->bootstrap) {
+    const bool is_ipv6 = address.host.find(':') != std::string::npos;
+    brokers.push_back(fmt::format("{}:{}", is_ipv6 ? '[' + address.host + ']' : address.host, address.port));
+  }
+  arguments.push_back(fmt::format("--brokers={}", fmt::join(brokers, ",")));
+  return Ok{};
+}
+
+Status run_query(Call& call) {
+  QueryArguments arguments{"ask", "--sql=" + call.words[0]};
+  TRY(add_query_period(call, arguments));
+  TRY(add_query_format(call, arguments));
+  for (const char* flag : {"window", "zone", "memory", "scratch", "save"})
+    if (!call.text(flag).empty()) arguments.push_back(fmt::format("--{}={}", flag, call.text(flag)));
+  for (const std::string& table : call.texts("table")) arguments.push_back("--table=" + table);
+  TRY(add_query_log(call, arguments));
+  Error error = hand_over("edgelog-streams", std::move(arguments));
+  if (error.code != Code::not_found) return error;
+  return Error{Code::not_found, fmt::format("query needs the package edgelog-streams ({})", error.what)};
+}
+
+}  // namespace
+
+// clang-format off
+std::vector<Command> query_commands() {
+  return {
+    {"query", "SELECT", "Answer a question in SQL from the events of one or more topics", run_query,
+     {{"from", "TIME", "an age (2h), a time (09:30, 2026-12-17T09:30:00Z) or start, which is the default"},
+      {"to", "TIME", "only events before this"},
+      {"window", "DURATION", "answer for each 15m, 1h, 1d, 1w or 1mo; default: for the whole period"},
+      {"zone", "NAME", "the time zone of windows and of printed times; default: UTC"},
+      {"table", "NAME=FILE", "a CSV or SQLite file to join with; may be repeated"},
+      {"csv", "", "print a table for a spreadsheet"},
+      {"semicolons", "", "with --csv: semicolons and decimal commas, as many European spreadsheets expect"},
+      {"save", "FILE", "also write the query file with which edgelog-streams answers it continuously"},
+      {"memory", "SIZE", "the limit for groups and rows of the answer; default: 256MiB"},
+      {"scratch", "SIZE", "the limit for temporary files, in $TMPDIR or /var/tmp; default: 8GiB"}},
+     {R"("SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10" --from 1d)",
+      R"("SELECT key, count(*) AS n FROM doors GROUP BY key" --from 7d --window 1d --zone Europe/Amsterdam --csv)",
+      R"("SELECT key, temperature_c FROM climate WHERE temperature_c > 26" --from 1h --save too-warm.toml)"}},
+  };
+}
+// clang-format on
+
+}  // namespace edgelog::cli

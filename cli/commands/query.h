@@ -1,0 +1,11 @@
+#pragma once
+// edgelog query.
+#include <vector>
+
+#include "cli/commands/commands.h"
+
+namespace edgelog::cli {
+
+std::vector<Command> query_commands();
+
+}  // namespace edgelog::cli

@@ -1,0 +1,132 @@
+#include "streams/ask/answer.h"
+
+#include <algorithm>
+
+#include "streams/sql/tokens.h"
+
+namespace edgelog::streams {
+namespace {
+
+// Has a pane for the period, and panes of the same length before and after it.
+class PeriodCalendar : public Calendar {
+ public:
+  explicit PeriodCalendar(Range period) : from_(period.from), length_(period.to - period.from) {}
+  std::int64_t number_at(Millis time) const override { return divide_down(time - from_, length_); }
+  Millis start_of(std::int64_t number) const override { return from_ + number * length_; }
+
+ private:
+  Millis from_, length_;
+};
+
+std::string reason_in(const std::string& dead_letter) {
+  Decoder decoder;
+  const auto members = decoder.members(dead_letter);
+  if (!members) return dead_letter;
+  const auto reason = std::ranges::find(**members, "reason", &json::Field::name);
+  return reason == (*members)->end() ? dead_letter : std::string(reason->value.text);
+}
+
+}  // namespace
+
+Status Answer::open(const std::string& window, bool spans_period) {
+  select_.reset();
+  auto query = query_of(question_, period_.topics(), window);
+  if (!query) return query.error();
+  query_ = std::move(*query);
+  if (const Range range = period_.range(); spans_period)
+    query_.windows = {range.to - range.from, range.to - range.from, std::make_shared<PeriodCalendar>(range)};
+  auto select = open_select(query_, directory_, stop_);
+  if (select) {
+    select_ = std::move(*select);
+    return Ok{};
+  }
+  Error error = select.error();
+  if (const std::size_t hint = error.what.find("; declare each field"); hint != std::string::npos)
+    error.what = error.what.substr(0, hint) + "; text needs 'single quotes'. " + period_.describe_fields();
+  return error;
+}
+
+// A plain filter needs no window, so its rows need not fit into memory.
+Status Answer::prepare() {
+  if (!question_.window.empty()) return open(question_.window, false);
+  const bool has_limit =
+      std::ranges::any_of(tokens_of(question_.sql), [](const Token& each) { return each.is("limit"); });
+  needs_window_ = has_limit || period_.has_results() || !open("", false);
+  if (!needs_window_ && (select_->takes_batches() || select_->uses_previous())) return Ok{};
+  return open("1d", true);
+}
+
+Result<std::string> Answer::file_text() const {
+  std::string window = question_.window;
+  if (window.empty() && needs_window_) window = question_.period;
+  if (window.empty() && needs_window_)
+    return Error{Code::invalid, "--save: this SELECT needs a window to run continuously; add one, such as --window 1h"};
+  TRY(query_of(question_, period_.topics(), window));
+  return query_file_text(question_, period_.topics(), window);
+}
+
+std::vector<std::string> Answer::columns() const {
+  std::vector<std::string> names;
+  for (const ResultField& column : select_->columns()) names.push_back(column.name);
+  if (!question_.window.empty() && std::ranges::count(names, "window_start_ms") == 0)
+    names.insert(names.begin(), "window_start_ms");
+  return names;
+}
+
+Result<std::uint64_t> Answer::print() {
+  Evaluator evaluator(query_, *select_);
+  Printer printer(question_.format, columns(), query_.zone);
+  TRY(query_.windows ? run_windows(evaluator, printer) : run_records(evaluator, printer));
+  TRY(printer.finish());
+  return printer.rows();
+}
+
+Status Answer::deliver(Outbox& outbox, Printer& printer) {
+  for (const Output& result : outbox.results) TRY(printer.print(result));
+  for (const std::string& letter : outbox.dead_letters) skipped_.add(skipped_.count == 0 ? reason_in(letter) : "");
+  select_->recycle(outbox.results);
+  outbox.dead_letters.clear();
+  return Ok{};
+}
+
+Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
+  evaluator.use_batches();
+  TRY(period_.replay([&](const Event& event) -> Status {
+    const auto stored = evaluator.decode(event, event.source);
+    if (stored)
+      TRY(evaluator.run_record(event, stored->row));
+    else
+      skipped_.add(stored.error().what);
+    return deliver(evaluator.outbox(), printer);
+  }));
+  TRY(evaluator.run_batch());
+  return deliver(evaluator.outbox(), printer);
+}
+
+Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
+  const Windows& windows = query_.windows;
+  WindowStore store(query_, directory_);
+  TRY(period_.replay([&](const Event& event) -> Status {
+    const auto stored = evaluator.decode(event, event.source);
+    if (stored)
+      TRY(store.add(windows.pane_of(event.time), *stored, true));
+    else
+      skipped_.add(stored.error().what);
+    return store.relieve();
+  }));
+  // count(*) of an empty period is 0.
+  if (question_.window.empty()) {
+    store.run_empty_from(period_.range().from);
+    TRY(evaluator.run_window(store, period_.range().from));
+    return deliver(evaluator.outbox(), printer);
+  }
+  for (Millis window = store.next_with_rows(no_time); window != end_of_time;
+       window = store.next_with_rows(windows.next(window))) {
+    TRY(evaluator.run_window(store, window));
+    TRY(deliver(evaluator.outbox(), printer));
+    TRY(store.drop_before(windows.next(window)));
+  }
+  return Ok{};
+}
+
+}  // namespace edgelog::streams

@@ -1,0 +1,41 @@
+#pragma once
+// Runs a question's SELECT over the records of its period, with the evaluator of the service. One thread.
+#include <memory>
+#include <string>
+
+#include "streams/ask/period.h"
+#include "streams/ask/printer.h"
+
+namespace edgelog::streams {
+
+class Answer {
+ public:
+  Answer(const Question& question, const Period& period, std::string directory)
+      : question_(question), period_(period), directory_(std::move(directory)) {}
+
+  // Chooses the windows and checks the SELECT. Code::invalid: the question is wrong.
+  Status prepare();
+  // After prepare(): the text of the query file that gives such answers continuously.
+  Result<std::string> file_text() const;
+  // After prepare(): prints the rows, and returns their number.
+  Result<std::uint64_t> print();
+  const Skipped& skipped() const { return skipped_; }
+
+ private:
+  Status open(const std::string& window, bool spans_period);
+  std::vector<std::string> columns() const;
+  Status run_records(Evaluator& evaluator, Printer& printer);
+  Status run_windows(Evaluator& evaluator, Printer& printer);
+  Status deliver(Outbox& outbox, Printer& printer);
+
+  const Question& question_;
+  const Period& period_;
+  const std::string directory_;
+  const std::atomic<bool> stop_{false};  // Ctrl-C ends the process
+  Query query_;
+  std::unique_ptr<Select> select_;
+  bool needs_window_ = true;  // otherwise each record gives its own results
+  Skipped skipped_;
+};
+
+}  // namespace edgelog::streams

@@ -1,0 +1,163 @@
+#include "streams/ask/command.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <system_error>
+
+#include "common/io/loop.h"
+#include "common/text/printable.h"
+#include "common/text/strings.h"
+#include "streams/ask/answer.h"
+#include "streams/sql/syntax.h"
+
+namespace edgelog::streams {
+namespace {
+
+// One line on a terminal, which is replaced at most five times a second.
+class ProgressLine {
+ public:
+  ProgressLine() = default;
+  ProgressLine(const ProgressLine&) = delete;
+  ~ProgressLine() {
+    if (shown_) fmt::print(stderr, "\r\x1b[K");
+  }
+
+  void show(std::int64_t done, std::int64_t total) {
+    if (!is_terminal_ || io::boottime_now() < next_) return;
+    next_ = io::boottime_now() + milliseconds(200);
+    shown_ = true;
+    fmt::print(stderr, "\r\x1b[KRead {} of {} events", done, total);
+  }
+
+ private:
+  const bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
+  bool shown_ = false;
+  Instant next_{};
+};
+
+void tell_user(const Question& question, const std::string& line) {
+  fmt::print(stderr, "edgelog: {}\n", text::printable(without_file(question, line)));
+}
+
+// SQL ignores the case of names, and Kafka does not.
+Result<std::string> topic_called(KafkaReader& reader, const std::string& name) {
+  const auto exact = reader.partitions(name);
+  if (exact) return name;
+  if (exact.error().code != Code::not_found) return exact.error();
+  if (const std::string lower = text::lower_case(name); lower != name && reader.partitions(lower)) return lower;
+  return Error{Code::invalid,
+               fmt::format("there is no topic {0}; `edgelog topic list` shows them, a name with '-' or '.' "
+                           "needs \"double quotes\", and a file needs --table {0}=FILE",
+                           name)};
+}
+
+Result<std::vector<TopicFields>> topics_read_by(const Question& question, KafkaReader& reader) {
+  std::vector<std::string> known;
+  for (const auto& [name, file] : question.tables) known.push_back(text::lower_case(name));
+  std::vector<TopicFields> topics;
+  for (const std::string& name : tables_named(question.sql)) {
+    if (std::ranges::count(known, text::lower_case(name)) > 0) continue;
+    known.push_back(text::lower_case(name));
+    auto topic = topic_called(reader, name);
+    if (!topic) return topic.error();
+    topics.push_back({std::move(*topic)});
+  }
+  return topics;
+}
+
+// Finds the mistakes that do not depend on the fields, so that nobody waits for a month of events to hear of a typo.
+Result<Query> checked_outline(const Question& question, const std::vector<TopicFields>& topics,
+                              const std::string& directory) {
+  auto outline = query_of(question, topics.empty() ? std::vector<TopicFields>{{"edgelog.none"}} : topics,
+                          question.window.empty() ? "1d" : question.window);
+  if (!outline) return outline;
+  const std::atomic<bool> stop{false};
+  if (const auto select = open_select(*outline, directory, stop); !select) {
+    const std::string& what = select.error().what;
+    for (const char* mistake :
+         {"syntax error", "incomplete input", "unrecognized token", "expected one SELECT", ": tables."})
+      if (what.find(mistake) != std::string::npos) return Error{Code::invalid, what};
+  }
+  if (topics.empty())
+    return Error{Code::invalid, "expected a topic in the SELECT, as in: SELECT count(*) FROM climate"};
+  return outline;
+}
+
+Status save_query(const std::string& path, const std::string& text) {
+  std::FILE* const file = std::fopen(path.c_str(), "wxe");
+  const bool written = file != nullptr && std::fputs(text.c_str(), file) >= 0;
+  if (file != nullptr && std::fclose(file) == 0 && written) return Ok{};
+  return Error{Code::io, fmt::format("--save: write {}: {}", path, std::generic_category().message(errno))};
+}
+
+Status report(const Question& question, const Query& outline, const Period& period, const Answer& answer) {
+  const std::uint64_t skipped = period.skipped().count + answer.skipped().count;
+  if (!period.shortened_topic().empty())
+    tell_user(question, fmt::format("retention may have deleted the first events of this period from topic {}",
+                                    period.shortened_topic()));
+  if (!question.window.empty() && question.from && outline.windows.pane_of(*question.from) != *question.from)
+    tell_user(question, "the first window has only the events since --from");
+  if (skipped == 0) return Ok{};
+  const std::uint64_t all = period.records() + period.skipped().count;
+  const std::string& reason = period.skipped().count > 0 ? period.skipped().reason : answer.skipped().reason;
+  const std::string line = fmt::format("the answer leaves out {} of {} events; the first reason: {}", skipped, all,
+                                       without_file(question, reason));
+  if (skipped * 10 >= all * 9) return Error{Code::corrupt, line};
+  tell_user(question, line);
+  return Ok{};
+}
+
+Status ask(const Question& question) {
+  const char* const temporary = std::getenv("TMPDIR");
+  const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
+  Query unnamed;
+  unnamed.name = "query";
+  const auto reader = open_reader(question.kafka, unnamed);
+  if (!reader) return reader.error();
+  const auto topics = topics_read_by(question, **reader);
+  if (!topics) return topics.error();
+  const auto outline = checked_outline(question, *topics, directory);
+  if (!outline) return outline.error();
+
+  Period period(question, *outline, directory);
+  {
+    ProgressLine progress;
+    TRY(period.read(**reader, [&](std::int64_t done, std::int64_t total) { progress.show(done, total); }));
+  }
+  Answer answer(question, period, directory);
+  TRY(answer.prepare());
+  const auto file = question.save.empty() ? std::string() : answer.file_text();
+  if (!file) return file.error();
+  const auto rows = answer.print();
+  if (!rows) return rows.error();
+  if (*rows == 0) tell_user(question, fmt::format("no rows; the period has {} events", period.records()));
+  TRY(report(question, *outline, period, answer));
+  if (question.save.empty()) return Ok{};
+  TRY(save_query(question.save, *file));
+  tell_user(question,
+            fmt::format("saved; to run it continuously: edgelog-streams --queries {} --data DIR", question.save));
+  return Ok{};
+}
+
+}  // namespace
+
+int ask_command(int argc, const char* const* argv) {
+  const auto question = read_question(argc, argv);
+  if (!question) {
+    tell_user({}, question.error().what);
+    return 2;
+  }
+  const Status status = ask(*question);
+  if (status) return EXIT_SUCCESS;
+  const bool is_limit = status.error().code == Code::full;
+  tell_user(*question, status.error().what +
+                           (is_limit ? " (here: --memory, --scratch, a shorter period, --window or LIMIT)" : ""));
+  return status.error().code == Code::invalid ? 2 : EXIT_FAILURE;
+}
+
+}  // namespace edgelog::streams

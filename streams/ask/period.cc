@@ -1,0 +1,128 @@
+#include "streams/ask/period.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/io/loop.h"
+#include "streams/query/cells.h"
+
+namespace edgelog::streams {
+namespace {
+
+const std::atomic<bool> never_stop{false};  // Ctrl-C ends the process
+
+std::int64_t distance_between(const Positions& from, const Positions& to) {
+  std::int64_t sum = 0;
+  for (const auto& [place, offset] : from) sum += std::max<std::int64_t>(to.at(place) - offset, 0);
+  return sum;
+}
+
+}  // namespace
+
+Period::Period(const Question& question, const Query& outline, const std::string& directory)
+    : question_(question),
+      outline_(outline),
+      heard_(outline.sources.size()),
+      scratch_(directory, outline.scratch),
+      now_(io::wall_now().value()) {
+  for (std::size_t i = 0; i < outline.sources.size(); ++i) surveys_.emplace_back(question.sql);
+}
+
+// A late record can stand anywhere behind the first one of the period, so the scan goes to the end of the log.
+Status Period::read(KafkaReader& reader, const Progress& progress) {
+  const auto places = input_partitions(reader, outline_);
+  if (!places) return places.error();
+  const auto first = offsets_from(reader, *places, no_time), ends = offsets_from(reader, *places, end_of_time);
+  const auto from = offsets_from(reader, *places, question_.from.value_or(no_time));
+  for (const auto* positions : {&first, &ends, &from})
+    if (!*positions) return positions->error();
+  for (const auto& [place, offset] : *first)
+    if (question_.from && offset > 0 && offset == from->at(place) && offset < ends->at(place))
+      shortened_topic_ = place.topic;
+  auto scan = Scan::between(reader, *from, *ends);
+  if (!scan) return scan.error();
+  const std::int64_t total = distance_between(*from, *ends);
+  while (!scan->done()) {
+    TRY(scan->step([&](const Record& record) { return take(reader, record); }, milliseconds(100)));
+    progress(total - distance_between(reader.positions(), *ends), total);
+  }
+  TRY(reader.read_from({}));
+  return survey_silent_topics(reader, *first, *ends);
+}
+
+Status Period::take(const KafkaReader& reader, const Record& record) {
+  const Event event = event_of(outline_, reader, record);
+  if (event.time < question_.from.value_or(no_time) || event.time >= question_.to.value_or(end_of_time)) return Ok{};
+  reduced_ = "{}";
+  Status usable = Ok{};
+  if (!event.value)
+    usable = Error{Code::invalid, "the record has no value"};
+  else if (event.time < 0 || event.time >= end_of_time / 4)
+    usable = Error{Code::invalid, "the record has no usable timestamp"};
+  else if (!event.revision.retracted)
+    usable = surveys_[event.source].take(*event.value, reduced_);
+  if (!usable) {
+    skipped_.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[event.source].topic,
+                             event.partition, usable.error().what));
+    return Ok{};
+  }
+  ++records_;
+  heard_[event.source] = true;
+  has_results_ |= static_cast<bool>(event.revision);
+  oldest_ = std::min(oldest_, event.time);
+  newest_ = std::max(newest_, event.time);
+  pack(events_.tail, event.time);
+  StoredRow{event.source, {event.partition, event.offset, event.key, reduced_}, event.revision}.pack_into(events_.tail);
+  return events_.tail.size() > outline_.resident_bytes_max() ? scratch_.spill(events_) : Ok{};
+}
+
+// Without a record, every field would be unknown, so the topic's newest records tell them.
+Status Period::survey_silent_topics(KafkaReader& reader, const Positions& first, const Positions& ends) {
+  constexpr std::int64_t sample_offsets = 1'000;
+  Positions from, until;
+  for (std::size_t i = 0; i < heard_.size(); ++i)
+    for (const auto& [place, end] : ends) {
+      if (heard_[i] || place.topic != outline_.sources[i].topic) continue;
+      from[place] = std::max(first.at(place), end - sample_offsets);
+      until[place] = end;
+    }
+  if (from.empty()) return Ok{};
+  auto scan = Scan::between(reader, from, until);
+  if (!scan) return scan.error();
+  const auto learn = [&](const Record& record) -> Status {
+    const Event event = event_of(outline_, reader, record);
+    if (!event.revision.retracted) static_cast<void>(surveys_[event.source].take(event.value.value_or(""), reduced_));
+    return Ok{};
+  };
+  return scan->finish(learn, never_stop);
+}
+
+Status Period::replay(const std::function<Status(const Event&)>& take) const {
+  return events_.read([&](std::string_view& rest) {
+    const auto time = unpack<Millis>(rest);
+    const StoredRow stored = StoredRow::unpack_from(rest);
+    const Row& row = stored.row;
+    return take({stored.source, row.partition, row.offset, time, time, row.key, row.cells, stored.revision});
+  });
+}
+
+std::vector<TopicFields> Period::topics() const {
+  std::vector<TopicFields> all;
+  for (std::size_t i = 0; i < surveys_.size(); ++i) all.push_back({outline_.sources[i].topic, surveys_[i].fields()});
+  return all;
+}
+
+std::string Period::describe_fields() const {
+  std::string text;
+  for (std::size_t i = 0; i < surveys_.size(); ++i)
+    text += fmt::format("{}{} has {}", i == 0 ? "" : "; ", outline_.sources[i].topic, surveys_[i].names());
+  return text;
+}
+
+Range Period::range() const {
+  const Millis to = question_.to.value_or(std::max({now_, newest_ + 1, question_.from.value_or(0) + 1}));
+  return {question_.from.value_or(std::min(oldest_, to - 1)), to};
+}
+
+}  // namespace edgelog::streams

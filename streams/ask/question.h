@@ -1,0 +1,41 @@
+#pragma once
+// A question that is asked once, and the query file that answers it.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "streams/kafka/scan.h"
+
+namespace edgelog::streams {
+
+enum class AnswerFormat : unsigned char { table, csv, csv_with_semicolons, json };
+
+struct Question {
+  std::string sql;
+  KafkaSettings kafka{{}, {}, "edgelog-query"};
+  std::optional<Millis> from, to;                           // the period; `to` is excluded
+  std::string period;                                       // its length as a duration, if that is known
+  std::string window, zone, memory, scratch;                // as in a query file; empty: not given
+  std::vector<std::pair<std::string, std::string>> tables;  // name and file
+  AnswerFormat format = AnswerFormat::table;
+  std::string save;  // the path of the query file to write
+};
+
+struct TopicFields {
+  std::string topic;
+  std::vector<Field> fields = {};
+};
+
+// Takes the arguments that `edgelog query` passes on.
+Result<Question> read_question(int argc, const char* const* argv);
+// The text of the query file. An empty `window` leaves that key out.
+std::string query_file_text(const Question& question, const std::vector<TopicFields>& topics,
+                            const std::string& window);
+// Reads that text as the service would.
+Result<Query> query_of(const Question& question, const std::vector<TopicFields>& topics, const std::string& window);
+// Words an error about the query file for somebody who has written none.
+std::string without_file(const Question& question, std::string message);
+
+}  // namespace edgelog::streams

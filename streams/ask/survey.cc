@@ -1,0 +1,99 @@
+#include "streams/ask/survey.h"
+
+#include <algorithm>
+
+#include "common/json/writer.h"
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
+#include "streams/query/flat_json.h"
+#include "streams/sql/tokens.h"
+
+namespace edgelog::streams {
+namespace {
+
+constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_shown_max = 60;
+
+}  // namespace
+
+Survey::Survey(std::string_view sql) {
+  const std::vector<Token> tokens = tokens_of(sql);
+  for (std::size_t i = 1; i < tokens.size(); ++i) {
+    if (tokens[i].is_name) words_.insert(tokens[i].text);
+    wants_all_ |=
+        tokens[i].is("natural") || (tokens[i].is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
+  }
+}
+
+void Survey::Seen::note(const json::Value& value) {
+  texts |= value.kind == json::Kind::string;
+  booleans |= value.kind == json::Kind::boolean;
+  nested |= value.kind == json::Kind::nested;
+  if (value.kind != json::Kind::number) return;
+  numbers = true;
+  if (value.raw.find_first_of(".eE") != std::string_view::npos) {
+    fractions = true;
+  } else if (value.raw.size() > exact_digits_max) {
+    wide = true;
+    beyond_integers |= !text::to_number<std::int64_t>(value.raw);
+  }
+}
+
+// Whole numbers count as "number" too: the next reading may be 21.5, and 7 / 2 is then 3.5.
+Type Survey::Seen::type() const {
+  if (nested || int{numbers} + int{texts} + int{booleans} > 1) return Type::json;
+  if (wide) return fractions || beyond_integers ? Type::json : Type::integer;
+  if (numbers) return Type::number;
+  if (texts) return Type::text;
+  return booleans ? Type::boolean : Type::json;
+}
+
+// The records of a topic mostly have the same members in the same order.
+Survey::Seen* Survey::find(std::string_view name, std::size_t position) {
+  if (position < guesses_.size() && seen_[guesses_[position]].name == name) return &seen_[guesses_[position]];
+  auto found = indexes_.find(name);
+  if (found == indexes_.end()) {
+    const std::string lower = text::lower_case(name);
+    if (seen_.size() >= surveyed_fields_max && !words_.contains(lower)) return nullptr;
+    // SQLite ignores the case of names, so the first spelling gets the column.
+    const bool fits = !name.empty() && name.find('\0') == std::string_view::npos;
+    const bool wanted = fits && (wants_all_ || words_.contains(lower)) && taken_.insert(lower).second;
+    found = indexes_.emplace(name, seen_.size()).first;
+    seen_.push_back({std::string(name), json::quoted(name) + ':', wanted});
+  }
+  guesses_.resize(std::max(guesses_.size(), position + 1));
+  return &seen_[guesses_[position] = found->second];
+}
+
+Status Survey::take(std::string_view value, std::string& reduced) {
+  members_.clear();
+  if (!read_flat_object(value, members_)) {
+    const auto members = decoder_.members(value);
+    if (!members) return members.error();
+    members_ = **members;
+  }
+  reduced = '{';
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    Seen* const seen = find(members_[i].name, i);
+    if (seen == nullptr || !seen->wanted) continue;
+    seen->note(members_[i].value);
+    if (reduced.size() > 1) reduced += ',';
+    reduced.append(seen->label).append(members_[i].value.raw);
+  }
+  reduced += '}';
+  return Ok{};
+}
+
+std::vector<Field> Survey::fields() const {
+  std::vector<Field> wanted;
+  for (const Seen& seen : seen_)
+    if (seen.wanted) wanted.push_back({seen.name, seen.type(), true});
+  return wanted;
+}
+
+std::string Survey::names() const {
+  std::string list = "key, time_ms";
+  for (std::size_t i = 0; i < std::min(seen_.size(), names_shown_max); ++i) list += ", " + seen_[i].name;
+  return seen_.size() > names_shown_max ? list + " and more" : list;
+}
+
+}  // namespace edgelog::streams

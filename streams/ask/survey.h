@@ -1,0 +1,48 @@
+#pragma once
+// Learns the fields of a topic and their types from its records, and cuts each record down to the fields that a SELECT
+// names. One thread.
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "streams/query/decoder.h"
+
+namespace edgelog::streams {
+
+class Survey {
+ public:
+  explicit Survey(std::string_view sql);
+
+  // Sets `reduced` to a JSON object of the wanted fields. Fails if `value` is no JSON object.
+  Status take(std::string_view value, std::string& reduced);
+  // The wanted fields, each with a type that all its values have.
+  std::vector<Field> fields() const;
+  // All fields, separated by commas.
+  std::string names() const;
+
+ private:
+  struct Seen {
+    std::string name, label;  // the label is the name in JSON, with its colon
+    bool wanted = false;
+    bool numbers = false, texts = false, booleans = false, nested = false;
+    bool fractions = false, wide = false, beyond_integers = false;  // of its numbers; wide: a double may round it
+
+    void note(const json::Value& value);
+    Type type() const;
+  };
+  // Null if there are too many fields.
+  Seen* find(std::string_view name, std::size_t position);
+
+  bool wants_all_ = false;
+  std::set<std::string> words_;                                       // of the SELECT, in lower case
+  std::set<std::string> taken_{"key", "time_ms", "window_start_ms"};  // columns, in lower case
+  std::vector<Seen> seen_;
+  std::map<std::string, std::size_t, std::less<>> indexes_;  // in seen_
+  std::vector<std::size_t> guesses_;                         // the same, for each member of the last record
+  Decoder decoder_;
+  std::vector<json::Field> members_;
+};
+
+}  // namespace edgelog::streams

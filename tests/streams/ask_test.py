@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""`edgelog query` answers a question from the log in one command, and writes nothing to it."""
+
+import contextlib
+import csv
+import io
+import json
+import os
+import pty
+import subprocess
+import sys
+from pathlib import Path
+
+import live
+from buildings import DAY, HOUR
+from stage import eventually, now
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+TOP = 'SELECT key, max(temperature_c) AS top FROM climate GROUP BY key ORDER BY top DESC LIMIT 10'
+MIDNIGHT = now() // DAY * DAY - 3 * DAY
+
+
+class Ask(live.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.stage = self.open_stage(self.open_log())
+        self.stage.topic('climate', 2)
+        for key, celsius, at in [('a', 21, now() - HOUR), ('b', 26.5, now() - 2 * HOUR), ('a', 30, MIDNIGHT), ('b', 9, MIDNIGHT + HOUR)]:
+            self.stage.send('climate', {'temperature_c': celsius}, at, key=key, partition=key == 'b')
+        self.stage.flush()
+
+    def ask(self, sql, *flags, code=0):
+        done = self.call('edgelog', 'query', sql, '--brokers', self.stage.brokers, *flags)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.stderr = done.stderr
+        return done.stdout
+
+    def rows(self, sql, *flags):
+        return [tuple(json.loads(line).values()) for line in self.ask(sql, '--json', *flags).splitlines()]
+
+    def test_periods_windows_and_formats(self):
+        self.assertEqual(self.ask(TOP, '--from', '1d'), 'key\ttop\nb\t26.5\na\t21\n')
+        self.assertEqual(self.rows(TOP), [('a', 30), ('b', 26.5)])
+        self.assertEqual(self.rows(TOP, '--to', '2d'), [('a', 30), ('b', 9)])
+        self.assertEqual(self.ask(TOP, '--from', '1d', '--csv', '--semicolons'), '\ufeffkey;top\nb;26,5\na;21\n')
+        count = 'SELECT count(*) AS n, avg(temperature_c) AS c FROM Climate'
+        self.assertEqual(self.rows(count, '--from', '1m'), [(0, None)])
+        self.assertEqual(self.rows(count, '--to', '2d', '--window', '1h'), [(MIDNIGHT, 1, 30), (MIDNIGHT + HOUR, 1, 9)])
+        self.assertRegex(self.ask(count, '--to', '2d', '--window', '1d', '--zone', 'Asia/Tokyo'), r'\n\S+T00:00:00\t2\t19.5\n$')
+        self.assertEqual(self.rows('SELECT * FROM climate WHERE temperature_c < 10'), [('b', MIDNIGHT + HOUR, 9)])
+        (self.folder / 'rooms.csv').write_text('device;name\na;Hall\nb;Lab\n')
+        joined = 'WITH c AS (SELECT * FROM climate) SELECT name, count(*) FROM c JOIN rooms ON device = key GROUP BY 1'
+        self.assertEqual(self.rows(joined, '--table', f'rooms={self.folder}/rooms.csv'), [('Hall', 2), ('Lab', 2)])
+        self.assertEqual(set(self.stage.admin.list_topics(timeout=60).topics) - {'__consumer_offsets'}, {'climate'})
+        self.assertEqual(self.call('edgelog', 'group', 'list', '--show', 'all', '--names', '--brokers', self.stage.brokers).stdout, '')
+
+    def test_types_come_from_all_records_and_texts_stay_texts(self):
+        self.stage.topic('odd-ones')
+        for n in range(3000):
+            self.stage.send('odd-ones', {'v': n % 2, 'card': 2**60 + n})
+        last = {'v': 'unavailable', 'Rare field': '=1+1\x1b[2J', 'at': {'floor': 3}, 'on': True}
+        for value in (last, 'no JSON', None):
+            self.stage.send('odd-ones', value)
+        self.stage.flush()
+        sql = 'SELECT avg(v), max(card), max("rare field"), max(at ->> \'floor\'), sum("on") FROM "odd-ones"'
+        self.assertEqual(self.rows(sql), [(0.5, 2**60 + 2999, last['Rare field'], 3, 1)])
+        self.assertRegex(self.stderr, 'leaves out 2 of 3003 events.*offset 3001 of odd-ones-0')
+        self.assertNotIn('\x1b', self.ask(sql))
+        self.assertEqual(list(csv.reader(io.StringIO(self.ask(sql, '--csv'))))[1][2], "'=1+1\\x1b[2J")
+        self.assertEqual(len(self.rows('SELECT card, v FROM "odd-ones"', '--memory', '1MiB')), 3001)
+        self.ask('SELECT a.v, b.card FROM "odd-ones" a, "odd-ones" b', '--memory', '1MiB', code=1)
+        self.assertRegex(self.stderr, 'exceeded memory.*--memory')
+
+    def test_mistakes_are_named(self):
+        for sql, flags, message in [
+            ('SELECT temp FROM climate', [], 'no such column: temp.*climate has key, time_ms, temperature_c'),
+            ('SELECT 1 FROM weather', [], 'no topic weather'),
+            ('SELEC key FROM climate', [], 'syntax error'),
+            ('SELECT key FROM climate WHERE (', [], 'incomplete input'),
+            ('SELECT 1', [], 'expected a topic'),
+            ('DELETE FROM climate', [], 'expected'),
+            (TOP, ['--window', 'often'], '--window: expected a duration'),
+            (TOP, ['--zone', 'Mars'], '--zone: expected a time zone'),
+            (TOP, ['--from', '1h', '--to', '2h'], 'earlier than'),
+            (TOP, ['--table', 'rooms'], 'NAME=FILE'),
+            (TOP, ['--save', self.folder / 'top.toml'], 'needs a window'),
+            (TOP, ['--save', self.folder / 'climate.toml'], '--save'),
+        ]:
+            with self.subTest(sql=sql, flags=flags):
+                self.assertEqual(self.ask(sql, *flags, code=2), '')
+                self.assertRegex(self.stderr, message)
+                self.assertNotIn('query.toml', self.stderr)
+        self.assertEqual(list(self.folder.glob('*.toml')), [])
+
+    def test_a_saved_question_runs_and_its_corrections_count_once(self):
+        hourly = "SELECT key, sum(temperature_c) AS c FROM climate WHERE key != 'x' GROUP BY key HAVING c > 0"
+        self.ask(hourly, '--window', '1h', '--save', self.stage.dir / 'hourly.toml')
+        self.ask('SELECT key FROM climate WHERE temperature_c > 26', '--save', self.stage.dir / 'warm.toml')
+        self.ask(TOP, '--from', '1d', '--save', self.stage.dir / 'top.toml')
+        self.ask(TOP, '--from', '1d', '--save', self.stage.dir / 'top.toml', code=2)
+        self.assertIn('window = "1d"', (self.stage.dir / 'top.toml').read_text())
+        self.assertNotIn('window', (self.stage.dir / 'warm.toml').read_text())
+        self.stage.start().await_ready()
+        warm, found = self.stage.results('warm'), self.stage.results('hourly')
+        eventually(lambda: (len(warm.all()), len(found.final(MIDNIGHT + DAY))), (2, 2))
+        self.stage.send('climate', {'temperature_c': 1}, MIDNIGHT)
+        self.stage.send('climate', {'temperature_c': -9}, MIDNIGHT + HOUR, key='b', partition=1)
+        eventually(lambda: found.final(MIDNIGHT + DAY), {('a', MIDNIGHT): {'c': 31}})
+        self.assertEqual(self.rows('SELECT key, c FROM hourly', '--to', '2d'), [('a', 31)])
+
+    def test_a_terminal_gets_progress_and_aligned_columns(self):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        subprocess.run([self.bin / 'edgelog', 'query', TOP, '--brokers', self.stage.brokers], stdout=theirs, stderr=theirs,
+                       timeout=120, check=True)  # fmt: skip
+        os.close(theirs)
+        shown = b''
+        with contextlib.suppress(OSError):
+            while more := os.read(ours, 4096):
+                shown += more
+        self.assertRegex(shown.decode(), r'(?s)Read \d of 4 events.*key  top\r\na    30\r\n')
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main(live.add_log_argument))
