@@ -96,9 +96,8 @@ bool Upstream::is_held_back_by(const std::string& topic, const Delivered& delive
     return progress.done > 0 && progress.ends - progress.done > 2 * query.windows.size + to_millis(stall_max);
   };
   const auto moves_sooner = [&](const auto& input) {
-    return std::ranges::none_of(input.second, [&](const auto& each) {
-      return each.second.delivered && is_long(*each.second.delivered);
-    });
+    return std::ranges::none_of(
+        input.second, [&](const auto& each) { return each.second.delivered && is_long(*each.second.delivered); });
   };
   return is_long(delivered) && !only_looks_back_at(query, topic) &&
          (query.empty || std::ranges::any_of(writers_, moves_sooner));

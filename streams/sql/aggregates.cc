@@ -136,6 +136,7 @@ void finish_sample(sqlite3_context* context) {
 // A value and what it was chosen by.
 struct Choice {
   sqlite3_value *value, *order;
+  std::int64_t row;
 };
 
 bool keep_copy(sqlite3_context* context, sqlite3_value*& kept, sqlite3_value* value) {
@@ -155,14 +156,19 @@ std::partial_ordering compare_values(sqlite3_value* one, sqlite3_value* other) {
   return one_type == other_type ? text_of(one) <=> text_of(other) : one_type <=> other_type;
 }
 
-// The records of one key and millisecond come in the order of the log.
+// The records of one key and millisecond come in the order of the log. A join may change that order, so a third
+// argument can give the record's rowid.
 template <bool greatest, bool skips_null>
-void step_choice(sqlite3_context* context, int, sqlite3_value** arguments) {
+void step_choice(sqlite3_context* context, int count, sqlite3_value** arguments) {
   auto* const choice = state_of<Choice>(context);
   if (choice == nullptr || (skips_null && any_null(2, arguments))) return;
-  if (choice->order != nullptr && !any_null(1, &choice->order) &&
-      (any_null(1, arguments + 1) || (compare_values(arguments[1], choice->order) < 0) == greatest))
-    return;
+  const std::int64_t row = count == 3 ? sqlite3_value_int64(arguments[2]) : 0;
+  if (choice->order != nullptr && !any_null(1, &choice->order)) {
+    if (any_null(1, arguments + 1)) return;
+    const std::partial_ordering order = compare_values(arguments[1], choice->order);
+    if ((order < 0 || (order == 0 && row < choice->row)) == greatest) return;
+  }
+  choice->row = row;
   if (keep_copy(context, choice->value, arguments[0])) keep_copy(context, choice->order, arguments[1]);
 }
 
@@ -219,6 +225,7 @@ void add_aggregates(sqlite::Database& database) {
   add("latest", 2, step_choice<true, true>, finish_choice);
   add("earliest", 2, step_choice<false, true>, finish_choice);
   add("value_at_max", 2, step_choice<true, false>, finish_choice);
+  add("value_at_max", 3, step_choice<true, false>, finish_choice);
   add("value_at_min", 2, step_choice<false, false>, finish_choice);
   add("only_value", 2, step_only_value, finish_choice);
 }

@@ -119,7 +119,8 @@ class BareColumns {
   bool is_grouped(const Expression& expression) const {
     return expression.form != Expression::Form::star && std::ranges::any_of(core_.group, [&](const Expression& term) {
              const Expression& grouped = plain(meaning_of(term));
-             const bool same_text = expression.column == nullptr && draft_.written(grouped) == draft_.written(plain(expression));
+             const bool same_text =
+                 expression.column == nullptr && draft_.written(grouped) == draft_.written(plain(expression));
              return same_text || same_expression(grouped, expression);
            });
   }
@@ -181,7 +182,9 @@ class BareColumns {
       return draft_.refuse(use,
                            "with several min() and max(), it is open which record's time_ms is meant; write "
                            "max(time_ms) for the newest, or latest(time_ms, x) for the time of the greatest x");
-    return Wrapping{"value_at_max(", fmt::format(", {})", qualified(has_time(item) ? item : *record_, "time_ms"))};
+    const FromItem& timed = has_time(item) ? item : *record_;
+    const std::string row = timed.is_topic ? ", " + qualified(timed, "rowid") : "";
+    return Wrapping{"value_at_max(", fmt::format(", {}{})", qualified(timed, "time_ms"), row)};
   }
 
   // If this result has several values in a group, SQLite's choice is certainly arbitrary. No other case may stop a

@@ -39,7 +39,8 @@ def corrections(world: World) -> None:
 def readers(world: World, postgres: Postgres) -> list[tuple[str, Callable[[str], list[int]]]]:
     """For each database, its URL and what gives the sorted values of a table."""
     def of_postgres(table: str) -> list[int]:
-        return [int(row[0] or -1) for row in postgres.sql(f'SELECT kwh FROM {table} ORDER BY 1')] if count(postgres, table) else []
+        rows = postgres.sql(f'SELECT kwh FROM {table} ORDER BY 1') if count(postgres, table) else []
+        return [int(row[0] or -1) for row in rows]
 
     def of_sqlite(table: str) -> list[int]:
         with contextlib.suppress(sqlite3.Error), contextlib.closing(sqlite3.connect(world.data / 'r.db')) as database:

@@ -27,7 +27,8 @@ class Ask(live.TestCase):
         super().setUp()
         self.stage = self.open_stage(self.open_log())
         self.stage.topic('climate', 2)
-        for key, celsius, at in [('a', 21, now() - HOUR), ('b', 26.5, now() - 2 * HOUR), ('a', 30, MIDNIGHT), ('b', 9, MIDNIGHT + HOUR)]:
+        recent = now() - HOUR
+        for key, celsius, at in [('a', 21, recent), ('b', 26.5, recent), ('a', 30, MIDNIGHT), ('b', 9, MIDNIGHT + HOUR)]:
             self.stage.send('climate', {'temperature_c': celsius}, at, key=key, partition=key == 'b')
         self.stage.flush()
 
@@ -54,7 +55,8 @@ class Ask(live.TestCase):
         joined = 'WITH c AS (SELECT * FROM climate) SELECT name, count(*) FROM c JOIN rooms ON device = key GROUP BY 1'
         self.assertEqual(self.rows(joined, '--table', f'rooms={self.folder}/rooms.csv'), [('Hall', 2), ('Lab', 2)])
         self.assertEqual(set(self.stage.admin.list_topics(timeout=60).topics) - {'__consumer_offsets'}, {'climate'})
-        self.assertEqual(self.call('edgelog', 'group', 'list', '--show', 'all', '--names', '--brokers', self.stage.brokers).stdout, '')
+        groups = self.call('edgelog', 'group', 'list', '--show', 'all', '--names', '--brokers', self.stage.brokers)
+        self.assertEqual((groups.returncode, groups.stdout), (0, ''))
 
     def test_types_come_from_all_records_and_texts_stay_texts(self):
         self.stage.topic('odd-ones')
@@ -121,6 +123,36 @@ class Ask(live.TestCase):
             while more := os.read(ours, 4096):
                 shown += more
         self.assertRegex(shown.decode(), r'(?s)Read \d of 4 events.*key  top\r\na    30\r\n')
+
+
+class Reader(harness.TestCase):
+    def login(self, user, address):
+        path = self.folder / f'{user}.toml'
+        path.write_text(
+            f'brokers = ["{address}"]\n[kafka]\n"security.protocol" = "sasl_plaintext"\n"sasl.mechanism" = "SCRAM-SHA-512"\n'
+            f'"sasl.username" = "{user}"\n"sasl.password_file" = "{self.folder}/password"\n'
+        )
+        return '--kafka-config', path
+
+    def test_a_readers_login_is_enough_for_its_topics_only(self):
+        inside, outside, admin = (f'127.0.0.1:{harness.free_port()}' for _ in range(3))
+        password = self.folder / 'password'
+        password.write_text('the-password-of-this-test')
+        self.start('broker', self.bin / 'edgelog-broker', '--data', self.folder / 'log', '--listen', inside, '--admin', admin,
+                   '--listeners', f'apps=sasl_plaintext://{outside}', '--superuser-password-file', password)  # fmt: skip
+        harness.until(lambda: self.call('edgelog', 'topic', 'create', 'climate', '--brokers', inside).returncode == 0, 'a broker')
+        for words in (
+            ['topic', 'create', 'doors'],
+            ['produce', 'climate', '--key', 'a'],
+            ['user', 'add', 'analyst', '--role', 'reader', '--topics', 'climate', '--password-file', password],
+        ):
+            done = self.call('edgelog', *words, *self.login('admin', outside), stdin='{"temperature_c":20}')
+            self.assertEqual(done.returncode, 0, done.stderr)
+        done = self.call('edgelog', 'query', TOP, *self.login('analyst', outside))
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, 'key\ttop\na\t20\n', ''))
+        done = self.call('edgelog', 'query', 'SELECT count(*) FROM doors', *self.login('analyst', outside))
+        self.assertEqual((done.returncode, done.stdout), (1, ''))
+        self.assertRegex(done.stderr, 'doors.*(?i:authori|right)')
 
 
 if __name__ == '__main__':

@@ -30,7 +30,7 @@ ZONE = 'zone = "Europe/Amsterdam"'
 def says(instance, name, pattern):
     def state():
         query = instance.json(f'/queries/{name}')
-        return query.get('state') == 'waiting' and bool(re.search(pattern, query['reason'])) or query.get('reason')
+        return (query.get('state') == 'waiting' and bool(re.search(pattern, query['reason']))) or query.get('reason')
 
     eventually(state)
     return re.search(pattern, instance.json(f'/queries/{name}')['reason'])
@@ -172,7 +172,7 @@ def the_examples_fit_the_default_retention(stage):
     instance = stage.start()
     says(instance, 'week', 'cannot correct.*looks back 7d.*retention.ms to at least 9d')
     says(instance, 'month', 'cannot correct.*windows are 1mo.*at least 32d')
-    eventually(lambda: sorted(q['name'] for q in instance.json('/queries')['queries'] if q['state'] != 'running'), ['month', 'week'])
+    eventually(lambda: {q['name'] for q in instance.json('/queries')['queries'] if q['state'] != 'running'}, {'month', 'week'})
 
 
 class Scenarios(live.TestCase):
@@ -301,7 +301,7 @@ class Property(live.TestCase):
         steps = self.chance.sample(kinds, len(kinds)) + self.chance.choices(kinds, k=max(self.args.steps - len(kinds), 0))
         for step in [lambda: None, *steps]:
             step()
-            harness.until(lambda: not self.differences(), lambda step=step: f'after {step.__name__}: {self.differences()}', pause=1)
+            harness.until(lambda: not self.differences(), lambda step=step: (step.__name__, self.differences()), pause=1)
         self.instance.await_ready()
         results = self.stage.results('hours')
         eventually(lambda: any(value.get('retracted') for _, value in results.all()))

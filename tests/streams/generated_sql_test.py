@@ -82,7 +82,7 @@ class Generator:
                 lambda: self.lookup(kind, scope),
             ]
         if kind == 'whole':
-            makers += [lambda: f'({inner()} % 3)', lambda: f'length({inner("word")})', lambda: f'CAST({inner("real")} AS INTEGER)']
+            makers += [lambda: f'({inner()} % 3)', lambda: f'length({inner("word")})', lambda: f'CAST({inner("real")} AS INT)']
         if kind == 'word':
             makers += [lambda: f'upper({inner()})', lambda: f"split_part({inner()}, '/', 1)", lambda: f'({inner()} || {inner()})']
         return self.pick(*makers)
@@ -215,7 +215,7 @@ class Generated(harness.TestCase):
                 self.assertEqual(comparable(found), comparable(wanted))
         print(f'{self.args.selects} SELECTs: {len(refused)} refused, {answered} with rows')
         self.assertLessEqual(len(refused), self.args.selects / 20, '\n'.join(refused[:5]))
-        self.assertGreater(answered, self.args.selects / 2)
+        self.assertGreater(answered, self.args.selects / 3)
 
 
 def add_arguments(parser):

@@ -726,12 +726,12 @@ class OneBadDevice(Queries):
 class RightInSqlite(Queries):
     """No guard stops or changes these."""
 
-    RECORDS = [
+    RECORDS = (
         record('ams/m1', 1, kwh=100, room='1.10', card='0012'),
         record('ams/m1', 2, kwh=104, room='1.10', card='12'),
         record('ams/m2', 3, kwh=46, room='1.1', card='12'),
         record('ams/m2', 4, kwh=0, room='1.1', card='AB12'),
-    ]
+    )
     SITE = "split_part(key, '/', 1)"
 
     def answers(self, cases):
@@ -744,7 +744,7 @@ class RightInSqlite(Queries):
         area = f"(SELECT sum(area) FROM rooms WHERE split_part(device, '/', 1) = {self.SITE})"
         joined = 'FROM t JOIN rooms ON device = key'
         self.answers([
-            (f'SELECT {self.SITE} AS site, sum(kwh) / {area} AS r FROM t GROUP BY site', [5.0]),
+            (f'SELECT {self.SITE} AS site, sum(kwh) / {area} AS r FROM t GROUP BY site', [5]),
             (f'SELECT floor, {self.SITE} AS r, sum(kwh) {joined} GROUP BY floor', ['ams']),
             (f"SELECT floor, {self.SITE} AS r, sum(kwh) {joined} WHERE r = 'ams' GROUP BY floor", ['ams']),
             (f"SELECT iif(count(*) = 1, key, 'several') AS r {joined} GROUP BY floor", ['several']),
