@@ -27,4 +27,4 @@ edgelog_library(common/mqtt/io DEPENDS common_mqtt common_net ${PAHO_CPP_LIBRARY
 edgelog_library(common/sasl DEPENDS common_text OpenSSL::Crypto)
 edgelog_library(common/client DEPENDS common_sasl common_wire common_record common_port)
 edgelog_library(common/curl DEPENDS common_text PkgConfig::CURL)
-edgelog_library(common/bucket DEPENDS common_enrol OpenSSL::Crypto common_curl PkgConfig::EXPAT)
+edgelog_library(common/bucket DEPENDS common_json common_enrol OpenSSL::Crypto common_curl PkgConfig::EXPAT)

@@ -13,8 +13,12 @@ bucket::Settings remote_in(const std::string& text) {
   const auto document = config::Document::from_text(text, broker_settings);
   if (!document) return {};
   const config::Table table = document->root().table("remote");
-  return {table.text("url", ""), table.text("endpoint", ""), table.text("region", bucket::Settings{}.region),
-          table.text("credentials_file", ""), table.text("ca_file", "")};
+  return {table.text("url", ""),
+          table.text("endpoint", ""),
+          table.text("region", bucket::Settings{}.region),
+          table.text("credentials_file", ""),
+          table.text("ca_file", ""),
+          table.text("credentials_command", "")};
 }
 
 }  // namespace
@@ -25,6 +29,8 @@ Result<RemoteSettings> remote_settings(const RemoteFlags& flags, const Path& roo
   bucket::Settings& settings = found.settings;
   const bool from_backup = settings.url.empty();
   if (from_backup) settings = remote_in(saved.text(broker_settings));
+  if (from_backup || flags.contains("credentials_file"))
+    settings.credentials_command.clear();  // A backup runs nothing.
   if (const auto url = flags.find("url");
       url != flags.end() && !(bucket::is_s3(settings) && bucket::is_s3({url->second})))
     settings = {};

@@ -8,6 +8,10 @@ namespace edgelog::broker {
 tier::Settings RemoteConfig::tier_settings() const {
   tier::Settings made;
   made.upload_interval = upload_interval;
+  if (scrub_every > Duration{})
+    made.scrub_period = scrub_every;
+  else
+    made.scrub_bytes_per_second = 0;
   made.cache_bytes = static_cast<std::uint64_t>(cache_bytes.value());
   made.copy_bytes_per_second = static_cast<std::uint64_t>(copy_bytes_per_second.value());
   return made;
@@ -15,6 +19,8 @@ tier::Settings RemoteConfig::tier_settings() const {
 
 Result<std::shared_ptr<bucket::Bucket>> RemoteConfig::open() const {
   if (upload_interval < seconds(1)) return Error{Code::invalid, "remote.upload_interval: it must be at least 1s"};
+  if (scrub_every > Duration{} && scrub_every < seconds(3600))
+    return Error{Code::invalid, "remote.scrub_every: it must be at least 1h, or 0s for no scrub"};
   if (bucket.url.empty()) return std::shared_ptr<bucket::Bucket>();
   auto opened = bucket::open(bucket);
   if (!opened) return Error{Code::invalid, "remote: " + opened.error().what};
@@ -32,6 +38,12 @@ void describe_remote(config::Settings& settings, RemoteConfig& config) {
   settings.add("remote.region", config.bucket.region, "region of the bucket", "what most other servers expect");
   settings.add("remote.credentials_file", config.bucket.credentials_file,
                "file with the keys for S3; it is read again when it changes", "needed for S3");
+  settings.add("remote.credentials_command", config.bucket.credentials_command,
+               "instead of that file, a command that prints keys as AWS's credential_process does",
+               "empty: the file has the keys");
+  settings.add("remote.scrub_every", config.scrub_every,
+               "time in which all history is downloaded once to find damage; 0s: never",
+               "a store that bills downloads makes a longer time cheaper");
   settings.add("remote.ca_file", config.bucket.ca_file, "the CAs that sign the S3 server's certificate (PEM)",
                "empty: those of the system");
   settings.add("remote.upload_interval", config.upload_interval,

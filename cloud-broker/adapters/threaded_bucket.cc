@@ -46,6 +46,7 @@ void ThreadedBucket::transfer(Call call, Convert convert, Done<T> done) {
     }
     auto result = std::make_shared<Result<T>>(answer ? Result<T>(convert(*answer)) : Result<T>(answer.error().error()));
     loop_.post([done = std::move(done), result] { done(std::move(*result)); });
+    versions_.check_if_due(*store_, limits_);
   });
 }
 

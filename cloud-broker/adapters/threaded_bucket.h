@@ -6,6 +6,7 @@
 
 #include "cloud-broker/tier/bucket.h"
 #include "common/bucket/open.h"
+#include "common/bucket/version_watch.h"
 #include "common/io/loop.h"
 #include "common/io/sync_pool.h"
 
@@ -23,6 +24,7 @@ class ThreadedBucket final : public tier::Bucket {
   void remove(const std::string& key, Done<Ok> done) override;
   void compute(std::function<void()> work, std::function<void()> done) override;
   void expect_empty(bool empty) override { may_prepare_ = empty; }
+  std::string warning() const override { return versions_.warning(); }
 
  private:
   // `call` runs on a thread of the transfers, and `convert` makes a T of its answer.
@@ -34,6 +36,7 @@ class ThreadedBucket final : public tier::Bucket {
   const std::shared_ptr<bucket::Bucket> store_;
   std::atomic<bool> stopping_ = false, may_prepare_ = false;
   const bucket::Limits limits_{.stop = &stopping_};
+  bucket::VersionWatch versions_;
   io::SyncPool transfers_, computations_;  // last, so that their threads end first
 };
 

@@ -39,6 +39,8 @@ class Bucket {
   virtual void compute(std::function<void()> work, std::function<void()> done) = 0;
   // While the metadata names no object, a folder that does not exist is created. Later it would be a missing mount.
   virtual void expect_empty(bool /*empty*/) {}
+  // What the operator should change in the store, or empty.
+  virtual std::string warning() const { return {}; }
 };
 
 }  // namespace edgelog::broker::tier

@@ -1,8 +1,8 @@
 #pragma once
 // Objects by key, in an S3 bucket or a folder; open.h makes one.
 //
-// Every call blocks, and any number of threads may call at once. A call makes one attempt, so retries and backoff are
-// the caller's. An object appears whole or not at all, and a put that succeeds is durable.
+// Every call blocks, and any number of threads may call at once. A call makes one attempt, and retrying.h adds further
+// ones. An object appears whole or not at all, and a put that succeeds is durable.
 //
 // Keys are relative to the prefix in the bucket's URL. They have parts between slashes and at most 900 bytes. No part
 // is empty, longer than 255 bytes or begins with a dot. One key must not be the folder of another, as "a" is of "a/b".
@@ -73,6 +73,13 @@ class Bucket {
   // Deletes the bytes of unfinished puts of keys that begin with `prefix`, whoever began them. A put that is still
   // going on fails. Only a folder keeps such bytes.
   virtual Answer<Ok> abandon_puts(std::string_view /*prefix*/, const Limits& /*limits*/) { return Ok{}; }
+  // A bucket with versioning keeps what was removed or replaced. This deletes those versions, and the markers that hide
+  // them, of the keys that begin with `prefix`. It fails unless all are gone. Other buckets have nothing to do.
+  virtual Answer<Ok> remove_old_versions(std::string_view /*prefix*/, const Limits& /*limits*/) { return Ok{}; }
+  // Whether the store has answered a removal with a delete marker. It makes no request.
+  virtual bool has_shown_versioning() const { return false; }
+  // Whether removed objects remain as versions that no lifecycle rule deletes.
+  virtual Answer<bool> keeps_removed_objects(const Limits& /*limits*/) { return false; }
 
   // "s3://acme/log" or "/mnt/history", without a final slash.
   virtual const std::string& url() const = 0;

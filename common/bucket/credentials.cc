@@ -6,6 +6,8 @@
 #include <map>
 
 #include "common/io/files.h"
+#include "common/json/reader.h"
+#include "common/text/iso8601.h"
 #include "common/text/lines.h"
 #include "common/text/strings.h"
 
@@ -53,6 +55,13 @@ Credentials from_profiles(std::string_view rest) {
   return profiles.size() == 1 ? profiles.begin()->second : profiles["default"];
 }
 
+Status check_fits_in_headers(const Credentials& keys) {
+  const std::string in_headers = keys.access_key + keys.session_token;
+  if (std::any_of(in_headers.begin(), in_headers.end(), [](unsigned char c) { return c <= ' ' || c >= 0x7f; }))
+    return Error{Code::invalid, "expected an access key and a token in ASCII, without spaces"};
+  return Ok{};
+}
+
 }  // namespace
 
 Result<Credentials> parse_credentials(std::string_view text) {
@@ -64,9 +73,25 @@ Result<Credentials> parse_credentials(std::string_view text) {
     return Error{Code::invalid,
                  "expected the lines aws_access_key_id = ... and aws_secret_access_key = ..., under [default] if there "
                  "are several profiles"};
-  const std::string in_headers = found.access_key + found.session_token;
-  if (std::any_of(in_headers.begin(), in_headers.end(), [](unsigned char c) { return c <= ' ' || c >= 0x7f; }))
-    return Error{Code::invalid, "expected an access key and a token in ASCII, without spaces"};
+  TRY(check_fits_in_headers(found));
+  return found;
+}
+
+Result<ExpiringCredentials> parse_process_output(std::string_view output) {
+  json::Reader reader;
+  std::vector<json::Field> fields;
+  std::map<std::string_view, std::string> members;
+  if (reader.read(output, fields))
+    for (const json::Field& field : fields)
+      if (field.value.kind != json::Kind::null) members[field.name] = field.value.text;
+  ExpiringCredentials found{{members["AccessKeyId"], members["SecretAccessKey"], members["SessionToken"]}};
+  if (members["Version"] != "1" || found.keys.access_key.empty() || found.keys.secret_key.empty())
+    return Error{Code::invalid, R"(expected a JSON object with "Version": 1, AccessKeyId and SecretAccessKey)"};
+  TRY(check_fits_in_headers(found.keys));
+  if (members["Expiration"].empty()) return found;
+  const auto expires = text::parse_iso8601(members["Expiration"]);
+  if (!expires) return Error{Code::invalid, "Expiration: expected a time such as 2026-12-17T09:30:00Z"};
+  found.expires = expires->wall();
   return found;
 }
 

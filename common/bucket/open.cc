@@ -48,8 +48,12 @@ std::optional<Mistake> mistake_in(const Settings& settings) {
       !((scheme == "http:" || scheme == "https:") && text::skip(host, '/') && is_name(host, ":[]")))
     return Mistake{"endpoint", R"("https://HOST" or "http://HOST:PORT", without the bucket's name)"};
   if (!is_name(settings.region)) return Mistake{"region", R"(a name such as "eu-central-1")"};
-  if (settings.credentials_file.empty())
-    return Mistake{"credentials_file", "a file with the lines aws_access_key_id = ... and aws_secret_access_key = ..."};
+  if (settings.credentials_file.empty() && settings.credentials_command.empty())
+    return Mistake{"credentials_file",
+                   "a file with the lines aws_access_key_id = ... and aws_secret_access_key = ..., or the setting "
+                   "credentials_command"};
+  if (!settings.credentials_file.empty() && !settings.credentials_command.empty())
+    return Mistake{"credentials_command", "either this or credentials_file, not both"};
   return std::nullopt;
 }
 
@@ -75,8 +79,8 @@ S3Address address_of(const Settings& settings) {
 bool is_s3(const Settings& settings) { return settings.url.starts_with("s3://"); }
 
 Settings read_settings(const config::Table& table) {
-  Settings settings{table.text("url", ""), table.text("endpoint", ""), table.text("region", Settings{}.region),
-                    table.file("credentials_file"), table.file("ca_file")};
+  Settings settings{table.text("url", ""),          table.text("endpoint", ""), table.text("region", Settings{}.region),
+                    table.file("credentials_file"), table.file("ca_file"),      table.text("credentials_command", "")};
   if (const auto mistake = mistake_in(settings)) table.refuse(mistake->key, mistake->expected);
   return settings;
 }

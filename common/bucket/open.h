@@ -17,15 +17,17 @@ struct Settings {
   std::string region = "us-east-1";   // It is part of each signature.
   std::string credentials_file = {};  // See credentials.h. It is read again when it changes.
   std::string ca_file = {};           // If it is empty, the system's authorities are trusted.
+  // Instead of `credentials_file`: a shell command that prints keys as AWS's credential_process does.
+  std::string credentials_command = {};
 };
 
-// Reads the five keys from a table, under the names above. What is wrong is refused in the table.
+// Reads the six keys from a table, under the names above. What is wrong is refused in the table.
 Settings read_settings(const config::Table& table);
 
 bool is_s3(const Settings& settings);
 
 // Fails only if the settings are malformed. It touches neither network nor folder, so a program starts while its
-// bucket is away. Keys come from `credentials_file` alone, never from the environment or a metadata address.
+// bucket is away. Keys come from the file or the command, never from the environment or a metadata address.
 //
 // A folder counts as a bucket once it holds the marker file that prepare() writes. Without it every call fails with
 // Kind::missing_bucket, so that a lost mount is never taken for an empty bucket or filled with objects.

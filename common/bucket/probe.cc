@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/bucket/retrying.h"
 #include "common/io/process.h"
 
 namespace edgelog::bucket {
@@ -42,11 +43,12 @@ Answer<Abilities> try_object(Bucket& bucket, const std::string& key, const std::
 
 Answer<Abilities> probe(Bucket& bucket, const Limits& limits) {
   const std::string key = fmt::format("probe/{:016x}", io::random_seed());
-  const auto etag = bucket.put(key, "edgelog", {}, limits);
+  const auto retrying = with_retries(bucket);
+  const auto etag = retrying->put(key, "edgelog", {}, limits);
   if (etag.failed_with(Kind::unknown_outcome)) std::ignore = bucket.remove(key, limits);
   if (!etag) return etag.error();
-  auto abilities = try_object(bucket, key, *etag, limits);
-  const auto removed = bucket.remove(key, limits);
+  auto abilities = try_object(*retrying, key, *etag, limits);
+  const auto removed = retrying->remove(key, limits);
   if (abilities && !removed) return removed.error();
   return abilities;
 }

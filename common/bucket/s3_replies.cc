@@ -50,6 +50,12 @@ std::string printable(std::string_view words) {
   return shown;
 }
 
+std::string xml_text(std::string_view plain) {
+  std::string escaped;
+  for (const char c : plain) escaped += c == '&' ? "&amp;" : c == '<' ? "&lt;" : c == '>' ? "&gt;" : std::string(1, c);
+  return escaped;
+}
+
 struct Complaint {
   std::string code, message, region;
 
@@ -103,8 +109,9 @@ std::string remedy_for(Kind kind, const Complaint& complaint, const Settings& se
         return fmt::format("set region to the bucket's own instead of \"{}\"", settings.region);
       return fmt::format("set region = \"{}\"", complaint.region);
     case Kind::wrong_keys:
-      return fmt::format("check the keys in {}, and that they may put, get, list and delete there",
-                         settings.credentials_file);
+      return fmt::format(
+          "check the keys in {}, and that they may put, get, list and delete there",
+          settings.credentials_file.empty() ? "the output of credentials_command" : settings.credentials_file);
     case Kind::refused: return "check that endpoint is the address of an S3 service";
     default: return "";
   }
@@ -145,14 +152,16 @@ std::string bare_etag(std::string_view quoted) {
   return tag;
 }
 
-std::optional<Page> parse_listing(std::string_view xml, std::string_view prefix) {
+std::optional<Listing> parse_listing(std::string_view xml, std::string_view prefix) {
   const Pairs elements = elements_of(xml);
   if (elements.empty() || elements.back().first != "/ListBucketResult") return std::nullopt;
   Page page;
   Info info;
   bool truncated = false;
+  std::string token;
   for (const auto& [path, value] : elements) {
     if (path == "/ListBucketResult/IsTruncated") truncated = value == "true";
+    if (path == "/ListBucketResult/NextContinuationToken") token = value;
     if (path == "/ListBucketResult/Contents/Key" && value.starts_with(prefix)) info.key = value.substr(prefix.size());
     if (path == "/ListBucketResult/Contents/Size") info.size = text::number_in<std::uint64_t>(value);
     if (path == "/ListBucketResult/Contents/ETag") info.etag = bare_etag(value);
@@ -163,10 +172,72 @@ std::optional<Page> parse_listing(std::string_view xml, std::string_view prefix)
     if (is_valid_key(info.key)) page.objects.push_back(info);
     info = {};
   }
-  if (truncated && page.next.empty()) return std::nullopt;
+  if (truncated && page.next.empty() && token.empty()) return std::nullopt;
   if (!truncated) page.next.clear();
   std::sort(page.objects.begin(), page.objects.end(), [](const Info& a, const Info& b) { return a.key < b.key; });
+  return Listing{std::move(page), truncated ? token : ""};
+}
+
+std::optional<VersionPage> parse_versions(std::string_view xml) {
+  constexpr std::string_view root = "/ListVersionsResult";
+  const Pairs elements = elements_of(xml);
+  if (elements.empty() || elements.back().first != root) return std::nullopt;
+  VersionPage page;
+  // Only a store's own word that a version is not the latest may lead to its deletion.
+  const ObjectVersion unread{.is_latest = true};
+  ObjectVersion version = unread;
+  bool truncated = false;
+  for (const auto& [whole_path, value] : elements) {
+    const std::string_view path = std::string_view(whole_path).substr(root.size());
+    if (path == "/IsTruncated") truncated = value == "true";
+    if (path == "/NextKeyMarker" && !value.empty()) page.next_query += "&key-marker=" + percent_encode(value, false);
+    if (path == "/NextVersionIdMarker" && !value.empty())
+      page.next_query += "&version-id-marker=" + percent_encode(value, false);
+    if (path == "/Version/Key" || path == "/DeleteMarker/Key") version.key = value;
+    if (path.ends_with("/VersionId")) version.id = value;
+    if (path.ends_with("/IsLatest")) version.is_latest = value != "false";
+    if (path != "/Version" && path != "/DeleteMarker") continue;
+    version.is_marker = path == "/DeleteMarker";
+    if (version.id.empty() && (version.is_marker || !version.is_latest)) return std::nullopt;
+    page.versions.push_back(std::exchange(version, unread));
+  }
+  if (truncated && page.next_query.empty()) return std::nullopt;
+  if (!truncated) page.next_query.clear();
   return page;
+}
+
+std::string deletion_request(std::span<const ObjectVersion> versions) {
+  std::string xml = "<Delete><Quiet>true</Quiet>";
+  for (const ObjectVersion& version : versions)
+    xml += fmt::format("<Object><Key>{}</Key><VersionId>{}</VersionId></Object>", xml_text(version.key),
+                       xml_text(version.id));
+  return xml + "</Delete>";
+}
+
+std::optional<Failure> deletion_failure(std::string_view xml) {
+  const Pairs elements = elements_of(xml);
+  if (elements.empty() || elements.back().first != "/DeleteResult")
+    return Failure{Kind::transient, "the store did not confirm it"};
+  for (const auto& [path, code] : elements)
+    if (path == "/DeleteResult/Error/Code" && code != "NoSuchKey" && code != "NoSuchVersion")
+      return Failure{code == "InternalError" || code == "SlowDown" ? Kind::transient : Kind::refused, printable(code)};
+  return std::nullopt;
+}
+
+bool expires_old_versions(std::string_view xml, std::string_view prefix) {
+  bool expires = false, applies = true;
+  for (const auto& [path, value] : elements_of(xml)) {
+    if (path.ends_with("/NoncurrentVersionExpiration/NoncurrentDays")) expires = true;
+    if ((path.ends_with("/Rule/Status") && value != "Enabled") ||
+        (path.ends_with("/Prefix") && !prefix.starts_with(value)) || path.ends_with("/Tag/Key") ||
+        path.ends_with("/NewerNoncurrentVersions"))
+      applies = false;
+    if (!path.ends_with("/Rule")) continue;
+    if (expires && applies) return true;
+    expires = false;
+    applies = true;
+  }
+  return false;
 }
 
 }  // namespace edgelog::bucket

@@ -112,7 +112,7 @@ void Transport::configure(Connection& connection, const Request& request, std::s
   easy.set_list(CURLOPT_HTTPHEADER, headers);
   easy.set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   if (request.method == "HEAD") easy.set(CURLOPT_NOBODY, 1L);
-  if (request.method == "PUT") easy.set_body(body);
+  if (request.method == "PUT" || request.method == "POST") easy.set_body(body);
 }
 
 Reply Transport::exchange(const Request& request, std::string_view body, const Limits& limits) {
@@ -128,6 +128,8 @@ Reply Transport::exchange(const Request& request, std::string_view body, const L
     reply.reason = "cancelled";
   else if (*code != CURLE_OK)
     reply.reason = connection->easy.describe(*code);
+  // MinIO closes the connection after a 412 without announcing it, which would make the next put's outcome unknown.
+  if (reply.status == 412) return reply;
   const std::lock_guard lock(mutex_);
   if (idle_.size() < idle_max) idle_.push_back(std::move(connection));
   return reply;

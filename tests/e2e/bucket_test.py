@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the tests of common/bucket against SeaweedFS and Garage, directly and through a relay that fails."""
+"""Runs the tests of common/bucket against SeaweedFS, Garage, MinIO, a relay that fails and a store with quirks."""
 import os
 import subprocess
 import sys
@@ -8,6 +8,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
 import buckets
 import harness
+import quirky_s3
 
 
 class Stores(harness.TestCase):
@@ -30,6 +31,20 @@ class Stores(harness.TestCase):
     def test_garage(self):
         with buckets.Garage(self.folder) as store:
             self.passes(store, 'Contract.*:*WrongKeys*:*WrongRegion', EDGELOG_TEST_BUCKET_OVERWRITES='1')
+
+    def test_minio_with_and_without_versions(self):
+        with buckets.MinIO(self.folder) as store:
+            self.passes(store, 'Contract.*:*WrongKeys*')
+            store.keep_versions()
+            self.passes(store, 'Contract.*:*KeptVersions*')
+
+    def test_the_quirks_of_hosted_stores(self):
+        with quirky_s3.QuirkyS3(self.folder, versioned=True, scan=7, bare_tags=True, closes=True) as store:
+            self.passes(store, 'Contract.*:*KeptVersions*')
+            store.lifecycle = store.locked = True
+            self.passes(store, '*LockedVersions*')
+            store.paced, store.fail_every, store.locked = True, 4, False
+            self.passes(store, '*Outlasts*')
 
 
 if __name__ == '__main__':

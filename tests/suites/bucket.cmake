@@ -1,5 +1,7 @@
 edgelog_script(e2e.bucket LABEL e2e TIMEOUT 600 THROUGH ${PYTHON3} tests/support/buckets.py
-  COMMAND ${PYTHON3} tests/e2e/bucket_test.py --bin ${CMAKE_BINARY_DIR}/bin)
+  COMMAND ${PYTHON3} tests/e2e/bucket_test.py --bin ${CMAKE_BINARY_DIR}/bin -k seaweedfs -k garage -k quirks)
+edgelog_script(e2e.bucket.minio LABEL full TIMEOUT 600 THROUGH ${PYTHON3} tests/support/buckets.py
+  COMMAND ${PYTHON3} tests/e2e/bucket_test.py --bin ${CMAKE_BINARY_DIR}/bin -k minio)
 edgelog_script(deploy.setup.bucket LABEL e2e THROUGH ${PYTHON3} tests/support/buckets.py
   COMMAND ${PYTHON3} tests/deploy/setup_bucket_test.py --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.tiered.restores LABEL e2e TIMEOUT 900

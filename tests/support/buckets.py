@@ -7,7 +7,7 @@
 The servers come from conda-forge into .cache. A test in a network namespace of its own cannot download them, so it
 is registered with `THROUGH ${PYTHON3} tests/support/buckets.py`:
 
-    buckets.py [COMMAND...]          installs both servers if it can, then runs the command
+    buckets.py [COMMAND...]          installs the servers if it can, then runs the command
 
 A server that cannot be had ends the test as skipped, with a reason that begins "no S3 server".
 """
@@ -38,7 +38,7 @@ import harness
 from procs import Process, port_answers, say
 
 CACHE = Path(os.environ.get('EDGELOG_CACHE', harness.ROOT / '.cache'))
-PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0')}
+PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0'), 'minio': ('minio-server', '2025.01.20.14.49.07')}
 # Garage prescribes this form.
 ACCESS_KEY, SECRET_KEY = 'GK' + '1a' * 12, '2b' * 32
 
@@ -138,6 +138,11 @@ class Endpoint:
 
     def remove(self, key: str) -> None:
         self.must('DELETE', key)
+
+    def old_versions(self, prefix: str) -> list[str]:
+        """The keys of the versions that are not current, from the first page."""
+        page = ElementTree.fromstring(self.must('GET', query={'versions': '', 'prefix': prefix}))
+        return [each.findtext('{*}Key', '') for each in page.iterfind('{*}Version') if each.findtext('{*}IsLatest') == 'false']
 
     def objects(self, prefix: str = '') -> dict[str, int]:
         """The size of each object, by its whole key."""
@@ -270,6 +275,23 @@ api_bind_addr = "127.0.0.1:{self.port}"
         self.command('bucket', 'create', self.bucket)
         self.command('key', 'import', '--yes', ACCESS_KEY, SECRET_KEY)
         self.command('bucket', 'allow', '--read', '--write', self.bucket, '--key', ACCESS_KEY)
+
+
+class MinIO(Server):
+    """Honours conditional writes. After keep_versions(), its bucket keeps what is removed or replaced."""
+
+    program_name = 'minio'
+
+    def configure(self, ports: list[int]) -> list[object]:
+        settings = {'ROOT_USER': ACCESS_KEY, 'ROOT_PASSWORD': SECRET_KEY, 'BROWSER': 'off', 'UPDATE': 'off'}
+        return ['env', *(f'MINIO_{name}={value}' for name, value in settings.items()), self.program, 'server', '--quiet',
+                '--address', f'127.0.0.1:{self.port}', self.folder / 'data']
+
+    def create_bucket(self) -> None:
+        harness.wait_until(lambda: self.request('PUT')[0] in (200, 409), 'the bucket', 180, [self.process])
+
+    def keep_versions(self) -> None:
+        self.must('PUT', '', b'<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>', {'versioning': ''})
 
 
 SERVERS: dict[str, type[Server]] = {'seaweedfs': SeaweedFS, 'garage': Garage}

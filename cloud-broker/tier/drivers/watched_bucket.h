@@ -25,6 +25,7 @@ class WatchedBucket final : public Bucket {
   void remove(const std::string& key, Done<Ok> done) override;
   void compute(std::function<void()> work, std::function<void()> done) override;
   void expect_empty(bool empty) override;
+  std::string warning() const override { return bucket_ != nullptr ? bucket_->warning() : ""; }
 
  private:
   template <class T>

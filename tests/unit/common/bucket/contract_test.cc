@@ -13,8 +13,11 @@
 #include <thread>
 
 #include "common/bucket/credentials.h"
+#include "common/bucket/key_source.h"
 #include "common/bucket/open.h"
 #include "common/bucket/probe.h"
+#include "common/bucket/retrying.h"
+#include "common/bucket/version_watch.h"
 #include "common/config/table.h"
 #include "common/io/process.h"
 
@@ -190,6 +193,38 @@ TEST_F(Contract, AFolderAbandonsTheUnfinishedPutsBelowAPrefix) {
   EXPECT_EQ(folder->get("a/b")->bytes, "old");
 }
 
+TEST_F(Contract, ListsWhatFollowsManyRemovedKeys) {
+  for (int i = 10; i < 40; ++i) granted(bucket->put(fmt::format("v{}", i), "1"));
+  for (int i = 10; i < 39; ++i) granted(bucket->remove(fmt::format("v{}", i)));
+  EXPECT_EQ(granted(bucket->list("v")).objects.at(0).key, "v39");
+}
+
+TEST_F(Contract, RemovingOldVersionsRevivesAndLosesNothing) {
+  for (int i = 0; i < 9; ++i)
+    for (const char* key : {"a/gone &<", "a/kept", "b"}) granted(bucket->put(key, std::to_string(i)));
+  granted(bucket->remove("a/gone &<"));
+  granted(bucket->remove_old_versions("a/", {}));
+  EXPECT_THAT(keys(""), ElementsAre("a/kept", "b"));
+  EXPECT_EQ(granted(bucket->get("a/kept")).bytes, "8");
+}
+
+TEST_F(Contract, ACommandsKeysServeUntilTheyExpire) {
+  const std::string runs = scratch + "/runs";
+  const auto source = [&](std::string_view expiration) {
+    return KeySource(
+        {.credentials_command = fmt::format(
+             R"(echo >>{}; echo '{{"Version":1,"AccessKeyId":"A","SecretAccessKey":"S","Expiration":"{}"}}')", runs,
+             expiration)});
+  };
+  KeySource lasting = source("2999-01-01T00:00:00Z");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(granted(lasting.keys({})).secret_key, "S");
+  EXPECT_EQ(std::filesystem::file_size(runs), 1U);
+  EXPECT_THAT(source("2001-01-01T00:00:00+00:00").keys({}).error().text(), HasSubstr("have expired"));
+  EXPECT_THAT(KeySource({.credentials_command = "exit 3"}).keys({}).error().text(), HasSubstr("status 3"));
+  EXPECT_THAT(KeySource({.credentials_command = "yes"}).keys({}).error().text(), HasSubstr("64 KiB"));
+  EXPECT_THAT(KeySource({.credentials_command = "echo hush"}).keys({}).error().text(), testing::Not(HasSubstr("hush")));
+}
+
 // tests/e2e/bucket_test.py runs each of these with the store or the fault that it needs.
 using DISABLED_Store = Contract;
 
@@ -203,6 +238,37 @@ TEST_F(DISABLED_Store, NamesWrongKeysAndReadsCorrectedOnes) {
   EXPECT_EQ(bucket->head("a").error().kind, Kind::wrong_keys);
   std::filesystem::copy_file(right, settings.credentials_file, std::filesystem::copy_options::overwrite_existing);
   granted(bucket->put("a", "1"));
+}
+
+TEST_F(DISABLED_Store, WarnsOfKeptVersionsUntilTheyAreRemoved) {
+  const auto warning = [&] {
+    VersionWatch watch;
+    watch.check_if_due(*bucket, {});
+    return watch.warning();
+  };
+  for (const char* key : {"a/1", "b/1"}) {
+    granted(bucket->put(key, "1"));
+    granted(bucket->remove(key));
+  }
+  granted(bucket->remove_old_versions("a/", {}));
+  EXPECT_THAT(warning(), HasSubstr("lifecycle rule"));
+  granted(bucket->remove_old_versions("b/", {}));
+  EXPECT_EQ(warning(), "");
+}
+
+TEST_F(DISABLED_Store, NamesLockedVersionsAndTrustsALifecycleRule) {
+  granted(bucket->put("a", "1"));
+  granted(bucket->remove("a"));
+  EXPECT_THAT(bucket->remove_old_versions("", {}).error().text(), HasSubstr("object lock"));
+  EXPECT_FALSE(granted(bucket->keeps_removed_objects({})));
+}
+
+TEST_F(DISABLED_Store, OutlastsAPaceAndSingleFailures) {
+  granted(require_conditional_writes(*bucket));
+  const auto retrying = with_retries(bucket);
+  for (const char* key : {"a", "b", "c", "d", "a"}) granted(retrying->put(key, key));
+  granted(retrying->remove_old_versions("", {}));
+  EXPECT_EQ(granted(list_all(*retrying, "")).size(), 4U);
 }
 
 TEST_F(DISABLED_Store, NamesAWrongRegion) {
