@@ -27,7 +27,7 @@ struct Limits {
 // Some stores ignore conditions without a word; see probe.h.
 struct Condition {
   bool absent = false;
-  std::string etag = {};  // If not empty, the object must exist and have this tag.
+  std::string etag = {};  // If not empty, the object must have this tag. MinIO also creates a missing one.
 
   static Condition if_absent() { return {true, {}}; }
   static Condition if_match(std::string etag) { return {false, std::move(etag)}; }

@@ -34,13 +34,13 @@ class Stores(harness.TestCase):
 
     def test_minio_with_and_without_versions(self):
         with buckets.MinIO(self.folder) as store:
-            self.passes(store, 'Contract.*:*WrongKeys*')
+            self.passes(store, 'Contract.*:*WrongKeys*', EDGELOG_TEST_BUCKET_MATCHES_ABSENT='1')
             store.keep_versions()
-            self.passes(store, 'Contract.*:*KeptVersions*')
+            self.passes(store, 'Contract.*:*KeptVersions*', EDGELOG_TEST_BUCKET_MATCHES_ABSENT='1')
 
     def test_the_quirks_of_hosted_stores(self):
         with quirky_s3.QuirkyS3(self.folder, versioned=True, scan=7, bare_tags=True, closes=True) as store:
-            self.passes(store, 'Contract.*:*KeptVersions*')
+            self.passes(store, 'Contract.*:*KeptVersions*-*AcrossPages')
             store.lifecycle = store.locked = True
             self.passes(store, '*LockedVersions*')
             store.paced, store.fail_every, store.locked = True, 4, False

@@ -128,7 +128,9 @@ TEST_F(Contract, OfRivalWritersOneWinsOrTheProbeSaysOtherwise) {
     return;
   }
   granted(required);
-  EXPECT_TRUE(bucket->put("v", "0", Condition::if_match("abc")).failed_with(Kind::condition_failed));
+  if (!std::getenv("EDGELOG_TEST_BUCKET_MATCHES_ABSENT")) {
+    EXPECT_TRUE(bucket->put("v", "0", Condition::if_match("abc")).failed_with(Kind::condition_failed));
+  }
   Condition condition = Condition::if_absent();
   for (int round = 0; round < (is_s3(settings) ? 2 : 20); ++round) {
     std::atomic<int> winners{0};
