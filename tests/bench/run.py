@@ -4,6 +4,7 @@
   ./run bench edge                 all of it; a backlog taken at 1,000/s takes 17 minutes
   ./run bench edge --quick         the backlog taken faster, shorter runs
   ./run bench edge --only wire     one part: start, ingest, inputs, wire, latency, backlog, http, picture, puback
+  ./run bench path                 from devices to a consumer, secured, beside a Mosquitto bridge and NATS
   ./run bench peers                every comparison with Apache Kafka and the other peers, in one run
   ./run bench broker               the broker alone: ./run bench broker --help
   ./run bench cluster              three brokers beside those of others: ./run bench cluster --help
@@ -288,7 +289,7 @@ PARTS = {'edge': {part: getattr(Bench, part) for part in ('start', 'ingest', 'in
 PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 
 
-SCRIPTS = {'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
+SCRIPTS = {'path': 'bench/path.py', 'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
            'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
            'orders': 'bench/orders.py',
            'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py',

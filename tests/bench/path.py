@@ -1,0 +1,145 @@
+#!/usr/bin/env python3
+"""The whole path as users install it, from devices to a consumer, beside a Mosquitto bridge and NATS.
+
+Eight devices publish JSON, each with at most 20 messages that are not acknowledged. A round ends when the consumer has
+all of them. Each system repeats rounds until it stops improving, and the rate is the median of three more. Latency is
+then measured at 1,000 messages a second. Processor time and memory are those of all of a system's programs, without
+the devices and the consumer.
+
+  ./run bench path
+  ./run bench path --quick --only edgelog bridge
+"""
+import os
+import re
+import select
+import socket
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+
+sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('compat', 'e2e'))
+import rounds
+from path_systems import Bridge, Edgelog, Nats, SyncingNats
+from procs import Trouble, programs, say
+
+SYSTEMS = {'edgelog': Edgelog, 'bridge': Bridge, 'nats': Nats, 'nats-syncing': SyncingNats}
+DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60
+STAMP = re.compile(rb'"sent_us":(\d+),')
+
+
+def now_us():
+    return time.monotonic_ns() // 1000
+
+
+def processor_seconds(pids):
+    ticks = (Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()[11:13] for pid in pids)
+    return sum(int(user) + int(system) for user, system in ticks) / os.sysconf('SC_CLK_TCK')
+
+
+def peak_mb(pids):
+    return sum(int(re.search(r'VmHWM:\s+(\d+)', Path(f'/proc/{pid}/status').read_text())[1]) for pid in pids) / 1024
+
+
+class Load:
+    """The devices and the consumer of one system, on one thread."""
+
+    def __init__(self, system):
+        self.system, self.unread = system, b''
+        self.devices = [system.device(number) for number in range(DEVICES)]
+        self.sent, self.waiting = [0] * DEVICES, [0] * DEVICES
+        for device in self.devices:
+            device.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def publish(self, number, count):
+        payload = b'{"sent_us":%d,"temperature_c":21.5,"humidity_percent":40,"battery_percent":97}' % now_us()
+        first = self.sent[number]
+        self.devices[number].sendall(b''.join(self.system.encode(number, payload, first + i) for i in range(count)))
+        self.sent[number] += count
+        self.waiting[number] += count
+
+    def receive(self, seconds):
+        """Returns the delay of each message that has reached the consumer, in microseconds."""
+        stamps = []
+        for source in select.select([self.system.arrivals, *self.devices], [], [], seconds)[0]:
+            received = os.read(source.fileno(), 1 << 20)
+            if not received:
+                raise Trouble(f'{self.system.name} closed a connection')
+            if source is self.system.arrivals:
+                lines, _, self.unread = (self.unread + received).rpartition(b'\n')
+                stamps = STAMP.findall(lines)
+            else:
+                self.waiting[self.devices.index(source)] -= self.system.acknowledgements(received)
+        now = now_us()
+        return [now - int(stamp) for stamp in stamps]
+
+    def run(self, seconds, rate=None):
+        """Publishes for so long, and waits for the consumer. Returns the delays and the time that it all took."""
+        began = progress = time.monotonic()
+        sent, delays = 0, []
+        while (now := time.monotonic()) < began + seconds or len(delays) < sent:
+            for step in range(DEVICES if now < began + seconds else 0):
+                number = (sent + step) % DEVICES if rate else step
+                count = WINDOW - self.waiting[number]
+                if rate:
+                    count = min(count, int(sent < (now - began) * rate))
+                if count > 0:
+                    self.publish(number, count)
+                    sent += count
+            if arrived := self.receive(0.0005 if rate else 0.05):
+                delays += arrived
+                progress = now
+            if now > progress + STALL_SECONDS:
+                raise Trouble(f'{self.system.name}: only {len(delays)} of {sent} messages arrived')
+        if len(delays) != sent:
+            raise Trouble(f'{self.system.name}: {len(delays)} messages arrived, but {sent} were sent')
+        return delays, time.monotonic() - began
+
+
+def measure(system, seconds):
+    load, costs = Load(system), []
+
+    def one_round():
+        before = processor_seconds(system.pids())
+        delays, took = load.run(seconds)
+        costs.append((processor_seconds(system.pids()) - before) / len(delays) * 1e6)
+        return len(delays) / took
+
+    rate = rounds.measure(one_round)
+    paced = (sorted(load.run(2 * seconds, PACED_RATE)[0]) for _ in range(3))
+    p99 = rounds.Figure([delays[len(delays) * 99 // 100] / 1000 for delays in paced])
+    return rate, p99.median, rounds.Figure(costs[-3:]).median, peak_mb(system.pids())
+
+
+def main():
+    parser = harness.parser(__doc__, './run bench path', builds=True)
+    parser.add_argument('--only', nargs='+', choices=SYSTEMS, default=list(SYSTEMS))
+    parser.add_argument('--quick', action='store_true', help='rounds of 1 s instead of 5 s')
+    parser.add_argument('--base-port', type=int, default=31000)
+    args = parser.parse_args()
+    bin_dir, figures = Path(programs(args.bin)), {}
+    for name in args.only:
+        with tempfile.TemporaryDirectory(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp')) as folder:
+            Path(folder).chmod(0o711)  # The enrolment service and its Mosquitto run as other users.
+            system = SYSTEMS[name](Path(folder, name), args.base_port)
+            say(f'measuring {system.name}')
+            try:
+                system.open(bin_dir)
+                figures[system.name] = measure(system, 1 if args.quick else 5)
+            except Trouble as error:
+                say(f'bench path: {error}')
+                return 1
+            finally:
+                system.stop()
+    print('| | events/s | edgelog has | p99 in ms at 1,000/s | µs of processor for an event | peak MB |\n' + '| --- ' * 6 + '|')
+    for name, (rate, p99, cost, memory) in figures.items():
+        ratio = f'{figures["edgelog"][0].median / rate.median:.1f} times' if 'edgelog' in figures and name != 'edgelog' else ''
+        print(f'| {name} | {rate:,.0f} | {ratio} | {p99:.1f} | {cost:.0f} | {memory:.0f} |')
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,167 @@
+"""The systems that ./run bench path compares. Each takes messages at `port`, and `arrivals` is what its consumer reads."""
+import json
+import os
+import socket
+import subprocess
+import time
+
+import mqtt_wire
+import natscluster
+from brokers import Brokers
+from enrolled_server import EnrolledServer
+from link_sites import NatsClient, Owner, run
+from procs import Trouble, port_answers, ready, write_text
+from security import Security
+
+
+class System(Owner):
+    """Its devices speak MQTT with QoS 1."""
+
+    def __init__(self, folder, port):
+        super().__init__(folder)
+        self.port, self.consumer, self.arrivals = port, None, None
+
+    def pids(self):
+        return [process.pid for process in self.processes]
+
+    def consume_with(self, *command):
+        self.consumer = subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE)
+        self.arrivals = self.consumer.stdout
+
+    def device(self, number):
+        """Returns a connection that is ready to publish."""
+        client = mqtt_wire.Client(self.port)
+        client.socket.sendall(client.hello(f'device-{number}', 'device', keep_alive=0))
+        client.socket.recv(4, socket.MSG_WAITALL)
+        return client.socket
+
+    def encode(self, device, payload, sequence):
+        # No byte of a packet id is 0x40, so the acknowledgements can be counted in the stream without parsing it.
+        packet_id = bytes([1 + sequence // 50 % 50, 1 + sequence % 50])
+        return mqtt_wire.packet(0x32, mqtt_wire.text(f'events/climate/room-{device}') + packet_id + payload)
+
+    def acknowledgements(self, received):
+        return received.count(b'\x40')
+
+    def make_certificates(self):
+        new = ['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', 2]
+        ca, key = self.folder / 'ca.pem', self.folder / 'ca.key'
+        run(*new, '-subj', '/CN=ca', '-keyout', key, '-out', ca)
+        run(*new, '-subj', '/CN=peer', '-keyout', self.folder / 'peer.key', '-out', self.folder / 'peer.pem', '-CA', ca,
+            '-CAkey', key, '-addext', 'subjectAltName=IP:127.0.0.1', '-addext', 'basicConstraints=CA:FALSE')
+        return ca, self.folder / 'peer.pem', self.folder / 'peer.key'
+
+    def mosquitto(self, name, port, settings):
+        conf = write_text(self.folder / f'{name}.conf', f'user root\nallow_anonymous true\nlistener {port} 127.0.0.1\n{settings}')
+        self.start(name, 'mosquitto', '-c', conf)
+        self.wait(lambda: port_answers(port), f'{name} listens')
+
+    def stop(self):
+        if self.consumer:
+            self.consumer.terminate()
+            self.consumer.wait()
+        super().stop()
+
+
+class Edgelog(System):
+    """An enrolled agent as a proxy before the site's Mosquitto, and three brokers with TLS, logins and rights."""
+    name = 'edgelog'
+
+    def open(self, programs):
+        security = Security(programs, self.folder / 'security')
+        brokers = Brokers(programs, self.folder, self.folder, self.port + 10, security=security)
+        self.processes += brokers.processes
+        brokers.start()
+        security.add_users(brokers.bootstrap)
+        self.server = EnrolledServer(programs, self.folder / 'server', self.port + 20, brokers.bootstrap,
+                                     gateway_flags=[*security.client_flags('gateway'), '--topics', 'climate:3'])
+        self.processes += self.server.processes
+        self.server.set_up('init', '127.0.0.1').start()
+        self.mosquitto('site', self.port + 1, '')
+        agent = [programs / 'edgelog-agent', '--data', self.folder / 'agent']
+        run(agent[0], 'enrol', self.server.run('invite', 'site-1', '--code-only'), *agent[1:], '--proxy', 'none', '--no-start')
+        conf = write_text(self.folder / 'agent.toml', f'[[input]]\nkind = "mqtt-proxy"\nmapping = "json"\n'
+                          f'listen = "127.0.0.1:{self.port}"\nserver = "127.0.0.1:{self.port + 1}"\n')
+        self.start('agent', *agent, '--config', conf, '--admin', f'127.0.0.1:{self.port + 2}')
+        self.wait(lambda: ready(f'http://127.0.0.1:{self.port + 2}'), 'the agent is ready')
+        self.consume_with('kcat', '-F', security.properties, '-b', brokers.bootstrap, '-C', '-t', 'climate', '-u', '-q')
+
+    def pids(self):
+        return [*super().pids(), self.server.mosquitto_pid()]
+
+
+class Bridge(System):
+    """Keeps nothing on disk. Its queues are unlimited, because by default it drops what exceeds 1,000 messages."""
+    name = 'Mosquitto bridge'
+
+    def open(self, _programs):
+        ca, certificate, key = self.make_certificates()
+        self.mosquitto('server', self.port + 1, f'max_queued_messages 0\nlistener {self.port + 2} 127.0.0.1\ncafile {ca}\n'
+                       f'certfile {certificate}\nkeyfile {key}\nrequire_certificate true\n')
+        self.consume_with('mosquitto_sub', '-h', '127.0.0.1', '-p', self.port + 2, '-q', 1, '-t', 'events/#', '-i', 'reader',
+                          '--cafile', ca, '--cert', certificate, '--key', key)
+        self.mosquitto('site', self.port, f'max_queued_messages 0\nconnection up\nremote_clientid up\n'
+                       f'address 127.0.0.1:{self.port + 2}\ntopic events/# out 1\nbridge_cafile {ca}\n'
+                       f'bridge_certfile {certificate}\nbridge_keyfile {key}\n')
+        log = self.processes[0].log
+        self.wait(lambda: ' as up ' in log.read_text() and ' as reader ' in log.read_text(), 'bridge and consumer connect')
+
+
+class Nats(System):
+    """A leaf with a stream of its own, which a stream with three replicas sources. Only the leaf's link has TLS."""
+    name, sync = 'NATS as it ships', ''
+
+    def server(self, name, port, domain, more):
+        conf = write_text(self.folder / f'{name}.conf', f'server_name: {name}\nlisten: 127.0.0.1:{port}\nping_max: 1000\n'
+                          f'jetstream {{ store_dir: "{self.folder}/{name}", domain: {domain} {self.sync} }}\n{more}\n')
+        self.start(name, natscluster.CACHE / 'nats-server', '-c', conf)
+        self.wait(lambda: port_answers(port), f'{name} listens')
+
+    def ask(self, port, subject, request):
+        """Repeats the request until the cluster has a leader that answers it."""
+        for tries_left in reversed(range(30)):
+            client = NatsClient(port)
+            client.socket.settimeout(2)
+            try:
+                return client.request(subject, json.dumps(request))
+            except (Trouble, TimeoutError):
+                if not tries_left:
+                    raise
+                time.sleep(1)
+        return None
+
+    def open(self, _programs):
+        natscluster.Nats.fetch_server()
+        tls = 'ca_file: "{}", cert_file: "{}", key_file: "{}"'.format(*self.make_certificates())
+        routes = ', '.join(f'"nats://127.0.0.1:{self.port + 20 + i}"' for i in range(3))
+        for i in range(3):
+            self.server(f'hub{i}', self.port + 10 + i, 'hub',
+                        f'cluster {{ name: hub, listen: 127.0.0.1:{self.port + 20 + i}, routes: [{routes}] }}\n'
+                        f'leafnodes {{ listen: 127.0.0.1:{self.port + 30 + i}, tls {{ {tls}, verify: true }} }}')
+        self.server('site', self.port, 'site',
+                    f'leafnodes {{ remotes: [{{ url: "tls://127.0.0.1:{self.port + 30}", tls {{ {tls} }} }}] }}')
+        hub, source = self.port + 10, {'name': 'events', 'external': {'api': '$JS.site.API'}}
+        self.ask(self.port, '$JS.API.STREAM.CREATE.events', {'name': 'events', 'subjects': ['events.>']})
+        self.ask(hub, '$JS.API.STREAM.CREATE.all', {'name': 'all', 'num_replicas': 3, 'sources': [source]})
+        self.arrivals = socket.create_connection(('127.0.0.1', hub))
+        self.arrivals.sendall(b'CONNECT {"verbose":false}\r\nSUB arrivals 1\r\n')
+        consumer = {'deliver_subject': 'arrivals', 'ack_policy': 'none', 'num_replicas': 1, 'mem_storage': True}
+        self.ask(hub, '$JS.API.CONSUMER.CREATE.all', {'stream_name': 'all', 'config': consumer})
+
+    def device(self, number):
+        connection = socket.create_connection(('127.0.0.1', self.port))
+        connection.sendall(f'CONNECT {{"verbose":false}}\r\nSUB reply.{number} 1\r\nPING\r\n'.encode())
+        received = b''
+        while b'PONG' not in received:
+            received += os.read(connection.fileno(), 4096)
+        return connection
+
+    def encode(self, device, payload, _sequence):
+        return b'PUB events.climate.room-%d reply.%d %d\r\n%s\r\n' % (device, device, len(payload), payload)
+
+    def acknowledgements(self, received):
+        return received.count(b'}')
+
+
+class SyncingNats(Nats):
+    name, sync = 'NATS, syncing', ', sync_interval: always'
