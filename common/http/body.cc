@@ -2,6 +2,7 @@
 
 #include <zlib.h>
 
+#include <algorithm>
 #include <charconv>
 #include <string>
 #include <utility>
@@ -48,6 +49,48 @@ class Inflater {
   z_stream stream_{};
   std::string plain_ = std::string(inflate_step_bytes, '\0');
   bool may_be_raw_, complete_ = false;
+};
+
+bool looks_like_text(std::string_view bytes) {
+  return std::ranges::all_of(
+      bytes, [](char c) { return static_cast<unsigned char>(c) >= ' ' || c == '\t' || c == '\r' || c == '\n'; });
+}
+
+// Decodes a body that is marked as compressed. Some door terminals mark plain bodies so, and a raw deflate stream may
+// begin with any letter. So a body counts as plain if it begins with text, and its first kilobyte does not inflate.
+class MarkedBody {
+ public:
+  MarkedBody(bool may_be_raw, const BodySink& sink) : may_be_raw_(may_be_raw), sink_(sink) {}
+
+  bool feed(std::string_view piece) {
+    if (decided_) return pass(piece);
+    beginning_ += piece;
+    return beginning_.size() < probe_bytes || decide();
+  }
+  // True if the body was whole.
+  bool finish() { return (decided_ || decide()) && (!inflater_ || inflater_->complete()); }
+
+ private:
+  static constexpr std::size_t probe_bytes = 1024, text_bytes = 32;
+
+  bool is_plain() const {
+    const std::string_view probe = std::string_view(beginning_).substr(0, probe_bytes);
+    if (probe.empty() || !looks_like_text(probe.substr(0, text_bytes))) return false;
+    Inflater trial(may_be_raw_);
+    if (!trial.feed(probe, [](std::string_view) { return true; })) return true;
+    return !trial.complete() && looks_like_text(probe);
+  }
+  bool decide() {
+    decided_ = true;
+    if (!is_plain()) inflater_.emplace(may_be_raw_);
+    return beginning_.empty() || pass(beginning_);
+  }
+  bool pass(std::string_view piece) { return inflater_ ? inflater_->feed(piece, sink_) : sink_(piece); }
+
+  bool may_be_raw_, decided_ = false;
+  const BodySink& sink_;
+  std::string beginning_;
+  std::optional<Inflater> inflater_;
 };
 
 bool read_exactly(Connection& connection, std::size_t bytes, const BodySink& sink) {
@@ -109,8 +152,8 @@ bool read_body(Connection& connection, BodyFormat format, const BodySink& sink) 
     return format.chunked ? read_chunks(connection, next) : read_exactly(connection, format.length, next);
   };
   if (!format.compressed) return read_into(sink);
-  Inflater inflater(format.may_be_raw);
-  return read_into([&](std::string_view piece) { return inflater.feed(piece, sink); }) && inflater.complete();
+  MarkedBody body(format.may_be_raw, sink);
+  return read_into([&](std::string_view piece) { return body.feed(piece); }) && body.finish();
 }
 
 }  // namespace edgelog::http

@@ -169,6 +169,7 @@ class Server::Engine final : private httplib::Server {
   std::optional<Answer> answer_head(Exchange& exchange) const;
   bool make_room(Exchange& exchange, BodyBudget::Share& share, std::size_t bytes) const;
   Answer answer_body(Exchange& exchange) const;
+  Answer refuse_body(const Exchange& exchange, Answer refusal) const;
   void respond(Answer answer, httplib::Response& response) const;
 
   // cpp-httplib 0.18 wants the addresses as arguments. `true` saves it from formatting a Keep-Alive header.
@@ -338,7 +339,7 @@ std::optional<Answer> Server::Engine::answer_head(Exchange& exchange) const {
     if (!exchange.read_whole) return std::nullopt;
     if (!has_body_without_length(exchange)) return run_handler(exchange, route);
     exchange.read_whole = false;
-    return error(411, "a body needs Content-Length, or Transfer-Encoding: chunked");
+    return refuse_body(exchange, error(411, "a body needs Content-Length, or Transfer-Encoding: chunked"));
   }
   if (allowed.empty()) return error(404, "no such path");
   Answer answer = error(405, fmt::format("this path takes {}, not {}", allowed, request.method));
@@ -361,7 +362,7 @@ bool Server::Engine::make_room(Exchange& exchange, BodyBudget::Share& share, std
 
 Answer Server::Engine::answer_body(Exchange& exchange) const {
   BodyFormat format;
-  if (auto refusal = find_body_format(exchange.request, format)) return std::move(*refusal);
+  if (auto refusal = find_body_format(exchange.request, format)) return refuse_body(exchange, std::move(*refusal));
   bool too_large = format.length > options_.body_bytes_max;
   std::string& body = exchange.request.body;
   exchange.connection.allow_bytes(head_bytes_max + 6 * options_.body_bytes_max);  // a chunk of one byte takes six
@@ -383,10 +384,17 @@ Answer Server::Engine::answer_body(Exchange& exchange) const {
   });
   if (busy) return unavailable("too many large requests at once");
   if (too_large)
-    return error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
-                                  exact ? exchange.request.header("content-length") : "more"));
-  if (!exchange.read_whole) return error(400, "the body is incomplete, late, or not encoded as the headers say");
+    return refuse_body(exchange,
+                       error(413, fmt::format("expected a body of at most {} bytes, got {}", options_.body_bytes_max,
+                                              exact ? exchange.request.header("content-length") : "more")));
+  if (!exchange.read_whole)
+    return refuse_body(exchange, error(400, "the body is incomplete, late, or not encoded as the headers say"));
   return run_handler(exchange, *exchange.route);
+}
+
+Answer Server::Engine::refuse_body(const Exchange& exchange, Answer refusal) const {
+  if (options_.body_refused) options_.body_refused(exchange.request, refusal);
+  return refusal;
 }
 
 void Server::Engine::respond(Answer answer, httplib::Response& response) const {

@@ -41,6 +41,8 @@ struct ServerOptions {
   std::function<void(const Request&, std::string_view why)> rejected = {};
   // Told instead of `rejected` where a Digest client would try again by itself: it sent no login, or a stale one.
   std::function<void(const Request&, std::string_view why)> challenged = {};
+  // Told besides `rejected` where the login was right, and the body can never be read. The request has its beginning.
+  std::function<void(const Request&, const Answer& refusal)> body_refused = {};
 };
 
 class Server {

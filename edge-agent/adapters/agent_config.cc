@@ -43,6 +43,9 @@ port = 1883
 # session_expiry = "1d"      # how long the server keeps messages for an agent that is away
 # path = "/run/edgelog/agent.sock"   # of a socket
 # time_zone = "Europe/Amsterdam"     # of devices that send local times (Tasmota); "localtime": this machine's
+# base_topic = "home/z2m"    # where devices publish, if that is not the mapping's usual topic
+# charset = "gb18030"        # of devices whose text is not UTF-8
+# hide_secrets = false       # true: json, plain-json and your own mappings store no passwords, door codes or keys
 # token_file = "http.token"  # http: devices send it as a bearer token; user and password_file ask for a basic login.
                              # listen is where they post; certificate_file and key_file turn on TLS
 # files = "skip"             # http: "keep" adds the pictures of a multipart body to its event
@@ -106,6 +109,15 @@ std::string locate_mapping(const Table& table, const std::string& name_or_path) 
   return table.locate(name_or_path);
 }
 
+void read_mapping_options(const Table& table, InputConfig& input) {
+  input.mapping_options = {table.text("base_topic", ""), table.text("charset", ""),
+                           table.boolean("hide_secrets", false)};
+  if (const Status applied = apply_options(input.mapping_options, input.mapping); !applied) {
+    const std::string& what = applied.error().what;
+    table.refuse(what.substr(0, what.find(':')), what.substr(what.find(':') + 2));
+  }
+}
+
 void read_input(const Table& table, AgentConfig& config) {
   InputConfig input;
   input.kind = table.choice("kind", "mqtt", {"mqtt", "mqtt-proxy", "http", "stdin", "socket"});
@@ -121,6 +133,7 @@ void read_input(const Table& table, AgentConfig& config) {
     input.mapping = std::move(*found);
   else
     table.refuse("mapping", fmt::format("a mapping: {}", found.error().what));
+  read_mapping_options(table, input);
   input.host = table.text("host", "127.0.0.1");
   if (input.kind.starts_with("mqtt")) read_mqtt_tls(table, input);
   input.port = static_cast<std::uint16_t>(table.integer("port", input.server_tls.on ? 8883 : 1883, {1, 65535}));

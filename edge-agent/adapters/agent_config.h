@@ -8,7 +8,7 @@
 #include "common/mqtt/io/mqtt_options.h"
 #include "common/net/proxy.h"
 #include "edge-agent/adapters/inputs/http_input_options.h"
-#include "edge-agent/agent/mapping.h"
+#include "edge-agent/agent/mapping_options.h"
 #include "edge-agent/agent/server_ring.h"
 #include "edge-agent/core/config.h"
 
@@ -23,7 +23,8 @@ struct InputConfig {
   Mapping mapping;
   std::string mapping_source;  // the name of one that ships, or what tells its file from others
   bool mapping_is_file = false;
-  std::string time_zone;  // empty: the mapping's
+  std::string time_zone;           // empty: the mapping's
+  MappingOptions mapping_options;  // already applied to `mapping`
   HttpInputOptions http;
   std::string host, user, password;  // of the site's MQTT server
   std::uint16_t port = 0;

@@ -43,7 +43,8 @@ SiteInputs::Input& SiteInputs::open(InputConfig config, const std::string& ident
   std::vector<std::string> filters = config.kind == "mqtt" ? filters_of(config) : std::vector<std::string>{};
   Input& input = inputs_.emplace_back(
       IntakeOptions{config.name, config_.site, config_.id, static_cast<std::size_t>(config_.message_bytes_max.value()),
-                    config_.dead_letters, config.kind == "mqtt", identity, recent_bytes_},
+                    config_.dead_letters, config.kind == "mqtt", identity, recent_bytes_,
+                    config_.link == "metered" ? config_.core.pulse : Duration{0}},
       std::move(config.mapping), ports_.driver,
       [this](Bytes document, JsonObject& out) { return parser_.parse(document, out); });
   input.filters = std::move(filters);

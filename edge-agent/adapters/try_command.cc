@@ -23,6 +23,7 @@ struct TryConfig {
   std::string mapping_name, site = "SITE", time_zone;
   config::ByteSize message_bytes_max{512 << 10};
   bool hex = false;
+  MappingOptions options;
   Mapping mapping;
 };
 
@@ -165,6 +166,10 @@ Status load_tried_mapping(TryConfig& config) {
   auto mapping = find_mapping(config.mapping_name);
   if (!mapping) return Error{Code::invalid, "mapping: expected a mapping: " + mapping.error().what};
   config.mapping = std::move(*mapping);
+  if (const Status applied = apply_options(config.options, config.mapping); !applied) {
+    std::string what = applied.error().what;
+    return Error{Code::invalid, what.insert(what.find(':') + 1, " expected")};
+  }
   if (config.time_zone.empty()) return Ok{};
   config.mapping.time.zone = TimeZone::load(config.time_zone);
   if (config.mapping.time.zone) return Ok{};
@@ -187,6 +192,10 @@ int run_try_command(int argc, const char* const* argv) {
       .required = true;
   settings.add("site", config.site, "first part of every key", "a placeholder");
   settings.add("time_zone", config.time_zone, "of devices that send local times", "empty: the mapping's");
+  settings.add("base_topic", config.options.base_topic, "where devices publish", "empty: the mapping's usual topic");
+  settings.add("charset", config.options.charset, "of devices whose text is not UTF-8", "empty: the mapping's");
+  settings.add("hide_secrets", config.options.hide_secrets, "leave out passwords, door codes and keys",
+               "the mappings for makers' devices always do");
   settings.add("hex", config.hex, "payloads are hexadecimal", "only binary payloads need it");
   settings.add("message_bytes_max", config.message_bytes_max, "largest message", "the agent's default").range =
       message_bytes_range;

@@ -166,7 +166,7 @@ void Intake::take_all(std::span<Translated> messages) {
   bool repeat = false;
   for (Translated& message : messages) {
     if (!message.follows)
-      repeat = take(message) == Outcome::repeat && message.numbered;
+      repeat = take(message) == Outcome::repeat && (message.numbered || message.identity);
     else if (repeat)
       tally_.repeated += message.count;
     else
@@ -176,6 +176,10 @@ void Intake::take_all(std::span<Translated> messages) {
 
 Outcome Intake::take(Translated& message) {
   learn_confirm_topic(message);
+  // A numbered heartbeat that was left out would look like a lost message.
+  const bool may_skip = message.verdict == Mapped::Verdict::events && !message.numbered;
+  if (may_skip && last_events_.is_early_heartbeat(message, driver_.now().now))
+    message.verdict = Mapped::Verdict::ignored;
   switch (message.verdict) {
     case Mapped::Verdict::events: return take_events(message);
     case Mapped::Verdict::refused: return take_refused(message);
@@ -238,6 +242,15 @@ void Intake::note_clock(const Mapped& message) {
         name_of(trust));
 }
 
+std::optional<std::uint64_t> Intake::identity_key(const Mapped& message) const {
+  return message.identity ? std::optional(*message.identity ^ fnv1a(options_.identity)) : std::nullopt;
+}
+
+bool Intake::was_stored(const Mapped& message) const {
+  const auto key = identity_key(message);
+  return key && driver_.core().find_receipt(*key) && !last_events_.is_returning_state(message);
+}
+
 Outcome Intake::take_events(Translated& message) {
   const auto headers = headers_.of(message);
   contents_.clear();
@@ -247,6 +260,7 @@ Outcome Intake::take_events(Translated& message) {
   switch (outcome) {
     case Outcome::taken:
       note_clock(message);
+      last_events_.stored(message, driver_.now().now);
       tally_.stored += message.count;
       break;
     case Outcome::repeat: tally_.repeated += message.count; break;
@@ -270,6 +284,10 @@ Outcome Intake::offer(const Translated& message, std::span<const Content> conten
   taken_.restarts = message.restarts;
   taken_.modulus = mapping().source.modulus;
   taken_.payload_hash = message.numbered && mark.incarnation.empty() ? fnv1a(as_text(message.source_bytes())) : 0;
+  taken_.identity = identity_key(message);
+  if (taken_.identity) taken_.payload_hash = *taken_.identity;
+  taken_.stored_before = was_stored(message);
+  taken_.previous = message.numbered ? mark.previous : std::nullopt;
   const Taking taking = driver_.take(taken_, contents);
   if (taking.outcome == Outcome::refused) offer_refusal_ = taking.reason;
   return taking.outcome;

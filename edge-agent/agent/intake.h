@@ -14,6 +14,7 @@
 #include "edge-agent/agent/driver.h"
 #include "edge-agent/agent/event_headers.h"
 #include "edge-agent/agent/intake_topics.h"
+#include "edge-agent/agent/last_events.h"
 #include "edge-agent/agent/mapping.h"
 #include "edge-agent/agent/mapping_trial.h"
 #include "edge-agent/agent/recent_messages.h"
@@ -35,7 +36,8 @@ struct IntakeOptions {
   bool awaited = false;  // whoever sends waits until it is durable: many of them are committed at once
   // SourceName::input, and what else outlives a start: the name that it had first. Empty: its present one.
   std::string identity = {};
-  std::size_t recent_bytes = 0;  // see RecentMessages
+  std::size_t recent_bytes = 0;    // see RecentMessages
+  Duration heartbeat_interval{0};  // at most one heartbeat of a key is stored in this time
 };
 
 // What became of messages.
@@ -104,6 +106,9 @@ class Intake {
   void take_all(std::span<Translated> messages);
   Outcome take(Translated& message);
   Outcome take_events(Translated& message);
+  // The key under which the log remembers the message's identity, among the idempotency keys of all inputs.
+  std::optional<std::uint64_t> identity_key(const Mapped& message) const;
+  bool was_stored(const Mapped& message) const;
   Outcome take_refused(Translated& message);
   Outcome offer_dead_letter(Translated& message);
   Outcome offer(const Translated& message, std::span<const Content> contents);
@@ -116,6 +121,7 @@ class Intake {
   Translator translator_;
   Driver& driver_;
   Republished republished_;
+  LastEvents last_events_{options_.heartbeat_interval};
   std::optional<MappingTrial> trial_;
   Instant trial_until_ = never;  // after its end, it still takes what was on its way
   RecentMessages recent_{options_.recent_bytes};

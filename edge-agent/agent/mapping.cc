@@ -6,6 +6,7 @@
 #include <charconv>
 #include <iterator>
 
+#include "common/uplink/names.h"
 #include "edge-agent/agent/mapping_events.h"
 #include "edge-agent/agent/mapping_parts.h"
 #include "edge-agent/agent/topic_filters.h"
@@ -47,6 +48,7 @@ void Mapped::refuse(std::string_view why, std::string about) {
   verdict = Verdict::refused;
   reason = why;
   detail = std::move(about);
+  identity.reset();
   count = 0;
 }
 
@@ -153,12 +155,7 @@ std::vector<std::string> Mapping::filters() const {
 
 bool Mapping::read_source(const Template::Inputs& inputs, Mapped& out) const {
   const JsonObject& payload = *inputs.payload;
-  out.source.kind = SourceKind::plain;
-  out.source.number = 0;
-  out.source.incarnation.clear();
-  out.source.name.clear();
-  // The number of a payload with a list belongs to the payload itself, not to the elements.
-  if (source.kind == SourceKind::plain || payload.outer != nullptr) return true;
+  if (source.kind == SourceKind::plain) return true;
   if (!source.name.render(inputs, out.source.name)) out.source.name.clear();
   const JsonField* number = payload.find(source.number);
   const JsonField* boot = source.incarnation.empty() ? nullptr : payload.find(source.incarnation);
@@ -172,12 +169,31 @@ bool Mapping::read_source(const Template::Inputs& inputs, Mapped& out) const {
     out.source.incarnation.clear();
     return source.optional || refuse(out, "field missing", source.number);
   }
-  if (!read_count(*number, value)) return refuse(out, "wrong type", source.number);
+  // An identity finds the repeats, so an odd number need not cost the event.
+  if (!read_count(*number, value)) return out.identity || refuse(out, "wrong type", source.number);
   if (source.modulus != 0 && value >= source.modulus) return refuse(out, "number out of range", source.number);
   out.source.number = value;
   out.source.kind = source.kind == SourceKind::ring && boot == nullptr ? SourceKind::numbered : source.kind;
   out.numbered = true;
+  const JsonField* previous = source.previous.empty() ? nullptr : payload.find(source.previous);
+  if (previous != nullptr && read_count(*previous, value) && value < out.source.number) out.source.previous = value;
   return true;
+}
+
+void Mapping::read_identity(const JsonObject& payload, Mapped& out) const {
+  const auto there = [&](const std::string& field) {
+    return present(payload, field) && !payload.find(field)->text.empty();
+  };
+  const auto rule = std::ranges::find_if(identities, [&](const IdentityRule& one) {
+    return std::ranges::all_of(one.has, there) && (one.any.empty() || std::ranges::any_of(one.any, there));
+  });
+  if (rule == identities.end()) return;
+  std::string text = out.device;
+  for (const auto* fields : {&rule->has, &rule->any, &rule->fields})
+    for (const std::string& field : *fields)
+      text.append(1, '\0').append(there(field) ? payload.find(field)->text : std::string_view());
+  out.identity = uplink::sha256_prefix(text);
+  out.toggles = rule->toggles;
 }
 
 // {"boot": 7, "confirmed": 2, "lost": 9}: it has an incarnation and no number of its own.
@@ -220,7 +236,9 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
   out.confirm.clear();
   out.reason = {};
   out.detail.clear();
-  out.numbered = false;
+  out.numbered = out.toggles = out.heartbeat = false;
+  out.identity.reset();
+  out.source = {};
   name_device(rule, inputs, out);
   if (out.device.empty()) {
     std::string full;
@@ -229,7 +247,10 @@ void Mapping::apply(const TopicRule& rule, const Template::Inputs& inputs, WallM
     return static_cast<void>(refuse(out, named ? "device name too long" : reason, inputs.topic));
   }
   static_cast<void>(rule.confirm.render(inputs, out.confirm));
-  if (!read_source(inputs, out)) return;
+  read_identity(payload, out);
+  // Sparkplug's number belongs to the payload itself, not to the metrics in its list.
+  const bool is_metric = rule.sparkplug && payload.outer != nullptr;
+  if (!is_metric && !read_source(inputs, out)) return;
   if (out.confirm.empty() && out.source.kind == SourceKind::ring) out.source.kind = SourceKind::numbered;
   const std::vector<std::string>& told = read_time(payload, now, out);
   if (is_notice(payload)) return read_notice(payload, out);

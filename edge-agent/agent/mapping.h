@@ -60,6 +60,7 @@ struct ValueRule {
   Template text;                                         // instead of a field
   Template from;                                         // the unit in which the device sends the number
   std::string stream;                                    // with Others::apart, instead of the rule's
+  std::vector<std::string> with;  // if not empty, the line counts only beside one of these fields
 };
 
 // What becomes of the fields that no ValueRule names. All but the first follow the event model of docs/mappings.md.
@@ -80,6 +81,7 @@ struct EventRule {
   bool ignore = false;                                                 // the message makes no event, and is no fault
   std::vector<Template> sensor;  // the first that has all of its values continues the key
   Others others = Others::as_rest_says;
+  bool heartbeat = false;  // the message only says that the device is alive, so a metered link may skip it
 };
 
 struct TopicRule {
@@ -106,9 +108,19 @@ struct SourceRule {
   SourceKind kind = SourceKind::plain;
   bool optional = false;            // a payload without the number is plain, not refused
   std::string number, incarnation;  // fields; incarnation may be empty
+  std::string previous;             // field with the number that was sent before, for devices that skip some by design
   Template name;                    // of who counts, where that is not the device
   std::int64_t modulus = 0;         // 0: the number never wraps
   std::string confirmed, lost;      // fields of a ring's own notices
+};
+
+// Says which fields tell a message from all others of its device, so that a second copy is recognised.
+struct IdentityRule {
+  std::vector<std::string> has, any;  // the rule applies if all of the first are there, and one of the second
+  std::vector<std::string> fields;    // these count too, where they are present
+  bool toggles = false;               // the message is a state, which may return within one tick of the device's clock
+
+  bool operator==(const IdentityRule&) const = default;
 };
 
 struct TimeRule {
@@ -136,8 +148,9 @@ struct RepublishRule {
 struct SourceMark {
   SourceKind kind = SourceKind::plain;
   std::int64_t number = 0;
-  std::string incarnation;  // decimal; empty: none
-  std::string name;         // empty: the device's
+  std::string incarnation;               // decimal; empty: none
+  std::string name;                      // empty: the device's
+  std::optional<std::int64_t> previous;  // the number that the device says it sent before
 };
 
 struct MappedEvent {
@@ -153,7 +166,9 @@ struct Mapped {
   std::string key;      // site/device; the key of an event may go on with its sensor
   std::string confirm;  // topic for a ring's confirmation
   SourceMark source;
-  bool numbered = false;  // `source` was read, also where the rest was refused
+  bool numbered = false;                    // `source` was read, also where the rest was refused
+  std::optional<std::uint64_t> identity;    // a hash of the device and the fields of its IdentityRule
+  bool toggles = false, heartbeat = false;  // as the rules that applied say
   DeviceTime time;
   RingNotice notice;
   std::vector<MappedEvent> events;  // the first `count` are valid
@@ -167,11 +182,13 @@ class Mapping {
   std::string name;
   std::vector<TopicRule> topics;
   SourceRule source;
+  std::vector<IdentityRule> identities;  // the first that applies counts
   TimeRule time;
   RepublishRule republished;
   bool snapshots = false;            // retained deliveries are events too
   bool ignore_empty = false;         // an empty payload only clears a retained message
   std::vector<std::string> secrets;  // names of fields and topic levels that are never stored: mapping_secrets.h
+  std::string charset;               // of text that is not UTF-8; if it is empty, such text is refused
   std::string advice;                // added to the reason when a payload is refused
 
   std::vector<std::size_t> positions;  // in lists, that rules name: JsonObject::positions
@@ -185,6 +202,7 @@ class Mapping {
 
  private:
   bool read_source(const Template::Inputs& inputs, Mapped& out) const;
+  void read_identity(const JsonObject& payload, Mapped& out) const;
   bool is_notice(const JsonObject& payload) const;
   void read_notice(const JsonObject& payload, Mapped& out) const;
   // Returns the fields that the time came from.

@@ -94,6 +94,7 @@ bool make_events(const TopicRule& rule, const Template::Inputs& inputs, const st
     else if (!add_event(event, inputs, told, out))
       continue;
     understood = true;
+    out.heartbeat = event.heartbeat && out.count == 1;
     if (!event.go_on || out.verdict == Mapped::Verdict::refused) break;
   }
   return understood;

@@ -8,7 +8,9 @@
 #include "common/text/iso8601.h"
 #include "common/uplink/names.h"
 #include "edge-agent/agent/mapping_lists.h"
+#include "edge-agent/agent/mapping_secrets.h"
 #include "edge-agent/agent/mapping_types.h"
+#include "edge-agent/agent/payload_charset.h"
 
 namespace edgelog::agent {
 namespace {
@@ -67,6 +69,7 @@ ValueRule read_value(const Table& values, const std::string& name, const TopicPa
   ValueRule rule;
   rule.name = name;
   const Table table = values.table(name);
+  rule.with = table.texts("with", {});
   rule.text = read_template(table, "text", "", pattern);
   if (!rule.text.empty()) return rule;
   rule.field = table.required_text("field");
@@ -110,8 +113,9 @@ std::vector<std::pair<std::string, std::vector<std::string>>> read_conditions(co
   return conditions;
 }
 
-void add_shared_values(const Table& table, const Shared& shared, std::vector<ValueRule>& rules) {
-  const std::string prefix = table.text("prefix", ""), suffix = table.text("suffix", "");
+void add_shared_values(const Table& table, const Shared& shared, std::string_view channel,
+                       std::vector<ValueRule>& rules) {
+  const std::string prefix = table.text("prefix", ""), suffix = table.text("suffix", "").append(channel);
   for (const std::string& name : table.texts("use", {})) {
     const auto set = std::ranges::find_if(shared.values, [&](const auto& one) { return one.first == name; });
     if (set == shared.values.end()) return table.refuse("use", fmt::format("a table [values.{}]", name));
@@ -127,6 +131,8 @@ Others read_others(const Table& table, const EventRule& rule) {
   if (!table.has("others")) {
     if (table.has("use") || std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.from.empty(); }))
       table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule with `use` or `from`");
+    else if (std::ranges::any_of(rule.value, [](const ValueRule& v) { return !v.with.empty(); }))
+      table.refuse("others", "\"extra\", \"apart\" or \"none\" in a rule whose values have `with`");
     return Others::as_rest_says;
   }
   if (rule.rest) table.refuse("rest", "either `rest` or `others`");
@@ -134,7 +140,7 @@ Others read_others(const Table& table, const EventRule& rule) {
   return name == "apart" ? Others::apart : name == "none" ? Others::none : Others::extra;
 }
 
-EventRule read_event(const Table& table, const TopicPattern* pattern, const Shared& shared) {
+EventRule read_event(const Table& table, const TopicPattern* pattern, const Shared& shared, std::string_view channel) {
   EventRule rule;
   rule.has = table.texts("has", {});
   rule.any = table.texts("any", {});
@@ -153,12 +159,14 @@ EventRule read_event(const Table& table, const TopicPattern* pattern, const Shar
                                        "__; not '{}'",
                                        table.text("stream", "")));
   rule.sensor = read_templates(table, "sensor", pattern);
+  if (!channel.empty()) rule.sensor = {checked_template(table, "channels", channel, pattern)};
+  rule.heartbeat = table.boolean("heartbeat", false);
   rule.rest = table.boolean("rest", false);
   rule.go_on = table.boolean("go_on", false);
   rule.drop = table.texts("drop", {});
   rule.numeric = table.texts("numeric", {});
   rule.value = read_values(table.table("value"), pattern);
-  add_shared_values(table, shared, rule.value);
+  add_shared_values(table, shared, channel, rule.value);
   rule.others = read_others(table, rule);
   return rule;
 }
@@ -201,7 +209,9 @@ TopicRule read_topic(const Table& table, Shared& shared) {
   append_json_string(rule.split_raw, rule.split);
   rule.common = table.texts("common", {});
   std::vector<Table> events = event_tables(table, shared);
-  for (const Table& event : events) rule.events.push_back(read_event(event, known, shared));
+  for (const Table& event : events)
+    for (const std::string& channel : event.texts("channels", {""}))
+      rule.events.push_back(read_event(event, known, shared, channel));
   shared.events.emplace_back(rule.pattern.text(), std::move(events));
   if (rule.ignore) return rule;
   if (rule.device.empty()) table.refuse("device", "the device's name, as {topic.NAME} or {payload.FIELD}");
@@ -220,6 +230,7 @@ SourceRule read_source(const Table& table) {
   rule.optional = table.boolean("optional", false);
   rule.number = table.text("number", "");
   rule.incarnation = table.text("incarnation", "");
+  rule.previous = table.text("previous", "");
   rule.name = read_template(table, "name", "", nullptr);
   rule.modulus = table.integer("modulus", 0, {0, std::int64_t{1} << 62});
   rule.lost = table.text("lost", "");
@@ -228,6 +239,14 @@ SourceRule read_source(const Table& table) {
     table.refuse("number", "the field with the source's number");
   if (rule.kind == SourceKind::ring && rule.incarnation.empty())
     table.refuse("incarnation", "the field that is new at every start of a device with a ring");
+  return rule;
+}
+
+IdentityRule read_identity(const Table& table) {
+  IdentityRule rule{table.texts("has", {}), table.texts("any", {}), table.texts("fields", {}),
+                    table.boolean("toggles", false)};
+  if (rule.has.empty() && rule.any.empty())
+    table.refuse("has", "a field that is new in every message, such as a serial number or a time");
   return rule;
 }
 
@@ -263,12 +282,17 @@ RepublishRule read_republished(const Table& table) {
 
 void check_whole(const Table& root, const Mapping& mapping) {
   if (mapping.topics.empty()) root.refuse("topic", "at least one [[topic]]");
+  if (mapping.source.kind == SourceKind::ring && !mapping.identities.empty())
+    root.refuse("identity", "none for a source with a ring, whose numbers identify its messages");
   for (const TopicRule& rule : mapping.topics) {
     const bool several = std::any_of(rule.events.begin(), rule.events.end(),
                                      [](const EventRule& e) { return e.go_on || e.others == Others::apart; });
     // A numbered source's number stands for one event: two from one delivery could not both be the next. With
-    // Sparkplug's metrics, that event is made of the payload around their list.
-    const bool numbered_list = mapping.source.kind == SourceKind::numbered && rule.sparkplug && rule.split.empty();
+    // Sparkplug's metrics, that event is made of the payload around their list. Elements that have an identity may
+    // have numbers of their own.
+    const bool own_numbers = !mapping.identities.empty() && mapping.source.incarnation.empty();
+    const bool numbered_list =
+        mapping.source.kind == SourceKind::numbered && (rule.sparkplug || own_numbers) && rule.split.empty();
     if ((several || (rule.takes_lists() && !numbered_list)) && mapping.source.kind != SourceKind::plain)
       root.refuse("topic", fmt::format("no each, go_on or split with a numbered source, nor fields apart ('{}')",
                                        rule.pattern.text()));
@@ -288,13 +312,17 @@ Result<Mapping> read_mapping(const config::Document& document) {
   mapping.name = root.required_text("name");
   mapping.snapshots = root.boolean("snapshots", false);
   mapping.source = read_source(root.table("source"));
+  for (const Table& identity : root.tables("identity")) mapping.identities.push_back(read_identity(identity));
+  mapping.charset = root.text("charset", "");
+  if (!mapping.charset.empty() && !is_known_charset(mapping.charset)) root.refuse("charset", expected_charset);
   mapping.time = read_time(root.table("time"));
   mapping.republished = read_republished(root.table("republished"));
   mapping.ignore_empty = root.boolean("ignore_empty", false);
   mapping.advice = root.text("advice", "");
   mapping.secrets = root.texts("secrets", {});
   for (const std::string& secret : mapping.secrets)
-    if (secret.find_first_not_of("*#") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
+    if (secret.find_first_not_of("*#:") == std::string::npos) root.refuse("secrets", "names, not wildcards alone");
+  if (root.boolean("hide_secrets", false)) add_common_secrets(mapping.secrets);
   Shared shared;
   for (const auto& [name, values] : root.named_tables("values"))
     shared.values.emplace_back(name, read_values(values, nullptr));

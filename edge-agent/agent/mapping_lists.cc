@@ -31,6 +31,7 @@ struct PositionFinder {
     for (const auto& [field, texts] : rule.when) path(field);
     for (const ValueRule& value : rule.value) {
       paths({value.field, value.or_field});
+      paths(value.with);
       paths(value.text.fields());
       paths(value.from.fields());
     }
@@ -44,7 +45,9 @@ std::vector<std::size_t> named_positions(const Mapping& mapping) {
   PositionFinder finder;
   finder.paths(mapping.time.fields);
   for (const auto& fields : mapping.time.or_fields) finder.paths(fields);
-  finder.paths({mapping.source.number, mapping.source.incarnation});
+  finder.paths({mapping.source.number, mapping.source.incarnation, mapping.source.previous});
+  for (const IdentityRule& identity : mapping.identities)
+    for (const auto* fields : {&identity.has, &identity.any, &identity.fields}) finder.paths(*fields);
   finder.paths(mapping.source.name.fields());
   for (const TopicRule& topic : mapping.topics) {
     finder.paths({topic.inside, topic.each});

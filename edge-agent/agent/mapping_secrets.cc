@@ -1,6 +1,7 @@
 #include "edge-agent/agent/mapping_secrets.h"
 
 #include <algorithm>
+#include <array>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -10,9 +11,23 @@
 namespace edgelog::agent {
 namespace {
 
+// Words such as `code`, `key` and `pin` are secrets for one maker and harmless for the next, so they are not here.
+constexpr std::array common_secrets{
+    // Logins.
+    "*password*", "*passwd*", "*passphrase", "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token",
+    "*accesstoken", "*auth_token", "*authtoken", "*api_key", "*apikey",
+    // What opens a door or disarms an alarm.
+    "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
+    "pairing_code*", "qrcode*:",
+    // Keys of radio networks.
+    "*appkey*", "app_key", "app_s_key", "appskey", "nwk_key", "*nwk_s_*key", "nwkskey", "aeskey", "network_key"};
+
 char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 bool fits_pattern(std::string_view pattern, std::string_view text) {
+  // Every field of every message is held against dozens of patterns, and most of them fail at their last letter.
+  const bool fixed_end = !pattern.empty() && pattern.back() != '*' && pattern.back() != '#';
+  if (fixed_end && (text.empty() || ascii_lower(pattern.back()) != ascii_lower(text.back()))) return false;
   std::size_t p = 0, t = 0, after_star = std::string_view::npos, star_took_to = 0;
   while (t < text.size()) {
     if (p < pattern.size() && pattern[p] == '*') {
@@ -30,6 +45,14 @@ bool fits_pattern(std::string_view pattern, std::string_view text) {
     }
   }
   return pattern.find_first_not_of('*', p) == std::string_view::npos;
+}
+
+std::string_view field_pattern(std::string_view secret) {
+  return secret.ends_with(':') ? secret.substr(0, secret.size() - 1) : secret;
+}
+
+bool is_secret_field(const std::vector<std::string>& secrets, std::string_view name) {
+  return std::ranges::any_of(secrets, [&](const std::string& one) { return fits_pattern(field_pattern(one), name); });
 }
 
 // Where the string that opens at `at` has ended.
@@ -51,12 +74,17 @@ bool is_name_character(char c) {
 
 }  // namespace
 
+void add_common_secrets(std::vector<std::string>& secrets) {
+  for (const char* name : common_secrets)
+    if (std::ranges::find(secrets, name) == secrets.end()) secrets.emplace_back(name);
+}
+
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::ranges::any_of(patterns, [&](const std::string& pattern) { return fits_pattern(pattern, text); });
 }
 
 bool any_is_secret(const std::vector<std::string>& secrets, const std::vector<std::string>& names) {
-  return std::ranges::any_of(names, [&](const std::string& name) { return fits_any(secrets, name); });
+  return std::ranges::any_of(names, [&](const std::string& name) { return is_secret_field(secrets, name); });
 }
 
 bool names_a_secret(const std::vector<std::string>& secrets, std::string_view topic) {
@@ -76,7 +104,7 @@ bool remove_secrets(const std::vector<std::string>& secrets, std::string_view js
     if (colon == std::string_view::npos || json[colon] != ':') continue;
     std::string_view name = json.substr(begin + 1, at - begin - 2);
     text::skip(name, '@');  // an attribute of XML
-    if (!fits_any(secrets, name)) continue;
+    if (!is_secret_field(secrets, name)) continue;
     out += json.substr(copied, begin - copied);
     at = end_of_member(json, colon + 1);
     // One comma goes with the member: the one behind it, or else the one before it.
@@ -96,7 +124,7 @@ Bytes before_secrets(const std::vector<std::string>& secrets, Bytes payload) {
   // An escape such as \n or %22 may be glued to the front of a name.
   std::vector<std::string> endings;
   endings.reserve(secrets.size());
-  for (const std::string& secret : secrets) endings.push_back('*' + secret);
+  for (const std::string& secret : secrets) endings.push_back('*' + std::string(field_pattern(secret)));
   std::size_t at = 0;
   while (at < text.size()) {
     const auto byte = static_cast<unsigned char>(text[at]);

@@ -1,6 +1,7 @@
 #pragma once
 // Keeps what a mapping calls `secrets` out of events and dead letters. A secret is named by a pattern, in which `*`
-// stands for any text and `#` for a digit; the case of ASCII letters does not matter. Pure.
+// stands for any text and `#` for a digit; the case of ASCII letters does not matter. A pattern that ends with a
+// colon names only fields, and no level of a topic. Pure.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,6 +9,9 @@
 #include "common/base/bytes.h"
 
 namespace edgelog::agent {
+
+// Adds the names under which devices of any make send passwords, door codes, tokens and keys.
+void add_common_secrets(std::vector<std::string>& secrets);
 
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text);
 

@@ -16,12 +16,15 @@ struct SourceUnit {
   std::string_view name;
   double factor = 1, offset = 0;
 };
-constexpr std::array<SourceUnit, 10> source_units{{{"C"},
+constexpr std::array<SourceUnit, 13> source_units{{{"C"},
                                                    {"F", 5.0 / 9, -32},
                                                    {"kWh", 1000},
                                                    {"Wmin", 1.0 / 60},
                                                    {"kW", 1000},
                                                    {"mV", 0.001},
+                                                   {"mA", 0.001},
+                                                   {"MWh", 1e6},
+                                                   {"GJ", 1e9 / 3600},
                                                    {"hPa"},
                                                    {"kPa", 10},
                                                    {"mmHg", 1.333223874},

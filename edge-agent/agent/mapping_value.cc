@@ -38,7 +38,7 @@ class ValueWriter {
 
   // As named(), for the event model: a value of another type is no fault, and stays among the other fields.
   void typed(const ValueRule& part) {
-    if (listed(written_, part.name)) return;
+    if (listed(written_, part.name) || !applies(part)) return;
     const std::size_t before = value_.size();
     const bool apart = rule_.others == Others::apart;
     const bool null = apart && (is_null(part.field) || is_null(part.or_field));
@@ -143,6 +143,11 @@ class ValueWriter {
       whole(field);
     else if (!done_[at])
       part_of(field, at + 1);
+  }
+
+  bool applies(const ValueRule& part) const {
+    const auto there = [&](const std::string& name) { return present(*inputs_.payload, name); };
+    return part.with.empty() || std::ranges::any_of(part.with, there);
   }
 
   bool is_null(std::string_view name) const {

@@ -9,6 +9,7 @@
 #include "edge-agent/agent/json_text.h"
 #include "edge-agent/agent/mapping_lists.h"
 #include "edge-agent/agent/mapping_secrets.h"
+#include "edge-agent/agent/payload_charset.h"
 #include "edge-agent/agent/payload_forms.h"
 #include "edge-agent/agent/payload_xml.h"
 
@@ -67,6 +68,7 @@ void Translator::release() {
 void Translator::release_parsed() {
   if (bytes_in_ <= reused_delivery_bytes_max) return;
   std::string().swap(decoded_);
+  std::string().swap(recoded_);
   std::string().swap(without_secrets_);
   parse_({}, object_);  // the parser frees a large buffer when it reads the next document
 }
@@ -78,7 +80,8 @@ Translated& Translator::add_message(const Payload& payload) {
   message.reason = {};
   message.count = 0;
   message.payload = {payload.bytes, std::max(payload.whole_bytes, payload.bytes.size())};
-  message.numbered = message.snapshot = message.restarts = message.follows = false;
+  message.numbered = message.snapshot = message.restarts = message.follows = message.heartbeat = false;
+  message.identity.reset();
   for (std::string* text : {&message.device, &message.confirm, &message.element}) text->clear();
   return message;
 }
@@ -92,7 +95,7 @@ void Translator::translate_one(const Payload& payload, bool retained) {
   if (rule == nullptr) return message.refuse(reason_no_rule);
   if (rule->ignore && rule->bare.empty()) return;
   message.snapshot = retained && !mapping_->snapshots;
-  const bool cleared = payload.bytes.empty() &&
+  const bool cleared = payload.bytes.empty() && payload.fault.empty() &&
                        (mapping_->ignore_empty || !rule->bare.empty() || !rule->columns.empty() || rule->binary);
   if (message.snapshot || cleared) return;
 
@@ -117,7 +120,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
   Envelope envelope(rule, object_, list);
   const auto elements = elements_of(envelope.list(), messages_per_delivery_max + 1);
   // The elements take the place of the payload's own message, unless that has a number to carry.
-  const bool numbered = mapping_->source.kind != SourceKind::plain;
+  const bool numbered = rule.sparkplug && mapping_->source.kind != SourceKind::plain;
   if (numbered) apply(rule);
   if (!numbered && !elements.empty()) --count_;
   for (std::size_t position = 0; position < elements.size() && !overflows(); ++position) {
@@ -151,6 +154,7 @@ void Translator::apply(const TopicRule& rule) {
     Translated& more = add_message(Payload(messages_[first].payload));
     Translated& message = messages_[first];
     more.verdict = Mapped::Verdict::events;
+    more.follows = message.identity.has_value();
     more.device = message.device;
     more.key = message.key;
     more.time = message.time;
@@ -204,8 +208,11 @@ std::string_view Translator::decode(const TopicRule*& rule, Bytes payload) {
 
 std::string_view Translator::decode_json(const TopicRule*& rule, Bytes payload) {
   if (rule->xml && looks_like_xml(as_text(payload))) {
-    if (const auto reason = xml_as_json(as_text(payload), rule->each, decoded_); !reason.empty()) return reason;
+    const auto fault = recoded_xml_as_json(as_text(payload), mapping_->charset, rule->each, decoded_);
+    if (!fault.empty()) return fault;
     payload = as_bytes(decoded_);
+  } else if (!mapping_->charset.empty() && !is_utf8(as_text(payload))) {
+    payload = as_bytes(recoded_ = recoded(as_text(payload), mapping_->charset));
   }
   if (remove_secrets(mapping_->secrets, as_text(payload), without_secrets_)) payload = as_bytes(without_secrets_);
   const std::string_view reason = parse_(payload, object_);

@@ -86,7 +86,7 @@ class Translator {
   WallMillis now_{0};
   Captures captures_;
   JsonObject object_;
-  std::string decoded_, without_secrets_, bare_name_, bare_raw_name_;
+  std::string decoded_, recoded_, without_secrets_, bare_name_, bare_raw_name_;
   std::vector<Translated> messages_;
   std::size_t count_ = 0, bytes_in_ = 0, bytes_out_ = 0;
 };

@@ -60,7 +60,30 @@ const Sources::Incarnation* Sources::find(const SourceName& source, const std::s
   return found == device->second.incarnations.end() ? nullptr : &found->second;
 }
 
+std::span<const Sources::Seen> Sources::recent_of(const Taken& in) const {
+  const auto device = devices_.find(in.source);
+  if (device == devices_.end() || !in.incarnation.empty()) return {};
+  return device->second.recent;
+}
+
+// A terminal sends the events that it stored while offline between its live ones.
+bool Sources::is_late(const Taken& in, std::int64_t last) const {
+  if (!in.identity || in.modulus > 0 || in.number >= last) return false;
+  const auto recent = recent_of(in);
+  return std::ranges::any_of(recent, [&](const Seen& seen) { return seen.number >= 0 && seen.number < in.number; }) &&
+         std::ranges::count(recent, in.number, &Seen::number) == 0;
+}
+
+// Late messages from before the agent's first one look like a new count, and have moved `last` back.
+std::int64_t Sources::reached_before(const Taken& in, std::int64_t last) const {
+  if (!in.identity || in.modulus > 0) return last;
+  std::int64_t highest = last;
+  for (const Seen& seen : recent_of(in)) highest = std::max(highest, seen.number);
+  return highest < in.number ? highest : last;
+}
+
 Sources::Verdict Sources::judge(const Taken& in) const {
+  if (in.stored_before) return {Judgement::repeat};
   if (in.kind == SourceKind::plain || in.restarts) return {};
   const Incarnation* known = find(in.source, in.incarnation);
   if (in.kind == SourceKind::ring) {
@@ -68,18 +91,17 @@ Sources::Verdict Sources::judge(const Taken& in) const {
     if (in.number <= last) return {Judgement::repeat};
     return {in.number == last + 1 ? Judgement::next : Judgement::not_next};
   }
-  if (in.incarnation.empty()) {
-    const auto device = devices_.find(in.source);
-    if (device != devices_.end())
-      for (const Seen& seen : device->second.recent)
-        if (seen.number == in.number && seen.hash == in.payload_hash) return {Judgement::repeat};
-  }
+  for (const Seen& seen : recent_of(in))
+    if (seen.number == in.number && seen.hash == in.payload_hash) return {Judgement::repeat};
   if (known == nullptr) return {};
-  const std::int64_t distance = ahead(known->last, in.number, in.modulus);
+  const std::int64_t last = reached_before(in, known->last);
+  const std::int64_t distance = ahead(last, in.number, in.modulus);
   // Without an incarnation a number that is not ahead is a device that started again: it loses nothing.
   if (distance <= 0) return {in.incarnation.empty() ? Judgement::next : Judgement::repeat};
-  if (distance == 1) return {};
-  Verdict hole{Judgement::hole, known->last + 1, in.number - 1, distance - 1};
+  const std::int64_t previous = in.previous.value_or(in.number - 1);
+  const std::int64_t missing = distance - (in.number - previous);
+  if (missing <= 0) return {};
+  Verdict hole{Judgement::hole, last + 1, previous, missing};
   if (in.modulus > 0) {
     hole.missing_first %= in.modulus;
     hole.missing_last = (hole.missing_last + in.modulus) % in.modulus;
@@ -128,7 +150,7 @@ void Sources::forget(const Key& key) {
 void Sources::take(const Taken& in, const Config& config) {
   if (in.kind == SourceKind::plain) return;
   Incarnation& state = touch(in.source, in.incarnation, config);
-  state.last = in.number;
+  if (!is_late(in, state.last)) state.last = in.number;
   state.ring = in.kind == SourceKind::ring;
   if (in.kind == SourceKind::numbered && in.incarnation.empty()) remember(in);
 }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -75,6 +76,11 @@ class Sources {
   };
 
   static std::size_t slot_behind(const std::vector<Seen>& recent, std::int64_t last);
+  std::span<const Seen> recent_of(const Taken&) const;
+  // Whether the message fills a hole behind `last`, as opposed to starting a new count.
+  bool is_late(const Taken&, std::int64_t last) const;
+  // The number behind which a hole before this message would begin.
+  std::int64_t reached_before(const Taken&, std::int64_t last) const;
   const Incarnation* find(const SourceName&, const std::string&) const;
   Incarnation& touch(const SourceName&, const std::string&, const Config&);
   void forget(const Key&);

@@ -103,6 +103,7 @@ void append(State& state, Moment moment, const TakenEvent& event) {
 Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdict& verdict) {
   if (verdict.judgement == Sources::Judgement::hole) name_hole(state, moment, in, verdict);
   state.sources.take(in, state.config);
+  if (in.identity) state.receipts.add({*in.identity, 0});
   for (const TakenEvent& event : in.events) append(state, moment, event);
   for (const TakenEvent& event : in.events) {
     Stream& stream = state.stream(event.stream);

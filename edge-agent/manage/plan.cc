@@ -87,6 +87,8 @@ Status check_source(const Mapping& own, const Mapping& next, bool ships, bool is
   if (!is_new && (own.source.kind == SourceKind::ring) != (next.source.kind == SourceKind::ring))
     return refusal("whether devices get confirmations ([source] kind = \"ring\") can change only in the site's file");
   if (ships) return Ok{};
+  if (!is_new && !next.identities.empty() && next.identities != own.identities)
+    return refusal("[[identity]] can change only in the site's file, since a wrong one drops events as repeats");
   if (!is_new && next.source.kind != SourceKind::plain && !numbers_alike(own.source, next.source))
     return refusal("[source] can change only in the site's file, since a wrong number drops events as repeats");
   for (const TopicRule& rule : next.topics) {
@@ -247,6 +249,7 @@ Result<Mapping> mapping_for(const InputConfig& input, const fleet::Bundle& bundl
   TRY(mapping);
   for (const std::string& secret : input.mapping.secrets)
     if (!listed(mapping->secrets, secret)) mapping->secrets.push_back(secret);
+  TRY(apply_options(input.mapping_options, *mapping));
   if (!input.time_zone.empty()) mapping->time.zone = TimeZone::load(input.time_zone);
   return mapping;
 }

@@ -34,6 +34,10 @@ std::string shown_input(const InputConfig& input, const std::string& ordered_map
   if (input.kind == "http") out += fmt::format("listen = {}\n", address_of(input.http.host, input.http.port));
   if (!input.filters.empty()) out += fmt::format("filters = {}\n", config::write_texts(input.filters));
   if (!input.time_zone.empty()) out += fmt::format("time_zone = {}\n", write_text(input.time_zone));
+  const MappingOptions& options = input.mapping_options;
+  if (!options.base_topic.empty()) out += fmt::format("# base_topic = {}\n", write_text(options.base_topic));
+  if (!options.charset.empty()) out += fmt::format("# charset = {}\n", write_text(options.charset));
+  if (options.hide_secrets) out += "# hide_secrets = true\n";
   if (!input.path.empty()) out += fmt::format("# path = {}\n", write_text(input.path));
   if (!input.user.empty()) out += fmt::format("# user = {}\n", write_text(input.user));
   if (!input.password.empty()) out += fmt::format("# password = \"{}\"\n", mask);

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdlib>
 #include <future>
+#include <nlohmann/json.hpp>
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
@@ -10,11 +13,13 @@
 #include "common/text/host.h"
 #include "common/uplink/names.h"
 #include "edge-agent/adapters/inputs/posted_body.h"
+#include "edge-agent/agent/gap_record.h"
 
 namespace edgelog::agent {
 namespace {
 
 constexpr std::size_t http_threads_max = 128, http_connections_max = 4096;
+constexpr std::size_t refused_bodies_max = 128, remembered_refusals_max = 16;
 constexpr int status_key_reused = 422;
 constexpr Duration upload_timeout = seconds(60), http_problem_lasts = seconds(15);
 // A post that crosses our closing is lost to a device that never retries. So this is longer than clients keep idle
@@ -70,17 +75,19 @@ HttpInput::HttpInput(io::Loop& loop, HttpInputOptions options, Intake& intake, D
       intake_(intake),
       driver_(driver),
       rejections_(intake.options().input, options_.accept_get),
-      server_({.purpose = "input " + intake.options().input,
-               .threads = http_threads_max,
-               .connections_max = http_connections_max,
-               .body_bytes_max = options_.body_bytes_max,
-               .client_timeout = upload_timeout,
-               .idle_timeout = http_idle_timeout,
-               .certificate_file = options_.certificate_file,
-               .key_file = options_.key_file,
-               .rejected = [this](const auto& request, auto why) { note_rejection(request, why); },
-               .challenged = [this](const auto& request,
-                                    auto why) { rejections_.note_challenge(request, why, io::boottime_now()); }}) {
+      server_(
+          {.purpose = "input " + intake.options().input,
+           .threads = http_threads_max,
+           .connections_max = http_connections_max,
+           .body_bytes_max = options_.body_bytes_max,
+           .client_timeout = upload_timeout,
+           .idle_timeout = http_idle_timeout,
+           .certificate_file = options_.certificate_file,
+           .key_file = options_.key_file,
+           .rejected = [this](const auto& request, auto why) { note_rejection(request, why); },
+           .challenged = [this](const auto& request,
+                                auto why) { rejections_.note_challenge(request, why, io::boottime_now()); },
+           .body_refused = [this](const auto& request, const auto& refusal) { keep_refused_body(request, refusal); }}) {
   const auto handler = [this](const http::Request& request) { return handle(request); };
   for (const char* method : {"POST", "PUT"}) server_.route(method, "/*", handler, options_.login);
   if (options_.accept_get) server_.get("/*", handler, options_.login);
@@ -141,7 +148,7 @@ http::Answer HttpInput::handle(const http::Request& request) {
   if (request.method == "HEAD") return {};  // a device tests its settings
   const std::shared_ptr<const Mapping> mapping = mapping_of(topic);
   PostedBody body({intake_.options().message_bytes_max, options_.keep_files, mapping->match(topic, captures, true),
-                   options_.keep_query});
+                   options_.keep_query, mapping->charset});
   if (const Status read = body.read(request); !read) body.refuse(request, read.error().what);
   if (body.payloads().empty()) return answer_for({}, {}, 0);  // an empty array
   Post post{topic, body};
@@ -160,6 +167,31 @@ void HttpInput::note_rejection(const http::Request& request, std::string_view wh
   if (!why.starts_with("503")) return;
   const std::lock_guard lock(mutex_);
   if (!stopped_) loop_.post([this] { note_unavailable("it has too many connections or large requests at once"); });
+}
+
+void HttpInput::keep_refused_body(const http::Request& request, const http::Answer& refusal) {
+  const auto said = nlohmann::json::parse(refusal.body, nullptr, false);
+  const std::size_t announced = std::strtoul(std::string(request.header("content-length")).c_str(), nullptr, 10);
+  RefusedBody body{request.peer, std::string(topic_of_path(request.path)), said.value("error", ""),
+                   request.body.substr(0, dead_letter_payload_max), std::max(announced, request.body.size())};
+  const std::lock_guard lock(mutex_);
+  if (stopped_ || refused_bodies_ == refused_bodies_max) return;
+  ++refused_bodies_;
+  loop_.post([this, refused = std::move(body)] { store_refused_body(refused); });
+}
+
+void HttpInput::store_refused_body(const RefusedBody& body) {
+  {
+    const std::lock_guard lock(mutex_);
+    --refused_bodies_;
+    if (stopped_) return;
+  }
+  // Without a beginning, a repeat cannot be told from another body of that size.
+  if (driver_.disk_full() || (!body.beginning.empty() && std::ranges::count(last_refused_, body) > 0)) return;
+  const Payload payloads[] = {{.bytes = as_bytes(body.beginning), .whole_bytes = body.bytes, .fault = body.reason}};
+  if (intake_.deliver_request(body.topic, payloads, std::nullopt)) last_refused_.push_back(body);
+  if (last_refused_.size() > remembered_refusals_max) last_refused_.pop_front();
+  driver_.settle();
 }
 
 bool HttpInput::enqueue(Post& post) {

@@ -36,10 +36,19 @@ class HttpInput : public Inlet {
 
  private:
   struct Post;
+  struct RefusedBody {
+    std::string peer, topic, reason, beginning;
+    std::size_t bytes = 0;  // of the whole body, as far as that is known
+
+    bool operator==(const RefusedBody&) const = default;
+  };
   http::Answer handle(const http::Request& request);                        // on a server thread
   bool enqueue(Post& post);                                                 // likewise
   void note_rejection(const http::Request& request, std::string_view why);  // likewise
   std::shared_ptr<const Mapping> mapping_of(std::string_view topic);        // likewise
+  // Likewise. Makes a dead letter of a body that the server could not read.
+  void keep_refused_body(const http::Request& request, const http::Answer& refusal);
+  void store_refused_body(const RefusedBody& body);
   void take_arrived();
   void take(Post& post);
   void turn_away(Post& post, std::string_view why);
@@ -54,11 +63,13 @@ class HttpInput : public Inlet {
   std::string problem_;
   Instant problem_until_{};
   std::uint64_t last_ticket_ = 0;
+  std::deque<RefusedBody> last_refused_;   // devices send a refused body again every few seconds
   std::deque<Post*> queued_, committing_;  // each lives on its server thread until it is answered
 
-  std::mutex mutex_;  // guards the next three
+  std::mutex mutex_;  // guards the next four
   std::vector<std::shared_ptr<const Mapping>> mappings_{intake_.shared_mapping()};
   std::vector<Post*> arrived_;
+  std::size_t refused_bodies_ = 0;  // that wait for the loop's thread
   bool stopped_ = false;
 
   http::Server server_;

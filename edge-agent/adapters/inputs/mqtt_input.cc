@@ -16,6 +16,9 @@ constexpr std::string_view test_level = "edgelog-test";  // a level of the topic
 // burst during a slow commit survives up to this size.
 constexpr std::uint16_t unacknowledged_max = 20'000;
 constexpr Duration test_timeout = seconds(10), test_pause = seconds(60);
+// A connection that ends this soon after a refused publish was ended because of it.
+constexpr Duration refusal_disconnects_within = seconds(5);
+constexpr Duration first_confirmation_pause = seconds(600), confirmation_pause_max = seconds(86'400);
 constexpr int tests_cut_off_max = 2;
 
 // A topic that the filter matches, and that no device has; empty where the filter has no wildcard.
@@ -183,13 +186,13 @@ void MqttInput::server_dropped(std::string_view total) {
 void MqttInput::send_test_messages() {
   tests_.clear();
   // A server of MQTT 3.1.1 hides a refusal, or disconnects. Some servers of MQTT 5 disconnect too.
-  if (session_.version() != mqtt::Version::v5 || tests_cut_off_ >= tests_cut_off_max) {
+  if (session_.version() != mqtt::Version::v5 || tests_cut_off_ >= tests_cut_off_max || refusals_disconnect_) {
     LOG(info, "input {}: cannot check whether {} delivers what is subscribed to", name_, address_);
     return evaluate_test();
   }
   for (const std::string& filter : filters_) {
     std::string topic = test_topic(filter);
-    if (topic.empty()) continue;
+    if (topic.empty() || unwritable_.contains(topic)) continue;
     if (const auto ticket = session_.publish(topic, as_bytes(options_.server.client_id)))
       tests_.emplace(std::move(topic), *ticket);
   }
@@ -209,6 +212,7 @@ void MqttInput::test_message_came(std::string_view topic, Bytes payload) {
 // Who may not write there cannot find out.
 void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
   const bool refused = reason >= mqtt::reason_failed;
+  if (refused) refused_at_ = io::boottime_now();
   const auto test = std::find_if(tests_.begin(), tests_.end(), [&](const auto& one) { return one.second == ticket; });
   if (test == tests_.end()) {
     if (!refused && refused_confirmation_.empty()) return;
@@ -220,6 +224,7 @@ void MqttInput::published(std::uint64_t ticket, std::uint8_t reason) {
   if (!refused) return;
   LOG(info, "input {}: cannot check whether {} delivers what is subscribed to: it lets nobody write to {}", name_,
       address_, test->first);
+  unwritable_.insert(test->first);
   tests_.erase(test);
   evaluate_test();
 }
@@ -237,11 +242,22 @@ void MqttInput::evaluate_test() {
                   address_, tests_.begin()->first, options_.server.user));
 }
 
+// Some servers, such as HiveMQ, end the connection after a refused publish. Messages with QoS 0 are lost until the next
+// one, so the agent then stops testing, and tries confirmations less and less often.
 void MqttInput::ended(const std::string& why) {
+  const Instant now = io::boottime_now(), refused_at = std::exchange(refused_at_, never);
+  if (refused_at != never && now - refused_at < refusal_disconnects_within) {
+    refusals_disconnect_ = true;
+    if (!refused_confirmation_.empty() && now >= confirm_from_) {
+      confirmation_pause_ =
+          std::clamp(Duration{2 * confirmation_pause_.value()}, first_confirmation_pause, confirmation_pause_max);
+      confirm_from_ = now + confirmation_pause_;
+    }
+  }
   if (!tests_.empty() && test_ends_ != never) ++tests_cut_off_;
   tests_.clear();
   refused_.clear();
-  refused_confirmation_.clear();
+  if (now >= confirm_from_) refused_confirmation_.clear();
   test_again_.wake_at(never);
   say(why);
 }
@@ -254,7 +270,7 @@ void MqttInput::say(const std::string& problem) {
 // A confirmation that finds no way is given again when the device repeats itself.
 void MqttInput::confirm(std::string_view device, std::string_view incarnation, std::int64_t through) {
   const std::string topic(intake_.confirm_topic(device));
-  if (topic.empty()) return;
+  if (topic.empty() || io::boottime_now() < confirm_from_) return;
   auto published = session_.publish(topic, as_bytes(confirmation(incarnation, through)));
   if (!published) LOG(debug, "input {}: no confirmation to {}: {}", name_, device, published.error().what);
 }

@@ -5,6 +5,7 @@
 // thread.
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -75,6 +76,11 @@ class MqttInput : public Inlet {
   // Messages to this client that show whether the server lets it read: by topic, the ticket.
   std::map<std::string, std::uint64_t, std::less<>> tests_;
   Instant test_ends_ = never;
+  std::set<std::string> unwritable_;           // topics whose test messages the server has refused
+  Instant refused_at_ = never;                 // when the server last refused a publish on this connection
+  bool refusals_disconnect_ = false;           // the server has ended a connection after refusing a publish
+  Instant confirm_from_{};                     // no confirmation is published before this time
+  Duration confirmation_pause_{0};             // the length of the last such pause
   int tests_cut_off_ = 0;                      // connections in a row that ended during a test
   std::optional<std::uint64_t> server_total_;  // messages that it dropped, as it said last
   std::string problem_ = "not connected yet", refused_, refused_confirmation_;

@@ -9,6 +9,7 @@
 #include "common/text/utf8.h"
 #include "edge-agent/adapters/inputs/json_documents.h"
 #include "edge-agent/agent/gap_record.h"
+#include "edge-agent/agent/payload_charset.h"
 #include "edge-agent/agent/payload_forms.h"
 #include "edge-agent/agent/payload_xml.h"
 
@@ -49,6 +50,14 @@ bool is_json_part(const BodyPart& part) {
   const std::string_view text = trim_payload(part.content);
   const std::size_t name = text.find_first_not_of("{[ \t\r\n");
   return name != std::string_view::npos && text[name] == '"' && text.find('{') < name && is_one_value(text);
+}
+
+// The boundary with which a multipart body begins and ends, or nothing. Some devices name another one, or none.
+std::string_view boundary_in(std::string_view body) {
+  const std::string_view text = trim_payload(body), line = text.substr(0, text.find_first_of("\r\n"));
+  constexpr std::size_t line_max = 72;  // RFC 2046, 5.1.1
+  if (!line.starts_with("--") || line.size() <= 2 || line.size() > line_max) return {};
+  return text.ends_with(fmt::format("\n{}--", line)) ? line.substr(2) : std::string_view();
 }
 
 // The bytes that the text takes inside a JSON string.
@@ -144,7 +153,11 @@ void PostedBody::refuse(const http::Request& request, std::string why) {
 
 Status PostedBody::read_body(std::string_view body, std::string_view content_type) {
   const std::string type = media_type(content_type);
-  if (type.starts_with("multipart/")) return read_parts(body, content_type);
+  const bool is_document = looks_like_json(body) || (options_.rule->xml && looks_like_xml(body));
+  if (const std::string_view boundary = boundary_in(body); !boundary.empty()) return read_parts(body, boundary);
+  if (type.starts_with("multipart/") && !is_document)
+    return read_parts(body, header_parameter(content_type, "boundary"));
+  if (looks_like_json(body) && !options_.charset.empty()) body = in_utf8(body, content_type);
   if (options_.rule->xml && looks_like_xml(body)) return read_xml(in_utf8(body, content_type));
   if (is_file(type, body) && !(looks_like_json(body) && is_utf8(body))) {
     const BodyPart file{{}, {}, type == form_media_type ? "" : content_type, body};
@@ -169,13 +182,18 @@ bool PostedBody::is_form(std::string_view body) const {
   return !only_padding || (options_.rule->bare.empty() && !calls_it_a_string(*options_.rule, "value"));
 }
 
-// Text that is neither UTF-8 nor in the charset that it names stays as it is, and is refused later.
+// Text that is not in the charset that it names is read in the input's. Without one it stays as it is, and is refused
+// later. XML and UTF-16 name their own encoding.
 std::string_view PostedBody::in_utf8(std::string_view text, std::string_view content_type) {
   const std::string charset(header_parameter(content_type, "charset"));
-  if (charset.empty() || is_utf8(text)) return text;
-  auto encoding = text::Encoding::named(charset);
-  std::string converted;
-  return encoding && encoding->decode(text, converted) == text.size() ? keep(std::move(converted)) : text;
+  if ((charset.empty() && options_.charset.empty()) || is_utf8(text)) return text;
+  if (!charset.empty()) {
+    auto encoding = text::Encoding::named(charset);
+    std::string converted;
+    if (encoding && encoding->decode(text, converted) == text.size()) return keep(std::move(converted));
+  }
+  if (options_.charset.empty() || is_utf16(text) || (options_.rule->xml && looks_like_xml(text))) return text;
+  return keep(recoded(text, options_.charset));
 }
 
 Status PostedBody::read_fields(std::string_view text, std::string_view content_type) {
@@ -190,8 +208,8 @@ Status PostedBody::read_fields(std::string_view text, std::string_view content_t
   return add_fields(std::move(*fields));
 }
 
-Status PostedBody::read_parts(std::string_view body, std::string_view content_type) {
-  const auto parts = read_multipart(body, header_parameter(content_type, "boundary"));
+Status PostedBody::read_parts(std::string_view body, std::string_view boundary) {
+  const auto parts = read_multipart(body, boundary);
   if (!parts || parts->empty())
     return Error{Code::invalid,
                  fmt::format("expected 1 to {} parts, each closed by the boundary in Content-Type", form_fields_max)};
@@ -206,7 +224,9 @@ Status PostedBody::read_parts(std::string_view body, std::string_view content_ty
                                           : part.name,
                         in_utf8(too_large ? beginning_of(part.content) : part.content, part.content_type));
   };
-  for (const BodyPart& part : *parts) {
+  for (BodyPart part : *parts) {
+    if (looks_like_json(part.content) && !options_.charset.empty())
+      part.content = in_utf8(part.content, part.content_type);
     const std::string type = media_type(part.content_type);
     if (options_.rule->xml && looks_like_xml(part.content) && !type.starts_with("image/"))
       TRY(read_xml(in_utf8(part.content, part.content_type)));
@@ -293,7 +313,8 @@ std::string PostedBody::as_object(const Payload& payload) const {
 Status PostedBody::read_xml(std::string_view text) {
   if (text.size() <= options_.message_bytes_max) {
     std::string json;
-    if (const std::string_view reason = xml_as_json(text, options_.rule->each, json); !reason.empty())
+    if (const std::string_view reason = recoded_xml_as_json(text, options_.charset, options_.rule->each, json);
+        !reason.empty())
       return Error{Code::invalid, std::string(reason)};
     text = keep(std::move(json));
   }

@@ -3,6 +3,7 @@
 #include <list>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/http/message.h"
@@ -18,8 +19,9 @@ class PostedBody {
     bool keep_files = false;
     const TopicRule* rule = nullptr;  // of the request's path, if it has one
     bool keep_query = false;
+    std::string charset = {};  // of text that is not UTF-8 and names no other charset; see Mapping
   };
-  explicit PostedBody(Options options) : options_(options) {}
+  explicit PostedBody(Options options) : options_(std::move(options)) {}
   PostedBody(const PostedBody&) = delete;
   PostedBody& operator=(const PostedBody&) = delete;
 
@@ -41,7 +43,7 @@ class PostedBody {
   Status read_body(std::string_view body, std::string_view content_type);
   bool is_form(std::string_view body) const;
   Status read_fields(std::string_view text, std::string_view content_type);
-  Status read_parts(std::string_view body, std::string_view content_type);
+  Status read_parts(std::string_view body, std::string_view boundary);
   Status read_xml(std::string_view text);
   Status read_json(std::string_view text);
   Status split(std::string_view text);
