@@ -12,7 +12,7 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 mkdir "$stage/edgelog"
 cp -rL "$bin" "$stage/edgelog/bin"
-cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings} "$stage/edgelog"
+cp -r "$tree"/{debian,deploy,docs,examples,edge-agent/mappings,edge-agent/bacnet} "$stage/edgelog"
 
 for library in libcli11-dev nlohmann-json3-dev; do
   { printf '\n==== %s ====\n\n' "$library"; cat "/usr/share/doc/$library/copyright"; } >>"$stage/edgelog/debian/copyright"

@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import tomllib
 import zlib
 from pathlib import Path
 
@@ -18,6 +19,7 @@ import kafka
 KAFKAJS = 'kafkajs@2.2.4'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
 CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
+TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'
 ARTEMIS = '2.57.0'
 CACHE = Path(kafka.CACHE).parent
 
@@ -106,6 +108,25 @@ def artemis():
     return made(f'artemis-{ARTEMIS}', install) / 'lib/*'
 
 
+def telegraf():
+    """Telegraf with only the plugins that docs/modbus.md needs. Compiling it takes about two minutes."""
+    def build(folder):
+        run('Telegraf', 'go', 'install', '-tags', 'custom,inputs.modbus,outputs.http,serializers.json,serializers.influx',
+            TELEGRAF, env={**os.environ, 'GOBIN': str(folder), 'CGO_ENABLED': '0'})
+    return made(TELEGRAF, build) / 'telegraf'
+
+
+def modbus_tools():
+    """Telegraf, and a folder from which this Python imports pymodbus."""
+    return telegraf(), from_pypi('pymodbus==3.8.6')
+
+
+def bacnet_stacks():
+    """Folders from which this Python imports the stack that edgelog-bacnet requires, and another one for its devices."""
+    project = tomllib.loads((Path(__file__).resolve().parents[2] / 'edge-agent/bacnet/pyproject.toml').read_text())
+    return from_pypi(*project['project']['dependencies']), from_pypi('rusty-bacnet==0.14.0')
+
+
 def confluent_kafka():
     """A folder from which this Python imports it, with a librdkafka of its own."""
     return from_pypi(CONFLUENT_KAFKA)
@@ -113,7 +134,7 @@ def confluent_kafka():
 
 if __name__ == '__main__':
     try:
-        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams, artemis):
+        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams, artemis, bacnet_stacks, modbus_tools):
             if sys.argv[1:2] in ([], [get.__name__]):
                 print(get(), flush=True)
     except kafka.Unavailable as why:

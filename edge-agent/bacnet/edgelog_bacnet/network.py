@@ -1,0 +1,220 @@
+"""The only file that uses bacpypes3. It sends Who-Is, ReadProperty and ReadPropertyMultiple, and nothing else."""
+import asyncio
+import fcntl
+import ipaddress
+import logging
+import socket
+import struct
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from bacpypes3 import apdu
+from bacpypes3.app import Application
+from bacpypes3.appservice import ApplicationServiceAccessPoint
+from bacpypes3.basetypes import EngineeringUnits, PropertyReference, ReadAccessSpecification
+from bacpypes3.comm import Server, bind
+from bacpypes3.ipv4.bvll import BVLLCodec
+from bacpypes3.ipv4.service import BIPNormal
+from bacpypes3.netservice import NetworkServiceAccessPoint, NetworkServiceElement
+from bacpypes3.pdu import PDU, Address, GlobalBroadcast, IPv4Address
+from bacpypes3.primitivedata import ObjectIdentifier, TagClass, TagNumber
+from bacpypes3.settings import settings
+
+from .points import BACNET_PORT, ObjectId
+from .readings import Refused
+
+log = logging.getLogger(__name__)
+APDU_BYTES_MAX = 1476
+TIMEOUT_SECONDS, RETRIES = 3, 2  # the timeout is the standard's default
+ANSWERS_MAX = 65_536  # devices that one search remembers
+SIOCGIFFLAGS, SIOCGIFADDR, SIOCGIFNETMASK, IFF_UP_AND_BROADCAST = 0x8913, 0x8915, 0x891b, 0x3
+
+
+class Property(NamedTuple):
+    object: ObjectId
+    name: str
+    position: int | None = None  # in an array
+
+
+class NoAnswer(Exception):
+    """The device has answered none of the tries."""
+
+
+def broadcast_addresses(interface: str) -> list[str]:
+    """Returns the broadcast address of each IPv4 network of this machine, or only that of one interface."""
+    found = []
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        for name in [interface] if interface else [name for _, name in socket.if_nameindex()]:
+            request = struct.pack('40s', name.encode())
+            with suppress(OSError):  # it has no IPv4 address
+                flags, address, mask = (fcntl.ioctl(probe, ask, request) for ask in (SIOCGIFFLAGS, SIOCGIFADDR, SIOCGIFNETMASK))
+                if struct.unpack_from('H', flags, 16)[0] & IFF_UP_AND_BROADCAST == IFF_UP_AND_BROADCAST:
+                    network = f'{socket.inet_ntoa(address[20:24])}/{socket.inet_ntoa(mask[20:24])}'
+                    found.append(str(ipaddress.IPv4Network(network, strict=False).broadcast_address))
+    return found
+
+
+def unit_name(number: object) -> str:
+    return str(EngineeringUnits(number)) if isinstance(number, int) else ''
+
+
+def shortest_float32(value: float) -> float:
+    """Returns 21.3 for the 21.299999237060547 that a device's 21.3 is as a double."""
+    for digits in range(6, 10):
+        with suppress(OverflowError):
+            if struct.pack('f', short := float(f'{value:.{digits}g}')) == struct.pack('f', value):
+                return short
+    return value
+
+
+def tag_value(tag: Any) -> object:
+    value = tag.app_to_object()
+    if tag.tag_number == TagNumber.real:
+        return shortest_float32(float(value))
+    if tag.tag_number == TagNumber.objectIdentifier:
+        return ObjectId(str(value[0]), int(value[1]))
+    return next((plain(value) for plain in (float, int, str, list) if isinstance(value, plain)), None)
+
+
+def property_value(encoded: Any) -> object:
+    """Decodes by the tags that the device has sent, since many devices use other types than the standard says."""
+    try:
+        values = [tag_value(tag) for tag in encoded.tagList if tag.tag_class == TagClass.application]
+    except Exception:  # bacpypes3 raises many kinds for malformed values
+        return Refused('unreadable')
+    return values[0] if len(values) == 1 else values
+
+
+def address_text(source: Any) -> str:
+    def ip_and_port(station: Any) -> str:
+        return f'{socket.inet_ntoa(station.addrAddr[:4])}:{int.from_bytes(station.addrAddr[4:])}'
+
+    if not source.is_remotestation:
+        return ip_and_port(source)
+    station = source.addrAddr[0] if len(source.addrAddr) == 1 else f'0x{source.addrAddr.hex()}'
+    return f'{source.addrNet}:{station}@{ip_and_port(source.addrRoute)}'
+
+
+class Port(Server):  # type: ignore[misc]
+    """One UDP socket for all interfaces. The library's own needs an interface's address, and shares its port with other
+    programs, which would then get some of our answers."""
+
+    def __init__(self, interface: str) -> None:
+        super().__init__()
+        self.interface = interface
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+        self.socket.setblocking(False)
+        try:
+            self.socket.bind(('', BACNET_PORT))
+        except OSError:
+            self.socket.bind(('', 0))
+            log.warning('another program has UDP port %d, so devices that answer a search by broadcast are not found; '
+                        'stop it, or give their addresses', BACNET_PORT)
+        self.receiver = asyncio.create_task(self.receive())
+
+    async def receive(self) -> None:
+        while True:
+            try:
+                data, sender = await asyncio.get_running_loop().sock_recvfrom(self.socket, 2048)
+                await self.response(PDU(data, source=IPv4Address(sender), destination=IPv4Address('0.0.0.0')))
+            except Exception as error:  # whatever others send must not end the reading
+                log.debug('ignored a packet: %r', error)
+
+    async def indication(self, pdu: Any) -> None:
+        to = pdu.pduDestination
+        targets = ([(address, BACNET_PORT) for address in broadcast_addresses(self.interface)] if to.is_localbroadcast
+                   else [IPv4Address(to).addrTuple])
+        for target in targets:
+            with suppress(OSError):  # to the caller, a network that is down is a device that does not answer
+                self.socket.sendto(pdu.pduData, target)
+
+
+class Client(Application):  # type: ignore[misc]
+    """It is no device itself, and answers no request."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.searches: list[set[tuple[int, str]]] = []
+
+    async def indication(self, request: Any) -> None:
+        if isinstance(request, apdu.IAmRequest):
+            for found in self.searches:
+                if len(found) < ANSWERS_MAX:
+                    found.add((int(request.iAmDeviceIdentifier[1]), address_text(request.pduSource)))
+
+
+class Network:
+    """Must be made inside the running event loop."""
+
+    def __init__(self, interface: str) -> None:
+        settings.route_aware = True  # an address names its router, so nobody has to ask for it by broadcast
+        self.client = Client()
+        self.port = Port(interface)
+        transactions = ApplicationServiceAccessPoint(device_info_cache=self.client.device_info_cache)
+        routing, link = NetworkServiceAccessPoint(), BIPNormal()
+        transactions.apduTimeout, transactions.numberOfApduRetries = TIMEOUT_SECONDS * 1000, RETRIES
+        transactions.maxApduLengthAccepted = APDU_BYTES_MAX
+        NetworkServiceElement._startup_disabled = True
+        bind(NetworkServiceElement(), routing)
+        bind(self.client, transactions, routing)
+        bind(link, BVLLCodec(), self.port)
+        routing.bind(link, address=IPv4Address(('0.0.0.0', self.port.socket.getsockname()[1])))
+
+    async def search(self, seconds: float, addresses: Sequence[str] = (), device_id: int | None = None) -> set[tuple[int, str]]:
+        """Asks at these addresses, or else by broadcast. Returns the id and the address of each device that has answered."""
+        found: set[tuple[int, str]] = set()
+        self.client.searches.append(found)
+        limits = {} if device_id is None else {'deviceInstanceRangeLowLimit': device_id,
+                                               'deviceInstanceRangeHighLimit': device_id}
+        # A router passes a global broadcast on to the devices behind it.
+        targets = [Address(one) if '@' in one else GlobalBroadcast(route=Address(one)) for one in addresses]
+        try:
+            for _ in range(2):  # answers get lost when many devices send them at once
+                for target in targets or [GlobalBroadcast()]:
+                    self.client.request(apdu.WhoIsRequest(destination=target, **limits))
+                await asyncio.sleep(seconds / 2)
+        finally:
+            self.client.searches = [other for other in self.client.searches if other is not found]
+        return {one for one in found if device_id in (None, one[0])}
+
+    async def ask(self, request: Any) -> Any:
+        try:
+            return await asyncio.wait_for(self.client.request(request), TIMEOUT_SECONDS * (RETRIES + 3))
+        except TimeoutError:
+            raise NoAnswer from None
+        except apdu.ErrorRejectAbortNack as error:
+            reason = str(error.reason)
+        if reason == 'no-response':
+            raise NoAnswer
+        return Refused(reason)
+
+    async def read(self, address: str, wanted: Property) -> object:
+        """Returns the value, or Refused. Raises NoAnswer."""
+        answer = await self.ask(apdu.ReadPropertyRequest(
+            objectIdentifier=ObjectIdentifier(tuple(wanted.object)), propertyIdentifier=wanted.name,
+            propertyArrayIndex=wanted.position, destination=Address(address)))
+        if isinstance(answer, apdu.ReadPropertyACK) and str(answer.propertyIdentifier) == wanted.name:
+            return property_value(answer.propertyValue)
+        return answer if isinstance(answer, Refused) else Refused('unreadable')
+
+    async def read_multiple(self, address: str, wanted: Sequence[Property]) -> dict[Property, object] | Refused:
+        """Returns a value or Refused for each property, or Refused for the whole request. Raises NoAnswer."""
+        by_object: dict[ObjectId, list[Any]] = {}
+        for one in wanted:
+            by_object.setdefault(one.object, []).append(
+                PropertyReference(propertyIdentifier=one.name, propertyArrayIndex=one.position))
+        answer = await self.ask(apdu.ReadPropertyMultipleRequest(destination=Address(address), listOfReadAccessSpecs=[
+            ReadAccessSpecification(objectIdentifier=ObjectIdentifier(tuple(one)), listOfPropertyReferences=references)
+            for one, references in by_object.items()]))
+        if not isinstance(answer, apdu.ReadPropertyMultipleACK):
+            return answer if isinstance(answer, Refused) else Refused('unreadable')
+        values: dict[Property, object] = {}
+        for result in answer.listOfReadAccessResults:
+            object_id = ObjectId(str(result.objectIdentifier[0]), int(result.objectIdentifier[1]))
+            for one in result.listOfResults or ():
+                error = one.readResult.propertyAccessError
+                values[Property(object_id, str(one.propertyIdentifier), one.propertyArrayIndex)] = (
+                    property_value(one.readResult.propertyValue) if error is None else Refused(str(error.errorCode)))
+        return values if all(one in values for one in wanted) else Refused('incomplete-answer')

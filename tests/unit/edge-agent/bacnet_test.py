@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+"""edgelog-bacnet without a network: the file of points, units and faults, devices that refuse groups, and the outbox."""
+import asyncio
+import gzip
+import json
+import sys
+import unittest
+from pathlib import Path
+from unittest import mock
+
+ROOT = Path(__file__).resolve().parents[3]
+sys.dont_write_bytecode = True
+sys.path[:0] = [str(ROOT / folder) for folder in ('edge-agent/bacnet', 'tests/compat', 'tests/support')]
+import harness  # noqa: E402
+import kafka  # noqa: E402
+import packages  # noqa: E402
+
+try:
+    sys.path.insert(0, str(packages.bacnet_stacks()[0]))
+except kafka.Unavailable as why:
+    harness.skip(f'no BACnet stacks: {why}')
+
+from edgelog_bacnet import model, outbox, reader  # noqa: E402
+from edgelog_bacnet.network import NoAnswer, shortest_float32  # noqa: E402
+from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points  # noqa: E402
+from edgelog_bacnet.poller import Poller  # noqa: E402
+from edgelog_bacnet.readings import Refused, Sample, reading_of  # noqa: E402
+
+INPUT = ObjectId('analog-input', 1)
+FILE = 'device,point,field,unit,device_id,address,object\nBüro,Temp,temperature_c,°F,1001,10.0.0.5:47808,analog-input:1\n'
+DEVICES = [Device('Büro', 1001, '10.0.0.5:47808', [Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit')])]
+
+
+class Files(unittest.TestCase):
+    def test_a_file_reads_the_same_however_it_was_saved(self):
+        for data in (FILE.encode(), FILE.encode('utf-8-sig'), FILE.replace(',', '\t').encode('utf-16'),
+                     ('sep=;\nEast wing;;\n\n' + FILE.replace(',', ' ; ') + ';;;\nchecked in May\n').encode('cp1252'),
+                     FILE.replace('\n', '\r').replace('device_id', 'Device ID').replace('1001', '"1,001"').encode(),
+                     FILE.replace('1001', '1001.0').replace(':47808', '').replace('analog-input:1', 'AI 1').encode()):
+            self.assertEqual(read_points(data), DEVICES, data)
+
+    def test_each_mistake_names_its_line(self):
+        row = FILE.splitlines(keepends=True)[1]
+        rows = [row, row.replace('temperature_c', 'temperature'), row.replace('1001', '1002'), row.replace('analog', 'binary'),
+                row.replace('10.0.0.5:47808', '10005'), row.replace('Temp,', 'online,')]
+        with self.assertRaises(BadFile) as raised:
+            read_points((FILE + ''.join(rows)).encode())
+        for line, expected in zip(str(raised.exception).splitlines(), (
+                'line 3: line 2 already has the key', 'line 4: .*expected temperature_c', 'line 5: .* is already device 1001',
+                'line 6: .* needs a number', 'line 7: expected an address', 'line 8: the point "online"'), strict=True):
+            self.assertRegex(line, expected)
+
+    def test_a_name_is_no_formula_and_comes_back_unchanged(self):
+        data = as_csv([{'device': '=1+1', 'point': '-5, "cold"', 'value': -5.0, 'device_id': 1, 'object': INPUT}])
+        self.assertIn(b'\n\'=1+1,"\'-5, ""cold""",,-5.0,', data)
+        self.assertEqual(read_points(data), [Device('=1+1', 1, '', [Point('-5, "cold"', INPUT)])])
+
+
+class Readings(unittest.TestCase):
+    def reading(self, value, unit, name='Temp', flags=None, **point):
+        reading = reading_of(Point(name, INPUT, **point), Sample(value, flags, unit))
+        return {key: one for key, one in reading.items() if key != 'stream'}
+
+    def test_units_become_those_of_the_model(self):
+        self.assertEqual(self.reading(-40, 'degrees-fahrenheit'), {'temperature_c': -40})
+        self.assertEqual(self.reading(72, 'degrees-fahrenheit', 'ZoneTempSP'), {'setpoint_c': 22.222})
+        self.assertEqual(self.reading(1.5, 'kilowatts'), {'power_w': 1500})
+        self.assertEqual(self.reading(12.5, 'pascals'), {'pressure_hpa': 0.125})
+        self.assertEqual(shortest_float32(21.299999237060547), 21.3)
+
+    def test_a_difference_or_a_foreign_unit_never_becomes_a_temperature(self):
+        for name, unit in (('Deadband', 'degrees-fahrenheit'), ('Temp', 'delta-degrees-fahrenheit')):
+            self.assertEqual(self.reading(2, unit, name), {'value': 2, 'unit': unit})
+        self.assertEqual(self.reading(2, 'percent', field='temperature_c'), {'fault': 'wrong-unit: percent'})
+
+    def test_the_unit_of_the_device_counts_unless_it_has_none_or_is_overruled(self):
+        def celsius(of_device, **more):
+            point = Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit', **more)
+            return reading_of(point, Sample(50, None, of_device))['temperature_c']
+        self.assertEqual([celsius('degrees-celsius'), celsius('no-units'), celsius('degrees-celsius', unit_overrules=True)],
+                         [50, 10, 10])
+
+    def test_a_point_in_fault_is_no_reading(self):
+        for value, flags, fault in ((1, [0, 1, 0, 0], 'fault'), (1, [0, 0, 0, 1], 'out-of-service'),
+                                    (float('nan'), None, 'not-a-number'), (Refused('unknown-object'), None, 'unknown-object')):
+            self.assertEqual(self.reading(value, 'degrees-celsius', flags=flags), {'fault': fault})
+
+    def test_the_mapping_knows_every_field(self):
+        mapping = (ROOT / 'edge-agent/mappings/bacnet.toml').read_text()
+        self.assertEqual([field for field in model.FIELDS if f'\n{field} = ' not in mapping], [])
+
+
+class Controller:
+    """Stands in for the network. `refusal` says what becomes of a group: None, Refused, or NoAnswer."""
+
+    def __init__(self, refusal=lambda _group: None):
+        self.refusal, self.refused, self.id, self.value, self.unit = refusal, 0, 1, 68.0, 64
+
+    async def read(self, _address, wanted):
+        if wanted.object.instance == 99 or (wanted.object.type == 'device' and wanted.object.instance != self.id):
+            return Refused('unknown-object')
+        return {'present-value': self.value, 'units': self.unit, 'status-flags': [0] * 4}.get(wanted.name, 480)
+
+    async def read_multiple(self, address, group):
+        refusal = self.refusal(group)
+        self.refused += refusal is not None
+        if refusal is NoAnswer:
+            raise NoAnswer
+        return refusal or {one: await self.read(address, one) for one in group}
+
+
+def messages(box):
+    requests = [box.remove(0) for _ in range(len(box.waiting))]
+    return [json.loads(line) for request in requests for line in gzip.decompress(request.body).splitlines()]
+
+
+@mock.patch.object(reader, 'PAUSE_SECONDS', 0)
+class Polling(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        self.enterContext(mock.patch('logging.Logger.isEnabledFor', return_value=False))
+
+    def poller(self, controller, instances=range(30)):
+        device = Device('d', 1, 'a', [Point(f'Temp {i}', ObjectId('analog-input', i)) for i in instances])
+        return Poller(device, reader.Reader(controller, 1, 'a'), outbox.Outbox('http://127.0.0.1', ''), may_move=False)
+
+    async def poll(self, poller, whole=False):
+        await poller.poll(whole)
+        return [one.get('temperature_c', one.get('fault', 'online')) for one in messages(poller.outbox)]
+
+    async def test_a_device_that_refuses_groups_is_read_whole_and_not_asked_so_again(self):
+        for refusal in (lambda _: Refused('unrecognized-service'), lambda _: NoAnswer,
+                        lambda _: Refused('service-request-denied'),
+                        lambda group: Refused('segmentation-not-supported') if len(group) > 6 else None,
+                        lambda group: Refused('unknown-object') if any(one.object.instance == 99 for one in group) else None):
+            controller = Controller(refusal)
+            poller = self.poller(controller, [*range(30), 99])
+            self.assertEqual(await self.poll(poller), [20] * 30 + ['unknown-object', 'online'])
+            controller.refused = 0
+            self.assertEqual((await self.poll(poller), controller.refused), ([], 0))
+
+    async def test_only_changes_are_sent_until_a_full_reading(self):
+        controller = Controller()
+        poller = self.poller(controller, [1])
+        await self.poll(poller)
+        controller.value = 69.8
+        self.assertEqual([await self.poll(poller, whole) for whole in (False, False, True)], [[21], [], [21, 'online']])
+
+    async def test_a_switch_to_celsius_is_seen_at_once(self):
+        controller = Controller()
+        poller = self.poller(controller, [1])
+        await self.poll(poller)
+        controller.value, controller.unit = 20.5, 62
+        self.assertEqual(await self.poll(poller), [20.5])
+
+    async def test_another_device_at_the_address_is_not_read(self):
+        controller = Controller()
+        controller.id = 2
+        self.assertEqual(await self.poll(self.poller(controller)), ['other-device-at-its-address'])
+
+    async def test_a_full_outbox_drops_the_oldest_and_counts_them(self):
+        box, posted = outbox.Outbox('http://127.0.0.1', '', bytes_max=1100), []
+        for i in range(10):
+            box.add([{'i': i}])
+        box.post = lambda request: (posted.append(json.loads(gzip.decompress(request.body))), (200, '{"stored":1}'))[1]
+        sending = asyncio.create_task(box.send_forever())
+        while box.waiting:
+            await asyncio.sleep(0.01)
+        sending.cancel()
+        self.assertEqual([one.get('i', {'dropped': one.get('count')}) for one in posted], [0, 8, 9, {'dropped': 7}])
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
