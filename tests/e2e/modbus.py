@@ -61,7 +61,7 @@ class Recipe(DeviceCase):
         self.agent.signal(signal.SIGCONT)
         self.wait(lambda: metrics(self.admin).get(REPEATS, 0) > 0, 'the agent has seen a repeat')
         self.agent.kill()
-        self.wait(lambda: 'connection refused' in telegraf.log.read_text(), 'Telegraf misses the agent')
+        harness.wait_until(lambda: 'connection refused' in telegraf.log.read_text(), 'a post fails', 120, [telegraf])
         meters.set(52, 1600)
         self.restart_agent()
         await_power(1600)

@@ -12,7 +12,7 @@ from contextlib import closing, suppress
 from device_site import PATIENCE, DeviceCase, harness
 
 # isort: split
-from procs import find_mosquitto, port_answers, write_text
+from procs import find_mosquitto, get, port_answers, write_text
 
 SECRET = '589472'
 
@@ -28,9 +28,9 @@ def multipart(event):
 
 
 class Posts(DeviceCase):
-    def start_input(self, keys='', mapping='hikvision'):
+    def start_input(self, keys='', mapping='hikvision', settings=''):
         write_text(self.folder / 'token', 'open')
-        self.start_site(f'[[input]]\nkind = "http"\nmapping = "{mapping}"\nlisten = "127.0.0.1:{self.input}"\n'
+        self.start_site(f'{settings}\n[[input]]\nkind = "http"\nmapping = "{mapping}"\nlisten = "127.0.0.1:{self.input}"\n'
                         f'token_file = "token"\nbody_bytes_max = "1MiB"\n{keys}', ['doors'])
 
     def send(self, body, headers=None, token='open', path='/hikvision/lobby'):
@@ -67,6 +67,13 @@ class Posts(DeviceCase):
         self.assertEqual(self.send(multipart(entry(1, name).encode('gbk')), path='/east/doors/lobby'), 200)
         events = self.await_events('doors', bool, 'the entry arrives')
         self.assertEqual([(key, value['person_name']) for key, value, _ in events], [('lobby/1/access', name)])
+
+    def test_heartbeats_do_not_defeat_a_metered_link(self):
+        self.start_input(settings='link = "metered"')
+        for second in range(5):
+            self.assertEqual(self.send(json.dumps({'dateTime': f'2024-01-01T10:00:0{second}Z', 'eventType': 'heartBeat'})), 200)
+        self.wait(lambda: 'edgelog_agent_input_ignored_total{input="http"} 4' in get(f'{self.admin}/metrics')[1],
+                  'all but the first are left out')
 
     def test_json_hides_secrets_if_it_is_asked_to(self):
         self.start_input('hide_secrets = true', 'json')

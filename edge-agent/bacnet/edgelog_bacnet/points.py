@@ -6,6 +6,7 @@ import io
 import ipaddress
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -58,12 +59,12 @@ class BadFile(Exception):
 
 def parse_address(text: str) -> str:
     """Returns the address in full: IP:PORT, or NETWORK:STATION@IP:PORT behind a router. Raises ValueError."""
-    found = re.fullmatch(r'(\d{1,5}:(?:\d{1,3}|0x(?:[0-9a-fA-F]{2})+)@)?([\d.]+)(?::(\d{1,5}))?', text)
-    try:
-        if found and 0 < int(found[3] or BACNET_PORT) < 65536:
-            return f'{found[1] or ""}{ipaddress.IPv4Address(found[2])}:{found[3] or BACNET_PORT}'
-    except ValueError:
-        pass
+    found = re.fullmatch(r'((\d{1,5}):(?:(\d{1,3})|0x(?:[0-9a-f]{2})+)@)?([\d.]+)(?::(\d{1,5}))?', text.lower())
+    if found:
+        behind_router, network, station, ip, port = found.groups()
+        with suppress(ValueError):
+            if 0 < int(network or 1) < 65535 and int(station or 0) < 256 and 0 < int(port or BACNET_PORT) < 65536:
+                return f'{behind_router or ""}{ipaddress.IPv4Address(ip)}:{int(port or BACNET_PORT)}'
     raise ValueError(f'expected an address such as 192.168.1.20:47808, or 2001:5@192.168.1.20 behind a router; got "{text}"')
 
 
