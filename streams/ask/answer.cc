@@ -76,7 +76,11 @@ std::vector<std::string> Answer::columns() const {
 Result<std::uint64_t> Answer::print() {
   Evaluator evaluator(query_, *select_);
   Printer printer(question_.format, columns(), query_.zone);
-  TRY(query_.windows ? run_windows(evaluator, printer) : run_records(evaluator, printer));
+  const bool is_plain = query_.windows && question_.window.empty() && !period_.has_results();
+  Status status = is_plain ? run_period(evaluator, printer) : Ok{};
+  if (!is_plain || (!status && status.error().code == Code::invalid))
+    status = query_.windows ? run_windows(evaluator, printer) : run_records(evaluator, printer);
+  TRY(status);
   TRY(printer.finish());
   return printer.rows();
 }
@@ -100,6 +104,21 @@ Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
     return deliver(evaluator.outbox(), printer);
   }));
   TRY(evaluator.run_batch());
+  return deliver(evaluator.outbox(), printer);
+}
+
+// The usual question needs no store of windows, which only serves to apply corrections and to search for bad records.
+Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
+  Skipped undecoded;
+  TRY(period_.replay([&](const Event& event) -> Status {
+    const auto stored = evaluator.decode(event, event.source);
+    if (stored) return select_->rows(event.source).add(stored->row);
+    undecoded.add(stored.error().what);
+    return Ok{};
+  }));
+  for (std::size_t source = 0; source < query_.sources.size(); ++source) select_->rows(source).sort();
+  TRY(select_->run(period_.range().from, evaluator.outbox().results));
+  skipped_ = undecoded;
   return deliver(evaluator.outbox(), printer);
 }
 

@@ -25,6 +25,8 @@ class Answer {
   Status open(const std::string& window, bool spans_period);
   std::vector<std::string> columns() const;
   Status run_records(Evaluator& evaluator, Printer& printer);
+  // Code::invalid: the SELECT has failed on some record, and nothing is printed.
+  Status run_period(Evaluator& evaluator, Printer& printer);
   Status run_windows(Evaluator& evaluator, Printer& printer);
   Status deliver(Outbox& outbox, Printer& printer);
 

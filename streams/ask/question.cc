@@ -105,6 +105,7 @@ Result<Query> query_of(const Question& question, const std::vector<TopicFields>&
   auto query = read_query(*document, path_of(question));
   if (!query) return Error{Code::invalid, query.error().what};
   query->timeout = seconds(86'400);  // Whoever asks can press Ctrl-C.
+  query->resident_share = 8;
   return query;
 }
 

@@ -87,10 +87,11 @@ struct Query {
 
   Duration timeout{};
   std::size_t memory = 0, scratch = 0;  // bytes
+  std::size_t resident_share = 128;     // of `memory`; the service runs many queries, so each takes little
 
   std::vector<std::string> topics() const;  // of the sources, each once
   // How much of one set of rows stays in memory; the rest goes to scratch files.
-  std::size_t resident_bytes_max() const { return memory / 128; }
+  std::size_t resident_bytes_max() const { return memory / resident_share; }
   // "FILE:LINE: sql: what", for the byte `at` of the SELECT.
   Error sql_error(Code code, std::string_view what, std::size_t at = 0) const;
   Error out_of_memory(std::string_view who, std::string_view remedy) const;

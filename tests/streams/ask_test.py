@@ -70,6 +70,8 @@ class Ask(live.TestCase):
         self.assertEqual(self.rows(sql), [(0.5, 2**60 + 2999, last['Rare field'], 3, 1)])
         self.assertRegex(self.stderr, 'leaves out 2 of 3003 events.*offset 3001 of odd-ones-0')
         self.assertNotIn('\x1b', self.ask(sql))
+        self.assertEqual(self.rows('SELECT count(*), max(date("rare field")) FROM "odd-ones"'), [(3000, None)])
+        self.assertIn('leaves out 3 of 3003 events', self.stderr)
         self.assertEqual(list(csv.reader(io.StringIO(self.ask(sql, '--csv'))))[1][2], "'=1+1\\x1b[2J")
         self.assertEqual(len(self.rows('SELECT card, v FROM "odd-ones"', '--memory', '1MiB')), 3001)
         self.ask('SELECT a.v, b.card FROM "odd-ones" a, "odd-ones" b', '--memory', '1MiB', code=1)
