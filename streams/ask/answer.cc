@@ -38,6 +38,7 @@ Status Answer::open(const std::string& window, bool spans_period) {
   auto select = open_select(query_, directory_, stop_);
   if (select) {
     select_ = std::move(*select);
+    select_->non_numbers().keep_quiet();
     return Ok{};
   }
   Error error = select.error();
@@ -95,14 +96,15 @@ Status Answer::deliver(Outbox& outbox, Printer& printer) {
 
 Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
   evaluator.use_batches();
-  TRY(period_.replay([&](const Event& event) -> Status {
+  const auto take = [&](const Event& event) -> Status {
     const auto stored = evaluator.decode(event, event.source);
     if (stored)
       TRY(evaluator.run_record(event, stored->row));
     else
       skipped_.add(stored.error().what);
     return deliver(evaluator.outbox(), printer);
-  }));
+  };
+  TRY(period_.replay(take));
   TRY(evaluator.run_batch());
   return deliver(evaluator.outbox(), printer);
 }
@@ -110,12 +112,13 @@ Status Answer::run_records(Evaluator& evaluator, Printer& printer) {
 // The usual question needs no store of windows, which only serves to apply corrections and to search for bad records.
 Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
   Skipped undecoded;
-  TRY(period_.replay([&](const Event& event) -> Status {
+  const auto take = [&](const Event& event) -> Status {
     const auto stored = evaluator.decode(event, event.source);
     if (stored) return select_->rows(event.source).add(stored->row);
     undecoded.add(stored.error().what);
     return Ok{};
-  }));
+  };
+  TRY(period_.replay(take));
   for (std::size_t source = 0; source < query_.sources.size(); ++source) select_->rows(source).sort();
   TRY(select_->run(period_.range().from, evaluator.outbox().results));
   skipped_ = undecoded;
@@ -125,14 +128,15 @@ Status Answer::run_period(Evaluator& evaluator, Printer& printer) {
 Status Answer::run_windows(Evaluator& evaluator, Printer& printer) {
   const Windows& windows = query_.windows;
   WindowStore store(query_, directory_);
-  TRY(period_.replay([&](const Event& event) -> Status {
+  const auto take = [&](const Event& event) -> Status {
     const auto stored = evaluator.decode(event, event.source);
     if (stored)
       TRY(store.add(windows.pane_of(event.time), *stored, true));
     else
       skipped_.add(stored.error().what);
     return store.relieve();
-  }));
+  };
+  TRY(period_.replay(take));
   // count(*) of an empty period is 0.
   if (question_.window.empty()) {
     store.run_empty_from(period_.range().from);

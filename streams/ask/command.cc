@@ -102,6 +102,7 @@ Status report(const Question& question, const Query& outline, const Period& peri
                                     period.shortened_topic()));
   if (!question.window.empty() && question.from && outline.windows.pane_of(*question.from) != *question.from)
     tell_user(question, "the first window has only the events since --from");
+  if (answer.has_met_non_numbers()) tell_user(question, "some values are texts and no numbers, and count as NULL");
   if (skipped == 0) return Ok{};
   const std::uint64_t all = period.records() + period.skipped().count;
   const std::string& reason = period.skipped().count > 0 ? period.skipped().reason : answer.skipped().reason;

@@ -1,5 +1,6 @@
 #pragma once
 // Conversions between texts and numbers, and the SQL functions through which a rewritten SELECT uses them.
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -28,6 +29,9 @@ class NonNumbers {
  public:
   explicit NonNumbers(const Query& query) : query_(query) {}
   void note();
+  // From now on it only counts, for a caller that reports count() in its own words.
+  void keep_quiet() { next_warning_ = SIZE_MAX; }
+  std::size_t count() const { return count_; }
 
  private:
   const Query& query_;

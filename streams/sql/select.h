@@ -43,6 +43,7 @@ class Select {
   Status refresh_tables();
   Table& table(std::size_t index) { return tables_[index]; }
   bool uses_previous() const { return compiled_.uses_previous; }
+  NonNumbers& non_numbers() { return non_numbers_; }
   Previous& previous() { return previous_; }
 
  private:

@@ -68,7 +68,7 @@ class Ask(live.TestCase):
         self.stage.flush()
         sql = 'SELECT avg(v), max(card), max("rare field"), max(at ->> \'floor\'), sum("on") FROM "odd-ones"'
         self.assertEqual(self.rows(sql), [(0.5, 2**60 + 2999, last['Rare field'], 3, 1)])
-        self.assertRegex(self.stderr, 'leaves out 2 of 3003 events.*offset 3001 of odd-ones-0')
+        self.assertRegex(self.stderr, '(?s)count as NULL.*leaves out 2 of 3003 events.*offset 3001 of odd-ones-0')
         self.assertNotIn('\x1b', self.ask(sql))
         self.assertEqual(self.rows('SELECT count(*), max(date("rare field")) FROM "odd-ones"'), [(3000, None)])
         self.assertIn('leaves out 3 of 3003 events', self.stderr)
