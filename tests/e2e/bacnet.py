@@ -240,7 +240,7 @@ class Bacnet(DeviceCase):
         peak_kb = int(Path(f'/proc/{self.poller.pid}/status').read_text().split('VmHWM:')[1].split()[0])
         print(f'{len(rows)} points in {peak_kb * 1024 / 1e6:.0f} MB; {self.relay.answers // 5} answers of the agent were lost')
         self.assertLess(peak_kb, MEMORY_KB_MAX)
-        self.assertEqual(self.poller.stop(60), 0, self.poller.tail())
+        self.assertEqual(self.poller.stop(60), 0, self.poller.log.read_text())
         self.assertNotIn('Traceback', self.poller.log.read_text())
         self.assertEqual(set(self.wiretap.services), {WHO_IS, READ_PROPERTY, READ_PROPERTY_MULTIPLE})
 

@@ -138,7 +138,7 @@ TEST(Terminals, AMeteredLinkCarriesOneHeartbeatAnHourAndEveryChange) {
       std::make_unique<Intake>(metered, terminal.intake->mapping(), *terminal.driver,
                                [&](Bytes text, JsonObject& out) { return terminal.parser.parse(text, out); });
   EXPECT_THAT((std::vector{say("inactive"), say("inactive"), say("active"), say("inactive"), say("inactive")}),
-              ElementsAre(1, 0, 1, 1, 0));
+              ElementsAre(1u, 0u, 1u, 1u, 0u));
   terminal.advance(seconds(3600));
   EXPECT_EQ(say("inactive"), 1u);
 }
