@@ -57,10 +57,29 @@ std::optional<Question> question_in(const Properties& properties) {
   return question;
 }
 
+void add_link(Properties& properties, const LinkFigures& link) {
+  properties.emplace_back("link",
+                          std::to_string(link.bytes_per_second) + ',' + std::to_string(to_millis(link.round_trip)));
+}
+
+std::optional<LinkFigures> link_in(const Properties& properties) {
+  const std::string_view text = property(properties, "link");
+  const std::size_t comma = text.find(',');
+  if (comma == std::string_view::npos) return std::nullopt;
+  const auto rate = whole_number(text.substr(0, comma)), round_trip_ms = whole_number(text.substr(comma + 1));
+  if (!rate || !round_trip_ms || *rate < 0 || *round_trip_ms < 0) return std::nullopt;
+  return LinkFigures{*rate, milliseconds(*round_trip_ms)};
+}
+
+// The count of assemblies takes one byte, because every idle site pays for it.
 Buffer encode(const SiteList& list) {
   Buffer out;
   wire::Encoder encoder(out, 0, false);
   SiteList::describe(encoder, list);
+  if (!list.assembled) return out;
+  const std::size_t count = std::min<std::size_t>(list.assembled->size(), UINT8_MAX);
+  encoder.field(static_cast<std::int8_t>(count));
+  for (std::size_t i = 0; i < count; ++i) encoder.field((*list.assembled)[i]);
   return out;
 }
 
@@ -68,6 +87,12 @@ bool decode(Bytes in, SiteList& list) {
   if (in.empty() || static_cast<std::int8_t>(in[0]) != site_list_format) return false;
   wire::Decoder decoder(in, 0, false);
   SiteList::describe(decoder, list);
+  list.assembled.reset();
+  if (decoder.ok() && decoder.left() > 0) {
+    std::int8_t count = 0;
+    decoder.field(count);
+    for (Assembled& one : list.assembled.emplace(static_cast<std::uint8_t>(count))) decoder.field(one);
+  }
   std::int64_t partitions = 0;
   for (const SiteTopic& topic : list.topics) {
     if (topic.partition_count < 0 || topic.partition.value() < 0) return false;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/uplink/messages.h"
+#include "common/uplink/pieces.h"
 
 namespace edgelog::uplink {
 
@@ -33,6 +34,16 @@ std::optional<Question> question_in(const Properties&);
 // The pulse alone goes with the state "online" too.
 Properties properties_of(Duration pulse);
 std::optional<Duration> pulse_in(const Properties&);
+
+// What an agent has measured of its link. A heartbeat carries it when it is news, and 0 means that a figure is not
+// known.
+struct LinkFigures {
+  std::int64_t bytes_per_second = 0;
+  Duration round_trip{0};
+  bool operator==(const LinkFigures&) const = default;
+};
+void add_link(Properties&, const LinkFigures&);
+std::optional<LinkFigures> link_in(const Properties&);
 
 // A topic with the one partition that the site writes.
 struct SiteTopic {
@@ -61,6 +72,8 @@ struct SiteList {
   std::int64_t producer_memory_ms = 0;
   std::int32_t spread_ms = 0;     // see spread.h
   std::vector<SiteTopic> topics;  // those of the heartbeat that agents may write
+  // The site's batches that have come in pieces, at most 255. Nothing: the gateway takes no pieces, as up to 0.4.
+  std::optional<std::vector<Assembled>> assembled = {};
   template <class V>
   static void describe(V& v, auto& m) {
     v.field(m.format);

@@ -41,10 +41,21 @@ void list_core_metrics(const Bridge& bridge, MetricList& list) {
   list.add("edgelog_gateway_looks_waiting", "Agents that wait for such an answer.", looks.waiting);
 }
 
+void list_assembly_metrics(const AssemblyMetrics& assemblies, MetricList& list) {
+  list.add("edgelog_gateway_pieces_total", "Pieces of batches from sites on thin links.", assemblies.pieces);
+  list.add("edgelog_gateway_assembled_batches_total", "Batches put together from pieces.", assemblies.batches);
+  const char* const again = "Pieces that were not used; their sites send them again.";
+  list.add("edgelog_gateway_pieces_refused_total", again, assemblies.holes, {{"reason", "hole"}});
+  list.add("edgelog_gateway_pieces_refused_total", again, assemblies.damaged, {{"reason", "crc"}});
+  list.add("edgelog_gateway_pieces_refused_total", again, assemblies.no_room, {{"reason", "no_room"}});
+  list.add("edgelog_gateway_assembly_bytes", "Memory reserved for batches that come in pieces.", assemblies.bytes);
+}
+
 }  // namespace
 
 void list_metrics(const Bridge& bridge, const client::Client& client, MetricList& list) {
   list_core_metrics(bridge, list);
+  list_assembly_metrics(bridge.assembly_metrics(), list);
   const BridgeMetrics& own = bridge.metrics();
   list.add("edgelog_gateway_messages_total", "MQTT messages.", own.messages);
   list.add("edgelog_gateway_bad_messages_total", "Messages that could not be decoded.", own.bad_topics,

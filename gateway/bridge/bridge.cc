@@ -47,6 +47,7 @@ Bridge::Bridge(BridgeConfig config, Ports ports, Events events, std::uint64_t se
       events_(std::move(events)),
       generation_(config.generation),
       core_(config.core, seed),
+      assemblies_({.batch_bytes_max = config.core.batch_bytes_max}),
       topics_(config.topics, ports_.client, ports_.timer, topic_events()),
       sites_([this](const std::string& topic) { return topics_.is_configured(topic); }),
       outbox_(ports_.uplink),
@@ -133,6 +134,7 @@ void Bridge::on_alarm() {
   attend();
   membership_.tick();
   fleet_.tick(ports_.wall());
+  assemblies_.expire(ports_.timer.now());
   judge_log();
   judge_delivery();
   publish_token();
@@ -325,8 +327,9 @@ void Bridge::message(UplinkMessage message) {
   if (fleet_came(message)) return schedule();
   const auto address = uplink::parse_up_topic(message.topic);
   if (!address) return metrics_.bad_topics.add();
-  if (address->look) return look_came(*address, message);
-  batch_came(*address, message);
+  if (!address->look) return batch_came(*address, parse_partition(message.partition), std::move(message.payload));
+  if (const auto piece = uplink::piece_in(message.payload)) return piece_came(*address, *piece);
+  look_came(*address, message);
 }
 
 bool Bridge::fleet_came(const UplinkMessage& message) {
@@ -364,14 +367,21 @@ void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& messa
   sites_.heartbeat(agent, heartbeat, question);
   if (question) courier_.heartbeat(agent, message.properties);
   fleet_.heartbeat(agent, std::move(heartbeat), ports_.wall(), question ? question->pulse : Duration{0});
+  if (const auto link = uplink::link_in(message.properties)) fleet_.link(agent, *link);
 }
 
-void Bridge::batch_came(const uplink::UpAddress& address, UplinkMessage& message) {
+// A receipt that finds no place is dropped: the next piece, or the agent's timeout, brings another.
+void Bridge::piece_came(const uplink::UpAddress& address, const uplink::Piece& piece) {
+  Assemblies::Outcome outcome = assemblies_.take(ports_.timer.now(), address.agent, address.topic, piece);
+  if (outcome.receipt) ports_.uplink.answer(uplink::ack_topic(address.agent), uplink::encode(*outcome.receipt));
+  if (outcome.batch) batch_came(address, piece.partition, std::move(*outcome.batch));
+}
+
+void Bridge::batch_came(const uplink::UpAddress& address, std::optional<PartitionIndex> partition, Buffer payload) {
   const Ticket ticket{++last_ticket_};
-  BatchArrived arrived{ticket, address.agent, address.topic, parse_partition(message.partition),
-                       read_facts(message.payload, scratch_)};
+  BatchArrived arrived{ticket, address.agent, address.topic, partition, read_facts(payload, scratch_)};
   arrived.in_former_log = former_ && former_->has_producer(arrived.facts.producer_id);
-  payloads_.emplace(ticket, Payload{std::make_shared<const Buffer>(std::move(message.payload)), ports_.timer.now()});
+  payloads_.emplace(ticket, Payload{std::make_shared<const Buffer>(std::move(payload)), ports_.timer.now()});
   feed(arrived);
 }
 
@@ -457,9 +467,10 @@ Duration Bridge::spread() const { return milliseconds(fleet_.metrics().agents.va
 void Bridge::tell_sites() {
   const Instant now = ports_.timer.now();
   if (sites_.send_due() > now) return;
-  const bool sent = sites_.send(now, {ports_.wall(), spread()}, [this](const std::string& agent, Bytes payload) {
-    return ports_.uplink.answer(uplink::ack_topic(agent), payload);
-  });
+  const bool sent =
+      sites_.send(now, {ports_.wall(), spread(), &assemblies_}, [this](const std::string& agent, Bytes payload) {
+        return ports_.uplink.answer(uplink::ack_topic(agent), payload);
+      });
   sites_retry_at_ = sent ? Instant{} : now + no_place_pause;
 }
 

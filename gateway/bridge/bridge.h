@@ -20,6 +20,7 @@
 #include "gateway/bridge/stuck_partitions.h"
 #include "gateway/bridge/topics.h"
 #include "gateway/bridge/uplink.h"
+#include "gateway/core/assemblies.h"
 #include "gateway/core/attendance.h"
 #include "gateway/core/core.h"
 #include "gateway/core/sites.h"
@@ -75,6 +76,7 @@ class Bridge final : public UplinkEvents {
   const LookMetrics& look_metrics() const { return core_.look_metrics(); }
   const OutboxMetrics& outbox_metrics() const { return outbox_.metrics(); }
   const SitesMetrics& sites_metrics() const { return sites_.metrics(); }
+  const AssemblyMetrics& assembly_metrics() const { return assemblies_.metrics(); }
   const FleetMetrics& fleet_metrics() const { return fleet_.metrics(); }
   const Courier& courier() const { return courier_; }
 
@@ -97,7 +99,8 @@ class Bridge final : public UplinkEvents {
   void perform(const Subscribe& effect);
   void perform(const Unsubscribe& effect);
   void perform(const Reconnect& effect);
-  void batch_came(const uplink::UpAddress& address, UplinkMessage& message);
+  void batch_came(const uplink::UpAddress& address, std::optional<PartitionIndex> partition, Buffer payload);
+  void piece_came(const uplink::UpAddress& address, const uplink::Piece& piece);
   void look_came(const uplink::UpAddress& address, const UplinkMessage& message);
   bool fleet_came(const UplinkMessage& message);
   void state_came(const std::string& agent, const UplinkMessage& message);
@@ -125,6 +128,7 @@ class Bridge final : public UplinkEvents {
   Events events_;
   const Generation generation_;
   Core core_;
+  Assemblies assemblies_;
   Topics topics_;
   Sites sites_;
   Outbox outbox_;

@@ -54,6 +54,9 @@ std::string fleet_json(const std::string& agent, const AgentState& state, const 
   if (name.twin) out += R"(,"twin":true)";
   if (state.pulse > Duration{0}) out += fmt::format(R"(,"pulse_ms":{})", to_millis(state.pulse));
   if (state.throttled) out += R"(,"throttled":true)";
+  if (state.link) out += fmt::format(R"(,"link_round_trip_ms":{})", to_millis(state.link->round_trip));
+  if (state.link && state.link->bytes_per_second > 0)
+    out += fmt::format(R"(,"link_bytes_per_s":{})", state.link->bytes_per_second);
   if (const auto& beat = state.heartbeat) {
     out += fmt::format(R"(,"software":{},"agent_time_ms":{},"clock_trusted":{},"disk_free_bytes":{},"streams":[)",
                        json::quoted(beat->software_version), beat->agent_time.value(), beat->clock_trusted != 0,
@@ -120,6 +123,10 @@ void Fleet::named(const std::string& agent, SiteName name, bool at_start) {
   if (std::exchange(names_[agent], name) == name) return;
   const auto found = agents_.find(agent);
   if (found != agents_.end() && (found->second.state.online || at_start)) mark(agent, found->second, true);
+}
+
+void Fleet::link(const std::string& agent, const uplink::LinkFigures& link) {
+  if (const auto found = agents_.find(agent); found != agents_.end()) found->second.state.link = link;
 }
 
 void Fleet::throttled(const std::string& agent, bool throttled) {

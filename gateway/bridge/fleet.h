@@ -19,7 +19,7 @@
 #include "common/base/metrics.h"
 #include "common/client/client.h"
 #include "common/record/builder.h"
-#include "common/uplink/messages.h"
+#include "common/uplink/site_list.h"
 #include "gateway/core/sharding.h"
 
 namespace edgelog::gateway {
@@ -53,6 +53,7 @@ struct AgentState {
   std::optional<uplink::Heartbeat> heartbeat;
   Duration pulse{0};       // the longest time between its heartbeats; 0: it has promised none
   bool throttled = false;  // it sends faster than its rate
+  std::optional<uplink::LinkFigures> link = {};
 };
 // What of a heartbeat is told: streams of a topic's name, and so many.
 void trim(uplink::Heartbeat& heartbeat, std::size_t streams_max);
@@ -68,6 +69,8 @@ class Fleet {
   void state(const std::string& agent, bool online, WallMillis wall, Duration pulse = {});
   // `at_start`: the record of an offline site is written again too. Later on, that site may be at another server.
   void named(const std::string& agent, SiteName name, bool at_start);
+  // Follows the heartbeat that carried the figures. They stand until the agent tells others.
+  void link(const std::string& agent, const uplink::LinkFigures& link);
   void throttled(const std::string& agent, bool throttled);
   void own(const Shards& shards);
   void tick(WallMillis wall);

@@ -168,6 +168,7 @@ bool Sites::send_lists(Instant now, Stamp stamp, const Publish& publish) {
     list.number = number;
     list.gateway_time = stamp.wall;
     list.spread_ms = static_cast<std::int32_t>(to_millis(stamp.spread));
+    if (stamp.assemblies != nullptr) list.assembled = stamp.assemblies->of(agent);
     if (!publish(agent, uplink::encode(list))) return false;
     metrics_.lists.add();
     if (!site.uploading) continue;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/metrics.h"
+#include "gateway/core/assemblies.h"
 #include "gateway/core/broadcast.h"
 #include "gateway/core/log_view.h"
 #include "gateway/core/sharding.h"
@@ -46,6 +47,7 @@ class Sites {
   struct Stamp {
     WallMillis wall;
     Duration spread;
+    const Assemblies* assemblies = nullptr;  // null: lists offer no pieces
   };
   // Publishes the lists and calls that are due. False: one found no room, and is kept.
   bool send(Instant now, Stamp stamp, const Publish& publish);

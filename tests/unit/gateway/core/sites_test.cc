@@ -185,6 +185,7 @@ TEST_F(SitesTest, TheBroadcastHasTheTopicsThatSettingsOrHeartbeatsName) {
 TEST(SiteListTest, MayGrowButNotBeCutOrClaimTooMuch) {
   uplink::SiteList list;
   list.topics.push_back({"doors", 1000, 3, PartitionIndex{1}, {}});
+  list.assembled.emplace().push_back({});
   Buffer bytes = uplink::encode(list);
   uplink::SiteList read;
   EXPECT_FALSE(uplink::decode(Bytes(bytes).first(bytes.size() - 1), read));
