@@ -11,7 +11,11 @@
 namespace edgelog::enrol {
 namespace {
 
-constexpr Duration call_timeout = seconds(20);
+struct CallTimeouts {
+  Duration connect, whole;
+};
+// A site may have 500 B/s and a round trip of 10 s. Servers, which show a token, should pass over a dead peer soon.
+constexpr CallTimeouts site_timeouts{seconds(15), seconds(75)}, server_timeouts{seconds(5), seconds(20)};
 constexpr std::string_view head_end = "\r\n\r\n";
 
 struct Reply {
@@ -47,13 +51,14 @@ bool is_whole_reply(std::string_view answer) {
 }
 
 // Errors as of io::exchange().
-Result<Reply> ask(const Address& server, const Service& service, std::string_view request, const io::Proxy& proxy) {
+Result<Reply> ask(const Address& server, const Service& service, std::string_view request, const io::Proxy& proxy,
+                  CallTimeouts timeouts) {
   bool refused = false;
   const auto tls = std::make_shared<io::TlsContext>([&](X509_STORE_CTX* chain) {
     refused = !is_service_of(service.ca_fingerprint, chain);
     return !refused;
   });
-  const auto answer = io::exchange(server, {request, is_whole_reply, call_timeout, tls, proxy});
+  const auto answer = io::exchange(server, {request, is_whole_reply, timeouts.whole, tls, proxy, timeouts.connect});
   if (!answer && answer.error().code != Code::closed) return answer.error();
   if (!answer)
     return Error{Code::closed, refused ? "not an enrolment service of this installation: its certificate is another's; "
@@ -65,14 +70,15 @@ Result<Reply> ask(const Address& server, const Service& service, std::string_vie
 }
 
 // Until one address gives a final answer. What a server said counts more than that the next one is down.
-Result<Reply> ask_each_address(const Service& service, std::string_view request, const io::Proxy& proxy) {
+Result<Reply> ask_each_address(const Service& service, std::string_view request, const io::Proxy& proxy,
+                               CallTimeouts timeouts) {
   const auto endpoint = config::parse_endpoint(service.address);
   if (!endpoint) return Error{Code::io, "expected " + endpoint.error().what};
-  if (proxy.serves(endpoint->host)) return ask({endpoint->host, endpoint->port}, service, request, proxy);
+  if (proxy.serves(endpoint->host)) return ask({endpoint->host, endpoint->port}, service, request, proxy, timeouts);
   Result<Reply> best = Error{Code::io, "cannot resolve the host name"};
   const auto connected = [](const Result<Reply>& reply) { return reply || reply.error().code == Code::closed; };
   for (const std::string& host : io::addresses_of(endpoint->host)) {
-    Result<Reply> reply = ask({host, endpoint->port}, service, request, {});
+    Result<Reply> reply = ask({host, endpoint->port}, service, request, {}, timeouts);
     if (connected(reply) || !connected(best)) best = std::move(reply);
     if (best && best->status != status_misdirected && best->status < 500) break;
   }
@@ -88,7 +94,7 @@ Result<Form> call(const Service& service, std::string_view path, const Form& req
       "POST {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n{}Content-Type: application/x-www-form-urlencoded\r\n"
       "Content-Length: {}\r\n\r\n{}",
       path, service.address, token.empty() ? "" : "Authorization: Bearer " + token + "\r\n", body.size(), body);
-  auto reply = ask_each_address(service, text, proxy);
+  auto reply = ask_each_address(service, text, proxy, token.empty() ? site_timeouts : server_timeouts);
   if (!reply) return Error{Code::io, fmt::format("{}: {}", service.address, reply.error().what)};
   if (reply->status == 200) return std::move(reply->form);
   const std::string reason = reply->form.text("error");

@@ -19,13 +19,15 @@ std::string dial_problem(const std::string& dial_error) {
   return cause == "timed out" ? no_answer : cause + ": check this machine's network";
 }
 
-void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done done) {
+void ConnectProbe::start(const Address& address, const TlsOptions& tls, Done done, Duration delay) {
   cancel();
+  delay_ = delay;
   done_ = std::move(done);
   wants_tls_ = tls.on;
   reached_ = false;
-  alarm_.wake_at(boottime_now() + probe_timeout);
+  alarm_.wake_at(boottime_now() + probe_timeout + delay);
   dialer_.emplace(loop_, DialOptions{.tls = std::make_shared<TlsContext>(tls, TlsSide::client), .proxy = proxy_});
+  dialer_->set_address_timeout(Duration{DialOptions{}.address_timeout.value() + delay.value()});
   attempt_ = dialer_->dial(address, [this](Result<std::unique_ptr<Stream>> opened) {
     if (!opened) return finish(dial_problem(opened.error().what));
     stream_ = std::move(*opened);
@@ -38,7 +40,7 @@ void ConnectProbe::shake_hands() {
   std::byte byte{};
   if (stream_->read({&byte, 1}).went == Went::would_block) {
     // With TLS 1.3 a server refuses the client's certificate after the handshake.
-    if (has_tls()) alarm_.wake_at(boottime_now() + alert_timeout);
+    if (has_tls()) alarm_.wake_at(boottime_now() + alert_timeout + Duration{delay_.value() / 2});
     return stream_->wait_readable([this, attempt = std::weak_ptr(attempt_)] {
       if (!attempt.expired()) shake_hands();
     });

@@ -21,8 +21,9 @@ class ConnectProbe {
 
   explicit ConnectProbe(Loop& loop, Proxy proxy = {})
       : loop_(loop), proxy_(std::move(proxy)), alarm_(loop, [this] { finish(has_tls() ? "" : no_answer); }) {}
-  // Calls `done` once, later; `why` is empty if nothing is wrong. Cancels a running probe.
-  void start(const Address& address, const TlsOptions& tls, Done done);
+  // Calls `done` once, later; `why` is empty if nothing is wrong. Cancels a running probe. `delay` is added to its
+  // timeouts, for a slow link.
+  void start(const Address& address, const TlsOptions& tls, Done done, Duration delay = {});
   void cancel();
   bool reached() const { return reached_; }  // the last probe got a TCP connection
 
@@ -38,6 +39,7 @@ class ConnectProbe {
   std::shared_ptr<Dialer::Attempt> attempt_;
   std::unique_ptr<Stream> stream_;
   Done done_;
+  Duration delay_{0};
   bool wants_tls_ = false, reached_ = false;
 };
 

@@ -72,7 +72,7 @@ struct Dialer::Attempt : std::enable_shared_from_this<Attempt> {
 
   // The request is far smaller than a new socket's buffer. If the write fails, the read says so.
   void ask_for_tunnel() {
-    start_timer(proxy_timeout);
+    start_timer(std::max(proxy_timeout, dialer.options_.address_timeout));
     error_code ignored;
     socket.non_blocking(true, ignored);
     const std::string request = proxy.tunnel_request(target);
@@ -133,6 +133,10 @@ std::shared_ptr<Dialer::Attempt> Dialer::dial(const Address& name, Done done) {
   auto attempt = std::make_shared<Attempt>(*this, name, std::move(done));
   attempt->resolve();
   return attempt;
+}
+
+bool is_dial_timeout(const std::string& error) {
+  return error.find("connect: timed out") != std::string::npos || error.find(" gives no answer") != std::string::npos;
 }
 
 }  // namespace edgelog::io

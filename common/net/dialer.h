@@ -31,11 +31,15 @@ class Dialer {
   Dialer(Loop& loop, DialOptions options) : loop_(loop), options_(std::move(options)) {}
   // Calls `done` once, in a later turn. Dropping the result cancels the attempt; it must not outlive the dialer.
   [[nodiscard]] std::shared_ptr<Attempt> dial(const Address& name, Done done);
+  void set_address_timeout(Duration timeout) { options_.address_timeout = timeout; }
 
  private:
   Loop& loop_;
-  const DialOptions options_;
+  DialOptions options_;
   std::map<Address, std::size_t> failures_;  // by name: addresses tried since the last success
 };
+
+// Whether an error of the Dialer says that the server or the proxy was silent, which a longer timeout might mend.
+bool is_dial_timeout(const std::string& error);
 
 }  // namespace edgelog::io

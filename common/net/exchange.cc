@@ -23,9 +23,11 @@ Result<std::string> exchange(const Address& server, const Exchange& what) try {
     if (answer.size() >= answer_bytes_max) fail("the answer is larger than 16 MiB");
     return std::size_t{0};
   };
-  ByteLink link(
-      loop, {.opened = [&] { connected = true; }, .received = receive, .closed = fail},
-      {.unused_bytes_max = answer_bytes_max, .tls = what.tls, .address_timeout = seconds(5), .proxy = what.proxy});
+  ByteLink link(loop, {.opened = [&] { connected = true; }, .received = receive, .closed = fail},
+                {.unused_bytes_max = answer_bytes_max,
+                 .tls = what.tls,
+                 .address_timeout = what.connect_timeout,
+                 .proxy = what.proxy});
   Alarm timeout(loop, [&] { fail("timed out"); });
   timeout.wake_at(boottime_now() + what.timeout);
   link.dial(server);

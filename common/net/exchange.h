@@ -20,6 +20,7 @@ struct Exchange {
   Duration timeout;
   std::shared_ptr<TlsContext> tls = {};  // null: plain TCP
   Proxy proxy = {};
+  Duration connect_timeout = seconds(5);  // for each address
 };
 
 // Code::io: there was no connection. Code::closed: there was one, but no complete answer.

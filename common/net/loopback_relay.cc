@@ -169,6 +169,7 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
       const Moved moved = from.stream->read(chunk);
       if (moved.went == Went::would_block) return from.stream->wait_readable(again);
       if (moved.went == Went::ended) return end(from);
+      if (&from == &server) heard_at = boottime_now();
       append(to.unsent, Bytes(chunk).first(moved.bytes));
     }
     loop.post(again);
@@ -185,11 +186,13 @@ struct LoopbackRelay::Pair : std::enable_shared_from_this<Pair> {
   int listener = -1;
   int accepted = -1;  // the doorman's until it is joined
   std::thread doorman;
+  Instant heard_at{};
   bool closed_by_server = false;
 };
 
-void LoopbackRelay::dial(const Address& server, Opened opened) {
+void LoopbackRelay::dial(const Address& server, Opened opened, Duration address_timeout) {
   close();
+  dialer_.set_address_timeout(address_timeout);
   attempt_ = dialer_.dial(server, [this, opened = std::move(opened)](Result<std::unique_ptr<Stream>> stream) {
     if (!stream) return opened(std::move(stream).error());
     pair_ = std::make_shared<Pair>(loop_, std::move(*stream));
@@ -204,6 +207,8 @@ void LoopbackRelay::close() {
 }
 
 bool LoopbackRelay::closed_by_server() const { return pair_ && pair_->closed_by_server; }
+
+Instant LoopbackRelay::heard_at() const { return pair_ ? pair_->heard_at : Instant{}; }
 
 Transfer LoopbackRelay::transfer() const {
   auto* const tcp = pair_ ? dynamic_cast<TcpStream*>(pair_->server.stream.get()) : nullptr;

@@ -30,13 +30,15 @@ class LoopbackRelay {
   LoopbackRelay(Loop& loop, Proxy proxy) : loop_(loop), dialer_(loop, {.proxy = std::move(proxy)}) {}
 
   // Ends the present connection. Calls `opened` once, in a later turn, unless close() comes first.
-  void dial(const Address& server, Opened opened);
+  void dial(const Address& server, Opened opened, Duration address_timeout = DialOptions{}.address_timeout);
   // Passes on what the library has written, as far as that goes at once.
   void close();
 
   // The connection ended by an orderly close from the other side, and not by a reset or by the library.
   bool closed_by_server() const;
   Transfer transfer() const;
+  // When the server last sent bytes on this connection; Instant{} if it has sent none.
+  Instant heard_at() const;
 
  private:
   struct Pair;

@@ -102,7 +102,7 @@ std::string Proxy::tunnel_problem(std::string_view head, const Address& target) 
     return name() + " does not answer as an HTTP proxy: check its port";
   const int status = text::number_in(head, 0);
   if (status >= 200 && status < 300) return {};
-  if (status == 407)
+  if (status == 407 || status == 401)  // tinyproxy answers a wrong login with 401
     return name() + (login.empty() ? " wants a login: write it as http://USER:PASSWORD@HOST:PORT"
                                    : " refuses the login: check user and password; only Basic logins work");
   const std::string to = text::host_and_port(target.host, target.port);

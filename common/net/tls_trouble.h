@@ -8,7 +8,8 @@
 namespace edgelog::io {
 
 inline constexpr std::string_view server_without_tls =
-    "the server does not speak TLS on this port: use its TLS port, or turn TLS off here";
+    "the server does not speak TLS on this port, or a captive portal or firewall answers in its place: "
+    "check the port, and whether this network needs a login";
 inline constexpr std::string_view client_without_tls =
     "it does not speak TLS, which this port requires: turn TLS on in the client";
 

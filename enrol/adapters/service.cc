@@ -20,6 +20,8 @@ namespace edgelog::enrol {
 namespace {
 
 constexpr Duration upkeep_period = seconds(3);
+constexpr Duration slow_link_timeout =
+    seconds(40);  // for a handshake and a request at 500 B/s with a round trip of 10 s
 constexpr std::size_t service_threads = 64, service_connections_max = 4096, request_bytes_max = 16 << 10;
 
 // Created, run and destroyed by the main thread; answer() runs on the HTTP threads.
@@ -69,6 +71,8 @@ class RunningService {
                                                                   .threads = service_threads,
                                                                   .connections_max = service_connections_max,
                                                                   .body_bytes_max = request_bytes_max,
+                                                                  .client_timeout = slow_link_timeout,
+                                                                  .idle_timeout = slow_link_timeout,
                                                                   .certificate_file = home_.path("service.pem"),
                                                                   .key_file = home_.path("service.pem")});
     const auto route = [&](const std::string& path, Handler handler, const http::Login& login) {

@@ -179,8 +179,9 @@ class Messages(unittest.TestCase):
                       "this machine's clock", self.own / 'ca.pem')
 
     def test_a_server_without_tls(self):
-        self.both_say(self.port, f'mqtts://127.0.0.1:{self.port}: the server does not speak TLS on this port: use its TLS '
-                      'port, or turn TLS off here', self.dir / 'ca.pem')
+        self.both_say(self.port, f'mqtts://127.0.0.1:{self.port}: the server does not speak TLS on this port, or a captive '
+                      'portal or firewall answers in its place: check the port, and whether this network needs a login',
+                      self.dir / 'ca.pem')
 
     def test_a_server_that_expects_tls(self):
         self.both_say(self.tls_port, f'mqtt://127.0.0.1:{self.tls_port}: the server expects TLS on this port: set a CA file, '

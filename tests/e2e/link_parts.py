@@ -57,8 +57,8 @@ class Middle:
 class Proxy(Middle):
     """Opens tunnels to the given ports of loopback, whatever host is asked for. `asked` lists HOST:PORT."""
 
-    def __init__(self, case, ports, login=''):
-        self.ports, self.login, self.asked = ports, login, []
+    def __init__(self, case, ports, login='', wrong_login=407):
+        self.ports, self.login, self.wrong_login, self.asked = ports, login, wrong_login, []
         super().__init__(case)
 
     def destination(self, client):
@@ -70,7 +70,7 @@ class Proxy(Middle):
         target = head.split()[1].decode()
         port = int(target.rpartition(':')[2])
         logged_in = not self.login or b'Basic ' + base64.b64encode(self.login.encode()) + b'\r\n' in head
-        status = 407 if not logged_in else 200 if port in self.ports else 403
+        status = self.wrong_login if not logged_in else 200 if port in self.ports else 403
         if status == 200:
             self.asked.append(target)
         client.sendall(b'HTTP/1.1 %d Text\r\nVia: test\r\n\r\n' % status)

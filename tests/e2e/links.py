@@ -64,6 +64,7 @@ class HttpProxy(Enrolled):
         proxy = Proxy(self, [BASE, BASE + 1], 'site:p@ss+word')
         at = f'127.0.0.1:{proxy.port}'
         for url, reason in ((at, 'wants a login'), (f'http://site:wrong@{at}', 'refuses the login'),
+                            (f'http://site:wrong@127.0.0.1:{Proxy(self, [], "site:x", 401).port}', 'refuses the login'),
                             (f'http://127.0.0.1:{harness.free_port()}', 'cannot connect: Connection refused'),
                             (f'http://127.0.0.1:{Proxy(self, []).port}', f'refuses a tunnel to {NAME}:{BASE}'),
                             (f'socks5://{at}', 'only HTTP proxies')):

@@ -26,7 +26,6 @@ namespace edgelog::io {
 namespace {
 
 constexpr Duration connect_timeout = seconds(5);
-constexpr Duration ready_timeout = seconds(10);           // from CONNECT to SUBACK, and for finding out why one fails
 constexpr Duration other_terms_pause = milliseconds(50);  // in which Paho closes the former connection
 constexpr int receive_maximum_default = 65'535;           // MQTT 5, 3.2.2.3.3: when CONNACK does not say
 constexpr std::size_t turn_max = 64;                      // events that are handled before others have the loop
@@ -278,6 +277,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     window = std::max<std::size_t>(1, std::min(options.in_flight_max, limits.receive_maximum));
     no_delay(options.relayed ? relay_port : options.port);
     phase = Phase::subscribing;
+    subscribing_since = boottime_now();
     subscriptions.begin();
     subscribe_to(subscriptions.filters());
   }
@@ -352,17 +352,20 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     if (options.will && will.weaken(event.code)) return connect_on_other_terms();
     if (event.code > 0) return broken(connect_refused(options, event.code));
     if (boottime_now() - attempted_at >= timeout()) return broken(not_connected(options, no_answer));
-    alarm.wake_at(boottime_now() + ready_timeout);
+    const Duration delay{4 * timeouts->round_trip().value()};
+    alarm.wake_at(boottime_now() + timeouts->silence() + delay);
     phase = Phase::probing;
-    probe.start({options.host, options.port}, options.tls, [self = weak_from_this()](const std::string& why) {
+    const auto found = [self = weak_from_this()](const std::string& why) {
       const auto state = self.lock();
       if (state && !state->closed && state->phase == Phase::probing) state->broken(state->retry.failed(why));
-    });
+    };
+    probe.start({options.host, options.port}, options.tls, found, delay);
   }
 
   void ready() {
     phase = Phase::ready;
-    retry.ready(boottime_now());
+    timeouts->succeeded(boottime_now() - subscribing_since);
+    retry.ready(attempted_at);  // on a slow link, the handshake is much of a connection's life
     in_flight = 0;
     first_ticket = next_ticket;
     alarm.wake_at(never);
@@ -397,25 +400,37 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void on_alarm() {
     if (phase == Phase::idle) return attempt();
     if (phase == Phase::ready) return ask_again();
-    const bool skipped_spread = phase != Phase::probing && boottime_now() >= give_up_at;
-    broken(not_connected(options, skipped_spread ? slow_handshake : no_answer));
+    if (phase == Phase::probing) return broken(not_connected(options, no_answer));
+    if (boottime_now() >= give_up_at) return broken(not_connected(options, slow_handshake));
+    if (boottime_now() < handshake_deadline()) return alarm.wake_at(std::min(handshake_deadline(), give_up_at));
+    timeouts->timed_out();
+    broken(not_connected(options, no_answer));
   }
 
-  Duration timeout() const { return options.relayed ? ready_timeout : connect_timeout; }
+  // A handshake on a slow link may take long, as long as the server's bytes keep arriving.
+  Instant handshake_deadline() const {
+    return std::min(std::max(attempted_at, relay.heard_at()) + timeouts->silence(),
+                    attempted_at + HandshakeTimeouts::total);
+  }
+
+  // Paho's own timeout. It cannot see whether bytes arrive, so behind the relay ours comes first.
+  Duration timeout() const { return options.relayed ? HandshakeTimeouts::total : connect_timeout; }
 
   void attempt() {
     ++connection;
     server_said_goodbye = false;
     if (!options.relayed) return connect();
     phase = Phase::dialling;
-    relay.dial({options.host, options.port}, [weak = weak_from_this()](const Result<LoopbackRelay::Door>& door) {
+    const auto opened = [weak = weak_from_this()](const Result<LoopbackRelay::Door>& door) {
       if (const auto state = weak.lock(); state && !state->closed) state->dialled(door);
-    });
+    };
+    relay.dial({options.host, options.port}, opened, timeouts->dial());
   }
 
   void dialled(const Result<LoopbackRelay::Door>& door) {
     if (!door) {
       const std::string& error = door.error().what;
+      if (is_dial_timeout(error)) timeouts->timed_out();
       const bool host_answered = error == "connect: Connection refused";
       return broken(not_connected(options, dial_problem(error)), host_answered ? Culprit::server : Culprit::path);
     }
@@ -430,8 +445,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   void connect() {
     phase = Phase::connecting;
     attempted_at = boottime_now();
-    give_up_at = retry.give_up_at(attempted_at);
-    alarm.wake_at(std::min(attempted_at + ready_timeout, give_up_at));
+    give_up_at = retry.give_up_at(attempted_at + Duration{5 * timeouts->round_trip().value()});
+    alarm.wake_at(std::min(handshake_deadline(), give_up_at));
     connect_options.set_keep_alive_interval(std::chrono::milliseconds(to_millis(keep_alive)));
     if (const auto& last = options.will)
       connect_options.set_will_message(::mqtt::message(last->topic, last->payload.data(), last->payload.size(),
@@ -516,6 +531,8 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   LoopbackRelay relay;
   std::uint16_t relay_port = 0;
   MqttRetry retry;
+  const std::shared_ptr<HandshakeTimeouts> timeouts =
+      options.timeouts ? options.timeouts : std::make_shared<HandshakeTimeouts>();
   mqtt::ServerLimits limits;
   mqtt::WillStrength will;
   Duration keep_alive = options.keep_alive;
@@ -527,7 +544,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
   std::vector<MqttMessage> early;  // between CONNACK and `connected`; the server's own window bounds it
   Phase phase = Phase::idle;
   std::atomic<std::uint64_t> connection = 0;
-  Instant attempted_at{}, give_up_at = never;
+  Instant attempted_at{}, subscribing_since{}, give_up_at = never;
   std::uint64_t next_ticket = 1, first_ticket = 1;
   std::size_t window = 0, in_flight = 0;
   bool closed = false;

@@ -3,10 +3,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "common/base/time.h"
+#include "common/mqtt/io/handshake_timeouts.h"
 #include "common/net/proxy.h"
 #include "common/net/tls_context.h"
 
@@ -38,6 +40,9 @@ struct MqttOptions {
   // Paho's bytes pass through a LoopbackRelay. That is needed for `proxy`, for a `host` other than tls.server_name, and
   // to tell a failure of the path from one of the server.
   bool relayed = false;
+  // For clients that succeed each other on one link, so that each learns from the one before. Null: the client has its
+  // own.
+  std::shared_ptr<HandshakeTimeouts> timeouts = {};
 };
 
 }  // namespace edgelog::io
