@@ -52,6 +52,13 @@ std::uint32_t Window::sendings(std::uint64_t number) const {
   return item == nullptr ? 0 : item->sendings;
 }
 
+void Window::left(std::uint64_t number, Instant now) {
+  Item* const leaving = find(number);
+  if (leaving == nullptr || leaving->answered) return;
+  if (!leaving->repeated) leaving->timed_from = now;
+  leaving->due = now + wait_after(backoff_, leaving->sendings, random_);
+}
+
 bool Window::answered(std::uint64_t number) {
   Item* item = find(number);
   if (item == nullptr || item->answered) return false;

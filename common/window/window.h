@@ -44,6 +44,8 @@ class Window {
   // The lowest number within the limit whose time has come. The owner sends it and says so.
   std::optional<std::uint64_t> due(Instant now) const;
   void sent(std::uint64_t number, Instant now);
+  // The copy that sent() announced has left only now, so the wait for its answer starts again.
+  void left(std::uint64_t number, Instant now);
   std::uint32_t sendings(std::uint64_t number) const;
 
   // True if it was admitted and unanswered. begin() moves past the answered prefix.

@@ -1,7 +1,9 @@
 #include "edge-agent/adapters/agent_config_link.h"
 
 #include <algorithm>
-#include <array>
+#include <string>
+
+#include "edge-agent/core/rank.h"
 
 namespace edgelog::agent {
 namespace {
@@ -10,18 +12,17 @@ constexpr Duration metered_linger = seconds(300), metered_pulse = seconds(3600);
 // Many NATs forget an idle connection after four minutes.
 constexpr Duration normal_keep_alive = seconds(150), metered_keep_alive = seconds(230);
 constexpr std::int64_t link_bytes_per_second = 62'500;
-// The shipped mappings put smoke, leaks and forced doors into the stream that is named after their system.
-constexpr std::array urgent_streams{"doors",   "locks",     "alarms",  "zigbee", "tasmota",   "shelly", "homeassistant",
-                                    "esphome", "sparkplug", "lorawan", "nuki",   "hikvision", "dahua"};
 
 void let_readings_linger(AgentConfig& config) {
   Config& core = config.core;
   if (config.linger == Duration{0}) core.defaults.linger = metered_linger;
   for (const std::string& name : config.streams_without_linger) core.streams.at(name).linger = core.defaults.linger;
-  for (const char* const name : urgent_streams) {
-    const auto [stream, added] = core.streams.try_emplace(name, core.defaults);
+  const auto send_at_once = [&](std::string_view name) {
+    const auto [stream, added] = core.streams.try_emplace(std::string(name), core.defaults);
     if (added || std::ranges::count(config.streams_without_linger, name) > 0) stream->second.linger = Duration{0};
-  }
+  };
+  std::ranges::for_each(safety_streams, send_at_once);
+  std::ranges::for_each(mixed_streams, send_at_once);
 }
 
 }  // namespace

@@ -57,7 +57,8 @@ MqttUplink::MqttUplink(io::Loop& loop, io::MqttOptions options, std::vector<Serv
       turn_(loop, [this] { return_begins(); }),
       hand_over_(loop,
                  [this] {
-                   if (const auto ticket = std::exchange(unreported_, std::nullopt)) driver_->handed_over(*ticket);
+                   if (const auto ticket = std::exchange(unreported_, std::nullopt))
+                     driver_->handed_over(*ticket, false);
                  }),
       link_(loop, as_agent(std::move(options), agent, spread_), ring_for(agent, std::move(servers)),
             {uplink::ack_topic(agent)}, handlers()) {}
@@ -96,11 +97,19 @@ void MqttUplink::session_began() {
   connected_at_ = io::boottime_now();
   return_.connected(connected_at_);
   watch_.connected(connected_at_);
+  update_link();
   silence_ = stall(connected_at_);
   send_test();
   awaits_test_ = test_ticket_ != 0;
   alarm_.wake_at(connected_at_ + server_check_period);
   driver_->connected();
+}
+
+// The handshake gives a round trip before any PUBACK does.
+void MqttUplink::update_link() {
+  uplink::LinkFigures figures = driver_->link().estimate();
+  figures.round_trip = std::max(figures.round_trip, link_.round_trip());
+  watch_.set_link(figures);
 }
 
 void MqttUplink::send_test() {
@@ -127,10 +136,12 @@ void MqttUplink::session_failed(const std::string& reason) {
   driver_->disconnected();
 }
 
-// What was under way may be the reason why the server ended the connection.
+// What was under way may be the reason why the server ended the connection. A flapping link nearly always cuts off a
+// piece, so those are suspect only until one of their size has passed.
 void MqttUplink::note_cut_off() {
   std::size_t largest = 0;
-  for (const auto& [ticket, publish] : std::exchange(untaken_, {})) largest = std::max(largest, publish.bytes);
+  for (const auto& [ticket, publish] : std::exchange(untaken_, {}))
+    if (!publish.is_piece || publish.bytes > largest_piece_taken_) largest = std::max(largest, publish.bytes);
   guess_.cut_off(largest);
   const bool at_the_start = std::exchange(test_ticket_, 0) != 0 && awaits_test_;
   if (at_the_start && ++tests_cut_off_ == tests_cut_off_max)
@@ -141,9 +152,10 @@ void MqttUplink::note_cut_off() {
 void MqttUplink::note_outcome(std::uint64_t ticket, int reason) {
   const auto found = untaken_.extract(ticket);
   if (!found) return;
-  const auto& [subject, bytes] = found.mapped();
+  const auto& [subject, bytes, is_piece] = found.mapped();
   if (reason < mqtt::first_failure_reason) {
     refusals_.erase(subject);
+    if (is_piece) largest_piece_taken_ = std::max(largest_piece_taken_, bytes);
     return guess_.taken(bytes);
   }
   refusals_[subject] = fmt::format("the server refuses messages for {} ({})", subject, mqtt::refusal_text(reason));
@@ -165,7 +177,7 @@ void MqttUplink::published(std::uint64_t ticket, int reason) {
   watch_.taken(io::boottime_now(), ticket);
   const bool refused = reason >= mqtt::first_failure_reason;
   if (ticket == state_ticket_) denied_ = refused;
-  if (ticket != test_ticket_) return driver_->handed_over(ticket);
+  if (ticket != test_ticket_) return driver_->handed_over(ticket, !refused && link_.limits().qos_1);
   test_ticket_ = 0;
   tests_cut_off_ = 0;
   if (!refused || !awaits_test_) return;
@@ -232,7 +244,7 @@ std::string MqttUplink::stall(Instant now) const {
         "the server does not let this agent publish as \"{}\": {}", agent_,
         wrong_certificate_.empty() ? "check uplink.user and the server's access list" : wrong_certificate_);
   if (!refusals_.empty()) return refusals_.begin()->second;
-  if (awaits_test_ && now - connected_at_ >= test_patience)
+  if (awaits_test_ && now >= connected_at_ + test_patience + link_.round_trip())
     return fmt::format(
         "the server takes the subscription to {0}, but delivers nothing: let user \"{1}\" read it in its "
         "access list",
@@ -245,6 +257,7 @@ std::string MqttUplink::stall(Instant now) const {
 void MqttUplink::check_server() {
   const Instant now = io::boottime_now();
   const io::Transfer transfer = link_.transfer();
+  update_link();
   watch_.transferred(now, transfer.delivered, transfer.waiting);
   if (guess_.is_in_force() && now - connected_at_ >= guess_lifetime)
     return redial("trying whether the server takes larger messages by now", io::Culprit::path);
@@ -276,11 +289,15 @@ Result<std::uint64_t> MqttUplink::publish(const std::string& topic, Bytes payloa
   if (partition) properties.emplace_back("p", fmt::format("{}", *partition));
   const auto request = uplink::parse_up_topic(topic);
   if (request && !request->look && watch_.may_skip_puback(payload.size()))
-    if (const auto ticket = publish_unconfirmed(topic, payload, properties)) {
-      watch_.sent_without_puback(io::boottime_now(), *ticket, payload.size(), request->topic);
-      return *ticket;
+    if (const auto unconfirmed = publish_unconfirmed(topic, payload, properties)) {
+      watch_.sent_without_puback(io::boottime_now(), *unconfirmed, payload.size(), request->topic);
+      return *unconfirmed;
     }
-  return publish_confirmed(topic, payload, properties, retain, request ? request->topic : "");
+  const auto piece = request && request->look ? uplink::piece_in(payload) : std::nullopt;
+  const bool needs_answer = request && (!piece || piece->is_last());
+  auto ticket = publish_confirmed(topic, payload, properties, retain, needs_answer ? request->topic : "");
+  if (ticket && piece) untaken_[*ticket] = {request->topic, payload.size(), true};
+  return ticket;
 }
 
 Result<std::uint64_t> MqttUplink::announce(const std::string& topic, Bytes payload,

@@ -38,6 +38,7 @@ class MqttUplink : public Uplink {
   struct Untaken {        // a publish without its PUBACK
     std::string subject;  // the stream of a batch or look, else the MQTT topic
     std::size_t bytes;
+    bool is_piece = false;
   };
 
   io::MqttHandlers handlers();
@@ -51,6 +52,7 @@ class MqttUplink : public Uplink {
   Result<std::uint64_t> publish_confirmed(const std::string& topic, Bytes payload, const io::UserProperties& properties,
                                           bool retain, const std::string& stream);
   void send_test();
+  void update_link();
   void note_outcome(std::uint64_t ticket, int reason);
   void note_cut_off();
   void redial(const std::string& why, io::Culprit culprit);
@@ -71,6 +73,7 @@ class MqttUplink : public Uplink {
   std::map<std::uint64_t, Untaken> untaken_;     // by ticket
   std::map<std::string, std::string> refusals_;  // by subject: why the server refused the latest publish
   PacketGuess guess_;
+  std::size_t largest_piece_taken_ = 0;
   std::int32_t payload_bytes_max_ = Uplink::payload_bytes_max();
   // An access list may let a client subscribe and withhold the messages: one to itself shows it.
   std::uint64_t test_ticket_ = 0;

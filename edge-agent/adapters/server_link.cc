@@ -70,6 +70,8 @@ void ServerLink::connect() {
   if (!client_retries_) options.backoff_min = options.backoff_max = seconds(3600);  // it is replaced long before
   options.skipped_spread = awaits_turn_;
   options.relayed = true;
+  timeouts_->set_servers(ring_.size());
+  options.timeouts = timeouts_;
   if (!options.proxy.serves(server_.name.host))
     options.proxy = {};  // its exceptions name hosts, and not their addresses
   if (address_.empty() && options.proxy.serves(server_.name.host)) LOG(info, "uplink: using {}", options.proxy.name());

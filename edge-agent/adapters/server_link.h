@@ -39,6 +39,8 @@ class ServerLink {
   // Both are of the present connection, and need one.
   const mqtt::ServerLimits& limits() const { return client_->limits(); }
   io::Transfer transfer() const { return client_->transfer(); }
+  // As the last handshake measured it.
+  Duration round_trip() const { return timeouts_->round_trip(); }
   std::size_t servers() const { return ring_.size(); }
   const std::string& address() const { return address_; }  // of the present server, for messages
 
@@ -55,6 +57,7 @@ class ServerLink {
   ServerRing ring_;
   std::vector<std::string> filters_;
   const io::MqttHandlers handlers_;
+  const std::shared_ptr<io::HandshakeTimeouts> timeouts_ = std::make_shared<io::HandshakeTimeouts>();
   Prng chance_;
   io::Resolver resolver_;
   io::Alarm next_, again_;  // for the next server, and for the present one

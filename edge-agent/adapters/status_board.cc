@@ -77,6 +77,10 @@ void StatusBoard::describe() {
         [](Board b) -> std::uint64_t { return b.driver_.disk_full(); });
   gauge("edgelog_agent_uplink_connected", "1 while the uplink is connected.",
         [](Board b) -> std::uint64_t { return b.uplink_.connected(); });
+  gauge("edgelog_agent_link_bytes_per_second", "Measured rate of the uplink; 0 until enough bytes have crossed it.",
+        [](Board b) { return static_cast<std::uint64_t>(b.driver_.link().measured().bytes_per_second); });
+  gauge("edgelog_agent_link_round_trip_milliseconds", "Measured round trip of the uplink.",
+        [](Board b) { return static_cast<std::uint64_t>(to_millis(b.driver_.link().measured().round_trip)); });
   gauge("edgelog_agent_batches_in_flight", "Batches published and not answered.", [](Board b) {
     std::uint64_t batches = 0;
     for (const auto& stream : b.driver_.core().status()) batches += stream.in_flight;
@@ -191,6 +195,7 @@ void StatusBoard::show_orders(const std::string& trouble, const std::string& ign
 
 void StatusBoard::refresh_readiness(const std::vector<StreamStatus>& streams) {
   ready_.report("uplink", uplink_.trouble());
+  ready_.report("link", driver_.link_problem());
   const Moment now = driver_.now();
   const std::string clock = clock_note(now.wall, driver_.core().best_time(now));
   ready_.note("clock", clock.empty() ? std::vector<std::string>{} : std::vector{clock});

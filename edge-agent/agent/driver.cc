@@ -6,15 +6,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/log.h"
-#include "common/record/batch.h"
-#include "common/uplink/names.h"
-#include "edge-agent/agent/fence.h"
 #include "edge-agent/agent/seal.h"
 
 namespace edgelog::agent {
 namespace {
 
-constexpr std::size_t stored_bytes_max = 512 << 10;
 constexpr std::size_t event_fixed_bytes = 16;  // lengths and differences, at most, of what is short
 
 std::size_t bytes_of(const Content& content) {
@@ -116,15 +112,17 @@ void Driver::hurry() {
   settle();
 }
 
-// Performing an effect may step the core again (a publish that is refused): its effects follow, in order.
+// Effects and sending may step the core again. The queue sends last, so that it chooses among all that is ready.
 void Driver::settle() {
   if (std::exchange(settling_, true)) return;
-  while (!effects_.empty() || refused_publishes_ > 0) {
-    for (; refused_publishes_ > 0; --refused_publishes_) core_.step(ports_.clock(), HandedOver{}, effects_);
+  do {
+    for (const auto& ended : {std::exchange(given_up_, {}), queue_.take_finished()})
+      for (const PublishId id : ended) core_.step(ports_.clock(), HandedOver{id}, effects_);
     performing_.clear();
     std::swap(performing_, effects_);
     for (const Effect& effect : performing_) std::visit([this](const auto& one) { perform(one); }, effect);
-  }
+    queue_.send();
+  } while (!effects_.empty() || !given_up_.empty() || queue_.has_finished());
   settling_ = false;
   if (std::exchange(new_stream_, false)) publish_due_heartbeat();
   ports_.wake_at(core_.deadline());
@@ -225,8 +223,11 @@ void Driver::tend() {
   if (ports_.uplink.connected() && pulse_.begins_to_listen(now().now)) {
     LOG(info, "no gateway answers this site's heartbeat; listening for the list that gateways up to 0.3 broadcast");
     ports_.uplink.listen_to_broadcast(true);
+    queue_.listed(0, std::nullopt);
+    adapt_to_link();
     say_online();  // which makes such a gateway send its list at once
   }
+  watch_backlog();
   publish_due_heartbeat();
   resume_inputs();  // there may be room now, without any commit
 }
@@ -268,209 +269,10 @@ void Driver::forget(const Transaction& transaction) {
   }
 }
 
-// The log refuses a batch that overtakes another one of its stream: what is at hand waits for what is still read.
-void Driver::perform(const PublishBatch& effect) {
-  const StreamId stream = effect.batch.stream;
-  const auto found = stored_.find({stream, effect.batch.first});
-  if (found != stored_.end() && !reading_.contains(stream)) {
-    if (found->second.size() <= stored_bytes_max) return publish_stored(effect, found->second);
-    // A large batch is seldom sent twice, and the log has it.
-    const auto large = stored_.extract(found);
-    stored_bytes_ -= large.mapped().size();
-    return publish_stored(effect, large.mapped());
-  }
-  const std::uint64_t number = ++last_reading_;
-  Reading& reading = reading_[stream].emplace_back(Reading{number, effect, std::nullopt});
-  if (found != stored_.end()) {
-    reading.bytes = found->second;
-    return;
-  }
-  ports_.log.read_batch(stream, effect.batch.first, [this, alive = alive_, stream, number](Result<Buffer> bytes) {
-    if (!*alive) return;
-    // Since it connected anew the core counts anew, and publishes what is in flight once more.
-    const auto queue = reading_.find(stream);
-    if (queue == reading_.end() || number < queue->second.front().number) return;
-    for (Reading& one : queue->second)
-      if (one.number == number) one.bytes = std::move(bytes);
-    publish_read(stream);
-    settle();
-  });
-}
-
-void Driver::publish_read(StreamId stream) {
-  auto& queue = reading_.at(stream);
-  while (!queue.empty() && queue.front().bytes) {
-    const Reading next = std::move(queue.front());
-    queue.pop_front();
-    if (*next.bytes)
-      publish_stored(next.effect, **next.bytes);
-    else
-      ++refused_publishes_;  // acknowledged meanwhile
-  }
-  if (queue.empty()) reading_.erase(stream);
-}
-
-// Only what the core meant: by the time the bytes are read, another numbering may stand there.
-void Driver::publish_stored(const PublishBatch& effect, Bytes bytes) {
-  const auto header = record::parse_header(bytes);
-  if (!header || header->producer_id != effect.batch.producer ||
-      header->base_sequence != Sequence{0} + effect.batch.sequence) {
-    ++refused_publishes_;
-    return;
-  }
-  publish(uplink::up_topic(config_.agent, effect.topic), bytes, effect.partition.value());
-}
-
-void Driver::perform(const PublishFence& effect) {
-  publish(uplink::up_topic(config_.agent, effect.topic), fence_batch(effect.id, effect.timestamp),
-          effect.partition.value());
-}
-
-void Driver::perform(const PublishLook& effect) {
-  publish(uplink::look_topic(config_.agent, effect.topic), uplink::encode(effect.request), std::nullopt);
-}
-
-void Driver::publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition) {
-  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
-  auto ticket = ports_.uplink.publish(topic, payload, partition, false);
-  if (ticket) {
-    bytes_published_ += payload.size();
-    pulse_.published(*ticket, payload.size());
-  } else if (ticket.error().code != Code::closed) {
-    ++refused_publishes_;  // its time-out sends it again
-  }
-}
-
 void Driver::perform(const ConfirmDevice& effect) {
   const auto input = inputs_.find(effect.source.input);
   if (input != inputs_.end()) input->second->confirm(effect.source.device, effect.incarnation, effect.through);
 }
 void Driver::perform(const Notice& effect) { LOG(warning, "{}", effect.text); }
-
-void Driver::connected() {
-  reading_.clear();
-  uncounted_.clear();
-  refused_publishes_ = 0;
-  pulse_.connected();
-  repeat_stamp();
-  publish_heartbeat();  // first, so that the gateway need not call for one
-  say_online();
-  core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
-  settle();
-}
-
-void Driver::say_online() {
-  const auto ticket = ports_.uplink.announce(uplink::state_topic(config_.agent), as_bytes("online"),
-                                             uplink::properties_of(config_.pulse), true);
-  if (ticket) uncounted_.insert(*ticket);
-}
-
-void Driver::crowded(Duration spread) { core_.step(ports_.clock(), Crowd{spread}, effects_); }
-
-void Driver::disconnected() {
-  core_.step(ports_.clock(), Disconnected{}, effects_);
-  settle();
-}
-
-void Driver::handed_over(std::uint64_t ticket) {
-  pulse_.taken(now().now, ticket);
-  if (uncounted_.erase(ticket) > 0) return;
-  core_.step(ports_.clock(), HandedOver{}, effects_);
-  settle();
-}
-
-bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retained) {
-  if (retained) return topic == uplink::topics_topic;
-  if (topic == uplink::topics_topic) {
-    uplink::TopicList list;
-    if (!uplink::decode(payload, list)) return false;
-    listed(list);
-  } else if (topic != uplink::ack_topic(config_.agent)) {
-    return false;
-  } else if (uplink::Answers answers; uplink::decode(payload, answers)) {
-    core_.step(ports_.clock(), answers, effects_);
-    settle();
-  } else if (uplink::SiteList own; uplink::decode(payload, own)) {
-    if (question_answered(own)) listed(uplink::as_topic_list(own));
-  } else if (uplink::is_call(payload)) {
-    pulse_.called();
-    stamp_heard_ = false;
-    stamped_question_ = -1;  // the pulse decides when a call is answered
-    publish_due_heartbeat();
-  } else if (const auto document = uplink::document_in(payload); document && document_handler_) {
-    report_requested_ = report_requested_ || document->kind == uplink::Document::report_request;
-    document_handler_(*document);
-  } else {
-    return false;
-  }
-  return true;
-}
-
-bool Driver::question_answered(const uplink::SiteList& list) {
-  const bool listened = pulse_.listens();
-  if (!pulse_.answered(list)) return false;
-  stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
-  if (listened) ports_.uplink.listen_to_broadcast(false);
-  return true;
-}
-
-void Driver::listed(const uplink::TopicList& list) {
-  core_.step(ports_.clock(), list, effects_);
-  settle();
-}
-
-void Driver::repeat_stamp() {
-  stamp_heard_ = false;
-  stamped_question_ = 0;
-}
-
-void Driver::set_stamp(uplink::Stamp stamp) {
-  if (stamp == stamp_) return;
-  stamp_ = std::move(stamp);
-  repeat_stamp();
-  publish_heartbeat();
-}
-
-void Driver::publish_document(uplink::Carried document) {
-  const Buffer payload = uplink::encode(document);
-  if (std::cmp_greater(payload.size(), ports_.uplink.payload_bytes_max())) return;
-  uplink::Properties properties;
-  if (stamp_ && document.kind == uplink::Document::report) uplink::add_stamp(properties, *stamp_);
-  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
-  const auto ticket = ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
-  if (!ticket) return;
-  bytes_published_ += payload.size();
-  uncounted_.insert(*ticket);
-  pulse_.published(*ticket, payload.size());
-}
-
-void Driver::publish_heartbeat() {
-  if (ports_.uplink.connected()) publish_heartbeat(draft_heartbeat(core_, config_, now()));
-}
-
-void Driver::publish_due_heartbeat() {
-  if (!ports_.uplink.connected()) return;
-  HeartbeatDraft draft = draft_heartbeat(core_, config_, now());
-  const bool stamp_untold = stamp_ && !stamp_heard_ && stamped_question_ == 0;
-  if (stamp_untold || pulse_.due(now().now, draft.vitals)) publish_heartbeat(std::move(draft));
-}
-
-void Driver::publish_heartbeat(HeartbeatDraft draft) {
-  const Instant at = now().now;
-  draft.message.software_version = version_;
-  draft.message.disk_free_bytes = ports_.log.usage().disk_free_bytes;
-  uplink::Question question = pulse_.question(at);
-  question.partitions = std::move(draft.partitions);
-  const Buffer payload = uplink::encode(draft.message);
-  uplink::Properties properties = uplink::properties_of(question);
-  const bool stamped = stamp_ && !(stamp_heard_ && report_requested_);
-  if (stamped) uplink::add_stamp(properties, *stamp_);
-  const auto ticket = ports_.uplink.announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
-  if (!ticket) return;  // it stays due
-  if (stamped) stamped_question_ = question.number;
-  bytes_published_ += payload.size();
-  uncounted_.insert(*ticket);
-  pulse_.asked(at, *ticket, draft.vitals);
-}
 
 }  // namespace edgelog::agent

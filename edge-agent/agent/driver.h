@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,7 +13,10 @@
 
 #include "common/uplink/documents.h"
 #include "edge-agent/agent/heartbeat.h"
+#include "edge-agent/agent/link_meter.h"
+#include "edge-agent/agent/link_shortfall.h"
 #include "edge-agent/agent/run.h"
+#include "edge-agent/agent/send_queue.h"
 #include "edge-agent/core/agent.h"
 #include "edge-agent/port/event_log.h"
 #include "edge-agent/port/inlet.h"
@@ -71,7 +73,8 @@ class Driver {
   void disconnected();
   // After connected(): see Crowd in edge-agent/core/inputs.h.
   void crowded(Duration spread);
-  void handed_over(std::uint64_t ticket);
+  // `by_puback`: the MQTT server has just confirmed the publish, so the time that it took measures the link.
+  void handed_over(std::uint64_t ticket, bool by_puback = true);
   // A message on a topic of ours: answers, a call, or a list of topics. False: none of these, or malformed. What the
   // MQTT server had retained is of an unknown time, and is not used.
   bool uplink_message(const std::string& topic, Bytes payload, bool retained);
@@ -93,9 +96,14 @@ class Driver {
   const Agent& core() const { return core_; }
   Moment now() const { return ports_.clock(); }
   bool disk_full() const { return disk_full_ || short_of_space_; }
+  const LinkMeter& link() const { return link_; }
+  // A sentence if the site makes more than its link carries; else empty.
+  const std::string& link_problem() const { return shortfall_.problem(); }
   std::uint64_t bytes_published() const { return bytes_published_; }
 
  private:
+  static constexpr std::size_t stored_bytes_max = 512 << 10;
+
   struct Gathered {  // taken, in no transaction yet
     EventIndex first, next;
     WallMillis base_time, last_time;
@@ -122,8 +130,14 @@ class Driver {
   void committed(CommitDone done);
   Run take_gathered(const InsertEvents& op);
   void publish_read(StreamId stream);
-  void publish_stored(const PublishBatch& effect, Bytes bytes);
-  void publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition);
+  void publish_stored(const PublishBatch& effect, Buffer bytes);
+  SendQueue::Ports queue_ports();
+  std::optional<std::uint64_t> publish(const std::string& topic, Bytes payload,
+                                       std::optional<PartitionIndex> partition);
+  std::optional<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
+                                        bool retain);
+  void adapt_to_link();
+  void watch_backlog();
   void publish_heartbeat(HeartbeatDraft draft);
   void publish_due_heartbeat();
   void say_online();
@@ -140,6 +154,10 @@ class Driver {
   DriverPorts ports_;
   Agent core_;
   Pulse pulse_{config_.pulse};
+  LinkMeter link_;
+  LinkShortfall shortfall_;
+  uplink::LinkFigures link_told_;  // in a heartbeat
+  SendQueue queue_{config_.agent, config_.handed_max, queue_ports()};
   std::optional<uplink::Stamp> stamp_;
   std::int32_t stamped_question_ = 0;  // the last heartbeat that carried the present stamp; 0: one is due
   bool stamp_heard_ = false, report_requested_ = false;
@@ -157,8 +175,7 @@ class Driver {
   std::size_t stored_bytes_ = 0;
   std::map<StreamId, std::deque<Reading>> reading_;  // in the order in which they are published
   std::uint64_t last_reading_ = 0;                   // its number
-  std::set<std::uint64_t> uncounted_;                // tickets of publishes that the core does not know
-  std::size_t refused_publishes_ = 0;                // to be told to the core as handed over
+  std::vector<PublishId> given_up_;                  // to be told to the core as handed over
   bool disk_full_ = false, short_of_space_ = false;
   std::uint64_t bytes_published_ = 0;
   std::uint64_t drops_reported_ = 0;

@@ -16,9 +16,9 @@ class PacketGuess {
   std::size_t begin_session() { return in_force_ = std::exchange(next_, unlimited); }
   bool is_in_force() const { return in_force_ != unlimited; }
 
-  // The server took a payload of this size.
+  // The server took a payload of this size. If it takes nearly the suspect size, the link is the likelier cause.
   void taken(std::size_t bytes) {
-    if (bytes >= suspect_) strikes_ = 0;
+    if (bytes >= suspect_ - suspect_ / 4) strikes_ = 0;
   }
   // The connection ended while the server had not taken a payload of this size, the largest under way.
   void cut_off(std::size_t bytes) {

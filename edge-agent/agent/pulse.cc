@@ -13,6 +13,8 @@ constexpr Duration news_allowance = seconds(90);
 // return to zero.
 constexpr std::size_t busy_bytes = 32 << 10;
 constexpr int busy_follow_ups = 2;
+constexpr std::int64_t bytes_between_heartbeats = 48 << 10;
+constexpr Duration backlog_period_max = seconds(40);
 // A larger publish may need longer on a slow link than the agent waits for a PUBACK.
 constexpr std::size_t announced_bytes_min = (8 << 10) + 1;
 constexpr Duration upload_afterglow = seconds(8);  // the next large batch needs no announcement of its own
@@ -32,6 +34,11 @@ void Pulse::connected() {
   told_uploading_ = false;
 }
 
+void Pulse::set_link(const uplink::LinkFigures& link) {
+  const std::int64_t period_s = link.bytes_per_second > 0 ? bytes_between_heartbeats / link.bytes_per_second : 0;
+  backlog_period_ = std::clamp(seconds(period_s), fast_pulse, backlog_period_max);
+}
+
 bool Pulse::has_news(Instant now, const Vitals& vitals) const {
   const bool caught_up = told_.backlog && !vitals.backlog && follow_ups_ == 0;
   return called_ || caught_up || vitals.shape != told_.shape || uploading(now) != told_uploading_;
@@ -39,9 +46,10 @@ bool Pulse::has_news(Instant now, const Vitals& vitals) const {
 
 bool Pulse::due(Instant now, const Vitals& vitals) const {
   if (asked_at_ == never) return was_connected_;
-  const bool hurries =
-      last_answered_ != last_asked_ || listens_ || vitals.unsettled || bytes_ >= busy_bytes || follow_ups_ > 0;
-  if (now - asked_at_ >= (hurries ? std::min(fast_pulse, period_) : period_)) return true;
+  Duration period = period_;
+  if (vitals.unsettled || bytes_ >= busy_bytes || follow_ups_ > 0) period = std::min(period, backlog_period_);
+  if ((last_answered_ != last_asked_ && question_ticket_ == 0) || listens_) period = std::min(period, fast_pulse);
+  if (now - asked_at_ >= period) return true;
   return has_news(now, vitals) && news_free_at_ - now <= news_allowance;
 }
 
@@ -73,7 +81,9 @@ void Pulse::published(std::uint64_t ticket, std::size_t bytes) {
 
 void Pulse::taken(Instant now, std::uint64_t ticket) {
   if (large_tickets_.erase(ticket) > 0) uploading_until_ = now + upload_afterglow;
-  if (ticket == question_ticket_ && last_answered_ != last_asked_) unanswered_since_ = std::min(unanswered_since_, now);
+  if (ticket != question_ticket_) return;
+  question_ticket_ = 0;
+  if (last_answered_ != last_asked_) unanswered_since_ = std::min(unanswered_since_, now);
 }
 
 bool Pulse::answered(const uplink::SiteList& list) {

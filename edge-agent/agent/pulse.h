@@ -22,6 +22,8 @@ class Pulse {
   explicit Pulse(Duration period) : period_(period) {}
 
   void connected();
+  // Heartbeats that only follow a backlog become rarer on a thin link, where they would take much of it.
+  void set_link(const uplink::LinkFigures& link);
   // The gateway asks for a heartbeat.
   void called() { called_ = true; }
   bool due(Instant now, const Vitals& vitals) const;
@@ -47,12 +49,13 @@ class Pulse {
   bool has_news(Instant now, const Vitals& vitals) const;
 
   const Duration period_;
+  Duration backlog_period_ = seconds(10);
   Duration spread_{0};  // as the gateway told it last
   std::int32_t last_asked_ = 0, last_answered_ = 0;
-  std::uint64_t question_ticket_ = 0;
-  Instant asked_at_ = never;          // on this connection
-  Instant unanswered_since_ = never;  // the server took a question then, and no list has come since
-  Instant news_free_at_{};            // when the allowance for news is whole again
+  std::uint64_t question_ticket_ = 0;  // 0: the server has taken the last heartbeat
+  Instant asked_at_ = never;           // on this connection
+  Instant unanswered_since_ = never;   // the server took a question then, and no list has come since
+  Instant news_free_at_{};             // when the allowance for news is whole again
   bool was_connected_ = false, called_ = false, listens_ = false;
   Vitals told_;
   bool told_uploading_ = false;

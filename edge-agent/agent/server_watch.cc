@@ -24,6 +24,10 @@ constexpr Duration redial_timeout = seconds(10);
 // More waiting bytes than this are an upload. Fewer are on their way at any time, also to a frozen server's kernel.
 constexpr std::uint64_t upload_bytes_min = 4 << 10;
 constexpr std::size_t timeout_doublings_max = 4;
+// Beyond this, the probe would follow most batches, and their resend timer would start too early.
+constexpr Duration unconfirmed_round_trip_max = seconds(1);
+// Transfers that take longer show their progress through TCP.
+constexpr std::int64_t allowed_transfer_ms_max = 30'000;
 
 }  // namespace
 
@@ -54,7 +58,7 @@ void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, con
 
 bool ServerWatch::may_skip_puback(std::size_t bytes) const {
   return bytes <= uplink::unconfirmed_bytes_max && was_answered_ && requests_.empty() && unanswered_ == 0 &&
-         !unconfirmed_;
+         !unconfirmed_ && link_.round_trip < unconfirmed_round_trip_max;
 }
 
 void ServerWatch::sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
@@ -125,17 +129,25 @@ void ServerWatch::resolve() {
   moves_ = 0;
 }
 
+// Two round trips leave time for TCP to repeat a lost packet.
+Duration ServerWatch::allowance(std::size_t bytes) const {
+  const std::int64_t rate = link_.bytes_per_second;
+  const std::int64_t transfer_ms = rate > 0 ? static_cast<std::int64_t>(bytes) * 1000 / rate : 0;
+  return milliseconds(2 * to_millis(link_.round_trip) + std::min(transfer_ms, allowed_transfer_ms_max));
+}
+
 std::optional<ServerWatch::Stall> ServerWatch::stall(Instant now, std::int64_t timeout_factor, bool only_server) const {
-  const auto late = [&](Instant since, Duration limit) {
-    return now >= std::max(since, deaf_until_) + Duration{limit.value() * timeout_factor};
+  const auto late = [&](Instant since, Duration limit, std::size_t bytes = 0) {
+    return now >= std::max(since, deaf_until_) + Duration{limit.value() * timeout_factor} + allowance(bytes);
   };
   if (!publishes_.empty()) {
     const Publish& oldest = publishes_.begin()->second;
     const Duration small = only_server ? redial_timeout : puback_timeout;
-    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? small : one_list_timeout))
+    if (late(std::max(oldest.at, heard_at_), oldest.bytes <= small_publish_bytes ? small : one_list_timeout,
+             oldest.bytes))
       return Stall{"the server does not respond: check that it runs, and the link to it", oldest.topic, true};
   }
-  if (stuck_since_ != never && now >= stuck_since_ + Duration{redial_timeout.value() * timeout_factor})
+  if (stuck_since_ != never && now >= stuck_since_ + Duration{redial_timeout.value() * timeout_factor} + allowance(0))
     return Stall{"nothing gets through to the server: the link is down, or a router has dropped the connection", "",
                  true};
   for (const auto& [topic, request] : requests_) {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/base/time.h"
+#include "common/uplink/site_list.h"
 
 namespace edgelog::agent {
 
@@ -22,7 +23,8 @@ class ServerWatch {
   void connected(Instant now);
   // `topic`: the stream for which a gateway must answer this publish; empty: none must.
   void sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic);
-  // Whether a batch may go without a PUBACK: it is small, and all earlier requests on this connection were answered.
+  // Whether a batch may go without a PUBACK: it is small, the round trip is short, and all earlier requests on this
+  // connection were answered.
   bool may_skip_puback(std::size_t bytes) const;
   // Such a batch counts as taken once it is answered, or a later publish is taken.
   void sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic);
@@ -38,6 +40,9 @@ class ServerWatch {
   void forgive(Instant now);
   // How many of this connection's bytes TCP has delivered, and how many wait for that. About twice a second.
   void transferred(Instant now, std::uint64_t delivered, std::uint64_t waiting);
+
+  // All timeouts grow by what a link with these figures needs. They outlast the connection.
+  void set_link(const uplink::LinkFigures& link) { link_ = link; }
 
   std::optional<Stall> stall(Instant now) const { return stall(now, 1, false); }
   // Whether to try the next of so many servers. The patience doubles with each round in which none of them helped.
@@ -58,6 +63,7 @@ class ServerWatch {
     std::string error;
   };
   std::optional<Stall> stall(Instant now, std::int64_t timeout_factor, bool only_server) const;
+  Duration allowance(std::size_t bytes) const;
   void resolve();
   void take_unconfirmed();
 
@@ -66,6 +72,7 @@ class ServerWatch {
   std::optional<std::uint64_t> unconfirmed_;    // the one among publishes_ that gets no PUBACK
   std::size_t unanswered_ = 0;                  // requests of all topics; too high after a resend, until the next list
   bool was_answered_ = false;                   // on this connection
+  uplink::LinkFigures link_;
   Instant connected_at_{}, heard_at_{};
   Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier
   std::uint64_t delivered_ = 0, deaf_until_delivered_ = 0;  // bytes

@@ -4,11 +4,11 @@
 
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/flow.h"
-#include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/state.h"
 #include "edge-agent/core/taking.h"
+#include "edge-agent/core/transport.h"
 
 namespace edgelog::agent {
 
@@ -75,8 +75,7 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
   state.payload_bytes_max = in.payload_bytes_max;
   state.connected = true;
   state.listed = false;
-  state.handed = 0;
-  state.large_transfer = {};
+  forget_publishes(state);
   for (auto& [id, stream] : state.streams) {
     stream->known = false;  // rule 4
     stream->window.resend_all();
@@ -88,7 +87,7 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
 void Agent::step(Moment moment, const Disconnected&, Effects& out) {
   State& state = parts_->state;
   state.connected = state.listed = false;
-  state.handed = 0;
+  forget_publishes(state);
   parts_->go_on(moment, out);
 }
 
@@ -96,10 +95,9 @@ void Agent::step(Moment, const Crowd& in, Effects&) {
   for (auto& [id, stream] : parts_->state.streams) stream->window.expect_delay(in.spread);
 }
 
-void Agent::step(Moment moment, const HandedOver&, Effects& out) {
-  note_handed_over(parts_->state, moment.now);
+void Agent::step(Moment moment, const HandedOver& in, Effects& out) {
   State& state = parts_->state;
-  if (state.handed > 0) --state.handed;
+  end_publish(state, moment.now, in.publish);
   parts_->go_on(moment, out);
 }
 
@@ -167,6 +165,17 @@ bool Agent::is_busy() const {
   return state.new_bytes + state.under_way_bytes > state.config.pending_bytes_max;
 }
 
+void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
+
+Rank Agent::rank(StreamId id) const {
+  const Stream& stream = parts_->state.stream(id);
+  return {stream.settings.priority, urgency_of(stream.row.topic)};
+}
+
+bool Agent::is_wanted(Moment moment, const BatchRow& row) const {
+  return awaits_answer(parts_->state, moment.now, parts_->state.stream(row.stream), row);
+}
+
 Instant Agent::deadline() const {
   const State& state = parts_->state;
   Instant due = round_due(state);
@@ -210,7 +219,8 @@ std::vector<StreamStatus> Agent::status() const {
                    stream->waits_for,
                    flight,
                    stream->row.partition,
-                   stream->row.leader_epoch});
+                   stream->row.leader_epoch,
+                   stream->settings.bytes_max});
   }
   return all;
 }

@@ -15,6 +15,7 @@
 #include "edge-agent/core/config.h"
 #include "edge-agent/core/effects.h"
 #include "edge-agent/core/inputs.h"
+#include "edge-agent/core/rank.h"
 
 namespace edgelog::agent {
 
@@ -35,6 +36,7 @@ struct StreamStatus {
   std::uint32_t in_flight = 0;
   PartitionIndex partition{-1};
   LeaderEpoch leader_epoch{-1};  // under which the partition was checked last
+  std::int64_t bytes_max = 0;    // the limit of state.bytes
 };
 
 class Agent {
@@ -83,6 +85,13 @@ class Agent {
   void set_cannot_wait(bool cannot);
   // Too much is not durable yet. A message that is blocked now does not show that the log is full.
   bool waits_for_commit() const;
+
+  // A batch that is clearly larger than this is split before its first publish. This is for a thin link to a gateway
+  // that takes no pieces.
+  void set_link_batch_bytes(std::int32_t bytes);
+  Rank rank(StreamId) const;
+  // Whether a batch that was published, and has waited for the link since, should still be sent.
+  bool is_wanted(Moment, const BatchRow&) const;
 
   // When Tick is due; `never` if nothing is waited for.
   Instant deadline() const;

@@ -36,7 +36,7 @@ struct Config {
   std::int32_t round_bytes = 1 << 20;  // taken and not committed: a round starts at once
   std::int32_t pending_bytes_max = 16 << 20;  // taken and not committed: more is `blocked`
   std::uint32_t window_max = 5;               // of one stream; never more: Kafka remembers five
-  std::uint32_t handed_max = 20;              // publishes that the MQTT server has not taken: its Receive Maximum
+  std::uint32_t handed_max = 20;              // MQTT messages without a PUBACK: the server's Receive Maximum
   window::Backoff resend{seconds(5), seconds(60)};
   Duration lasting = seconds(10);      // an error that is answered for this long lasts (rule 6)
   Duration stale_epoch = seconds(60);  // an older leader epoch is believed when it was told for this long (rule 9)

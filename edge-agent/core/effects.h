@@ -128,6 +128,7 @@ struct PublishBatch {
   std::string topic;
   PartitionIndex partition;
   BatchRow batch;
+  PublishId publish = {};
 };
 // Publish a fence for this id: (id, epoch 32767, sequence 0), one record with the header edgelog.fence,
 // with this timestamp.
@@ -136,10 +137,12 @@ struct PublishFence {
   PartitionIndex partition;
   ProducerId id{no_producer};
   WallMillis timestamp;
+  PublishId publish = {};
 };
 struct PublishLook {
   std::string topic;
   uplink::LookRequest request;
+  PublishId publish = {};
 };
 
 // To the device: all numbers of this incarnation through `through` are durable here; go on behind it.

@@ -11,6 +11,7 @@
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/sealing.h"
+#include "edge-agent/core/transport.h"
 
 namespace edgelog::agent {
 namespace {
@@ -18,8 +19,6 @@ namespace {
 using wire::ErrorCode;
 
 constexpr const char* too_old = "events are older than half of the log's memory for producers";
-
-bool has_room(const State& state) { return state.handed < state.config.handed_max; }
 
 std::size_t in_flight(const Stream& stream) {
   return static_cast<std::size_t>(stream.window.end() - stream.window.begin());
@@ -44,18 +43,23 @@ void publish(State& state, Moment moment, Stream& stream, std::uint64_t number, 
   ++(stream.window.sendings(number) == 0 ? state.counts.batches_published : state.counts.batches_sent_again);
   stream.window.sent(number, moment.now);
   batch.sent_at = moment.now;
-  ++state.handed;
-  note_published(state, batch.row);
-  out.push_back(PublishBatch{stream.row.topic, stream.row.partition, batch.row});
+  const PublishId id = begin_publish(state, stream);
+  batch.last_publish = id.number;
+  if (batch.row.bytes > state.config.large_batch_bytes) state.large_publish = id.number;
+  out.push_back(PublishBatch{stream.row.topic, stream.row.partition, batch.row, id});
 }
 
 // Sends again what is due. False: the stream has left its state.
 bool send_again(State& state, Moment moment, Stream& stream, Effects& out) {
   Lane& lane = stream.lanes.front();
-  while (has_room(state)) {
+  while (has_place(state, stream)) {
     const auto number = stream.window.due(moment.now);
     if (!number) return true;
     Batch& batch = lane.batches[static_cast<std::size_t>(*number - stream.window.begin())];
+    if (stream.leaving.contains(batch.last_publish)) {  // A11: end_publish() sets its time
+      stream.window.defer(*number);
+      continue;
+    }
     if (!state.journal.is_durable(batch.marked_in)) {  // its first publish waits for its mark
       stream.window.defer(*number);
       continue;
@@ -90,6 +94,8 @@ bool mark_next(State& state, Moment moment, Stream& stream) {
   Batch* batch = next_batch(state, moment, stream);
   if (batch == nullptr) return false;
   Lane& lane = stream.lanes.front();
+  if (!fit_to_link(state, stream, in_flight(stream))) return false;
+  batch = &lane.batches[in_flight(stream)];
   const bool old = is_old(state, moment.now, batch->row.oldest, batch->row.newest);
   if (old && lane.row.opening < state.opening()) {  // rule 8
     begin_recovery(state, moment, stream, {too_old});
@@ -117,18 +123,11 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
       return begin_recovery(state, moment, stream, {"too large for the MQTT server"});
     stream.window.set_limit(1);
     stream.waits_for = oversize_problem(state, stream);
-    if (large_batch_turn(state, stream) > moment.now) return;
+    if (waits_for_large_batch(state, stream)) return;
   }
   if (!send_again(state, moment, stream, out)) return;
-  while (stream.window.has_room() && has_room(state) && mark_next(state, moment, stream)) {
+  while (stream.window.has_room() && has_place(state, stream) && mark_next(state, moment, stream)) {
   }
-}
-
-const uplink::TopicPartition* told(const State& state, const Stream& stream) {
-  const auto entry = state.topics.find(stream.row.topic);
-  if (entry == state.topics.end() || stream.row.partition.value() < 0) return nullptr;
-  const auto at = static_cast<std::size_t>(stream.row.partition.value());
-  return at < entry->second.partitions.size() ? &entry->second.partitions[at] : nullptr;
 }
 
 std::string why_not_listed(const State& state, const Stream& stream) {
@@ -258,7 +257,24 @@ void refused(State& state, Moment moment, Stream& stream, std::uint64_t number, 
 
 }  // namespace
 
+const uplink::TopicPartition* told(const State& state, const Stream& stream) {
+  const auto entry = state.topics.find(stream.row.topic);
+  if (entry == state.topics.end() || stream.row.partition.value() < 0) return nullptr;
+  const auto at = static_cast<std::size_t>(stream.row.partition.value());
+  return at < entry->second.partitions.size() ? &entry->second.partitions[at] : nullptr;
+}
+
 bool may_pass(std::int16_t error) { return wire::may_pass(static_cast<ErrorCode>(error)); }
+
+bool awaits_answer(const State& state, Instant now, const Stream& stream, const BatchRow& row) {
+  if (!stream.in_state(Flowing{}) && !stream.in_state(Checking{})) return false;
+  for (std::size_t i = 0; i < in_flight(stream); ++i) {
+    const BatchRow& sent = stream.lanes.front().batches[i].row;
+    if (sent.producer == row.producer && sent.sequence == row.sequence && sent.last == row.last)
+      return !stream.window.is_answered(stream.window.begin() + i) && !any_old(state, now, stream);
+  }
+  return false;
+}
 
 void on_batch_answer(State& state, Moment moment, const uplink::BatchAnswer& answer) {
   const auto id = state.by_topic.find(answer.batch.topic);
@@ -342,13 +358,11 @@ Instant pump_due(const State& state, const Stream& stream) {
   if (!state.connected || !state.listed) return never;
   if (stream.row.partition.value() < 0 && !stream.lanes.empty() && can_place(state, stream)) return Instant{};
   if (stream.row.partition.value() < 0 || told(state, stream) == nullptr) return never;
-  if (!has_room(state)) return never;
   if (!stream.in_state(Flowing{})) return recovery_due(stream);
-  if (stream.lanes.empty()) return never;
+  if (stream.lanes.empty() || !has_place(state, stream) || waits_for_large_batch(state, stream)) return never;
   const Lane& lane = stream.lanes.front();
   Instant due = stream.window.deadline();
-  if (const Instant turn = large_batch_turn(state, stream); turn != Instant{}) return std::max(turn, due);
-  if (!stream.window.has_room()) return due;
+  if (!stream.window.has_room() || waits_for_size(state, stream, in_flight(stream))) return due;
   if (in_flight(stream) < lane.batches.size() || lane.row.must_resolve) return Instant{};
   if (lane.empty() && !lane.is_current) return stream.lanes.size() > 1 ? Instant{} : due;
   return std::min(due, linger_end(stream, lane));

@@ -11,9 +11,14 @@ void pump(State&, Moment, Stream&, Effects&);
 void marked(State&, Stream&);
 // When pump() has something to do next.
 Instant pump_due(const State&, const Stream&);
+// The batch is in flight and unanswered, and neither a recovery nor rule 8 forbids a copy of it.
+bool awaits_answer(const State&, Instant now, const Stream&, const BatchRow&);
 void on_batch_answer(State&, Moment, const uplink::BatchAnswer&);
 // The stream's entry in the list that came: its partition, whether it is led under another epoch.
 void on_listed(State&, Stream&);
+
+// What the last list said of the stream's partition; null if it lacks that partition.
+const uplink::TopicPartition* told(const State&, const Stream&);
 
 // Kafka's code says that the same bytes may succeed later; or that nobody knows.
 bool may_pass(std::int16_t error);

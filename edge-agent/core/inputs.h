@@ -97,9 +97,11 @@ struct Crowd {
   Duration spread;
 };
 
-// The MQTT server took a publish of ours (PUBACK), or said that nobody subscribes to it. It means that the
-// transport has room for one more, and nothing else.
-struct HandedOver {};
+// The MQTT server has taken the last byte of a publish (PUBACK), or the driver has given it up. This frees a place in
+// the transport and starts the wait for an answer. It acknowledges nothing.
+struct HandedOver {
+  PublishId publish;
+};
 
 // What the log takes on disk: what deletions that are durable freed is no part of it.
 struct Usage {

@@ -2,7 +2,43 @@
 
 #include <algorithm>
 
+#include "common/base/assert.h"
+
 namespace edgelog::agent {
+namespace {
+
+// Each part repeats the header and compresses worse, so the tolerance keeps parts from being split again.
+bool exceeds_link(const State& state, const BatchRow& row) {
+  return !row.published && !row.damaged && row.count() > 1 && row.bytes / 3 * 2 > state.link_batch_bytes;
+}
+
+// The parts keep the sequence numbers of their events, so the batches behind them stay as they are. Their sizes are
+// estimates until the commit.
+void split_batch(State& state, Stream& stream, std::size_t at, std::int64_t count) {
+  Lane& lane = stream.lanes.front();
+  const Batch whole = lane.batches[at];
+  const BatchRow& row = whole.row;
+  ASSERT(!row.published && count <= row.count());  // A4
+  Reseal reseal{stream.row.id, row.first, {}, lane.row.late_before};
+  std::vector<Batch> parts;
+  for (std::int64_t i = 0; i < count; ++i) {
+    const std::int64_t skipped = row.count() * i / count;
+    Batch& part = parts.emplace_back(whole);
+    part.row.first = row.first + skipped;
+    part.row.last = row.first + (row.count() * (i + 1) / count - 1);
+    part.row.sequence += skipped;
+    part.row.bytes = static_cast<std::int32_t>(row.bytes * (i + 1) / count - row.bytes * i / count);
+    part.sized_in = state.journal.open_id();
+    reseal.parts.push_back(part.row);
+  }
+  const auto place = lane.batches.erase(lane.batches.begin() + static_cast<std::ptrdiff_t>(at));
+  lane.batches.insert(place, parts.begin(), parts.end());
+  state.journal.add(std::move(reseal));
+  state.urgent = true;
+  ++state.counts.batches_resealed;
+}
+
+}  // namespace
 
 bool has_large_batch(const State& state, const Stream& stream) {
   if (stream.lanes.empty()) return false;
@@ -12,11 +48,8 @@ bool has_large_batch(const State& state, const Stream& stream) {
   return std::any_of(batches.begin(), end, [&](const Batch& batch) { return batch.row.bytes > large; });
 }
 
-Instant large_batch_turn(const State& state, const Stream& stream) {
-  if (!has_large_batch(state, stream)) return Instant{};
-  if (state.large_transfer.publishes_left > 0 || !oversize_problem(state, stream).empty()) return never;
-  const bool sent = stream.window.sendings(stream.window.begin()) > 0;
-  return sent ? stream.large_answer_due : Instant{};
+bool waits_for_large_batch(const State& state, const Stream& stream) {
+  return has_large_batch(state, stream) && (state.large_publish != 0 || !oversize_problem(state, stream).empty());
 }
 
 std::string oversize_problem(const State& state, const Stream& stream) {
@@ -33,35 +66,30 @@ std::string oversize_problem(const State& state, const Stream& stream) {
          "; raise Mosquitto's max_packet_size, the gateway's batch_bytes_max and the topic's max.message.bytes";
 }
 
-// The parts keep the sequence numbers of their events, so the batches behind them stay as they are. Their sizes are
-// estimates until the commit; a part that is still too large then is split again.
+// A part that is still too large after the commit is split again.
 bool split_oversize_batch(State& state, Stream& stream) {
-  Lane& lane = stream.lanes.front();
-  while (lane.batches.front().row.bytes > state.payload_bytes_max && lane.batches.front().row.count() > 1) {
-    Batch back = lane.batches.front();
-    if (back.row.published || back.row.damaged) return false;
-    BatchRow& front = lane.batches.front().row;
-    front.last = front.first + (front.count() / 2 - 1);
-    front.bytes /= 2;
-    back.row.first = front.last + 1;
-    back.row.sequence += front.count();
-    back.row.bytes -= front.bytes;
-    state.journal.add(Reseal{stream.row.id, front.first, {front, back.row}, lane.row.late_before});
-    state.urgent = true;
-    ++state.counts.batches_resealed;
-    lane.batches.insert(lane.batches.begin() + 1, back);
+  const std::deque<Batch>& batches = stream.lanes.front().batches;
+  while (batches.front().row.bytes > state.payload_bytes_max && batches.front().row.count() > 1) {
+    if (batches.front().row.published || batches.front().row.damaged) return false;
+    split_batch(state, stream, 0, 2);
   }
   return true;
 }
 
-void note_published(State& state, const BatchRow& row) {
-  if (row.bytes > state.config.large_batch_bytes) state.large_transfer = {row.stream, state.handed};
+bool waits_for_size(const State& state, const Stream& stream, std::size_t at) {
+  const std::deque<Batch>& batches = stream.lanes.front().batches;
+  return at < batches.size() && exceeds_link(state, batches[at].row) && !state.journal.is_durable(batches[at].sized_in);
 }
 
-void note_handed_over(State& state, Instant now) {
-  LargeTransfer& transfer = state.large_transfer;
-  if (transfer.publishes_left == 0 || --transfer.publishes_left > 0) return;
-  state.stream(transfer.stream).large_answer_due = now + state.config.resend.first;
+bool fit_to_link(State& state, Stream& stream, std::size_t at) {
+  if (waits_for_size(state, stream, at)) {
+    state.urgent = true;
+    return false;
+  }
+  const BatchRow& row = stream.lanes.front().batches[at].row;
+  if (exceeds_link(state, row))
+    split_batch(state, stream, at, std::min<std::int64_t>(row.count(), row.bytes / state.link_batch_bytes + 1));
+  return true;
 }
 
 }  // namespace edgelog::agent

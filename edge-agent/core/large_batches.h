@@ -1,6 +1,7 @@
 #pragma once
-// All streams share one connection, so a large batch delays whatever is published behind it. To keep that delay to one
-// transfer, only one large batch is in the transport at a time, and its timeout starts when the transfer ends.
+// Batches that are too large for the MQTT server, for the link, or to have several of them in memory. Only one batch of
+// the last kind is in the transport at a time.
+#include <cstddef>
 #include <string>
 
 #include "edge-agent/core/state.h"
@@ -9,8 +10,8 @@ namespace edgelog::agent {
 
 // Whether a full window of the stream would hold a large batch. Its window is one batch then.
 bool has_large_batch(const State&, const Stream&);
-// The stream may publish nothing before this time.
-Instant large_batch_turn(const State&, const Stream&);
+// The stream has a large batch that may not go yet, and so publishes nothing.
+bool waits_for_large_batch(const State&, const Stream&);
 // Why the stream's first batch must not be published, with the remedy; empty if it may. An MQTT server disconnects the
 // sender of a packet that is too large, which would stop every stream.
 std::string oversize_problem(const State&, const Stream&);
@@ -18,7 +19,10 @@ std::string oversize_problem(const State&, const Stream&);
 // in the log already, so a recovery has to come first.
 bool split_oversize_batch(State&, Stream&);
 
-void note_published(State&, const BatchRow&);
-void note_handed_over(State&, Instant now);
+// Splits batch `at` of the first lane, which is about to be published for the first time, into parts that suit the
+// link. False: waits_for_size().
+bool fit_to_link(State&, Stream&, std::size_t at);
+// That batch may be too large for the link, and only the commit that seals it will tell its compressed size.
+bool waits_for_size(const State&, const Stream&, std::size_t at);
 
 }  // namespace edgelog::agent

@@ -9,6 +9,7 @@
 #include "edge-agent/core/flow.h"
 #include "edge-agent/core/other_lives.h"
 #include "edge-agent/core/settle.h"
+#include "edge-agent/core/transport.h"
 
 namespace edgelog::agent {
 namespace {
@@ -30,8 +31,7 @@ void send_fences(State& state, Moment moment, Stream& stream, Fencing& fencing, 
   for (const Fence& fence : stream.fences) {
     if (fence.answered) continue;
     ++state.counts.fences;
-    ++state.handed;
-    out.push_back(PublishFence{stream.row.topic, stream.row.partition, fence.id, now});
+    out.push_back(PublishFence{stream.row.topic, stream.row.partition, fence.id, now, begin_publish(state, stream)});
   }
   ++fencing.sendings;
   fencing.due = moment.now + window::wait_after(stream.window.backoff(), fencing.sendings, state.random);
@@ -58,10 +58,15 @@ template <class Asking>
 void send_look(State& state, Moment moment, Stream& stream, Asking& asking, Offset from, bool check_only,
                Effects& out) {
   ++(check_only ? state.counts.checks : state.counts.looks);
-  ++state.handed;
   ++asking.sendings;
   asking.due = moment.now + window::wait_after(stream.window.backoff(), asking.sendings, state.random);
-  out.push_back(PublishLook{stream.row.topic, request_of(stream, asking.look_id, from, check_only)});
+  out.push_back(PublishLook{stream.row.topic, request_of(stream, asking.look_id, from, check_only),
+                            begin_publish(state, stream)});
+}
+
+// A11: a request is not repeated while its last copy may still be leaving.
+Instant request_due(const Stream& stream, const auto& asking) {
+  return asking.sendings > 0 && !stream.leaving.empty() ? never : asking.due;
 }
 
 void begin_fencing(Stream& stream) { stream.state = Fencing{}; }
@@ -222,21 +227,31 @@ void begin_check(State& state, Stream& stream, LeaderEpoch told) {
 
 void pump_recovery(State& state, Moment moment, Stream& stream, Effects& out) {
   if (auto* fencing = std::get_if<Fencing>(&stream.state)) {
-    if (fencing->due <= moment.now) send_fences(state, moment, stream, *fencing, out);
+    if (request_due(stream, *fencing) <= moment.now) send_fences(state, moment, stream, *fencing, out);
     stream.waits_for = fencing->refused_with == 0 ? "" : "fence refused with " + std::to_string(fencing->refused_with);
   } else if (auto* looking = std::get_if<Looking>(&stream.state)) {
-    if (looking->due <= moment.now) send_look(state, moment, stream, *looking, looking->from, false, out);
+    if (request_due(stream, *looking) <= moment.now)
+      send_look(state, moment, stream, *looking, looking->from, false, out);
   } else if (auto* checking = std::get_if<Checking>(&stream.state)) {
-    if (checking->due <= moment.now)
+    if (request_due(stream, *checking) <= moment.now)
       send_look(state, moment, stream, *checking, checking->from, !checking->reads_all, out);
   }
 }
 
 Instant recovery_due(const Stream& stream) {
-  if (const auto* fencing = std::get_if<Fencing>(&stream.state)) return fencing->due;
-  if (const auto* looking = std::get_if<Looking>(&stream.state)) return looking->due;
-  if (const auto* checking = std::get_if<Checking>(&stream.state)) return checking->due;
+  if (const auto* fencing = std::get_if<Fencing>(&stream.state)) return request_due(stream, *fencing);
+  if (const auto* looking = std::get_if<Looking>(&stream.state)) return request_due(stream, *looking);
+  if (const auto* checking = std::get_if<Checking>(&stream.state)) return request_due(stream, *checking);
   return never;
+}
+
+void recovery_request_left(const State& state, Instant now, Stream& stream) {
+  const auto postpone = [earliest = now + Duration{state.config.resend.first.value() / 4 * 3}](auto* asking) {
+    if (asking != nullptr && asking->sendings > 0) asking->due = std::max(asking->due, earliest);
+  };
+  postpone(std::get_if<Fencing>(&stream.state));
+  postpone(std::get_if<Looking>(&stream.state));
+  postpone(std::get_if<Checking>(&stream.state));
 }
 
 void recovery_reconnected(Stream& stream) {

@@ -12,6 +12,8 @@ void begin_check(State&, Stream&, LeaderEpoch told);
 void pump_recovery(State&, Moment, Stream&, Effects&);
 Instant recovery_due(const Stream&);
 // The MQTT session is new: nobody has what was sent.
+// A publish of the stream has left. A fence or look that waited behind it gets its full time for an answer.
+void recovery_request_left(const State&, Instant now, Stream&);
 void recovery_reconnected(Stream&);
 void on_fence_answer(State&, Moment, Stream&, const uplink::BatchAnswer&);
 void on_look_answer(State&, Moment, const uplink::LookAnswer&);

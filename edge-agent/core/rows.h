@@ -15,6 +15,12 @@ namespace edgelog::agent {
 // A stream's row id in this log. A stream is one Kafka topic as this agent writes it.
 using StreamId = Strong<struct StreamIdTag, std::int32_t>;
 
+// Names one PublishBatch, PublishFence or PublishLook until the MQTT server has it. It is not stored.
+struct PublishId {
+  StreamId stream;
+  std::uint64_t number = 0;
+};
+
 // The batch that was acknowledged last with all before it: what rule 9 looks for at its offset.
 struct Acknowledged {
   ProducerId producer{no_producer};

@@ -16,12 +16,6 @@
 
 namespace edgelog::agent {
 
-// The large batch in the transport. The MQTT server takes publishes in order.
-struct LargeTransfer {
-  StreamId stream;
-  std::uint32_t publishes_left = 0;  // it and those ahead of it; 0: there is none
-};
-
 struct State {
   State(const Config& c, std::uint64_t seed) : config(c), random(seed) {}
 
@@ -44,9 +38,11 @@ struct State {
   bool listed = false;         // a list of topics came since
   bool list_unheeded = false;  // the last one came while a stream was in a check or a recovery
   std::map<std::string, uplink::TopicEntry> topics;
-  Duration memory{0};        // of the log for a producer id; 0: not told
-  std::uint32_t handed = 0;  // publishes that the MQTT server has not taken yet
-  LargeTransfer large_transfer;
+  Duration memory{0};         // of the log for a producer id; 0: not told
+  std::uint32_t leaving = 0;  // publishes that the MQTT server has not taken yet
+  std::uint64_t last_publish = 0;
+  std::uint64_t large_publish = 0;             // the large batch among them; 0: there is none
+  std::int32_t link_batch_bytes = INT32_MAX;   // see Agent::set_link_batch_bytes()
   std::int32_t payload_bytes_max = INT32_MAX;  // of the latest MQTT server
   // Each opening begins anywhere: an answer to another life's question must not pass for one to ours.
   std::int64_t last_look_id = 0;

@@ -30,6 +30,8 @@ struct Batch {
   std::int64_t marked_in = 0;  // transaction with its mark `published`
   Offset offset{-1};           // once answered
   LeaderEpoch leader_epoch{-1};
+  std::uint64_t last_publish = 0;  // see Stream::leaving
+  std::int64_t sized_in = 0;       // row.bytes is an estimate until this transaction is durable
   Instant sent_at{};
   Instant refused_since = never;  // answered with an error that may last
   std::uint32_t refusals = 0;     // since it is the oldest in flight
@@ -120,7 +122,7 @@ struct Stream {
   bool known = false;             // the log knows the lane's id: a batch of it succeeded since connecting (rule 4)
   bool lacks_topic = false;       // it has events, and the gateways do not list its partition
   std::string waits_for;          // nothing is sent, and why
-  Instant large_answer_due{};     // a large batch is not sent again before
+  std::set<std::uint64_t> leaving;  // its publishes that the MQTT server has not taken yet
   Instant next_age_check{};
   struct Mark {
     Instant at;

@@ -163,8 +163,10 @@ Result<Enrolment> obtain_certificate(const EnrolPlan& plan, const EnrolmentFiles
   return enrolment;
 }
 
-// Tries all servers at once, and returns the first that lets the site in.
-Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFiles& files, const io::Proxy& proxy) {
+// Tries all servers at once, and returns the first that lets the site in. The time that the request for the certificate
+// took, about three round trips, shows how slow the link is.
+Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFiles& files, const io::Proxy& proxy,
+                                 Duration request_time) {
   io::Loop loop;
   std::string reached;
   std::map<std::string, std::string> failures;
@@ -172,13 +174,16 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
   for (const std::string& server : enrolment.servers) {
     const auto name = parse_server(server, 0);
     TRY(name);
+    const auto timeouts = std::make_shared<io::HandshakeTimeouts>();
+    timeouts->succeeded(Duration{request_time.value() / 3});
     const io::MqttOptions options{.host = name->host,
                                   .port = name->port,
                                   .client_id = enrolment.id,
                                   .user = enrolment.id,
                                   .tls = {true, files.ca, files.certificate, files.key},
                                   .proxy = proxy,
-                                  .relayed = true};
+                                  .relayed = true,
+                                  .timeouts = timeouts};
     failures[server] = server + ": no answer";
     io::MqttHandlers handlers;
     handlers.connected = [&, server] {
@@ -189,7 +194,8 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
     clients.emplace_back(std::make_unique<io::MqttClient>(loop, options, handlers))->start();
   }
   io::Alarm timeout(loop, [&loop] { loop.stop(); });
-  timeout.wake_at(io::boottime_now() + connect_timeout);
+  timeout.wake_at(io::boottime_now() + connect_timeout +
+                  std::min(Duration{2 * request_time.value()}, io::HandshakeTimeouts::total));
   loop.run();
   if (!reached.empty()) return reached;
   std::string reasons;
@@ -202,11 +208,12 @@ Result<std::string> connect_once(const Enrolment& enrolment, const EnrolmentFile
 Status enrol_site(const EnrolPlan& plan) {
   TRY(io::become_owner_of(plan.data));
   const EnrolmentFiles files = enrolment_files(plan.data);
+  const Instant began = io::boottime_now();
   const auto enrolment = obtain_certificate(plan, files);
   TRY(enrolment);
   if (plan.managed) TRY(switch_managed(plan.data, true));
   fmt::print(stderr, "Stored key and certificate in {}; connecting\n", files.folder);
-  const auto server = connect_once(*enrolment, files, plan.proxy.proxy);
+  const auto server = connect_once(*enrolment, files, plan.proxy.proxy, io::boottime_now() - began);
   TRY(server);
   fmt::print("Enrolled {}. Connected to {}.\n", enrolment->id, *server);
   return Ok{};

@@ -16,14 +16,14 @@ int branches = 0;  // across agents of one seed: reset by the first agent
 Config make_config(const Plan& plan, int index) {
   Config config;
   config.agent = "site-" + std::to_string(index);
-  config.batch_bytes = 700;
+  config.batch_bytes = plan.link.is_thin() ? 28'000 : 700;
   config.round_linger = plan.round_linger;
   config.defaults.linger = seconds(1);
   if (plan.small_bound) config.defaults.bytes_max = 4'000;
   if (plan.small_age) config.defaults.age_max = seconds(60);
   StreamSettings doors = config.defaults;
   doors.linger = plan.round_linger > milliseconds(50) ? milliseconds(20) : agent::until_answered;
-  doors.priority = 1;
+  doors.priority = plan.link.is_thin() ? 0 : 1;  // on a thin link its name must be enough
   doors.when_full = plan.when_full;
   if (plan.small_log) config.log_bytes_max = 14'000;
   config.deletion_linger = plan.deletion_linger;
@@ -42,8 +42,14 @@ Config make_config(const Plan& plan, int index) {
 
 }  // namespace
 
-AgentNode::AgentNode(Base& base, const Plan& plan, Cloud& cloud, Checker& checker, int index)
-    : base_(base), plan_(plan), cloud_(cloud), checker_(checker), index_(index), config_(make_config(plan, index)) {
+AgentNode::AgentNode(Base& base, const Plan& plan, Cloud& cloud, Checker& checker, LinkChecker& link_checker, int index)
+    : base_(base),
+      plan_(plan),
+      cloud_(cloud),
+      checker_(checker),
+      link_checker_(link_checker),
+      index_(index),
+      config_(make_config(plan, index)) {
   name_ = config_.agent;
   if (index == 0) branches = 0;
   branch_ = ++branches;
@@ -71,8 +77,9 @@ void AgentNode::start() {
       DriverPorts{*this, *this, [this] { return moment(); }, [this](Instant deadline) { wake_at(deadline); }});
   driver_->add_input("mqtt", *this);
   drive([](Driver& driver) { driver.settle(); });
-  base_.after(base_.between(milliseconds(10), seconds(2)), [this, life = life_] {
-    if (life == life_ && driver_) connect();
+  const Instant first_dial = plan_.link.is_thin() ? Instant{} + LinkPlan::first_dial : Instant{};
+  base_.at(std::max(first_dial, base_.now + base_.between(milliseconds(10), seconds(2))), [this, life = life_] {
+    if (life == life_ && driver_) dial();
   });
   tick();
   if (driver_ && site.subscribed) site.subscribed();
@@ -126,6 +133,7 @@ void AgentNode::crash() {
   driver_.reset();
   dying_ = false;
   ++life_;
+  link_.reset();
   cloud_.disconnect(name_);
   connected_ = false;
   // Did the transaction that was under way reach the disk?
@@ -174,6 +182,21 @@ void AgentNode::restore_image() {
   base_.say("{}: put back to an older image, branch {}", name_, branch_);
 }
 
+void AgentNode::dial() {
+  const LinkPlan& link = plan_.link;
+  if (!link.is_thin()) return connect();
+  const auto current = [this, life = life_, number = ++dials_] { return life == life_ && number == dials_; };
+  base_.after(link.handshake(), [this, current] {
+    if (current()) connect();
+  });
+  if (!link.resets()) return;
+  base_.after(link.life, [this, current] {
+    if (!current()) return;
+    base_.injected(Fault::link_reset);
+    cut_uplink(milliseconds(200));
+  });
+}
+
 void AgentNode::connect() {
   if (connected_ || !driver_) return;
   connected_ = true;
@@ -185,17 +208,21 @@ void AgentNode::connect() {
   Cloud::AgentLink link;
   link.session = session_;
   link.answers = [this](const uplink::Answers& answers) {
-    if (!driver_) return;
-    checker_.answered(index_, answers);
-    checker_.told_time(index_, answers.gateway_time);
-    hear_answers(answers);
+    link_.down(uplink::encode(answers).size(), [this, answers] {
+      if (!driver_) return;
+      checker_.answered(index_, answers);
+      checker_.told_time(index_, answers.gateway_time);
+      hear_answers(answers);
+    });
   };
   link.topics = [this](const uplink::TopicList& list, bool retained) {
-    if (!driver_) return;
-    if (!retained) checker_.told_time(index_, list.gateway_time);
-    hear(std::string(uplink::topics_topic), uplink::encode(list), retained);
+    link_.down(uplink::encode(list).size(), [this, list, retained] {
+      if (!driver_) return;
+      if (!retained) checker_.told_time(index_, list.gateway_time);
+      hear(std::string(uplink::topics_topic), uplink::encode(list), retained);
+    });
   };
-  link.told = [this](const Buffer& payload) { hear_own(payload); };
+  link.told = [this](const Buffer& payload) { link_.down(payload.size(), [this, payload] { hear_own(payload); }); };
   link.listens = listens_;
   cloud_.connect(name_, std::move(link));
   drive([](Driver& driver) { driver.connected(); });
@@ -228,12 +255,13 @@ void AgentNode::cut_uplink(Duration wait) {
   if (!driver_ || !connected_) return;
   base_.injected(Fault::uplink_cut);
   base_.say("{}: uplink cut for {} ms", name_, to_millis(wait));
+  link_.reset();
   cloud_.disconnect(name_);
   connected_ = false;
   ++session_;
   drive([](Driver& driver) { driver.disconnected(); });
   base_.after(wait, [this, life = life_] {
-    if (life == life_ && driver_) connect();
+    if (life == life_ && driver_) dial();
   });
 }
 

@@ -3,9 +3,11 @@
 // effect. From then on nothing that the driver still does comes out, and it is destroyed once its call has returned.
 #include <deque>
 
+#include "common/record/batch.h"
 #include "edge-agent/agent/driver.h"
 #include "tests/sim/edge/checker.h"
 #include "tests/sim/edge/cloud.h"
+#include "tests/sim/edge/thin_link.h"
 
 namespace edgelog::sim::edge {
 
@@ -28,7 +30,7 @@ struct SiteMessage {
 
 class AgentNode final : private agent::EventLog, private agent::Uplink, private agent::Inlet {
  public:
-  AgentNode(Base& base, const Plan& plan, Cloud& cloud, Checker& checker, int index);
+  AgentNode(Base& base, const Plan& plan, Cloud& cloud, Checker& checker, LinkChecker& link_checker, int index);
 
   void start();
   void crash();
@@ -87,6 +89,7 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   agent::Moment moment() const { return {base_.now, base_.wall() + skew_}; }
   const agent::Agent& core() const { return driver_->core(); }
   void wake_at(Instant deadline);
+  void dial();
   void connect();
   void hear(const std::string& topic, Buffer payload, bool retained);
   void hear_own(const Buffer& payload);
@@ -102,14 +105,22 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   void finish_commit();
   void apply(const agent::CommitWork& work, agent::CommitDone* result);
   Store::Payloads payloads(const agent::CommitWork& work) const;
-  Buffer bytes_of(const Store::StoredBatch& batch);
-  void publish_batch(const std::string& topic, PartitionIndex partition, Bytes bytes);
-  void publish_look(const std::string& topic, Bytes payload);
+  Buffer read_bytes(const Store::StoredBatch& batch);
+  // These check what the agent publishes, and return it as a gateway will get it.
+  std::optional<UpMessage> message_of(const uplink::UpAddress& address, Bytes payload, PartitionIndex partition);
+  UpMessage batch_message(const std::string& topic, PartitionIndex partition, const ContentPtr& content);
+  UpMessage fence_message(const std::string& topic, PartitionIndex partition, const record::BatchHeader& header);
+  std::optional<UpMessage> look_message(const std::string& topic, Bytes payload);
+  // Sends a message up the link. `arrive` runs at the MQTT server, which then sends its PUBACK.
+  std::uint64_t send_up(std::size_t bytes, bool is_batch, std::function<void()> arrive);
+  Status can_publish();
 
   Base& base_;
   const Plan& plan_;
   Cloud& cloud_;
   Checker& checker_;
+  LinkChecker& link_checker_;
+  ThinLink link_{base_, plan_.link};
   int index_;
   std::string name_;
   agent::Config config_;
@@ -118,14 +129,14 @@ class AgentNode final : private agent::EventLog, private agent::Uplink, private 
   bool dying_ = false, low_published_ = false;
   Store store_;
   std::optional<UnderWay> under_way_;
-  std::vector<ContentPtr> contents_;        // of batches whose bytes the driver got
-  std::map<std::uint64_t, FactPtr> facts_;  // by id: an event's payload names it
-  std::map<std::uint64_t, int> pending_;    // events taken and not durable, by fact
+  std::map<uplink::AssemblyId, ContentPtr> contents_;  // of batches whose bytes the driver got
+  std::map<std::uint64_t, FactPtr> facts_;             // by id: an event's payload names it
+  std::map<std::uint64_t, int> pending_;               // events taken and not durable, by fact
   std::deque<Awaited> awaited_;
   std::uint64_t delivered_ = 0, asked_ = 0;  // messages of the site
   std::vector<Store> images_;
   int branch_ = 0;
-  std::uint64_t life_ = 0, session_ = 0;
+  std::uint64_t life_ = 0, session_ = 0, dials_ = 0;
   bool connected_ = false, healed_ = false, short_of_space_ = false;
   Instant opened_{};
   std::vector<agent::Gap> lost_;  // of its log: known to the next start, until that is durable

@@ -3,9 +3,10 @@
 #include <charconv>
 #include <utility>
 
-#include "common/record/batch.h"
+#include "common/record/crc32c.h"
 #include "edge-agent/agent/run.h"
 #include "tests/sim/edge/agent_node.h"
+#include "tests/sim/edge/batch_bytes.h"
 
 namespace edgelog::sim::edge {
 
@@ -13,12 +14,20 @@ using namespace agent;
 
 namespace {
 
-constexpr std::size_t window = 20;  // publishes that the MQTT client takes before the server answers
 constexpr std::size_t event_bytes = 40;
 constexpr std::size_t counted_bytes = 16;  // that the driver adds to an event's texts
 
-// With the topic's Content: an event of `event_bytes`.
-std::string payload_of(const Fact& fact) { return fmt::format("{:0{}}", fact.id, event_bytes - counted_bytes); }
+// With the topic's Content: an event of `event_bytes`, and the fact's extra bytes.
+std::string payload_of(const Fact& fact) {
+  return fmt::format("{:0{}}", fact.id, event_bytes - counted_bytes) +
+         std::string(static_cast<std::size_t>(fact.extra_bytes), ' ');
+}
+
+// The id that pieces of this batch carry.
+uplink::AssemblyId assembly_id_of(Bytes batch, const record::BatchHeader& header) {
+  return {static_cast<std::int32_t>(record::crc32c(batch)),
+          static_cast<std::int32_t>(header.producer_id.value() ^ header.base_sequence.value())};
+}
 
 }  // namespace
 
@@ -124,7 +133,8 @@ Store::Payloads AgentNode::payloads(const CommitWork& work) const {
       std::uint64_t id = 0;
       std::from_chars(event.value.data(), event.value.data() + event.value.size(), id);
       const auto fact = facts_.find(id);
-      if (fact != facts_.end()) all[{run.stream, at}] = {fact->second, event.timestamp, event_bytes};
+      if (fact == facts_.end()) continue;
+      all[{run.stream, at}] = {fact->second, event.timestamp, std::int32_t{event_bytes} + fact->second->extra_bytes};
     }
   }
   return all;
@@ -152,23 +162,12 @@ void AgentNode::apply(const CommitWork& work, CommitDone* done) {
   for (const Op& op : work.transaction.ops)
     if (const auto* put = std::get_if<PutBatch>(&op); put != nullptr && put->row.published)
       if (const auto* batch = store_.batch(put->row.stream, put->row.first))
-        done->to_publish.push_back({put->row.stream, put->row.first, bytes_of(*batch)});
+        done->to_publish.push_back({put->row.stream, put->row.first, read_bytes(*batch)});
 }
 
-// A batch's header, and behind it where its content is.
-Buffer AgentNode::bytes_of(const Store::StoredBatch& batch) {
-  const Content& content = *batch.content;
-  record::BatchHeader header;
-  header.producer_id = content.producer;
-  header.producer_epoch = content.epoch;
-  header.base_sequence = content.first;
-  header.count = static_cast<std::int32_t>(content.records.size());
-  header.last_offset_delta = header.count - 1;
-  header.length = static_cast<std::int32_t>(record::header_bytes + 8 - record::length_end);
-  Buffer bytes(record::header_bytes + 8);
-  record::store_header(bytes, header);
-  store_big(bytes.data() + record::header_bytes, static_cast<std::uint64_t>(contents_.size()));
-  contents_.push_back(batch.content);
+Buffer AgentNode::read_bytes(const Store::StoredBatch& batch) {
+  Buffer bytes = bytes_of(*batch.content);
+  if (const auto header = record::parse_header(bytes)) contents_[assembly_id_of(bytes, *header)] = batch.content;
   return bytes;
 }
 
@@ -176,7 +175,8 @@ void AgentNode::read_batch(StreamId stream, EventIndex first, std::function<void
   if (dies()) return;
   const auto* batch = store_.batch(stream, first);
   if (batch != nullptr && batch->row.damaged) return base_.fail(name_ + ": publishes a damaged batch");
-  Result<Buffer> bytes = batch != nullptr ? Result<Buffer>(bytes_of(*batch)) : Error{Code::not_found, "no such batch"};
+  Result<Buffer> bytes =
+      batch != nullptr ? Result<Buffer>(read_bytes(*batch)) : Error{Code::not_found, "no such batch"};
   base_.after(base_.between(microseconds(50), milliseconds(2)),
               [this, life = life_, done = std::move(done), bytes = std::move(bytes)] {
                 if (life == life_) drive([&](Driver&) { done(bytes); });
@@ -185,44 +185,56 @@ void AgentNode::read_batch(StreamId stream, EventIndex first, std::function<void
 
 // --- The uplink ------------------------------------------------------------------------------------------------------
 
-Result<std::uint64_t> AgentNode::publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
-                                         bool) {
+Status AgentNode::can_publish() {
   if (dies() || !connected_) return Error{Code::closed, "not connected"};
-  if (in_flight_ >= window) {
-    base_.injected(Fault::uplink_full);
-    return Error{Code::full, "no place in the send window"};
-  }
-  const auto address = uplink::parse_up_topic(topic);
-  const auto header = record::parse_header(payload);
-  const bool batch = address && !address->look && header && header->producer_epoch != uplink::fence_epoch;
-  if (batch) {
+  if (in_flight_ < plan_.receive_maximum) return Ok{};
+  base_.injected(Fault::uplink_full);
+  return Error{Code::full, "no place in the send window"};
+}
+
+std::uint64_t AgentNode::send_up(std::size_t bytes, bool is_batch, std::function<void()> arrive) {
+  if (is_batch) {
     base_.check(Check::bound_is_kept, handed_ < config_.handed_max,
                 [&] { return fmt::format("{}: {} batches are on their way to the MQTT server", name_, handed_ + 1); });
     ++handed_;
   }
-  if (address && address->look) publish_look(address->topic, payload);
-  if (address && !address->look) publish_batch(address->topic, PartitionIndex{partition.value_or(-1)}, payload);
   ++in_flight_;
   ++messages_;
   const std::uint64_t ticket = ++last_ticket_;
-  base_.after(base_.between(microseconds(300), milliseconds(30)),
-              [this, session = session_, life = life_, batch, ticket] {
-                if (life != life_ || session != session_ || !driver_) return;
-                --in_flight_;
-                if (batch) --handed_;
-                drive([&](Driver& driver) { driver.handed_over(ticket); });
-              });
+  const auto puback = [this, session = session_, life = life_, is_batch, ticket] {
+    if (life != life_ || session != session_ || !driver_) return;
+    --in_flight_;
+    if (is_batch) --handed_;
+    drive([&](Driver& driver) { driver.handed_over(ticket); });
+  };
+  link_.up(bytes, [this, arrive = std::move(arrive), puback] {
+    arrive();
+    if (plan_.link.is_thin()) return link_.down(0, puback);
+    base_.after(base_.between(microseconds(300), milliseconds(30)), puback);
+  });
   return ticket;
+}
+
+Result<std::uint64_t> AgentNode::publish(const std::string& topic, Bytes payload, std::optional<std::int32_t> partition,
+                                         bool) {
+  TRY(can_publish());
+  const auto address = uplink::parse_up_topic(topic);
+  const auto message = address ? message_of(*address, payload, PartitionIndex{partition.value_or(-1)}) : std::nullopt;
+  if (!message) {
+    base_.fail(name_ + " publishes what no gateway can read");
+    return Error{Code::closed, "the seed has failed"};
+  }
+  return send_up(payload.size(), message->content && !message->content->fence,
+                 [this, sent = *message] { cloud_.publish_up(sent); });
 }
 
 Result<std::uint64_t> AgentNode::announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                           bool retain) {
-  auto ticket = publish(topic, payload, std::nullopt, retain);
-  if (!ticket) return ticket;
-  base_.say("{}: {}", name_, retain ? "online" : "heartbeat");
-  cloud_.publish_fleet({retain ? FleetMessage::Kind::online : FleetMessage::Kind::heartbeat, name_,
-                        Buffer(payload.begin(), payload.end()), released() ? uplink::Properties{} : properties});
-  return ticket;
+  TRY(can_publish());
+  base_.say("{}: publishes to {}", name_, topic);
+  const FleetMessage message{retain ? FleetMessage::Kind::online : FleetMessage::Kind::heartbeat, name_,
+                             Buffer(payload.begin(), payload.end()), released() ? uplink::Properties{} : properties};
+  return send_up(payload.size(), false, [this, message] { cloud_.publish_fleet(message); });
 }
 
 void AgentNode::listen_to_broadcast(bool wanted) {
@@ -232,36 +244,54 @@ void AgentNode::listen_to_broadcast(bool wanted) {
   if (connected_) cloud_.listen(name_, wanted);
 }
 
-void AgentNode::publish_look(const std::string& topic, Bytes payload) {
+std::optional<UpMessage> AgentNode::message_of(const uplink::UpAddress& address, Bytes payload,
+                                               PartitionIndex partition) {
+  if (const auto piece = address.look ? uplink::piece_in(payload) : std::nullopt) {
+    base_.injected(Fault::piece_sent);
+    base_.say("{}: a piece of {} bytes at {} of {}", name_, piece->bytes.size(), piece->offset, piece->total);
+    UpMessage message = batch_message(address.topic, piece->partition, contents_.at(piece->id));
+    link_checker_.sent(*message.content, piece->bytes.size());
+    message.piece.assign(payload.begin(), payload.end());
+    return message;
+  }
+  if (address.look) return look_message(address.topic, payload);
+  const auto header = record::parse_header(payload);
+  if (!header) return std::nullopt;
+  if (header->producer_epoch == uplink::fence_epoch) return fence_message(address.topic, partition, *header);
+  const ContentPtr& content = contents_.at(assembly_id_of(payload, *header));
+  link_checker_.sent(*content, payload.size());
+  return batch_message(address.topic, partition, content);
+}
+
+std::optional<UpMessage> AgentNode::look_message(const std::string& topic, Bytes payload) {
   uplink::LookRequest request;
-  if (!uplink::decode(payload, request)) return base_.fail(name_ + " asks for a look that cannot be read");
+  if (!uplink::decode(payload, request)) return std::nullopt;
   if (!request.check_only) checker_.looking(index_, topic);
   base_.say("{}: {} looks ({}{}) from {}", name_, topic, request.look_id, request.check_only ? ", check" : "",
             request.from.value());
-  cloud_.publish_up({name_, topic, request.partition, nullptr, request, branch_, base_.now});
+  return UpMessage{name_, topic, request.partition, nullptr, request, branch_, base_.now};
 }
 
-void AgentNode::publish_batch(const std::string& topic, PartitionIndex partition, Bytes bytes) {
-  const auto header = record::parse_header(bytes);
-  if (!header) return base_.fail(name_ + " publishes what is no batch");
-  if (header->producer_epoch == uplink::fence_epoch) {
-    recovered_topics_.insert(topic);
-    checker_.fencing(index_, topic, header->producer_id);
-    base_.say("{}: {} fences {:08x}", name_, topic, short_id(header->producer_id));
-    auto content = std::make_shared<Content>();
-    content->producer = header->producer_id;
-    content->epoch = uplink::fence_epoch;
-    content->fence = true;
-    content->bytes = 90;
-    content->crc = static_cast<std::uint32_t>(++fence_count_);
-    content->records.push_back(
-        {header->producer_id, EventIndex{-1}, WallMillis{header->base_timestamp}, false, nullptr});
-    return cloud_.publish_up({name_, topic, partition, content, std::nullopt, branch_, base_.now});
-  }
-  base_.check(Check::priority_first, topic != "doors" || !low_published_,
+UpMessage AgentNode::fence_message(const std::string& topic, PartitionIndex partition,
+                                   const record::BatchHeader& header) {
+  recovered_topics_.insert(topic);
+  checker_.fencing(index_, topic, header.producer_id);
+  base_.say("{}: {} fences {:08x}", name_, topic, short_id(header.producer_id));
+  auto content = std::make_shared<Content>();
+  content->producer = header.producer_id;
+  content->epoch = uplink::fence_epoch;
+  content->fence = true;
+  content->bytes = 90;
+  content->crc = static_cast<std::uint32_t>(++fence_count_);
+  content->records.push_back({header.producer_id, EventIndex{-1}, WallMillis{header.base_timestamp}, false, nullptr});
+  return {name_, topic, partition, content, std::nullopt, branch_, base_.now};
+}
+
+// On a thin link the other streams get their share between the doors, and the doors' delay is checked instead.
+UpMessage AgentNode::batch_message(const std::string& topic, PartitionIndex partition, const ContentPtr& content) {
+  base_.check(Check::priority_first, topic != "doors" || !low_published_ || plan_.link.is_thin(),
               [&] { return name_ + ": doors behind others"; });
   low_published_ = low_published_ || topic != "doors";
-  const ContentPtr content = contents_.at(load_big<std::uint64_t>(bytes.data() + record::header_bytes));
   const StreamRow* stream = store_.stream(topic);
   const EventIndex first = content->records.front().index;
   const auto* stored = stream != nullptr ? store_.batch(stream->id, first) : nullptr;
@@ -272,7 +302,7 @@ void AgentNode::publish_batch(const std::string& topic, PartitionIndex partition
     checker_.published(index_, branch_, store_, {topic, partition, stored->row}, *content);
     judge_id(content->producer);
   }
-  cloud_.publish_up({name_, topic, partition, content, std::nullopt, branch_, base_.now});
+  return {name_, topic, partition, content, std::nullopt, branch_, base_.now};
 }
 
 }  // namespace edgelog::sim::edge

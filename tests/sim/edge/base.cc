@@ -59,7 +59,11 @@ const std::vector<std::string>& fault_names() {
                                               "agent of a released version",
                                               "gateway of a released version",
                                               "site called",
-                                              "agent listens to the broadcast"};
+                                              "agent listens to the broadcast",
+                                              "thin link reset",
+                                              "piece sent",
+                                              "piece damaged",
+                                              "piece did not fit"};
   return names;
 }
 
@@ -103,7 +107,11 @@ const std::vector<std::string>& check_names() {
                                               "an idle site hears of an election",
                                               "a site hears only of its own topics",
                                               "answers from before an election do not count",
-                                              "a fence that a look has shown is heeded"};
+                                              "a fence that a look has shown is heeded",
+                                              "pieces add up to their batch",
+                                              "each byte goes once",
+                                              "a door passes the backlog",
+                                              "a thin link drains the backlog"};
   return names;
 }
 

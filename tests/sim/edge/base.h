@@ -73,6 +73,10 @@ enum class Fault : std::uint8_t {
   released_gateway,
   site_called,
   broadcast_needed,
+  link_reset,
+  piece_sent,
+  piece_damaged,
+  piece_refused,
   count
 };
 enum class Check : std::uint8_t {
@@ -116,6 +120,10 @@ enum class Check : std::uint8_t {
   only_own_topics,
   old_answers_do_not_count,
   shown_fence_is_heeded,
+  assembled_is_the_batch,
+  each_byte_once,
+  door_is_prompt,
+  backlog_drains,
   count
 };
 const std::vector<std::string>& fault_names();

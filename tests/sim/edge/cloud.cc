@@ -51,7 +51,7 @@ void Cloud::replay_states(std::size_t gateway) {
 }
 
 void Cloud::tell(const std::string& agent, Bytes payload) {
-  if (!uplink::is_call(payload) && std::exchange(loses_next_list, false)) return;
+  if (uplink::SiteList list; uplink::decode(payload, list) && std::exchange(loses_next_list, false)) return;
   const auto link = agents_.find(agent);
   const auto at = link == agents_.end() || base_.now < deaf_until ? std::nullopt : arrival(last_down_[agent]);
   if (!at) return;

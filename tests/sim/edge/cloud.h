@@ -17,6 +17,7 @@ struct UpMessage {
   std::optional<uplink::LookRequest> look;
   int branch = 0;
   Instant published{};
+  Buffer piece = {};  // of `content`; empty: that comes whole
 };
 
 // A heartbeat or a state; every gateway gets them.

@@ -18,6 +18,9 @@ struct Fact {
   int events = 0;  // that it became
   std::int64_t boot = 0, number = 0;
   std::optional<agent::Gap> gap;
+  Instant made{};
+  std::int32_t extra_bytes = 0;  // of each event; they do not compress
+  bool of_backlog = false;       // made before a thin link came up
 };
 using FactPtr = std::shared_ptr<const Fact>;
 

@@ -25,8 +25,11 @@ class Device {
   const agent::SourceName& source() const { return source_; }
   bool empty() const { return !has_ring() || outbox_->stored() == 0; }
 
-  void make() {
+  void make(std::int32_t backlog_bytes = 0) {
     auto fact = std::make_shared<Fact>();
+    fact->made = base_.now;
+    fact->extra_bytes = backlog_bytes;
+    fact->of_backlog = backlog_bytes > 0;
     fact->id = ++last_fact;
     fact->device = id_;
     fact->boot = boot_;
@@ -155,6 +158,17 @@ Site::Site(Base& base, const Plan& plan, Checker& checker, AgentNode& agent, int
   }
   for (auto& device : devices_)
     base_.after(base_.between(Duration{0}, plan_.pace), [this, d = device.get()] { make(*d); });
+  if (plan.link.is_thin()) make_backlog();
+}
+
+// The third device of the first site writes only `climate`.
+void Site::make_backlog() {
+  const LinkPlan& link = plan_.link;
+  const std::int64_t picture = link.picture_bytes > 0 ? base_.random.between(0, link.backlog_events - 1) : -1;
+  for (std::int64_t i = 0; i < link.backlog_events && index_ == 0; ++i)
+    base_.after(milliseconds(15 * i), [this, bytes = i == picture ? link.picture_bytes : LinkPlan::reading_bytes] {
+      devices_.at(2)->make(bytes);
+    });
 }
 
 // Each device makes messages at its own pace, for as long as the site makes any.

@@ -44,6 +44,7 @@ class Site {
   void pump();
   void hand_over(std::uint64_t number);
   void make(Device& device);
+  void make_backlog();
 
   Base& base_;
   const Plan& plan_;

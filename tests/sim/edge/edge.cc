@@ -18,10 +18,12 @@ class World {
       : base_(seed, trace),
         plan_(draw_plan(base_.random, base_.forger)),
         checker_(base_, plan_),
+        link_checker_(base_, plan_),
         log_(base_, plan_.rules),
         cloud_(base_, plan_) {
     log_.on_committed = [this](const Landed& l) {
       checker_.committed(l.topic, l.partition, l.base, l.content, l.branch, l.published);
+      link_checker_.committed(l.topic, *l.content);
     };
     log_.on_put_back = [this](const std::string& t, std::int32_t p, Offset from) { checker_.put_back(t, p, from); };
     log_.on_leader = [this](const std::string& t) { checker_.another_leader(t); };
@@ -31,7 +33,7 @@ class World {
       gateways_.push_back(std::make_unique<GatewayNode>(base_, plan_, cloud_, log_, i));
     for (auto& gateway : gateways_) gateway->attendance_changed = [this] { share_out(); };
     for (int i = 0; i < (plan_.two_agents ? 2 : 1); ++i) {
-      agents_.push_back(std::make_unique<AgentNode>(base_, plan_, cloud_, checker_, i));
+      agents_.push_back(std::make_unique<AgentNode>(base_, plan_, cloud_, checker_, link_checker_, i));
       sites_.push_back(std::make_unique<Site>(base_, plan_, checker_, *agents_.back(), i));
     }
   }
@@ -43,9 +45,10 @@ class World {
     tell_topics();
     for (auto& agent : agents_) agent->start();
     faults();
-    const Instant end = Instant{} + plan_.safety;
+    const Instant end = plan_.link.is_only_fault ? link_checker_.backlog_due() : Instant{} + plan_.safety;
     while (base_.step(end)) {
     }
+    if (plan_.link.is_only_fault) link_checker_.check_backlog();
     if (base_.failure.empty()) live();
     return {base_.failure, base_.now - Instant{}, base_.faults, base_.checks};
   }
@@ -56,6 +59,11 @@ class World {
               plan_.devices, plan_.partitions, to_millis(plan_.safety) / 1000,
               plan_.rules.kafka ? "Kafka's" : "cloud-broker's", to_millis(plan_.rules.memory) / 1000,
               to_millis(plan_.rules.retention) / 1000, plan_.small_bound, plan_.small_age);
+    if (const LinkPlan& link = plan_.link; link.is_thin())
+      base_.say(
+          "link: {} B/s, round trip {} ms, reset after {} ms, {} events wait, picture of {} bytes, pieces {}, calm {}",
+          link.bytes_per_second, to_millis(link.round_trip), to_millis(link.life), link.backlog_events,
+          link.picture_bytes, plan_.has_pieces(), link.is_only_fault);
   }
 
   // Runs `what` again and again, at random times with this mean, while faults are injected.
@@ -288,6 +296,7 @@ class World {
   Base base_;
   Plan plan_;
   Checker checker_;
+  LinkChecker link_checker_;
   LogModel log_;
   Cloud cloud_;
   std::vector<std::unique_ptr<GatewayNode>> gateways_;

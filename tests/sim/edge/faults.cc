@@ -1,5 +1,6 @@
 #include "tests/sim/edge/faults.h"
 
+#include <algorithm>
 #include <array>
 
 namespace edgelog::sim::edge {
@@ -19,6 +20,61 @@ void make_ordinary(Plan& plan, Prng& random) {
   if (random.chance(3, 4)) plan.stale_leader = 0;
   plan.rules.refused_every = plan.rules.twins = 0;
   plan.rules.memory = seconds(86'400);
+}
+
+// One site, and no fault but its link. Everything is of one version: today's, or a released one.
+void keep_only_the_link(Plan& plan, Prng& random) {
+  Plan calm;
+  calm.rules.kafka = plan.rules.kafka;
+  calm.rules.memory = seconds(86'400);
+  calm.round_linger = plan.round_linger;
+  calm.deletion_linger = plan.deletion_linger;
+  calm.ordinary = calm.link.is_only_fault = true;
+  const std::uint64_t versions = random.below(10);
+  calm.released_agent.fill(versions == 0);
+  calm.released_gateway.fill(versions == 1);
+  calm.gateway_without_pieces.fill(versions == 2 || versions == 3);
+  plan = calm;
+}
+
+// A third of the links are 2G: unbroken, or reset every 15 s, or with TLS every 30 s.
+void draw_link(Plan& plan, Prng& random) {
+  LinkPlan& link = plan.link;
+  const bool is_2g = random.chance(1, 3);
+  link.bytes_per_second = is_2g ? 2000 : random.between(500, 1000) << random.below(7);
+  link.round_trip = is_2g ? seconds(2) : milliseconds(random.between(200, 625) << random.below(5));
+  link.buffer_bytes = random.between(0, link.bytes_per_second);
+  link.tls = random.chance(1, 2);
+  // Heartbeat and list come first. A list that is broadcast may take 10 s, and the agent 5 s to turn to it.
+  const bool broadcast =
+      plan.released_agent[0] || plan.released_agent[1] || plan.released_gateway[0] || plan.released_gateway[1];
+  const Duration lost{link.handshake().value() + link.round_trip.value() * 3 / 2 + link.time_for(1200).value() +
+                      (broadcast ? seconds(15).value() + link.round_trip.value() : 0)};
+  if (random.chance(1, 2)) {
+    // Without pieces, only a batch whose answer arrives has made progress.
+    const Duration least{seconds(5).value() + (plan.has_pieces() ? 1 : 3) * link.round_trip.value()};
+    link.life = Duration{lost.value() + least.value() + seconds(random.between(0, 30)).value()};
+    if (is_2g && plan.has_pieces()) link.life = seconds(link.tls ? 30 : 15);
+    link.sending_time =
+        Duration{link.life.value() - lost.value() - (plan.has_pieces() ? 0 : 2 * link.round_trip.value())};
+  }
+  // Some minutes of work, but few enough events for a quick seed.
+  const std::int64_t bytes = std::min<std::int64_t>(link.bytes_per_second * (link.resets() ? 30 : 120), 400'000);
+  link.backlog_events = std::min<std::int64_t>(bytes / (LinkPlan::reading_bytes + 20), 600);
+  if (random.chance(1, 2) && (plan.has_pieces() || !link.resets()))
+    link.picture_bytes = static_cast<std::int32_t>(random.between(bytes / 4, bytes));
+}
+
+// The link lasts into the phase without faults. Limits that are made for tiny batches do not go with it.
+void make_thin(Plan& plan, Prng& random) {
+  for (bool& without : plan.gateway_without_pieces) without = random.chance(1, 5);
+  if (random.chance(1, 2)) keep_only_the_link(plan, random);
+  plan.small_bound = plan.small_messages = plan.small_log = plan.idles = false;
+  plan.site_rate = 0;
+  plan.rules.memory = seconds(86'400);
+  plan.devices = 3;
+  plan.pace = seconds(random.between(20, 60));
+  draw_link(plan, random);
 }
 
 }  // namespace
@@ -112,6 +168,8 @@ Plan draw_plan(Prng& random, Prng& forger) {
   plan.idles = forger.chance(40, 100) && !plan.released_gateway[0] && !plan.released_gateway[1];
   if (forger.chance(50, 100)) plan.deletion_linger = seconds(forger.between(1, 30));
   if (forger.chance(15, 100)) plan.site_rate = forger.between(300, 1000);
+  if (forger.chance(10, 100)) plan.receive_maximum = 2 + forger.below(4);
+  if (forger.chance(25, 100)) make_thin(plan, forger);
   return plan;
 }
 

@@ -11,6 +11,29 @@ namespace edgelog::sim::edge {
 // As long as any copy of a batch lives on its way: 40 s of MQTT, 60 s in a gateway, 35 s to the log.
 inline constexpr Duration copy_lives = seconds(135);
 
+struct LinkPlan {
+  static constexpr std::int32_t reading_bytes = 100;   // extra, of each event of the backlog
+  static constexpr Duration first_dial = seconds(15);  // the backlog is there by then
+
+  std::int64_t bytes_per_second = 0;  // 0: the link is not thin
+  Duration round_trip{0};
+  std::int64_t buffer_bytes = 0;
+  bool tls = false;
+  Duration life{0};          // from dialling to the reset; 0: there is none
+  Duration sending_time{0};  // the part of it in which events can go
+  std::int64_t backlog_events = 0;
+  std::int32_t picture_bytes = 0;  // of one of them
+  bool is_only_fault = false;
+
+  bool is_thin() const { return bytes_per_second > 0; }
+  bool resets() const { return life > Duration{0}; }
+  Duration time_for(std::int64_t bytes) const { return microseconds(bytes * 1'000'000 / bytes_per_second); }
+  // TCP, TLS with its certificates, CONNECT and SUBSCRIBE.
+  Duration handshake() const {
+    return Duration{(tls ? 4 : 3) * round_trip.value() + time_for(tls ? 4000 : 400).value()};
+  }
+};
+
 struct Plan {
   // Of a thousand messages.
   std::uint64_t uplink_loss = 0, uplink_repeat = 0, uplink_delay = 0, uplink_reorder = 0;
@@ -41,12 +64,20 @@ struct Plan {
   bool two_agents = false;
   // Up to 0.3, agents ask no questions and gateways answer none. By index.
   std::array<bool, 2> released_agent{}, released_gateway{};
-  bool idles = false;     // the seed ends with an idle time and an election
+  std::array<bool, 2> gateway_without_pieces{};  // as 0.4
+  bool idles = false;                            // the seed ends with an idle time and an election
   bool ordinary = false;  // processes restart and leaders change, but nothing is restored, dropped, refused or old
   Duration round_linger = milliseconds(2);
   Duration deletion_linger{0};
-  std::int64_t site_rate = 0;  // bytes a second that gateways allow a site; 0: the default, which none reaches
-  Duration pace = seconds(2);  // mean time between a device's messages
+  std::int64_t site_rate = 0;        // bytes a second that gateways allow a site; 0: the default, which none reaches
+  Duration pace = seconds(2);        // mean time between a device's messages
+  std::size_t receive_maximum = 20;  // publishes that an agent's MQTT client takes before the server answers
+  LinkPlan link;
+
+  bool takes_pieces(std::size_t gateway) const {
+    return !released_gateway.at(gateway) && !gateway_without_pieces.at(gateway);
+  }
+  bool has_pieces() const { return !released_agent[0] && takes_pieces(0) && takes_pieces(1); }
 };
 Plan draw_plan(Prng& random, Prng& forger);
 

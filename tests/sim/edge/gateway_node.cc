@@ -30,6 +30,7 @@ void GatewayNode::start() {
   attendance_->connected();
   attendance_->can_read(true);
   sites_armed_ = never;
+  if (plan_.takes_pieces(index_)) assemblies_.emplace(gateway::AssemblyLimits{});
   if (plan_.released_gateway.at(index_))
     base_.injected(Fault::released_gateway);
   else
@@ -41,6 +42,7 @@ void GatewayNode::start() {
 void GatewayNode::crash() {
   core_.reset();
   sites_.reset();
+  assemblies_.reset();
   ++life_;
   payloads_.clear();
   waiting_.clear();
@@ -103,6 +105,7 @@ void GatewayNode::tell_topics(const std::string& not_listed) {
 void GatewayNode::receive(const UpMessage& message) {
   when_awake(life_, [this, message, session = session_, came = base_.now] {
     if (session != session_) return;  // a new session began: it was let go
+    if (!message.piece.empty() && !assemble(message)) return;
     if (forge(message)) return;
     if (message.look) return feed(gateway::LookArrived{message.agent, message.topic, *message.look});
     gateway::BatchArrived in = arrived(message);

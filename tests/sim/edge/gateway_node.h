@@ -36,6 +36,7 @@ class GatewayNode {
  private:
   void connect();
   void begin_session();
+  bool assemble(const UpMessage& message);
   void hear(const FleetMessage& message);
   void broadcast(const uplink::TopicList& list);
   void serve_sites();
@@ -73,7 +74,8 @@ class GatewayNode {
   std::uint64_t session_ = 0;
   Instant awake_at_{};
   Instant armed_ = never;
-  std::optional<gateway::Sites> sites_;  // none in a released gateway
+  std::optional<gateway::Sites> sites_;            // none in a released gateway
+  std::optional<gateway::Assemblies> assemblies_;  // none up to 0.4
   Instant sites_armed_ = never;
   std::optional<gateway::Attendance> attendance_;
   bool attends_ = false, connected_ = false, refused_ = false;

@@ -1,6 +1,7 @@
-// How a gateway hears heartbeats, and tells sites of their topics.
+// How a gateway hears heartbeats and pieces, and tells sites of their topics.
 #include <algorithm>
 
+#include "tests/sim/edge/batch_bytes.h"
 #include "tests/sim/edge/gateway_node.h"
 
 namespace edgelog::sim::edge {
@@ -29,6 +30,29 @@ void GatewayNode::hear(const FleetMessage& message) {
   });
 }
 
+// True if this piece completes its batch.
+bool GatewayNode::assemble(const UpMessage& message) {
+  if (!assemblies_) return false;
+  Buffer payload = message.piece;
+  auto piece = uplink::piece_in(payload);
+  if (!piece) return base_.fail(message.agent + " sends a piece that cannot be read"), false;
+  if (!cloud_.healed && !piece->bytes.empty() && plan_.forged > 0 && base_.forger.chance(plan_.forged, 1000)) {
+    base_.injected(Fault::piece_damaged);
+    payload.back() ^= std::byte{1};
+  }
+  assemblies_->expire(base_.now);
+  const auto outcome = assemblies_->take(base_.now, message.agent, message.topic, *piece);
+  if (outcome.receipt && connected_) {
+    base_.injected(Fault::piece_refused);
+    base_.say("gateway {}: has {} bytes for the piece at {}", index_, outcome.receipt->has.bytes, piece->offset);
+    cloud_.tell(message.agent, uplink::encode(*outcome.receipt));
+  }
+  if (outcome.batch)
+    base_.check(Check::assembled_is_the_batch, *outcome.batch == bytes_of(*message.content),
+                [&] { return fmt::format("gateway {} forwards other bytes than were sealed", index_); });
+  return outcome.batch.has_value();
+}
+
 void GatewayNode::broadcast(const uplink::TopicList& list) {
   if (!connected_) return;
   uplink::TopicList stamped = list;
@@ -42,12 +66,14 @@ void GatewayNode::broadcast(const uplink::TopicList& list) {
 void GatewayNode::serve_sites() {
   if (!sites_) return;
   if (connected_)
-    sites_->send(base_.now, {wall(), Duration{0}}, [this](const std::string& agent, Bytes payload) {
-      if (uplink::is_call(payload)) base_.injected(Fault::site_called);
-      base_.say("gateway {}: {} {}", index_, uplink::is_call(payload) ? "calls" : "lists the topics of", agent);
-      cloud_.tell(agent, payload);
-      return true;
-    });
+    sites_->send(base_.now, {wall(), Duration{0}, assemblies_ ? &*assemblies_ : nullptr},
+                 [this](const std::string& agent, Bytes payload) {
+                   if (uplink::is_call(payload)) base_.injected(Fault::site_called);
+                   base_.say("gateway {}: {} {}", index_, uplink::is_call(payload) ? "calls" : "lists the topics of",
+                             agent);
+                   cloud_.tell(agent, payload);
+                   return true;
+                 });
   const Instant due =
       std::max(std::min(sites_->poll_due(), connected_ ? sites_->send_due() : never), base_.now + milliseconds(1));
   if (sites_armed_ <= due) return;

@@ -106,6 +106,7 @@ struct Applying {
     content->epoch = uplink::event_epoch;
     content->first = Sequence{0} + row.sequence;
     content->bytes = static_cast<std::int32_t>(80 + 20 * records.size());
+    for (const Record& r : records) content->bytes += r.fact ? r.fact->extra_bytes : 0;
     // Stands for the CRC: differs where any byte would.
     std::uint64_t mixed =
         static_cast<std::uint64_t>(row.producer.value()) * 31 + static_cast<std::uint64_t>(row.sequence);

@@ -20,7 +20,8 @@ class Bench {
   agent::Config config;
   Store store;
   std::unique_ptr<agent::Agent> core;
-  bool hold = false;  // transactions wait for release()
+  bool thin_link = false;  // publishes are leaving until the test steps HandedOver
+  bool hold = false;       // transactions wait for release()
   std::vector<agent::PublishBatch> batches;
   std::vector<agent::PublishFence> fences;
   std::vector<agent::PublishLook> looks;
@@ -132,6 +133,9 @@ class Bench {
     gone.insert(gone.end(), applied.gone.begin(), applied.gone.end());
     step(agent::Committed{transaction.id, applied.sealed_bytes});
   }
+  void hand_over(agent::PublishId publish) {
+    if (!thin_link) step(agent::HandedOver{publish});
+  }
   void perform(agent::Effects effects) {
     for (agent::Effect& effect : effects) {
       if (auto* c = std::get_if<agent::Commit>(&effect)) {
@@ -140,9 +144,9 @@ class Bench {
         else
           commit(c->transaction);
       }
-      if (auto* p = std::get_if<agent::PublishBatch>(&effect)) batches.push_back(*p), step(agent::HandedOver{});
-      if (auto* f = std::get_if<agent::PublishFence>(&effect)) fences.push_back(*f), step(agent::HandedOver{});
-      if (auto* l = std::get_if<agent::PublishLook>(&effect)) looks.push_back(*l), step(agent::HandedOver{});
+      if (auto* p = std::get_if<agent::PublishBatch>(&effect)) batches.push_back(*p), hand_over(p->publish);
+      if (auto* f = std::get_if<agent::PublishFence>(&effect)) fences.push_back(*f), hand_over(f->publish);
+      if (auto* l = std::get_if<agent::PublishLook>(&effect)) looks.push_back(*l), hand_over(l->publish);
       if (auto* d = std::get_if<agent::ConfirmDevice>(&effect)) confirmed.push_back(*d);
     }
   }

@@ -1,0 +1,272 @@
+// The half of the driver that faces the uplink: publishing, answers and heartbeats.
+#include <algorithm>
+#include <utility>
+
+#include "common/base/log.h"
+#include "common/record/batch.h"
+#include "common/uplink/names.h"
+#include "edge-agent/agent/driver.h"
+#include "edge-agent/agent/fence.h"
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::int64_t link_batch_bytes_min = 768;  // smaller batches would be mostly headers
+
+// Small changes are left out, so that the heartbeats of an idle site stay as short as they are.
+bool is_news(const uplink::LinkFigures& link, const uplink::LinkFigures& told) {
+  const auto [slow, fast] = std::minmax(link.bytes_per_second, told.bytes_per_second);
+  const auto [near, far] = std::minmax(link.round_trip, told.round_trip);
+  return 4 * fast > 5 * slow || (near == Duration{0} && far > near) || to_millis(far) > to_millis(near) * 3 / 2 + 200;
+}
+
+}  // namespace
+
+// The log refuses a batch that overtakes another one of its stream: what is at hand waits for what is still read.
+void Driver::perform(const PublishBatch& effect) {
+  const StreamId stream = effect.batch.stream;
+  const auto found = stored_.find({stream, effect.batch.first});
+  if (found != stored_.end() && !reading_.contains(stream)) {
+    if (found->second.size() <= stored_bytes_max) return publish_stored(effect, found->second);
+    // A large batch is seldom sent twice, and the log has it.
+    auto large = stored_.extract(found);
+    stored_bytes_ -= large.mapped().size();
+    return publish_stored(effect, std::move(large.mapped()));
+  }
+  const std::uint64_t number = ++last_reading_;
+  Reading& reading = reading_[stream].emplace_back(Reading{number, effect, std::nullopt});
+  if (found != stored_.end()) {
+    reading.bytes = found->second;
+    return;
+  }
+  ports_.log.read_batch(stream, effect.batch.first, [this, alive = alive_, stream, number](Result<Buffer> bytes) {
+    if (!*alive) return;
+    // Since it connected anew the core counts anew, and publishes what is in flight once more.
+    const auto queue = reading_.find(stream);
+    if (queue == reading_.end() || number < queue->second.front().number) return;
+    for (Reading& one : queue->second)
+      if (one.number == number) one.bytes = std::move(bytes);
+    publish_read(stream);
+    settle();
+  });
+}
+
+void Driver::publish_read(StreamId stream) {
+  auto& queue = reading_.at(stream);
+  while (!queue.empty() && queue.front().bytes) {
+    Reading next = std::move(queue.front());
+    queue.pop_front();
+    if (*next.bytes)
+      publish_stored(next.effect, std::move(**next.bytes));
+    else
+      given_up_.push_back(next.effect.publish);  // acknowledged meanwhile
+  }
+  if (queue.empty()) reading_.erase(stream);
+}
+
+// Only what the core meant: by the time the bytes are read, another numbering may stand there.
+void Driver::publish_stored(const PublishBatch& effect, Buffer bytes) {
+  const auto header = record::parse_header(bytes);
+  if (!header || header->producer_id != effect.batch.producer ||
+      header->base_sequence != Sequence{0} + effect.batch.sequence)
+    return given_up_.push_back(effect.publish);
+  queue_.add({effect.publish, effect.topic, effect.partition, std::move(bytes), effect.batch});
+}
+
+void Driver::perform(const PublishFence& effect) {
+  queue_.add({effect.publish, effect.topic, effect.partition, fence_batch(effect.id, effect.timestamp)});
+}
+
+void Driver::perform(const PublishLook& effect) {
+  queue_.add({effect.publish, effect.topic, std::nullopt, uplink::encode(effect.request)});
+}
+
+SendQueue::Ports Driver::queue_ports() {
+  return {[this](StreamId stream) { return core_.rank(stream); },
+          [this](const BatchRow& row) { return core_.is_wanted(now(), row); }, [this] { return link_.budget(); },
+          [this](const std::string& topic, Bytes payload, std::optional<PartitionIndex> partition) {
+            return publish(topic, payload, partition);
+          }};
+}
+
+std::optional<std::uint64_t> Driver::publish(const std::string& topic, Bytes payload,
+                                             std::optional<PartitionIndex> partition) {
+  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
+  const auto ticket =
+      ports_.uplink.publish(topic, payload, partition ? std::optional(partition->value()) : std::nullopt, false);
+  if (!ticket) return std::nullopt;
+  bytes_published_ += payload.size();
+  pulse_.published(*ticket, payload.size());
+  link_.sent(now().now, *ticket, payload.size());
+  return *ticket;
+}
+
+// Heartbeats and documents do not wait in the queue, but they take their part of the link's budget.
+std::optional<std::uint64_t> Driver::announce(const std::string& topic, Bytes payload,
+                                              const uplink::Properties& properties, bool retain) {
+  const auto ticket = ports_.uplink.announce(topic, payload, properties, retain);
+  if (!ticket) return std::nullopt;
+  std::size_t bytes = payload.size();
+  for (const auto& [name, value] : properties) bytes += name.size() + value.size();
+  link_.sent(now().now, *ticket, bytes);
+  return *ticket;
+}
+
+// Without pieces, whole batches must be small. A stream's window of them still has to fill the round trip.
+void Driver::adapt_to_link() {
+  const uplink::LinkFigures link = link_.estimate();
+  const std::int64_t bytes = std::max(
+      {link_.budget().piece_bytes, link_batch_bytes_min, link.bytes_per_second * to_millis(link.round_trip) / 3000});
+  core_.set_link_batch_bytes(
+      static_cast<std::int32_t>(queue_.cuts() ? LinkBudget::unlimited : std::min(bytes, LinkBudget::unlimited)));
+  pulse_.set_link(link);
+}
+
+// Streams that block stop an eighth below the log's limit.
+void Driver::watch_backlog() {
+  const LogUsage usage = ports_.log.usage();
+  std::int64_t room = usage.short_of_space ? 0 : config_.log_bytes_max - config_.log_bytes_max / 8 - usage.log_bytes;
+  if (usage.disk_free_bytes >= 0) room = std::min(room, usage.disk_free_bytes);
+  const bool knew = !link_problem().empty();
+  shortfall_.observe(now().now, {ports_.uplink.connected(), queue_.is_waiting(), link_.estimate().bytes_per_second,
+                                 room, core_.status()});
+  if (!knew && !link_problem().empty()) LOG(warning, "{}", link_problem());
+}
+
+void Driver::connected() {
+  reading_.clear();
+  given_up_.clear();
+  queue_.clear();
+  adapt_to_link();
+  pulse_.connected();
+  repeat_stamp();
+  publish_heartbeat();  // first, so that the gateway need not call for one
+  say_online();
+  core_.step(ports_.clock(), Connected{ports_.uplink.payload_bytes_max()}, effects_);
+  settle();
+}
+
+void Driver::say_online() {
+  announce(uplink::state_topic(config_.agent), as_bytes("online"), uplink::properties_of(config_.pulse), true);
+}
+
+void Driver::crowded(Duration spread) { core_.step(ports_.clock(), Crowd{spread}, effects_); }
+
+void Driver::disconnected() {
+  reading_.clear();
+  queue_.clear();
+  link_.disconnected(now().now);
+  core_.step(ports_.clock(), Disconnected{}, effects_);
+  settle();
+}
+
+void Driver::handed_over(std::uint64_t ticket, bool by_puback) {
+  by_puback ? link_.confirmed(now().now, ticket) : link_.forget(ticket);
+  adapt_to_link();
+  pulse_.taken(now().now, ticket);
+  queue_.taken(ticket);
+  settle();
+}
+
+bool Driver::uplink_message(const std::string& topic, Bytes payload, bool retained) {
+  if (retained) return topic == uplink::topics_topic;
+  if (topic == uplink::topics_topic) {
+    uplink::TopicList list;
+    if (!uplink::decode(payload, list)) return false;
+    listed(list);
+  } else if (topic != uplink::ack_topic(config_.agent)) {
+    return false;
+  } else if (uplink::Answers answers; uplink::decode(payload, answers)) {
+    core_.step(ports_.clock(), answers, effects_);
+    settle();
+  } else if (uplink::SiteList own; uplink::decode(payload, own)) {
+    if (question_answered(own)) listed(uplink::as_topic_list(own));
+  } else if (const auto receipt = uplink::piece_receipt_in(payload)) {
+    queue_.follow(*receipt);
+    settle();
+  } else if (uplink::is_call(payload)) {
+    pulse_.called();
+    stamp_heard_ = false;
+    stamped_question_ = -1;  // the pulse decides when a call is answered
+    publish_due_heartbeat();
+  } else if (const auto document = uplink::document_in(payload); document && document_handler_) {
+    report_requested_ = report_requested_ || document->kind == uplink::Document::report_request;
+    document_handler_(*document);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool Driver::question_answered(const uplink::SiteList& list) {
+  const bool listened = pulse_.listens();
+  if (!pulse_.answered(list)) return false;
+  stamp_heard_ = stamp_heard_ || list.number == stamped_question_;
+  queue_.listed(list.number, list.assembled);
+  adapt_to_link();
+  if (listened) ports_.uplink.listen_to_broadcast(false);
+  return true;
+}
+
+void Driver::listed(const uplink::TopicList& list) {
+  core_.step(ports_.clock(), list, effects_);
+  settle();
+}
+
+void Driver::repeat_stamp() {
+  stamp_heard_ = false;
+  stamped_question_ = 0;
+}
+
+void Driver::set_stamp(uplink::Stamp stamp) {
+  if (stamp == stamp_) return;
+  stamp_ = std::move(stamp);
+  repeat_stamp();
+  publish_heartbeat();
+}
+
+void Driver::publish_document(uplink::Carried document) {
+  const Buffer payload = uplink::encode(document);
+  if (std::cmp_greater(payload.size(), ports_.uplink.payload_bytes_max())) return;
+  uplink::Properties properties;
+  if (stamp_ && document.kind == uplink::Document::report) uplink::add_stamp(properties, *stamp_);
+  if (pulse_.must_announce(now().now, payload.size())) publish_heartbeat();
+  const auto ticket = announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
+  if (!ticket) return;
+  bytes_published_ += payload.size();
+  pulse_.published(*ticket, payload.size());
+}
+
+void Driver::publish_heartbeat() {
+  if (ports_.uplink.connected()) publish_heartbeat(draft_heartbeat(core_, config_, now()));
+}
+
+void Driver::publish_due_heartbeat() {
+  if (!ports_.uplink.connected()) return;
+  HeartbeatDraft draft = draft_heartbeat(core_, config_, now());
+  const bool stamp_untold = stamp_ && !stamp_heard_ && stamped_question_ == 0;
+  if (stamp_untold || pulse_.due(now().now, draft.vitals)) publish_heartbeat(std::move(draft));
+}
+
+void Driver::publish_heartbeat(HeartbeatDraft draft) {
+  const Instant at = now().now;
+  draft.message.software_version = version_;
+  draft.message.disk_free_bytes = ports_.log.usage().disk_free_bytes;
+  uplink::Question question = pulse_.question(at);
+  question.partitions = std::move(draft.partitions);
+  const Buffer payload = uplink::encode(draft.message);
+  uplink::Properties properties = uplink::properties_of(question);
+  const bool stamped = stamp_ && !(stamp_heard_ && report_requested_);
+  if (stamped) uplink::add_stamp(properties, *stamp_);
+  const uplink::LinkFigures link = link_.measured();
+  const bool tells_link = link.round_trip > Duration{0} && (stamped || is_news(link, link_told_));
+  if (tells_link) uplink::add_link(properties, link);
+  const auto ticket = announce(uplink::heartbeat_topic(config_.agent), payload, properties, false);
+  if (!ticket) return;  // it stays due
+  if (tells_link) link_told_ = link;
+  if (stamped) stamped_question_ = question.number;
+  bytes_published_ += payload.size();
+  pulse_.asked(at, *ticket, draft.vitals);
+}
+
+}  // namespace edgelog::agent

@@ -1,0 +1,111 @@
+#include "edge-agent/agent/link_meter.h"
+
+#include <algorithm>
+
+namespace edgelog::agent {
+namespace {
+
+constexpr std::int64_t message_overhead_bytes = 130;  // MQTT's topic and header, TLS, TCP and IP
+constexpr std::int64_t small_message_bytes = 1200;
+constexpr std::int64_t piece_bytes_min = 256;
+// With less than both, jitter would decide the rate.
+constexpr std::int64_t measurable_bytes = 16 << 10;
+constexpr Duration measurable_time = seconds(3);
+constexpr std::int64_t link_rate_max = 1'000'000'000;
+constexpr std::int64_t growth_max = 4;  // the estimate exceeds a proven rate by at most this factor
+constexpr std::size_t link_samples_max = 16;
+constexpr Duration sample_horizon = seconds(6), path_jitter = milliseconds(200);
+
+std::int64_t rate_of(std::int64_t bytes, Duration time) {
+  return std::clamp<std::int64_t>(bytes * 1'000'000 / std::max<std::int64_t>(time.value() / 1000, 1), 1, link_rate_max);
+}
+
+}  // namespace
+
+void LinkMeter::sent(Instant now, std::uint64_t ticket, std::size_t payload_bytes) {
+  flights_.push_back({ticket, now, static_cast<std::int64_t>(payload_bytes) + message_overhead_bytes, under_way_});
+  under_way_ += flights_.back().bytes;
+}
+
+void LinkMeter::forget(std::uint64_t ticket) {
+  const auto flight = std::ranges::find(flights_, ticket, &Flight::ticket);
+  if (flight == flights_.end()) return;
+  under_way_ -= flight->bytes;
+  flights_.erase(flight);
+}
+
+// A link serves one message after the other. It begins with one when it has finished the one before, or when that
+// message reaches it. So this measures the rate even while the link is not kept full.
+Duration LinkMeter::busy_with(const Flight& flight, Instant now) const {
+  return std::max(now - std::max(confirmed_at_, flight.sent + round_trip_), Duration{0});
+}
+
+void LinkMeter::confirmed(Instant now, std::uint64_t ticket) {
+  const auto found = std::ranges::find(flights_, ticket, &Flight::ticket);
+  if (found == flights_.end()) return;
+  const Flight flight = *found;
+  forget(ticket);
+  const Duration took = std::max(now - flight.sent, microseconds(1));
+  const std::int64_t proven = rate_of(flight.ahead + flight.bytes, took);
+  const bool shows_round_trip =
+      round_trip_ == Duration{0} || (flight.ahead == 0 && flight.bytes <= small_message_bytes);
+  round_trip_ = std::min(round_trip_, took);
+  if (shows_round_trip) note_round_trip(took);
+  if (!shows_round_trip)
+    add({flight.bytes, busy_with(flight, now), proven});
+  else if (proven > rate_ || samples_.empty())
+    add({0, Duration{0}, proven});
+  confirmed_at_ = now;
+}
+
+// A much longer round trip means another link, such as a modem that has fallen back to 2G.
+void LinkMeter::note_round_trip(Duration took) {
+  if (round_trip_ > Duration{0} && took.value() <= 2 * round_trip_.value() + path_jitter.value()) {
+    round_trip_ = Duration{(3 * round_trip_.value() + took.value()) / 4};
+    return;
+  }
+  round_trip_ = took;
+  samples_.clear();
+}
+
+void LinkMeter::add(Sample sample) {
+  if (sample.proven > growth_max * rate_) samples_.clear();  // they are of a slower link, or of a dead server
+  samples_.push_back(sample);
+  std::int64_t bytes = 0, busy = 0, proven = 0;
+  std::size_t kept = 0;
+  while (kept < std::min(samples_.size(), link_samples_max) && busy < sample_horizon.value() + round_trip_.value()) {
+    const Sample& one = samples_[samples_.size() - ++kept];
+    bytes += one.bytes;
+    busy += one.busy.value();
+    proven = std::max(proven, one.proven);
+  }
+  samples_.erase(samples_.begin(), samples_.end() - static_cast<std::ptrdiff_t>(kept));
+  rate_ = std::max(sample.proven, std::min(rate_of(bytes, Duration{busy}), growth_max * proven));
+  if (bytes >= measurable_bytes || Duration{busy} >= measurable_time) measured_rate_ = rate_;
+}
+
+void LinkMeter::disconnected(Instant now) {
+  if (!flights_.empty() && round_trip_ > Duration{0}) {
+    const Flight& oldest = flights_.front();
+    const Duration busy = busy_with(oldest, now);
+    if (const std::int64_t at_most = rate_of(oldest.bytes, busy); at_most < rate_ && busy > seconds(1)) {
+      samples_.assign(1, {oldest.bytes, busy, at_most});
+      rate_ = at_most;
+    }
+  }
+  flights_.clear();
+  under_way_ = 0;
+}
+
+// The link stays full with a round trip's worth of bytes and two pieces. Those two pieces are all that an urgent event
+// has to wait for. A long round trip allows longer pieces, which spend less on headers.
+LinkBudget LinkMeter::budget() const {
+  if (rate_ == 0) return {};
+  const std::int64_t round_trip_ms = to_millis(round_trip_), piece_ms = 900 + round_trip_ms / 10;
+  const std::int64_t piece = std::max(rate_ * piece_ms / 1000 - message_overhead_bytes, piece_bytes_min);
+  const std::int64_t all = rate_ * (round_trip_ms + piece_ms * 22 / 10) / 1000;
+  return {std::min(piece, LinkBudget::unlimited),
+          under_way_ == 0 ? LinkBudget::unlimited : all - under_way_ - message_overhead_bytes};
+}
+
+}  // namespace edgelog::agent

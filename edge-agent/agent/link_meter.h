@@ -1,0 +1,63 @@
+#pragma once
+// Measures the uplink's rate and round trip from the MQTT server's PUBACKs, and derives how much may be under way
+// (docs/decisions/0111-the-sender-measures-its-link.md). What it has learned outlasts a connection. Pure.
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <limits>
+
+#include "common/base/time.h"
+#include "common/uplink/site_list.h"
+
+namespace edgelog::agent {
+
+// How much may be sent at once. Both counts are payload bytes.
+struct LinkBudget {
+  static constexpr std::int64_t unlimited = std::numeric_limits<std::int32_t>::max();
+  std::int64_t piece_bytes = unlimited;  // what crosses in about a second
+  std::int64_t free_bytes = unlimited;   // what may be added to the messages under way
+};
+
+class LinkMeter {
+ public:
+  void sent(Instant now, std::uint64_t ticket, std::size_t payload_bytes);
+  // The server's PUBACK for this publish has come.
+  void confirmed(Instant now, std::uint64_t ticket);
+  // The publish has ended in a way that says nothing about the link.
+  void forget(std::uint64_t ticket);
+  // A PUBACK that is overdue by now shows that the link is slower than it seemed.
+  void disconnected(Instant now);
+
+  // Unlimited until the first PUBACK.
+  LinkBudget budget() const;
+  // The best guess for pacing, which may rest on very few bytes. Both figures are 0 until the first PUBACK.
+  uplink::LinkFigures estimate() const { return {rate_, round_trip_}; }
+  // The figures for the operator. The rate is 0 until enough bytes have crossed to measure it.
+  uplink::LinkFigures measured() const { return {measured_rate_, round_trip_}; }
+
+ private:
+  struct Flight {
+    std::uint64_t ticket;
+    Instant sent;
+    std::int64_t bytes;
+    std::int64_t ahead;  // bytes that were under way before it
+  };
+  struct Sample {
+    std::int64_t bytes;
+    Duration busy;        // how long the link worked on these bytes
+    std::int64_t proven;  // a rate that the link has at least
+  };
+
+  void note_round_trip(Duration took);
+  void add(Sample sample);
+  Duration busy_with(const Flight& flight, Instant now) const;
+
+  std::deque<Flight> flights_;
+  std::deque<Sample> samples_;
+  std::int64_t under_way_ = 0;
+  Instant confirmed_at_{};
+  Duration round_trip_{0};
+  std::int64_t rate_ = 0, measured_rate_ = 0;  // bytes a second
+};
+
+}  // namespace edgelog::agent

@@ -1,0 +1,226 @@
+// What the core, the queue and the timeouts do when the link is thin, one small story each.
+#include "common/mqtt/io/handshake_timeouts.h"
+#include "edge-agent/agent/link_shortfall.h"
+#include "edge-agent/agent/send_queue.h"
+#include "edge-agent/agent/server_watch.h"
+#include "tests/sim/scenarios/bench.h"
+
+namespace edgelog::sim::edge {
+namespace {
+
+TEST(ThinLink, AResendWaitsUntilTheFirstCopyHasLeft) {
+  Bench b;
+  b.thin_link = true;
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.pass(seconds(300));
+  ASSERT_EQ(b.batches.size(), 1u);
+  b.step(agent::HandedOver{b.last_batch().publish});
+  b.pass(seconds(3));
+  EXPECT_EQ(b.batches.size(), 1u);
+  b.pass(seconds(4));
+  EXPECT_EQ(b.batches.size(), 2u);
+}
+
+TEST(ThinLink, ABacklogCannotTakeThePlaceOfADoor) {
+  Bench b;
+  b.thin_link = true;
+  b.config.handed_max = 1;
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.take("doors");
+  EXPECT_EQ(b.last_batch().topic, "doors");
+}
+
+TEST(ThinLink, WithoutPiecesASealedBatchIsSplitBeforeItIsPublished) {
+  Bench b;
+  b.config.batch_bytes = 6400;
+  b.open();
+  for (int i = 0; i < 100; ++i) b.take("climate");
+  b.core->set_link_batch_bytes(500);
+  b.connect();
+  ASSERT_EQ(b.batches.size(), 1u);
+  EXPECT_LE(b.last_batch().batch.bytes, 500);
+  EXPECT_GE(b.last_batch().batch.count(), 20);
+  EXPECT_TRUE(b.fences.empty());
+}
+
+// A link with room for one piece at a time.
+class SendQueueTest : public ::testing::Test {
+ protected:
+  static constexpr agent::StreamId doors{1}, alarms{2}, climate{3};
+
+  void SetUp() override { queue.listed(1, std::vector<uplink::Assembled>{}); }
+  void add(agent::StreamId stream, std::size_t bytes) {
+    queue.add({{stream, 1},
+               std::to_string(stream.value()),
+               PartitionIndex{0},
+               Buffer(bytes, static_cast<std::byte>(stream.value())),
+               agent::BatchRow{}});
+    queue.send();
+  }
+  void pass(int messages) {
+    for (int i = 0; i < messages && taken < sent.size(); ++i) {
+      queue.taken(++taken);
+      queue.send();
+    }
+  }
+  uplink::Piece last_piece() const { return uplink::piece_in(sent.back()).value_or(uplink::Piece{}); }
+
+  std::vector<Buffer> sent;
+  std::string order;  // a digit for the stream of each message
+  std::size_t taken = 0;
+  bool wanted = true;
+  agent::SendQueue queue{"a1",
+                         20,
+                         {[](agent::StreamId stream) { return agent::Rank{0, stream == climate ? 0 : 2}; },
+                          [this](const agent::BatchRow&) { return wanted; },
+                          [this] { return agent::LinkBudget{1200, taken == sent.size() ? 1200 : 0}; },
+                          [this](const std::string& topic, Bytes payload, std::optional<PartitionIndex>) {
+                            order += topic.back();
+                            sent.emplace_back(payload.begin(), payload.end());
+                            return std::optional<std::uint64_t>(sent.size());
+                          }}};
+};
+
+TEST_F(SendQueueTest, ADoorPassesThePictureOfAnEquallyUrgentStreamAtOnce) {
+  add(alarms, 100'000);
+  add(doors, 200);
+  EXPECT_EQ(order, "21");
+}
+
+TEST_F(SendQueueTest, AChattyUrgentStreamLeavesAQuarterToTheOthers) {
+  add(doors, 100'000);
+  add(climate, 100'000);
+  pass(12);
+  EXPECT_EQ(order, "1111311131113");
+}
+
+TEST_F(SendQueueTest, ContinuesWhereTheGatewayIsAndRepeatsOnlyAnEmptyPiece) {
+  add(climate, 6000);
+  const uplink::AssemblyId id = last_piece().id;
+  queue.clear();
+  taken = sent.size();
+  queue.listed(2, std::vector<uplink::Assembled>{{id, 5000}});
+  add(climate, 6000);
+  EXPECT_EQ(last_piece().offset, 5000);
+  pass(1);
+  EXPECT_EQ(queue.take_finished().size(), 1u);
+  add(climate, 6000);
+  EXPECT_EQ(last_piece().offset, 6000);
+}
+
+TEST_F(SendQueueTest, GoesBackOnceForEachHole) {
+  add(climate, 60'000);
+  pass(3);
+  const uplink::PieceReceipt receipt{{last_piece().id, 1200}, last_piece().pass};
+  for (const int offset : {1200, 2400}) {
+    queue.follow(receipt);
+    pass(1);
+    EXPECT_EQ(last_piece().offset, offset);
+  }
+}
+
+TEST_F(SendQueueTest, GivesUpAHalfSentBatchThatIsUnwantedOrFindsNoRoom) {
+  add(climate, 60'000);
+  queue.follow({{last_piece().id, uplink::PieceReceipt::no_room}, last_piece().pass});
+  pass(1);
+  EXPECT_EQ(queue.take_finished().size(), 1u);
+  add(climate, 60'000);
+  wanted = false;
+  pass(1);
+  EXPECT_EQ(queue.take_finished().size(), 1u);
+  EXPECT_EQ(sent.size(), 2u);
+}
+
+TEST_F(SendQueueTest, SendsWholeBatchesOnceOnlyReleasedGatewaysAnswer) {
+  add(climate, 60'000);
+  queue.listed(1, std::nullopt);
+  EXPECT_TRUE(queue.cuts());
+  queue.listed(2, std::nullopt);
+  pass(1);
+  EXPECT_EQ(sent.back().size(), 60'000u);
+}
+
+TEST(LinkMeter, BroadbandSendsItsFirstBatchesWholeAndAFallbackIsNoticed) {
+  agent::LinkMeter meter;
+  const auto at = [](std::int64_t ms) { return Instant{} + milliseconds(ms); };
+  meter.sent(at(0), 1, 300);
+  meter.sent(at(0), 2, 20);
+  meter.confirmed(at(30), 1);
+  meter.confirmed(at(30), 2);
+  EXPECT_GT(meter.budget().piece_bytes, 30'000);
+  EXPECT_EQ(meter.measured().bytes_per_second, 0);
+  meter.sent(at(100), 3, 100'000);
+  meter.confirmed(at(230), 3);
+  EXPECT_NEAR(static_cast<double>(meter.measured().bytes_per_second), 1e6, 1e4);
+  meter.disconnected(at(1000));
+  meter.sent(at(9000), 4, 300);
+  meter.confirmed(at(11'000), 4);
+  EXPECT_LT(meter.budget().piece_bytes, 2000);
+}
+
+TEST(ThinLink, TimeoutsGrowWithTheLinkAndFallBack) {
+  agent::ServerWatch watch;
+  watch.set_link({500, seconds(10)});
+  watch.connected(Instant{});
+  watch.sent(Instant{}, 1, 1000, "doors");
+  EXPECT_FALSE(watch.stall(Instant{} + seconds(27)));
+  EXPECT_TRUE(watch.gives_up(Instant{} + seconds(28), 2));
+
+  io::HandshakeTimeouts timeouts;
+  timeouts.set_servers(2);
+  timeouts.timed_out();
+  EXPECT_EQ(timeouts.dial(), seconds(3));
+  for (int i = 0; i < 3; ++i) timeouts.timed_out();
+  EXPECT_EQ(timeouts.dial(), seconds(12));
+  timeouts.succeeded(Duration{0});
+  EXPECT_EQ(timeouts.dial(), seconds(3));
+}
+
+class LinkShortfallTest : public ::testing::Test {
+ protected:
+  // The backlog changes by so many events of 20 bytes in each second.
+  void pass(int minutes, std::int64_t change, bool link_full = true) {
+    for (int i = 0; i < 60 * minutes; ++i) {
+      stream.state.newest = stream.state.newest + change;
+      stream.state.bytes += 20 * change;
+      now = now + seconds(1);
+      shortfall.observe(now, {i % 30 >= 10, link_full && i % 30 >= 15, 2000, 1 << 30, {&stream, 1}});
+    }
+  }
+
+  Instant now{};
+  agent::StreamStatus stream{.state = {.topic = "climate", .newest = EventIndex{100'000}, .bytes = 2'000'000},
+                             .bytes_max = 262'000'000};
+  agent::LinkShortfall shortfall;
+};
+
+TEST_F(LinkShortfallTest, NamesTheTimeUntilTheFirstLimitAndEndsWhenTheBacklogDrains) {
+  pass(7, 50);
+  EXPECT_EQ(
+      shortfall.problem(),
+      "this site makes more than its link carries (2 KB/s), and its disk will be full in about 3 days: send less, "
+      "or get a faster link");
+  pass(7, -10);
+  EXPECT_EQ(shortfall.problem(), "");
+}
+
+TEST_F(LinkShortfallTest, StaysWhileAFullStreamDrops) {
+  pass(7, 50);
+  stream.bytes_max = stream.state.bytes;
+  pass(20, 0);
+  EXPECT_NE(shortfall.problem().find("its disk is full"), std::string::npos);
+}
+
+TEST_F(LinkShortfallTest, DoesNotBlameTheLinkForADrainingBacklogOrAStuckGateway) {
+  pass(10, -10);
+  EXPECT_EQ(shortfall.problem(), "");
+  pass(20, 50, false);
+  EXPECT_EQ(shortfall.problem(), "");
+}
+
+}  // namespace
+}  // namespace edgelog::sim::edge
