@@ -41,6 +41,13 @@ Status check_labels(const std::vector<std::string>& wanted, const std::vector<Ag
   return Ok{};
 }
 
+std::string link_text(const Report& report) {
+  if (report.link_round_trip_ms < 0) return "not measured";
+  const std::string rate =
+      report.link_bytes_per_s > 0 ? size_text(report.link_bytes_per_s) + "/s" : "rate not measured yet";
+  return fmt::format("{}, round trip {} ms", rate, report.link_round_trip_ms);
+}
+
 void print_agent(const Agent& agent) {
   const Report& report = *agent.report;
   std::vector<Cells> table{{"Agent", agent.name},
@@ -48,6 +55,7 @@ void print_agent(const Agent& agent) {
                            {"Health", health_text(agent)},
                            {"Last seen", local_time_text(report.seen_ms > 0 ? report.seen_ms : unknown)},
                            {"ETA", eta_text(agent)},
+                           {"Link", link_text(report)},
                            {"Free disk", size_text(report.disk_free_bytes)},
                            {"Clock", std::string(report.clock)},
                            {"Version", report.software},

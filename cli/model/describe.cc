@@ -121,6 +121,8 @@ void describe_fully(Document& out, const Agent& agent, const std::vector<Loss>& 
   const fleet::Report unknown_health;
   const fleet::Report& health = agent.health ? agent.health->report : unknown_health;
   out.put("host", health.host);
+  out.put("link_bytes_per_s", agent.report->link_bytes_per_s);
+  out.put("link_round_trip_ms", agent.report->link_round_trip_ms);
   out.put("managed", health.managed);
   out.put_rows("notes", health.notes, [&](const fleet::Remark& note) {
     out.put("subject", note.subject);

@@ -166,6 +166,8 @@ void Fleet::apply(Entry& entry, const std::string& value) {
   Report report = new_heartbeat ? parse_heartbeat(reader_, told) : before;
   report.online = told.is_true("online");
   report.throttled = told.is_true("throttled");
+  report.link_bytes_per_s = told.count("link_bytes_per_s");
+  report.link_round_trip_ms = told.count("link_round_trip_ms");
   report.since_ms = entry.report && !before.online && !report.online ? before.since_ms : told.count("since_ms");
   report.pulse_ms = std::clamp<std::int64_t>(told.count("pulse_ms"), 0, 86'400'000);
   report.gateway = told.text("gateway");

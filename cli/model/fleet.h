@@ -27,6 +27,7 @@ struct Report : Flow {
   bool throttled = false;  // its gateway holds it to its rate
   std::int64_t since_ms = 0, seen_ms = 0, disk_free_bytes = unknown;
   std::int64_t pulse_ms = 0;  // the longest time between heartbeats that it has promised; 0: it sends one every 10 s
+  std::int64_t link_bytes_per_s = unknown, link_round_trip_ms = unknown;  // as the agent has measured them
   std::string gateway, software;
   std::string_view clock = "unknown";  // or ok, jumped, ahead, behind
   std::vector<Stream> streams;
