@@ -3,11 +3,11 @@
 
   ./run bench link                  about 10 minutes, nearly all of them idle
   ./run bench link --seconds 120    shorter; an idle figure needs at least two keep-alive periods
+  ./run bench link --thin           a backlog and a door over four thin links; about 8 minutes
 
 All cases run side by side, each site in a network namespace of its own. Link figures are IP bytes in both directions on
 a veth without loss or delay. Months are projections to 30 days; the output says how each was made.
 """
-import ctypes
 import datetime
 import itertools
 import json
@@ -26,12 +26,14 @@ import harness
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / name) for name in ('../deploy', 'compat', 'e2e', 'connect'))
 import house
+import link_thin
 import natscluster
 from link_sites import SERVER, BridgeServer, BridgeSite, EdgelogServer, EdgelogSite, NatsServer, NatsSite, run
 from procs import Trouble, programs, say
+from shaped_link import enter_own_network
 
 DAY, MONTH = 86_400, 30 * 86_400
-CLONE_NEWNET, ETHERNET_HEADER = 0x40000000, 14
+ETHERNET_HEADER = 14
 PACE, PAUSE_MIN = 60, 0.3  # of the house; a shorter pause would let TCP's delayed ACKs ride along
 METERED = 'link = "metered"'
 PULSE = {'edgelog': 900, 'metered': 3600}  # seconds between the heartbeats of an idle site
@@ -47,16 +49,6 @@ METHOD = f"""How the months were projected:
   lone:  door events two seconds apart: on the link, the median of the second after each, less an idle second; on the
          disk, the mean of the process's write_bytes, which leaves out the file system's journal. Without a journal it
          includes metadata, which other writers on the same disk raise."""
-
-
-def enter_own_network():
-    """For the calling thread, and the processes that it starts."""
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
-        raise Trouble(f'cannot make a network namespace ({os.strerror(ctypes.get_errno())}): run this as root')
-    run('ip', 'link', 'set', 'lo', 'up')
-    ipv6 = Path('/proc/sys/net/ipv6/conf/default/disable_ipv6')
-    if ipv6.exists():
-        ipv6.write_text('1')
 
 
 class Link:
@@ -218,18 +210,23 @@ def report(found, events_a_day, seconds):
 
 def main():
     parser = harness.parser(__doc__, prog='./run bench link', builds=True)
-    parser.add_argument('--seconds', type=int, default=480, help='how long each case runs (default: 480)')
+    parser.add_argument('--seconds', type=int, help='how long each case runs (default: 480; 180 with --thin)')
+    parser.add_argument('--thin', action='store_true', help='measure delivery over thin links instead')
     parser.add_argument('--dir', default='/var/tmp', help='where to work; its disk is the one that is measured')
     args = parser.parse_args()
+    args.seconds = args.seconds or (180 if args.thin else 480)
     os.environ['PATH'] += ':/usr/sbin'
     work, servers = Path(tempfile.mkdtemp(prefix='edgelog-link-', dir=args.dir)), []
     work.chmod(0o755)
     try:
         programs_folder = programs(args.bin)
         natscluster.Nats.fetch_server()
-        events_a_day, events = recorded_house() if (house.RECORDINGS / 'nordwijk').is_dir() else (0, [])
         enter_own_network()
         run('ip', 'address', 'add', SERVER, 'dev', 'lo')
+        if args.thin:
+            link_thin.main(work, programs_folder, args.seconds, servers)
+            return 0
+        events_a_day, events = recorded_house() if (house.RECORDINGS / 'nordwijk').is_dir() else (0, [])
         sites = plan(work, programs_folder, events, servers)
         say(f'{len(sites)} sites run for about {args.seconds + 30} s')
         with ThreadPoolExecutor(len(sites)) as threads:

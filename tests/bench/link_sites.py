@@ -10,8 +10,8 @@ import mqtt_wire
 import natscluster
 from enrolled_server import EnrolledServer
 from procs import Process, Trouble, find_mosquitto, metrics, port_answers, ready, wait_until, write_text
+from shaped_link import SERVER
 
-SERVER = '10.99.0.1'
 SITE_PORT, SITE_ADMIN = 1883, 8080  # on each site's own loopback
 PATIENCE = 180
 
@@ -72,6 +72,13 @@ class EdgelogServer(Owner):
         self.door.run('init', SERVER, *self.door.place())
         self.processes += self.door.processes
         self.door.start()
+
+    def consume(self, topic):
+        """Returns the file in which the topic's events arrive, one a line."""
+        if not (self.folder / f'{topic}.log').exists():
+            run(self.programs / 'edgelog', 'topic', 'create', topic, '--partitions', 1, '--brokers', self.brokers)
+            self.start(topic, 'kcat', '-b', self.brokers, '-C', '-t', topic, '-o', 'beginning', '-u', '-q')
+        return self.folder / f'{topic}.log'
 
     def create_topics(self, count):
         for number in range(count):
@@ -181,6 +188,7 @@ class NatsServer(PeerServer):
 
 class NatsSite(Owner):
     """A leaf node that syncs each event to a stream of its own, which a stream at the server sources."""
+    STREAMS = (('events', 'events.>'),)
 
     def __init__(self, folder, server):
         super().__init__(folder)
@@ -195,12 +203,14 @@ class NatsSite(Owner):
         self.wait(lambda: port_answers(SITE_PORT) and 'JetStream using domains' in self.keeper.log.read_text(),
                   'the leaf is connected')
         self.device = NatsClient(SITE_PORT)
-        self.device.request('$JS.API.STREAM.CREATE.events', json.dumps({'name': 'events', 'subjects': ['events.>']}))
-        source = {'name': 'events', 'external': {'api': '$JS.site.API'}}
-        self.server.client.request('$JS.API.STREAM.CREATE.all', json.dumps({'name': 'all', 'sources': [source]}))
+        for name, subjects in self.STREAMS:
+            self.device.request(f'$JS.API.STREAM.CREATE.{name}', json.dumps({'name': name, 'subjects': [subjects]}))
+            source = {'name': name, 'external': {'api': '$JS.site.API'}}
+            copy = f'all-{name}'
+            self.server.client.request(f'$JS.API.STREAM.CREATE.{copy}', json.dumps({'name': copy, 'sources': [source]}))
 
     def publish(self, topic, payload):
         self.device.request(topic.replace('/', '.'), payload)
 
-    def delivered(self):
-        return self.server.client.request('$JS.API.STREAM.INFO.all')['state']['messages']
+    def delivered(self, stream='events'):
+        return self.server.client.request(f'$JS.API.STREAM.INFO.all-{stream}')['state']['messages']

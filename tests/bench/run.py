@@ -17,6 +17,7 @@
   ./run bench console              the console with 10,000 agents and 1,000 topics
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
   ./run bench lake                 the lake beside Kafka Connect with the sink of Iceberg
+  ./run bench link --thin          a backlog and a door event over 2G and other thin links, beside the same two peers
   ./run bench link                 bytes on the link and the disk of one site, beside a Mosquitto bridge and a NATS leaf
   ./run bench gateway              thousands of sites at one gateway, and one far away: small, back, tls, far
   ./run bench gateway --only fair  a door's latency beside a reader and a site that are held to their quotas
