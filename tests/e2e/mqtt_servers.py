@@ -9,14 +9,14 @@ from pathlib import Path
 
 import mqtt_wire
 from link_parts import SUBSCRIBE, HangsUp
-from link_site import LinkCase, harness
+from link_site import ACKNOWLEDGED, LinkCase, harness
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'compat'))
 import kafka
 import packages
 
 # isort: split
-from procs import port_answers
+from procs import get, metrics, port_answers
 
 
 class Limited(LinkCase):
@@ -26,6 +26,17 @@ class Limited(LinkCase):
         for _ in range(3):
             self.post('doors')
         self.await_acknowledged(3)
+
+    def check_that_a_picture_arrives_or_waits_alone(self):
+        """While the link is not known to be fast, the picture goes in pieces, which an unannounced limit lets pass."""
+        def arrived():
+            return metrics(self.admin).get(ACKNOWLEDGED, 0)
+        self.post('cams', 200_000)
+        self.wait(lambda: arrived() or "MQTT server's limit" in get(f'{self.admin}/readyz')[1], 'the picture arrives or is named')
+        pictures = arrived()
+        for _ in range(3):
+            self.post('doors')
+        self.await_acknowledged(pictures + 3)
 
     def subscribing_input(self, port):
         return f'[[input]]\nname = "site"\nkind = "mqtt"\nmapping = "plain-json"\nhost = "127.0.0.1"\nport = {port}\n'
@@ -75,13 +86,13 @@ class Unannounced(Limited):
         self.start_mosquitto('message_size_limit 100000')
         self.start_gateway()
         self.start_agent('--uplink-port', self.mqtt)
-        self.check_that_a_picture_holds_up_only_its_stream()
+        self.check_that_a_picture_arrives_or_waits_alone()
 
     def test_a_server_that_hangs_up_at_large_packets(self):
         self.start_mosquitto()
         self.start_gateway()
         self.start_agent('--uplink-port', HangsUp(self, self.mqtt, lambda _, body: len(body) > 100_000).port)
-        self.check_that_a_picture_holds_up_only_its_stream()
+        self.check_that_a_picture_arrives_or_waits_alone()
 
     def test_a_server_that_hangs_up_at_the_agents_own_checks(self):
         def refuses(kind, body):
