@@ -394,7 +394,8 @@ int main(int argc, char** argv) {
     return works ? *code : config::exit_bad_config;
   }
   if (recovery) {
-    const Status done = broker::recover(*recovery, config.data, NodeId{static_cast<std::int32_t>(config.node)});
+    const Status done =
+        broker::recover(*recovery, config.data, NodeId{static_cast<std::int32_t>(config.node)}, config.remote);
     return done ? 0 : fail(config.data.c_str(), done.error());
   }
   reuse_large_buffers();

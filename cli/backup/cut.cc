@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/kafka/topics.h"
 #include "cloud-broker/controller/controller.h"
 #include "common/io/process.h"
 #include "common/record/check.h"
@@ -11,6 +12,8 @@ namespace edgelog::backup {
 namespace {
 
 using broker::PartitionId;
+using restore::Batches;
+using restore::PartitionEnd;
 
 constexpr PartitionId metadata_partition{broker::metadata_topic_id, PartitionIndex{0}};
 constexpr Duration renewal_interval = seconds(20);
@@ -27,7 +30,11 @@ Offset end_of(Bytes batches) {
 }  // namespace
 
 Result<Heading> Cut::take() {
-  TRY(cluster_.retrying([this] { return attempt(); }));
+  if (const Status whole = cluster_.retrying([this] { return attempt(); }); !whole) {
+    if (whole.error().code != Code::timeout) return whole.error();
+    leaves_out_ = true;
+    TRY(cluster_.retrying([this] { return attempt(); }));
+  }
   Heading heading{at_, cluster_.id(), nodes_, LeaderEpoch{0}, skipped_};
   for (const auto& [id, partition] : ends_) heading.epoch = std::max(heading.epoch, partition.epoch);
   return heading;
@@ -71,7 +78,12 @@ Status Cut::fix_ends() {
   if (!last) return last.error();
 
   ends_.clear();
+  offline_.clear();
   for (const PartitionId& id : wanted_) {
+    if (!coordinators->contains(id) || !offsets->contains(id) || !records->contains(id) || !last->contains(id)) {
+      offline_.push_back(name_of(id));
+      continue;
+    }
     if (of_transactions(id) && coordinators->at(id).epoch != last->at(id).epoch)
       return Error{Code::timeout, "a transaction coordinator moved while the backup began"};
     if (of_transactions(id))
@@ -98,7 +110,7 @@ Result<Cut::Ends> Cut::read_ends() {
     }
   }
   for (const PartitionId& id : wanted_)
-    if (!ends.contains(id))
+    if (!ends.contains(id) && (!leaves_out_ || id == metadata_partition))
       return Error{Code::timeout, name_of(id) +
                                       " has no leader or is damaged, so a backup would lack it; "
                                       "`edgelog status` says why"};
@@ -127,6 +139,11 @@ void Cut::tell_all(Step step) {
 void Cut::finish() { tell_all(Step::finish); }
 
 Status Cut::copy(ArchiveWriter& archive, const std::function<void(const std::string&)>& progress) {
+  std::vector<cli::Topic> topics = cluster_.topics();
+  cli::add_retention(cluster_, topics);
+  compacted_ = {broker::metadata_topic_id};
+  for (const cli::Topic& topic : topics)
+    if (topic.cleanup.find("compact") != std::string::npos) compacted_.insert(topic.id);
   for (const auto& each : ends_) TRY(copy_partition(each.first, archive, [&] { progress(name_of(each.first)); }));
   return Ok{};
 }
@@ -144,7 +161,9 @@ Status Cut::copy_partition(const PartitionId& id, ArchiveWriter& archive, const 
     const auto read = ask(leader, {Step::read, number_, id.topic, id.index, from, whole.end}, name_of(id));
     if (!read) return read.error();
     if (read->start > from) from = whole.start = std::min(read->start, whole.end);  // retention was faster
-    if (read->batches.empty() && read->segment >= whole.end) from = whole.end;      // the rest is in the bucket
+    const Offset on_disk = std::min(read->segment, whole.end);
+    if (on_disk > from && !compacted_.contains(id.topic)) only_in_bucket_[topics_.at(id.topic)] += on_disk - from;
+    if (read->batches.empty() && read->segment >= whole.end) from = whole.end;  // the rest is in the bucket
     if (from >= whole.end) return Ok{};
     if (end_of(read->batches) <= from)
       return Error{Code::io, fmt::format("{}: the broker has nothing from offset {} to {}; run the backup again",

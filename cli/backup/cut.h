@@ -3,9 +3,10 @@
 // all its records in it, and no committed offset lies beyond a partition's end.
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
-#include "cli/backup/archive.h"
+#include "cli/backup/archive_file.h"
 #include "cli/kafka/cluster.h"
 #include "common/wire/backup.h"
 
@@ -15,7 +16,7 @@ class Cut {
  public:
   explicit Cut(cli::Cluster& cluster) : cluster_(cluster) {}
 
-  // Fixes the ends. Every partition needs a leader.
+  // Fixes the ends. It waits for partitions without a leader until the timeout, and then leaves them out.
   Result<Heading> take();
   // `progress` gets the name of the partition that is being copied.
   Status copy(ArchiveWriter& archive, const std::function<void(const std::string&)>& progress);
@@ -23,7 +24,10 @@ class Cut {
   void finish();
 
   std::size_t partitions() const { return ends_.size(); }
-  std::int64_t bytes() const;  // an estimate
+  std::int64_t bytes() const;                                           // an estimate
+  const std::vector<std::string>& offline() const { return offline_; }  // the partitions that are left out
+  // After copy(): the number of events of each topic that are no longer on the disks.
+  const std::map<std::string, std::int64_t>& only_in_bucket() const { return only_in_bucket_; }
 
  private:
   using Step = wire::BackupRequest::Step;
@@ -43,6 +47,10 @@ class Cut {
   std::map<Uuid, std::string> topics_;
   std::vector<broker::PartitionId> wanted_;
   Ends ends_;
+  std::set<Uuid> compacted_;  // Their gaps are not in the bucket.
+  bool leaves_out_ = false;
+  std::vector<std::string> offline_;
+  std::map<std::string, std::int64_t> only_in_bucket_;
   std::vector<wire::BackupResponse::Span> skipped_;  // as the controller tells it
   WallMillis at_;
   Instant renewed_{};

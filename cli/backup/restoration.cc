@@ -5,11 +5,15 @@
 #include <pwd.h>
 #include <sys/file.h>
 
-#include "cli/backup/log_builder.h"
 #include "cli/backup/report.h"
 #include "cli/model/format.h"
+#include "cloud-broker/restore/drivers/perform.h"
+#include "cloud-broker/restore/drivers/survey.h"
 #include "common/config/table.h"
 #include "common/io/files.h"
+#include "common/io/loop.h"
+#include "common/io/posix_disk.h"
+#include "common/io/process.h"
 #include "common/text/iso8601.h"
 
 namespace edgelog::backup {
@@ -47,6 +51,8 @@ Result<io::OwnedDescriptor> lock_out_brokers(const Path& data) {
 Status Restoration::check() {
   if (!options_.file.empty()) TRY(read_file());
   TRY(find_bucket());
+  generation_ = restore::tier::generation_name(io::wall_now(), io::random_seed());
+  if (!options_.joins()) plan_ = restore::make_plan(sources(), options_.choices, generation_);
   TRY(find_place());
   for (const Path& folder : folders()) {
     const auto names = content_of(folder);
@@ -66,35 +72,60 @@ Status Restoration::read_file() {
   file_bytes_ = static_cast<std::int64_t>(std::filesystem::file_size(options_.file, failure));
   if (failure)  // a pipe could not be read twice
     return Error{Code::io, fmt::format("{}: expected a backup file: {}", options_.file, failure.message())};
-  return read_archive(options_.file, [this](const Frame& frame, std::int64_t position) -> Status {
+  return read_archive_file(options_.file, [this](const Frame& frame, std::int64_t position) -> Status {
     progress_("Checking", position, file_bytes_);
-    if (const auto* const heading = std::get_if<Heading>(&frame)) heading_ = *heading;
-    if (const auto* const batches = std::get_if<Batches>(&frame)) return outline_.add(*batches);
-    if (const auto* const end = std::get_if<PartitionEnd>(&frame)) outline_.add(*end);
     const auto* const file = std::get_if<ServerFile>(&frame);
-    const Status added = file ? files_.add(*file) : Ok{};
-    return added ? added : Error{Code::corrupt, options_.file + ": " + added.error().what};
+    const Status added = file ? files_.add(*file) : outline_.add(frame);
+    return added ? added
+                 : Error{added.error().code == Code::unsupported ? Code::unsupported : Code::corrupt,
+                         options_.file + ": " + added.error().what};
   });
 }
 
+restore::Sources Restoration::sources() const {
+  return {options_.file.empty() ? nullptr : &outline_, findings_ ? &*findings_ : nullptr};
+}
+
+Status Restoration::survey() {
+  if (!bucket_) {
+    auto opened = bucket::open(remote_.settings);
+    if (!opened) return opened.error();
+    bucket_ = std::move(*opened);
+  }
+  auto found = restore::survey({*bucket_, Prng(0)}, sources().file, options_.generation);
+  if (!found) return found.error();
+  findings_ = std::move(*found);
+  return Ok{};
+}
+
 Status Restoration::find_bucket() {
-  if (!options_.from_bucket() && outline_.generation.name.empty()) return Ok{};
+  if (options_.joins() || options_.without_history) return Ok{};
   auto remote = remote_settings(options_.remote, options_.root, files_);
   if (!remote) return remote.error();
   remote_ = std::move(*remote);
-  const auto wanted = options_.without_history ? std::nullopt : std::optional(remote_.settings);
-  auto found = options_.from_bucket() ? BucketRestore::from_bucket(remote_.settings, options_.generation)
-                                      : BucketRestore::behind_file(wanted, std::move(outline_), heading_);
-  if (!found && options_.from_bucket()) return found.error();
-  if (!found)
+  // Topics may have been tiered after the file was written. If not, the bucket has nothing of this cluster.
+  const bool needs_bucket = options_.from_bucket() || !outline_.metadata.generation.name.empty();
+  if (!needs_bucket && remote_.settings.url.empty()) return Ok{};
+  Status found = survey();
+  if (found || options_.from_bucket()) return found;
+  if (needs_bucket)
     return Error{found.error().code,
                  fmt::format("the history of this backup's tiered topics is in a bucket: {}. Name it with --url and "
                              "its flags, or give the history up with --without-history",
                              found.error().what)};
-  bucket_ = std::move(*found);
-  heading_ = bucket_->heading();
-  file_bytes_ += bucket_->local_bytes();
+  if (found.error().code != Code::not_found)
+    report_.push_back("The bucket may have later events, but cannot be read: " + found.error().what);
   return Ok{};
+}
+
+std::vector<restore::Events> Restoration::replaced_events() const {
+  const auto present = options_.joins() ? std::nullopt : inventory_of_log(options_.data);
+  return present ? backup::replaced_events(plan_, *present) : std::vector<restore::Events>();
+}
+
+Result<WallMillis> Restoration::in_use_until() const {
+  if (!findings_) return WallMillis{0};
+  return restore::in_use_until(*bucket_, plan_.metadata.generation.owned, io::wall_now());
 }
 
 Status Restoration::find_place() {
@@ -113,7 +144,7 @@ Status Restoration::find_place() {
     return Error{Code::invalid, "--join is for the other servers of a cluster, and this broker has no `cluster`"};
   if (!options_.node && place) options_.node = place->node;
   if (!options_.node) options_.node = node_of_log(options_.data);
-  if (!options_.node) options_.node = heading_.nodes.empty() ? NodeId{1} : heading_.nodes.front();
+  if (!options_.node) options_.node = plan_.heading.nodes.empty() ? NodeId{1} : plan_.heading.nodes.front();
   return Ok{};
 }
 
@@ -122,7 +153,7 @@ Status Restoration::check_room() const {
   while (!io::file_exists(existing) && existing.has_relative_path()) existing = existing.parent_path();
   std::error_code failure;
   const auto free = static_cast<std::int64_t>(std::filesystem::space(existing, failure).available);
-  const std::int64_t needed = file_bytes_ + journal_and_reserve;
+  const std::int64_t needed = file_bytes_ + plan_.downloaded_bytes() + journal_and_reserve;
   if (failure || free >= needed) return Ok{};
   return Error{Code::full, fmt::format("{} has {} free, and the restore needs {} beside the present log. Make room, or "
                                        "delete the present log if it is of no use",
@@ -137,7 +168,7 @@ Result<std::vector<std::string>> Restoration::carry_out() {
   if (const Status staged = stage(); !staged) {
     for (const Path& folder : folders()) abandon_staging(folder);
     std::ignore = hand_to_owner(options_.data);
-    const char* const halted = uses_bucket() && options_.take_over
+    const char* const halted = uses_bucket() && options_.choices.take_over
                                    ? ", but a cluster that still uses the bucket may have stopped uploading"
                                    : "";
     return Error{staged.error().code, staged.error().what + ". Nothing was replaced" + halted};
@@ -158,7 +189,7 @@ Status Restoration::stage() {
   TRY(build_log(*staging));
   if (restores_settings()) {
     report_.push_back(revocation_line(files_.merge_register(options_.root)));
-    if (!options_.take_over) files_.pause_workers();
+    if (!options_.choices.take_over) files_.pause_workers();
   } else {
     report_.emplace_back("Revocations: unchanged, since no settings were restored.");
   }
@@ -168,34 +199,38 @@ Status Restoration::stage() {
   return Ok{};
 }
 
-Status Restoration::replay_file(LogBuilder& builder) {
-  const auto add = [&](const auto& frame) { return bucket_ ? bucket_->add(builder, frame) : builder.add(frame); };
-  return read_archive(options_.file, [&](const Frame& frame, std::int64_t position) -> Status {
-    progress_("Restoring", position, file_bytes_);
-    if (const auto* const heading = std::get_if<Heading>(&frame); heading && heading->at != heading_.at)
-      return Error{Code::corrupt, options_.file + " was replaced after it was checked"};
-    if (const auto* const batches = std::get_if<Batches>(&frame)) return add(*batches);
-    if (const auto* const end = std::get_if<PartitionEnd>(&frame)) return add(*end);
-    return Ok{};
-  });
-}
-
 Status Restoration::build_log(const Path& staging) {
-  if (bucket_) {
-    TRY(bucket_->prepare(options_.take_over));
-    heading_ = bucket_->heading();
+  if (findings_ && options_.choices.take_over) {
+    TRY(restore::stop_predecessors(*bucket_, plan_));
+    // They may have moved on since the check. Once they find the markers, they keep all that the bucket names now.
+    options_.generation = findings_->timeline.backup ? findings_->timeline.name : "";
+    TRY(survey());
+    plan_ = restore::make_plan(sources(), options_.choices, generation_);
+    if (!plan_.conflicts.empty())
+      return Error{Code::io, "the bucket has changed since the check; run the restore again"};
   }
-  LogBuilder builder(heading_, *options_.node);
-  TRY(builder.open(staging));
-  if (options_.from_bucket())
-    TRY(bucket_->build(builder, [this](std::int64_t bytes) { progress_("Restoring", bytes, file_bytes_); }));
-  else
-    TRY(replay_file(builder));
-  if (bucket_) bucket_->finish(builder);
+  io::Loop loop;
+  auto disk = io::PosixDisk::open(staging, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
+  if (!disk) return std::move(disk).error();
+  restore::LogBuilder builder(plan_.heading,
+                              {**disk, [&loop] { loop.run_one(); }, *options_.node, io::wall_now(), io::random_seed()});
+  TRY(builder.open());
+  std::optional<restore::BucketAccess> access;
+  if (findings_) access.emplace(restore::BucketAccess{*bucket_, Prng(io::random_seed())});
+  const restore::Performance performance{
+      sources(), access ? &*access : nullptr,
+      [this](const restore::VisitFrame& visit) { return read_archive_file(options_.file, visit); },
+      [this, total = file_bytes_ + plan_.downloaded_bytes()](std::int64_t bytes) {
+        progress_("Restoring", bytes, total);
+      }};
+  const auto rollbacks = restore::perform(plan_, performance, builder);
+  if (!rollbacks) return rollbacks.error();
   const auto restored = builder.finish(replaced_);
   if (!restored) return restored.error();
-  for (const auto& lines : {partition_lines(*restored, replaced_),
-                            bucket_ ? bucket_->report() : std::vector<std::string>(), user_lines(*restored, replaced_)})
+  std::vector<std::string> losses = loss_lines(plan_, *rollbacks, !options_.file.empty());
+  if (findings_)
+    losses.insert(losses.begin(), fmt::format("This cluster writes to {}/{}.", bucket_->url(), generation_));
+  for (const auto& lines : {partition_lines(*restored, replaced_), losses, user_lines(*restored, replaced_)})
     report_.insert(report_.end(), lines.begin(), lines.end());
   return Ok{};
 }

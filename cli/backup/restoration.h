@@ -6,10 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/backup/bucket_restore.h"
-#include "cli/backup/inventory.h"
+#include "cli/backup/present_log.h"
 #include "cli/backup/remote_settings.h"
 #include "cli/backup/server_files.h"
+#include "cloud-broker/restore/drivers/bucket_objects.h"
+#include "cloud-broker/restore/plan.h"
 
 namespace edgelog::backup {
 
@@ -18,7 +19,7 @@ struct RestoreOptions {
   Path root;
   Path data;  // empty: as in broker.toml
   std::optional<NodeId> node;
-  bool take_over = false;
+  restore::Choices choices = {};
   RemoteFlags remote = {};       // Without a file, its "url" names the bucket to restore from.
   std::string generation = {};   // In that bucket.
   bool without_history = false;  // A file's tiered topics do without the bucket.
@@ -37,8 +38,12 @@ class Restoration {
   Status check();
   // After check(): the folders whose content would be replaced.
   const std::vector<std::string>& occupied() const { return occupied_; }
-  const Heading& heading() const { return heading_; }
-  bool uses_bucket() const { return bucket_ && !options_.without_history; }
+  const restore::Plan& plan() const { return plan_; }
+  // The events that only the present log has, as far as that can be read now.
+  std::vector<restore::Events> replaced_events() const;
+  bool uses_bucket() const { return findings_.has_value(); }
+  // The time until which another cluster may be using the history that the plan takes over, or 0.
+  Result<WallMillis> in_use_until() const;
   bool restores_settings() const { return !files_.folders().empty(); }
 
   // No broker may run on the data directory. Returns what went back, in sentences.
@@ -48,7 +53,8 @@ class Restoration {
   Status read_file();
   Status find_bucket();
   Status find_place();
-  Status replay_file(LogBuilder& builder);
+  Status survey();
+  restore::Sources sources() const;
   Status check_room() const;
   Status stage();
   Status build_log(const Path& staging);
@@ -57,11 +63,13 @@ class Restoration {
 
   RestoreOptions options_;
   const Progress progress_;
-  Heading heading_;
   ServerFiles files_;
-  Outline outline_;
+  restore::Outline outline_;
   RemoteSettings remote_;
-  std::unique_ptr<BucketRestore> bucket_;  // Null unless the cluster had tiered topics.
+  std::shared_ptr<bucket::Bucket> bucket_;
+  std::optional<restore::Findings> findings_;  // Nothing unless the cluster had tiered topics.
+  std::string generation_;                     // to which the restored cluster will write
+  restore::Plan plan_;
   std::int64_t file_bytes_ = 0;
   std::vector<std::string> occupied_, report_;
   std::optional<Inventory> replaced_;

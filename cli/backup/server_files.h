@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/backup/archive.h"
+#include "cli/backup/archive_file.h"
 #include "cli/backup/folders.h"
 
 namespace edgelog::backup {

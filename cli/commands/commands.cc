@@ -10,6 +10,8 @@ namespace edgelog::cli {
 namespace {
 
 constexpr Flag yes_flag{"yes", "", "do not ask"};
+constexpr Flag dry_run_flag{"dry-run", "", "only tell what would happen"};
+constexpr Flag deleted_id_flag{"id", "ID", "which one, if `topic list --deleted` shows several of that name"};
 constexpr Flag retention_flag{"retention", "AGE", "how long events are kept: 12h, 90d, unlimited"};
 constexpr Flag password_flag{"password-file", "FILE",
                              "has the password; if it is missing, it is created with a new one"};
@@ -30,6 +32,12 @@ std::vector<Flag> agent_list_flags() {
 }
 
 Status misplaced_console(Call&) { return Error{Code::invalid, "flags go after the word: edgelog console --help"}; }
+
+std::vector<Flag> topic_list_flags() {
+  std::vector<Flag> flags = list_flags("events|all|attention", "name|rate|bytes|events|retention|partitions");
+  flags.push_back({"deleted", "", "list what the bucket keeps of deleted topics instead"});
+  return flags;
+}
 
 // clang-format off
 std::vector<Command> fleet_commands() {
@@ -64,16 +72,21 @@ std::vector<Command> fleet_commands() {
 std::vector<Command> log_commands() {
   return {
     {"topic list", "", "List topics with rate, size and retention", topic_list,
-     list_flags("events|all|attention", "name|rate|bytes|events|retention|partitions"), {"--show all --sort=-bytes"}},
+     topic_list_flags(), {"--show all --sort=-bytes", "--deleted"}},
     {"topic describe", "TOPIC", "Show a topic's partitions and settings", topic_describe, {}, {"doors"}},
     {"topic create", "TOPIC [KEY=VALUE...]", "Create a topic", topic_create,
      {{"partitions", "N", "default: the broker's"}, {"replicas", "N", "default: the broker's"}, retention_flag,
       {"compact", "", "keep only the last event of each key"}, {"if-absent", "", "succeed if the topic exists"}},
      {"lifts --partitions 3 --retention 90d", "pictures max.message.bytes=9000000"}},
     {"topic set", "TOPIC [KEY=VALUE...]", "Change a topic; KEY= restores the default", topic_set,
-     {{"partitions", "N", "raise the number of partitions"}, retention_flag, yes_flag},
+     {{"partitions", "N", "raise the number of partitions"}, retention_flag, dry_run_flag, yes_flag},
      {"doors --retention 30d", "doors retention.bytes=1000000000 segment.ms="}},
-    {"topic delete", "TOPIC", "Delete a topic and its events", topic_delete, {yes_flag}, {"lifts"}},
+    {"topic delete", "TOPIC", "Delete a topic and its events", topic_delete, {dry_run_flag, yes_flag}, {"lifts"}},
+    {"topic undelete", "TOPIC", "Bring back a deleted topic, or other history that the bucket has set aside", topic_undelete,
+     {{"as", "TOPIC", "its new name; default: the old one"}, deleted_id_flag, dry_run_flag},
+     {"lifts", "doors --as doors-before-restore"}},
+    {"topic purge", "TOPIC", "Erase now what the bucket keeps of a deleted topic", topic_purge,
+     {deleted_id_flag, dry_run_flag, yes_flag}, {"lifts"}},
     {"topic expire", "", "Erase the events that outlived their retention in a long stop or a backup", topic_expire,
      {{"dry-run", "", "only tell what would happen"}, yes_flag}, {"--dry-run", "--yes"}},
     {"lake erase", "TOPIC", "Erase a person's rows from every file of the topic's tables", lake_erase,
@@ -163,8 +176,11 @@ std::vector<Command> backup_commands() {
   return {
     {"backup", "FILE", "Save the log, settings, CAs and sites in one file, without an outage", backup_command,
      {root_flag}, {"/backup/edgelog.backup"}},
-    {"restore", "[FILE|BUCKET]", "Take this server back to a backup file, or to what its bucket holds", restore_command,
+    {"restore", "[FILE|BUCKET]", "Bring this server back from a backup file, from its bucket, or from both", restore_command,
      {{"take-over", "", "this is no rehearsal: run connectors and queries, and own the bucket; also later, alone"},
+      {"from-running", "", "take the bucket over although its cluster still runs; that one stops uploading"},
+      {"as-of-file", "", "restore only what FILE knew; by default the bucket adds what came later"},
+      {"keep", "file|bucket", "which of the two counts where they cannot be joined"},
       {"join", "", "on a cluster's other servers, without FILE: set the log aside and copy the restored one"},
       root_flag, {"data", "DIR", "the broker's data directory; default: as in broker.toml"},
       {"node", "N", "the broker's id; default: as in broker.toml"},
@@ -173,8 +189,14 @@ std::vector<Command> backup_commands() {
       {"ca-file", "FILE", "the CA of the S3 server's certificate"},
       {"generation", "NAME", "which cluster to restore, if the bucket holds several"},
       {"url", "BUCKET", "where the history of FILE's tiered topics is; default: as in broker.toml"},
-      {"without-history", "", "restore FILE although that history is gone"}, yes_flag},
+      {"without-history", "", "restore FILE although that history is gone"}, dry_run_flag, yes_flag},
      {"/backup/edgelog.backup", "s3://acme/log --take-over", "--take-over", "--join", "edgelog.backup --root /tmp/rehearsal"}},
+    {"bucket verify", "[BUCKET]", "Read all history in the bucket, and name what is damaged or missing", bucket_verify,
+     {root_flag, {"endpoint", "URL", "of the S3 server; this, the next three and BUCKET default to [remote] in broker.toml"},
+      {"region", "NAME", "of the bucket"}, {"credentials-file", "FILE", "with the bucket's keys"},
+      {"ca-file", "FILE", "the CA of the S3 server's certificate"},
+      {"generation", "NAME", "which cluster to verify, if the bucket holds several"}},
+     {"", "s3://acme/log --credentials-file keys.txt"}},
   };
 }
 // clang-format on

@@ -51,6 +51,8 @@ Status topic_create(Call& call);
 Status topic_set(Call& call);
 Status topic_delete(Call& call);
 Status topic_expire(Call& call);
+Status topic_undelete(Call& call);
+Status topic_purge(Call& call);
 Status broker_list(Call& call);
 Status broker_remove(Call& call);
 Status broker_readmit(Call& call);
@@ -71,6 +73,7 @@ Status consume(Call& call);
 Status produce(Call& call);
 Status backup_command(Call& call);
 Status restore_command(Call& call);
+Status bucket_verify(Call& call);
 Status completion(Call& call);
 
 }  // namespace edgelog::cli

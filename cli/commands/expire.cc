@@ -3,6 +3,7 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/consent.h"
 #include "cli/kafka/brokers.h"
 #include "cli/kafka/topics.h"
 
@@ -68,11 +69,18 @@ Status topic_expire(Call& call) {
   if (call.has("dry-run"))
     return call.done(events > 0 ? "Overdue: " + joined(parts) : "Nothing is overdue", {{"events", events}});
   // With nothing overdue yet, counting the time still lets later events go when they are due.
-  if (events > 0 && !call.has("yes"))
-    TRY(confirm(fmt::format("This erases {}, and lets the offsets of idle groups expire. That cannot be undone, so "
-                            "check the brokers' clocks first.",
-                            joined(parts)),
-                "erase"));
+  Consequences consequences;
+  if (events > 0)
+    consequences.warn(
+        fmt::format("This erases {}, and lets the offsets of idle groups expire. That cannot be undone, so "
+                    "check the brokers' clocks first.",
+                    joined(parts)));
+  for (const Topic& topic : *topics)
+    if (const std::int64_t oldest =
+            topic.overdue > 0 && consequences.asks(call) ? oldest_event_ms(call.cluster(), topic) : -1;
+        oldest >= 0)
+      consequences.tell(fmt::format("The oldest event of {} is of {}.", topic.name, second_text(oldest)));
+  TRY(consequences.agreed(call, "erase"));
   TRY(count_skipped_time(call.cluster()));
   TRY(await_erasure(call.cluster(), *topics));
   return call.done(events > 0 ? "Erased " + joined(parts) : "Nothing is overdue, and all time counts towards retention",

@@ -3,8 +3,11 @@
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/deleted.h"
 #include "cli/kafka/topics.h"
 #include "common/config/quantity.h"
+#include "common/io/process.h"
+#include "common/text/strings.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -81,9 +84,56 @@ std::string setting_text(const std::string& name, const std::optional<std::strin
   return *ms < 0 ? "unlimited" : duration_text(*ms);
 }
 
+// Retention goes by the time of arrival. The events' own timestamps are usually close to that.
+std::string expiring_text(Cluster& cluster, const std::string& name, const std::optional<std::string>& retention_ms) {
+  constexpr std::int64_t default_ms = 7 * 86'400'000LL;
+  std::vector<Topic> topics{*cluster.topic(name)};
+  add_offsets(cluster, topics);
+  const auto given_ms = config::parse_integer(retention_ms.value_or(""));
+  const std::int64_t kept_ms = given_ms ? *given_ms : default_ms;
+  const auto kept = offsets_at(cluster, name, std::max<std::int64_t>(0, io::wall_now().value() - kept_ms));
+  if (!kept || topics[0].sum(&Partition::offline) > 0) return "an unknown number of its events";
+  std::int64_t events = -topics[0].sum(&Partition::start);
+  for (const std::int64_t offset : *kept) events += offset;
+  return events <= 0 ? "no event yet"
+                     : "about " + events_text(events, oldest_event_ms(cluster, topics[0])) + " at once";
+}
+
+std::string endangered_text(Cluster& cluster, const std::string& name) {
+  std::vector<Topic> topics{*cluster.topic(name)};
+  add_offsets(cluster, topics);
+  return "some of its " + events_text(topics[0].sum(&Partition::events), oldest_event_ms(cluster, topics[0]));
+}
+
+bool is_true(const std::optional<std::string>& value) { return value && text::lower_case(*value) == "true"; }
+
+// Without that other setting, the brokers refuse the change.
+bool ends_tiering(const std::vector<TopicSetting>& settings, const SettingChanges& changes) {
+  const auto is_set = [&](const std::string& key, bool afterwards) {
+    const TopicSetting* const now = find_named(settings, key);
+    return afterwards && changes.contains(key) ? is_true(changes.at(key)) : now != nullptr && is_true(now->value);
+  };
+  return is_set("remote.storage.enable", false) && !is_set("remote.storage.enable", true) &&
+         is_set("remote.log.delete.on.disable", true);
+}
+
+Consequences consequences_of_changes(Cluster& cluster, const std::string& name,
+                                     const std::vector<TopicSetting>& settings, const SettingChanges& changes) {
+  Consequences all;
+  for (const auto& [key, value] : changes)
+    if (const TopicSetting* now = find_named(settings, key); now && may_delete_events(*now, value))
+      all.warn(
+          fmt::format("Changing {} from {} to {} can delete events: {}. That cannot be undone.", key,
+                      setting_text(key, now->value), setting_text(key, value),
+                      key == "retention.ms" ? expiring_text(cluster, name, value) : endangered_text(cluster, name)));
+  if (ends_tiering(settings, changes)) add_end_of_tiering(all, cluster, name);
+  return all;
+}
+
 }  // namespace
 
 Status topic_list(Call& call) {
+  if (call.has("deleted")) return topic_list_deleted(call);
   const auto topics = survey_topics(call, "");
   if (!topics) return topics.error();
   return call.print_list(*topics, "name", topic_head(), topic_cells);
@@ -155,31 +205,33 @@ Status topic_set(Call& call) {
   const auto settings = topic_settings(call.cluster(), name);
   if (!settings) return settings.error();
 
-  std::string risks = partitions > present ? "More partitions move keys to other partitions. " : "";
+  // Counting may wait for the bucket, and a script that has agreed already does not read the count.
+  Consequences consequences = call.has("yes") && !call.has("dry-run")
+                                  ? Consequences()
+                                  : consequences_of_changes(call.cluster(), name, *settings, *changes);
+  if (partitions > present) consequences.warn("More partitions move keys to other partitions. That cannot be undone.");
+  const auto agreed = consequences.agreed(call, name);
+  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  const WallMillis began = io::wall_now();
   std::vector<std::string> told;
-  for (const auto& [key, value] : *changes) {
-    told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
-    if (const TopicSetting* now = find_named(*settings, key); now && may_delete_events(*now, value))
-      risks += fmt::format("Changing {} from {} to {} can delete events. ", key, setting_text(key, now->value),
-                           setting_text(key, value));
-  }
-  if (!risks.empty()) TRY(call.confirmed(risks + "That cannot be undone."));
+  for (const auto& [key, value] : *changes) told.push_back(fmt::format("{} is {}", key, setting_text(key, value)));
   if (!changes->empty()) TRY(change_settings(call.cluster(), name, *changes));
   if (partitions > present) TRY(add_partitions(call.cluster(), name, static_cast<std::int32_t>(partitions)));
   if (call.has("partitions")) told.push_back(plural(partitions, "partition"));
-  return call.done(fmt::format("Changed topic {}: {}", name, joined(told)));
+  return call.done(fmt::format("Changed topic {}: {}", name, joined(told)) +
+                   (ends_tiering(*settings, *changes) ? set_aside_text(call.cluster(), name, began) : ""));
 }
 
 Status topic_delete(Call& call) {
   const std::string& name = call.words[0];
   TRY(call.connect(name));
-  std::vector<Topic> topics{*call.cluster().topic(name)};
-  add_offsets(call.cluster(), topics);
-  const bool counted = topics[0].sum(&Partition::offline) == 0;
-  TRY(call.confirmed(fmt::format("This deletes topic {} and its {}.", name,
-                                 counted ? plural(topics[0].sum(&Partition::events), "event") : "events")));
+  Consequences consequences;
+  if (!call.has("yes") || call.has("dry-run")) add_deletion(consequences, call.cluster(), name);
+  const auto agreed = consequences.agreed(call, name);
+  if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
+  const WallMillis began = io::wall_now();
   TRY(delete_topic(call.cluster(), name));
-  return call.done("Deleted topic " + name);
+  return call.done("Deleted topic " + name + set_aside_text(call.cluster(), name, began));
 }
 
 }  // namespace edgelog::cli

@@ -81,24 +81,45 @@ void add_tier_sizes(std::string_view list, std::vector<Topic>& topics) {
 }
 
 Status perform_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only = false) {
+  TRY(ask_action(cluster, name, value, validate_only));
+  return Ok{};
+}
+
+}  // namespace
+
+Result<std::string> broker_state(Cluster& cluster, NodeId node, std::string_view name) {
+  const auto states = ask_states(cluster, node, {name});
+  if (!states) return states.error();
+  return states->find(name)->second;
+}
+
+Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const std::string& value, bool validate_only) {
   wire::IncrementalAlterConfigsRequest request;
   request.resources.push_back({broker_resource_type, "", {{std::string(name), 0, value}}});
   request.validate_only = validate_only;
-  return cluster.retrying([&]() -> Status {
+  const bool may_go_on =
+      name == wire::undelete_action || name == wire::purge_action || value == wire::take_over_preview;
+  ActionAnswer answer;
+  const auto attempt = [&]() -> Status {
     // Apache Kafka would store the action as a setting.
     if (const auto known = memberships(cluster); !known) return known.error();
     const auto response = cluster.ask<wire::IncrementalAlterConfigsResponse>(cluster.controller(), request);
     if (!response) return response.error();
     for (const auto& result : response->topics) {
+      answer = {result.error_message.value_or(""),
+                may_go_on && result.error_code == wire::ErrorCode::request_timed_out};
       if (result.error_code == wire::ErrorCode::policy_violation)
-        return Error{Code::io, "nothing was changed. " + result.error_message.value_or("")};
-      TRY(check(result.error_code, "the controller", result.error_message));
+        return Error{Code::io, "nothing was changed. " + answer.message};
+      // Repeating it would begin the work again, and hide the failure.
+      if (name == wire::undelete_action && result.error_code == wire::ErrorCode::kafka_storage_error)
+        return Error{Code::io, answer.message};
+      if (!answer.goes_on) TRY(check(result.error_code, "the controller", result.error_message));
     }
     return Ok{};
-  });
+  };
+  TRY(cluster.retrying(attempt));
+  return answer;
 }
-
-}  // namespace
 
 Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics) {
   Status status = Ok{};
@@ -139,11 +160,6 @@ Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool v
 
 Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes) {
   return perform_action(cluster, wire::readmit_action, nodes_text(nodes));
-}
-
-Status take_over_bucket(Cluster& cluster) {
-  const Status done = perform_action(cluster, wire::take_over_action, "bucket");
-  return !done && done.error().code == Code::unsupported ? Ok{} : done;
 }
 
 Status count_skipped_time(Cluster& cluster) { return perform_action(cluster, wire::expire_action, "overdue"); }

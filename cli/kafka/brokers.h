@@ -16,7 +16,14 @@ Status remove_brokers(Cluster& cluster, const std::vector<NodeId>& nodes, bool v
 Status readmit_brokers(Cluster& cluster, const std::vector<NodeId>& nodes);
 // Makes the brokers count long stops, restores and jumps of the clock towards retention.
 Status count_skipped_time(Cluster& cluster);
-// Lets a restored cluster delete what its predecessors left in the bucket. Other logs have nothing to take over.
-Status take_over_bucket(Cluster& cluster);
+
+// One state of one broker. Code::unsupported: it does not know that name.
+Result<std::string> broker_state(Cluster& cluster, NodeId node, std::string_view name);
+struct ActionAnswer {
+  std::string message;
+  bool goes_on = false;  // The controller is still at it, and wants to be asked again.
+};
+Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const std::string& value,
+                                bool validate_only = false);
 
 }  // namespace edgelog::cli

@@ -22,6 +22,8 @@ struct OffsetQuery {
   std::int64_t time_ms;
   std::int64_t Partition::* into;
   bool committed_only = false;
+  bool is_optional = false;  // The command does without the answer rather than wait for a bucket.
+  bool takes_timestamp = false;
 };
 
 // One request to each leader. Goes on after an error and returns the last one.
@@ -36,7 +38,7 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
   Status status = Ok{};
   for (auto& [node, request] : requests) {
     request.isolation_level = query.committed_only ? 1 : 0;
-    request.timeout_ms = cluster.timeout_ms();
+    request.timeout_ms = query.is_optional ? std::min(cluster.timeout_ms(), wire::Millis{500}) : cluster.timeout_ms();
     const auto response = cluster.ask<wire::ListOffsetsResponse>(node, request);
     if (!response) {
       status = response.error();
@@ -50,7 +52,7 @@ Status list_offsets(Cluster& cluster, std::vector<Topic>& topics, const OffsetQu
         else if (told.error_code != wire::ErrorCode::none)
           status = check(told.error_code, topic.name);
         else if (partition && told.offset.value() >= 0)
-          partition->*query.into = told.offset.value();
+          partition->*query.into = query.takes_timestamp ? told.timestamp : told.offset.value();
       }
   }
   return status;
@@ -108,9 +110,18 @@ void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t
   std::vector<Topic> recent = topics;
   for (Topic& topic : recent)
     for (Partition& partition : topic.partitions) partition.start = partition.end;
-  if (!list_offsets(cluster, recent, {now_ms - 60'000, &Partition::start})) return;
+  if (!list_offsets(cluster, recent, {now_ms - 60'000, &Partition::start, false, true})) return;
   for (std::size_t i = 0; i < topics.size(); ++i)
     topics[i].events_per_s = static_cast<double>(recent[i].sum(&Partition::events)) / 60;
+}
+
+std::int64_t oldest_event_ms(Cluster& cluster, const Topic& topic) {
+  std::vector<Topic> times{topic};
+  for (Partition& partition : times[0].partitions) partition.start = INT64_MAX;
+  if (!list_offsets(cluster, times, {0, &Partition::start, false, true, true})) return -1;
+  std::int64_t oldest = INT64_MAX;
+  for (const Partition& partition : times[0].partitions) oldest = std::min(oldest, partition.start);
+  return oldest == INT64_MAX ? -1 : oldest;
 }
 
 void add_retention(Cluster& cluster, std::vector<Topic>& topics) {

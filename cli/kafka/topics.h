@@ -16,6 +16,8 @@ void add_offsets(Cluster& cluster, std::vector<Topic>& topics);
 void add_retention(Cluster& cluster, std::vector<Topic>& topics);
 // By the timestamps of the last minute. After add_offsets().
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms);
+// The timestamp of the topic's first event, or -1 if that is not known at once.
+std::int64_t oldest_event_ms(Cluster& cluster, const Topic& topic);
 // The same request tells about the nodes' disks.
 std::vector<Node> add_sizes(Cluster& cluster, std::vector<Topic>& topics);
 

@@ -25,6 +25,8 @@ constexpr Rule critical_rules[] = {
      "Sites keep their events meanwhile."},
     {"gateway", "No heartbeats through {}", "gateway", "agents?show=offline",
      "Check the gateway and its MQTT server. Sites keep their events meanwhile."},
+    {"two_clusters", "Two clusters claim one bucket", "", "topics",
+     "Stop the copy, and run `edgelog restore --take-over` on the cluster that stays. Neither deletes until then."},
     {"partition_offline", "{} with partitions offline", "topic", "topics?show=attention",
      "Start the brokers that hold them. Sites keep their events meanwhile."},
     {"node_offline", "{} offline", "broker", "",
@@ -109,7 +111,8 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     if (!node.limits.empty()) findings.push_back({"limit", name, node.limits});
     examine_disk(node, name, findings);
-    for (const std::string& problem : node.bucket_problem) findings.push_back({"bucket", name, problem});
+    for (const std::string& problem : node.bucket_problem)
+      findings.push_back({problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem});
   }
   for (const Topic& topic : snapshot.topics) {
     if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});

@@ -4,9 +4,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cloud-broker/adapters/threaded_bucket.h"
 #include "cloud-broker/cluster/proof.h"
 #include "cloud-broker/cluster/salvager.h"
-#include "cloud-broker/cluster/survivor.h"
+#include "cloud-broker/cluster/survivor_history.h"
 #include "cloud-broker/partition/start_record.h"
 #include "common/io/loop.h"
 #include "common/io/posix_disk.h"
@@ -20,15 +21,15 @@ Nothing was changed. A single lost broker needs no recovery: start it with an em
 Otherwise choose:
 
   recover together   On each broker that lost data or was restored from a backup. Once all brokers
-                     run, each partition continues from its best replica.
-                     Lost: records, offsets and topics that none of the brokers has any more.
+                     run, each partition continues from its best replica, or from the bucket.
+                     Lost: records, offsets and topics that neither a broker nor the bucket has.
   recover alone      On the last broker, if the others cannot be started. It continues by itself.
                      Lost: everything that is not listed above, even if it was acknowledged.
 )";
 
 constexpr const char* recovered_together = R"(
-Once all brokers run, each partition continues from its best replica. The log names the offsets.
-Lost: records, offsets and topics that none of the brokers has any more, even if they were acknowledged.
+Once all brokers run, each partition continues from its best replica, or from the bucket if that has more. The log names the offsets.
+Lost: records, offsets and topics that neither a broker nor the bucket has, even if they were acknowledged.
 A damaged replica counts as empty and is overwritten, even by a shorter one: copy its files first to keep them.
 The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
 Users, passwords and rights are those of the newest copy: repeat any later removal.
@@ -61,12 +62,39 @@ std::string holding_text(const cluster::SurvivingPartition& partition) {
   return partition.state == State::whole ? records : records + " (an old or unfinished copy)";
 }
 
-Status print_holdings(Store& store) {
-  auto partitions = cluster::surviving_partitions(store);
-  if (!partitions) return std::move(partitions).error();
+void print_holdings(const Store& store, const cluster::Survivor& survivor) {
   fmt::print("Broker {} of cluster {} holds:\n", store.identity().node.value(), store.identity().cluster_id);
-  for (const auto& each : *partitions) fmt::print("  {:<32} {}\n", each.name, holding_text(each));
-  return Ok{};
+  for (std::size_t index = 0; index < survivor.partitions.size(); ++index) {
+    std::string text = holding_text(survivor.partitions[index]);
+    if (index < survivor.histories.size())
+      if (const auto& history = survivor.histories[index]; history && history->start < history->end)
+        text += fmt::format("; the bucket has offsets {} to {}", history->start.value(), history->end.value() - 1);
+    fmt::print("  {:<32} {}\n", survivor.partitions[index].name, text);
+  }
+}
+
+// Starts something, and runs the bucket and the store until it calls back.
+Status await_recovery(io::Loop& loop, Store& store, const std::function<void(const tier::Bucket::Done<Ok>&)>& start) {
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  start([outcome](Status status) { *outcome = std::move(status); });
+  for (store.end_of_turn(); !*outcome && !store.failed(); store.end_of_turn()) loop.run_one();
+  return *outcome ? **outcome : Error{Code::io, "the disk failed; repair it and repeat the command"};
+}
+
+Status read_histories(io::Loop& loop, std::optional<ThreadedBucket>& bucket, cluster::Survivor& survivor) {
+  if (std::ranges::none_of(survivor.partitions, [](const auto& each) { return each.tier.has_value(); })) return Ok{};
+  if (!bucket) {
+    fmt::print("Topics are tiered. Pass the broker's settings with [remote], so that the bucket is read too.\n");
+    return Ok{};
+  }
+  std::optional<Status> found;
+  cluster::find_histories(*bucket, survivor, [&found](Status status) { found = std::move(status); });
+  while (!found) loop.run_one();
+  if (*found) return Ok{};
+  return Error{found->error().code,
+               fmt::format("The bucket may have more than this broker, but cannot be read: {}. To do without it, "
+                           "pass --remote-url ''",
+                           found->error().what)};
 }
 
 Result<std::unique_ptr<Store>> open_stopped(port::Disk& disk, NodeId node, bool inspect) {
@@ -110,16 +138,34 @@ std::optional<Recovery> take_recovery(std::vector<const char*>& arguments) {
   return take("alone") ? Recovery::alone : Recovery::show;
 }
 
-Status recover(Recovery how, const std::string& directory, NodeId node) {
+Status recover(Recovery how, const std::string& directory, NodeId node, const RemoteConfig& remote) {
   TRY(check_owner(directory));
   io::Loop loop;
   auto disk = io::PosixDisk::open(directory, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
   if (!disk) return std::move(disk).error();
   auto store = open_stopped(**disk, node, how != Recovery::alone);
   if (!store && store.error().code != Code::not_found) return std::move(store).error();
-  const Status listed = store ? print_holdings(**store) : Status(store.error());
-  if (how == Recovery::alone) return listed ? recover_alone(loop, **disk, **store) : listed;
+  auto opened = remote.open();
+  if (!opened) return std::move(opened).error();
+  std::optional<ThreadedBucket> bucket;
+  if (*opened) bucket.emplace(loop, remote.bucket, std::move(*opened));
+  auto listed = store ? cluster::surviving_partitions(**store) : store.error();
+  cluster::Survivor survivor{listed ? *listed : std::vector<cluster::SurvivingPartition>()};
+  const Status found = listed ? read_histories(loop, bucket, survivor) : Ok{};
+  if (listed) print_holdings(**store, survivor);
+  if (how == Recovery::alone) {
+    TRY(listed);
+    TRY(found);
+    if (bucket)
+      TRY(await_recovery(loop, **store, [&](const auto& done) {
+        cluster::catch_up_with_histories(*bucket, **store, survivor, done);
+      }));
+    return recover_alone(loop, **disk, **store);
+  }
   if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
+  if (!found) fmt::print("{}.\n", found.error().what);
+  if (bucket) fmt::print("Tiered partitions continue at the end of their history in {0}.\n"
+ "If no broker has the list of topics any more, run this instead: edgelog restore {0}\n", bucket->name());
   if (how == Recovery::together && listed) TRY(mark_as_restored(**disk));
   if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
   fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);

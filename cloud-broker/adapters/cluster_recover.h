@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cloud-broker/adapters/remote.h"
 #include "common/base/ids.h"
 #include "common/base/result.h"
 
@@ -15,6 +16,6 @@ enum class Recovery : unsigned char { show, together, alone };
 std::optional<Recovery> take_recovery(std::vector<const char*>& arguments);
 
 // Works on the data directory of a stopped broker, and reports to standard output.
-Status recover(Recovery how, const std::string& directory, NodeId node);
+Status recover(Recovery how, const std::string& directory, NodeId node, const RemoteConfig& remote);
 
 }  // namespace edgelog::broker

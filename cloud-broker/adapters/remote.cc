@@ -12,6 +12,7 @@ tier::Settings RemoteConfig::tier_settings() const {
     made.scrub_period = scrub_every;
   else
     made.scrub_bytes_per_second = 0;
+  made.keep_deleted = keep_deleted;
   made.cache_bytes = static_cast<std::uint64_t>(cache_bytes.value());
   made.copy_bytes_per_second = static_cast<std::uint64_t>(copy_bytes_per_second.value());
   return made;
@@ -49,6 +50,12 @@ void describe_remote(config::Settings& settings, RemoteConfig& config) {
   settings.add("remote.upload_interval", config.upload_interval,
                "longest time for which a record of a tiered topic is only on the brokers' disks",
                "a quiet partition then costs about 13,000 PUT requests a month");
+  settings
+      .add("remote.keep_deleted", config.keep_deleted,
+           "time for which the bucket keeps a deleted topic, and other history that was set aside; never beyond its "
+           "retention",
+           "a mistake on Friday can be undone on Monday")
+      .range = {0, seconds(3650LL * 86'400).value()};
   settings
       .add("remote.cache_bytes", config.cache_bytes, "memory for what consumers read from the bucket",
            "about thirty partitions can be read at once without waiting for each other")

@@ -12,6 +12,7 @@ struct RemoteConfig {
   bucket::Settings bucket;  // an empty `url`: this broker has none
   Duration upload_interval = tier::Settings{}.upload_interval;
   Duration scrub_every = tier::Settings{}.scrub_period;
+  Duration keep_deleted = tier::Settings{}.keep_deleted;
   config::ByteSize cache_bytes{static_cast<std::int64_t>(tier::Settings{}.cache_bytes)};
   config::ByteSize copy_bytes_per_second{0};
 

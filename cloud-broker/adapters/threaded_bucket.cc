@@ -79,6 +79,11 @@ void ThreadedBucket::remove(const std::string& key, Done<Ok> done) {
   transfer<Ok>([this, key] { return store_->remove(key, limits_); }, [](Ok) { return Ok{}; }, std::move(done));
 }
 
+void ThreadedBucket::remove_old_versions(const std::string& prefix, Done<Ok> done) {
+  transfer<Ok>([this, prefix] { return store_->remove_old_versions(prefix, limits_); }, [](Ok) { return Ok{}; },
+               std::move(done));
+}
+
 void ThreadedBucket::compute(std::function<void()> work, std::function<void()> done) {
   computations_.run(port::Urgency::round, [this, work = std::move(work), done = std::move(done)]() mutable {
     if (stopping_) return;

@@ -22,6 +22,7 @@ class ThreadedBucket final : public tier::Bucket {
   void get(const std::string& key, std::optional<tier::ByteRange> range, Done<Buffer> done) override;
   void list(const std::string& prefix, const std::string& after, Done<tier::Listing> done) override;
   void remove(const std::string& key, Done<Ok> done) override;
+  void remove_old_versions(const std::string& prefix, Done<Ok> done) override;
   void compute(std::function<void()> work, std::function<void()> done) override;
   void expect_empty(bool empty) override { may_prepare_ = empty; }
   std::string warning() const override { return versions_.warning(); }

@@ -162,6 +162,13 @@ void Replicas::salvage(Instant now, const PartitionId& id, const raft::Salvaged&
   count_when_durable(*replicas_.at(id));
 }
 
+void Replicas::log_replaced(const PartitionId& id) {
+  Replica* const replica = find(id);
+  if (replica == nullptr || !replica->truncating()) return;
+  replica->end_truncation();
+  open_again(now_, *replica, replica->core.voters());
+}
+
 // Replaces `replica` by one that is made from the partition's stored state.
 void Replicas::open_again(Instant now, const Replica& replica, std::vector<NodeId> voters) {
   const PartitionId id = replica.partition->id();

@@ -44,6 +44,8 @@ class Replicas {
   const std::set<PartitionId>& observers() const { return observers_; }
   void observe(Instant now, const PartitionId& id);
   void salvage(Instant now, const PartitionId& id, const raft::Salvaged& outcome);  // R8
+  // Ends a truncation during which an observer's log was replaced by the history in the bucket.
+  void log_replaced(const PartitionId& id);
   void join(Replica& replica);
   // K19: its leader has deleted what it lacks. It observes without losing its vote.
   void skip(Replica& replica);

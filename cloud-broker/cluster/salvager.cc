@@ -48,11 +48,12 @@ Status forget_consent(port::Disk& disk) {
   return disk.sync_directory("");
 }
 
-Salvager::Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name)
+Salvager::Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name, CaughtUp caught_up)
     : replicas_(replicas),
       assignments_(assignments),
       disk_(disk),
       name_(std::move(name)),
+      caught_up_(std::move(caught_up)),
       consented_(static_cast<bool>(disklog::read_file(disk, consent_file, 1))) {}
 
 void Salvager::tick(Instant now, bool knows_topics) {
@@ -78,6 +79,7 @@ void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
     if (!outcome->lossless) return stranded_.push_back(partition.id());
     if (outcome->voters.size() != 2 || !knows_topics) return;  // more voters elect a leader without this one
   }
+  if (!outcome->lossless && !has_all_of_bucket(partition.id(), outcome->voters)) return;
   // An unfinished copy has not received the producers of deleted records, and nobody else has them.
   if (!outcome->floor && lacks_snapshot(partition) && !partition.log().write_ending()) return;
   if (!outcome->lossless && follows_recovered_leader(core, disk_))
@@ -86,6 +88,18 @@ void Salvager::consider(Instant now, Replica& replica, bool knows_topics) {
     LOG(warning, "{}: continuing from the best replica, which ends at offset {}; any later records are lost",
         name_(partition.id()), outcome->floor.value_or(core.log()).end.value());
   replicas_.salvage(now, partition.id(), *outcome);
+}
+
+// Each replica that gets its vote back has what the bucket has, and so elects no leader that lacks it.
+bool Salvager::has_all_of_bucket(const PartitionId& id, const std::vector<NodeId>& voters) {
+  const auto begin = [this, id] {
+    Replica* const replica = replicas_.find(id);
+    if (replica == nullptr || !replica->core.lost_data() || replica->core.informed() || replica->truncating())
+      return false;
+    replica->begin_truncation();
+    return true;
+  };
+  return !caught_up_ || caught_up_(id, {voters, begin, [this, id] { replicas_.log_replaced(id); }});
 }
 
 void Salvager::withdraw_consent() {

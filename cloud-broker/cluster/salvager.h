@@ -3,6 +3,7 @@
 // lost, otherwise only after `edgelog-broker recover together`. Shard thread only.
 #include "cloud-broker/cluster/assignments.h"
 #include "cloud-broker/cluster/replicas.h"
+#include "cloud-broker/tier/replacement.h"
 #include "common/port/disk.h"
 
 namespace edgelog::broker::cluster {
@@ -14,7 +15,8 @@ Status forget_consent(port::Disk& disk);  // waits for the disk
 class Salvager {
  public:
   using Name = std::function<std::string(const PartitionId&)>;
-  Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name);
+  using CaughtUp = std::function<bool(const PartitionId&, const tier::Replacement&)>;
+  Salvager(Replicas& replicas, const Assignments& assignments, port::Disk& disk, Name name, CaughtUp caught_up);
 
   // K22: meanwhile every replica is opened as an observer.
   bool consented() const { return consented_; }
@@ -25,12 +27,14 @@ class Salvager {
 
  private:
   void consider(Instant now, Replica& replica, bool knows_topics);
+  bool has_all_of_bucket(const PartitionId& id, const std::vector<NodeId>& voters);
   void withdraw_consent();
 
   Replicas& replicas_;
   const Assignments& assignments_;
   port::Disk& disk_;
   Name name_;
+  CaughtUp caught_up_;
   bool consented_;
   Instant tick_at_{};
   std::vector<PartitionId> stranded_;

@@ -36,7 +36,7 @@ struct Cluster::State {
             {events.old_copy, [&cluster](NodeId leader, const PartitionId& id) { cluster.shun(leader, id); }, soon()}),
         restorer(on, replicas, peers, cluster.ports_.timer, soon()),
         assignments(replicas),
-        salvager(replicas, assignments, cluster.ports_.disk, events.name),
+        salvager(replicas, assignments, cluster.ports_.disk, events.name, events.caught_up_with_bucket),
         scrubber(replicas, cluster.ports_.disk, cluster.ports_.timer.now(), cluster.self_.scrub_bytes_per_second,
                  cluster.prng_.next()),
         disk(on, cluster.ports_.timer),

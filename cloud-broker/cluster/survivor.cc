@@ -34,10 +34,16 @@ Result<std::vector<SurvivingPartition>> surviving_partitions(Store& store) {
     return Ok{};
   }));
   std::vector<SurvivingPartition> out{describe_survivor(std::string(metadata_topic) + "-0", metadata)};
-  for (const auto& [name, topic] : controller.topics())
-    for (std::int32_t index = 0; index < topic.partitions; ++index)
-      out.push_back(
-          describe_survivor(name + "-" + std::to_string(index), store.find({topic.id, PartitionIndex{index}})));
+  for (const auto& [name, topic] : controller.topics()) {
+    for (std::int32_t index = 0; index < topic.partitions; ++index) {
+      const PartitionId id{topic.id, PartitionIndex{index}};
+      SurvivingPartition& added =
+          out.emplace_back(describe_survivor(name + "-" + std::to_string(index), store.find(id)));
+      added.id = id;
+      if (const auto tier = controller.tiers().find({id.topic, id.index}); tier != controller.tiers().end())
+        added.tier = tier->second;
+    }
+  }
   return out;
 }
 
@@ -46,7 +52,9 @@ Status continue_alone(Store& store, port::Disk& disk, const std::string& cluster
   TRY(KnownPeers::forget_all(disk));
   TRY(forget_consent(disk));  // of `recover together`, which would wait for the others
   const NodeId self = store.identity().node;
-  const LeaderEpoch epoch{store.identity().epoch.value() + raft::epochs_skipped};
+  LeaderEpoch used = store.identity().epoch;  // The bucket may have brought later ones.
+  for (const Partition* const partition : store.all()) used = std::max(used, partition->term());
+  const LeaderEpoch epoch{used.value() + raft::epochs_skipped};
   for (Partition* const partition : store.all()) {
     if (!partition->damage().empty()) continue;
     if (lacks_snapshot(*partition)) TRY(partition->log().write_ending());

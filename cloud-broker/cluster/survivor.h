@@ -1,8 +1,10 @@
 #pragma once
 // The data of a stopped broker whose cluster is lost: what it holds, and how it becomes the start of a new cluster.
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/partition/store.h"
 
 namespace edgelog::broker::cluster {
@@ -12,6 +14,8 @@ struct SurvivingPartition {
   std::string name;  // such as doors-3
   State state = State::absent;
   Offset start, end;
+  PartitionId id = {};
+  std::optional<Tier> tier = {};  // as this broker's metadata has it
 };
 
 // Every partition of every topic in the store's metadata. Error: there is no usable metadata.

@@ -235,7 +235,10 @@ bool Controller::has_history(const Topic& topic) const {
 }
 
 MetadataDecision Controller::with_config(const Topic& topic, TopicConfig config) const {
+  config.erase(previous_ids_config);
   if (const auto why = refuse_config(config)) return refuse(ErrorCode::invalid_config, *why);
+  // The sweep would delete the history of an undeleted topic that has lost this setting.
+  if (const auto ids = topic.config.find(previous_ids_config); ids != topic.config.end()) config.insert(*ids);
   if (const auto why = refuse_tiering(topic.config, config, {settings_.has_bucket, has_history(topic)}))
     return refuse(ErrorCode::invalid_config, *why);
   TopicRecord::Value next = topic;
@@ -254,7 +257,7 @@ MetadataDecision Controller::refuse_alteration(const std::string& name) const {
 MetadataDecision Controller::replace_config(const std::string& name, const TopicConfig& config) const {
   if (MetadataDecision bad = refuse_alteration(name); bad.error != ErrorCode::none) return bad;
   for (const auto& [key, value] : config) {
-    if (find_topic_config(key) == nullptr) {
+    if (find_topic_config(key) == nullptr && key != previous_ids_config) {
       return refuse(ErrorCode::invalid_config, "Unknown topic config name: " + key);
     }
   }
@@ -311,7 +314,13 @@ MetadataRecord Controller::claim_producer_ids() const {
 
 void Controller::replay(const MetadataRecord& record) {
   if (std::holds_alternative<AccessRecord>(record)) return;
-  if (const auto* tier = std::get_if<TierRecord>(&record)) return apply(tiers_, *tier);
+  if (const auto* tier = std::get_if<TierRecord>(&record)) {
+    apply(tiers_, *tier);
+    if (!has_tiers(tier->partition.first)) deleted_.erase(tier->partition.first);
+    return;
+  }
+  if (const auto* aside = std::get_if<AsideRecord>(&record))
+    return aside->value ? void(asides_[aside->id] = *aside->value) : void(asides_.erase(aside->id));
   if (const auto* feature = std::get_if<FeatureRecord>(&record)) return void(features_.insert(feature->name));
   if (const auto* broker = std::get_if<BrokerRecord>(&record)) {
     departures_[broker->node] = broker->membership;
@@ -325,6 +334,8 @@ void Controller::replay(const MetadataRecord& record) {
   }
   const auto& topic = std::get<TopicRecord>(record);
   if (const auto old = topics_.find(topic.name); old != topics_.end()) {
+    const Uuid& id = old->second.id;
+    if ((!topic.value || topic.value->id != id) && has_tiers(id)) deleted_[id] = old->second;
     partitions_ -= old->second.partitions;
     names_.erase(old->second.id);
     collisions_.erase(collision_key(topic.name));
@@ -335,6 +346,17 @@ void Controller::replay(const MetadataRecord& record) {
   names_[topic.value->id] = topic.name;
   collisions_[collision_key(topic.name)] = topic.name;
   partitions_ += topic.value->partitions;
+}
+
+bool Controller::has_tiers(const Uuid& topic) const {
+  const auto first = tiers_.lower_bound({topic, PartitionIndex{0}});
+  return first != tiers_.end() && first->first.first == topic;
+}
+
+const Topic* Controller::find_even_deleted(const Uuid& id) const {
+  if (const Topic* const topic = find(id)) return topic;
+  const auto found = deleted_.find(id);
+  return found != deleted_.end() ? &found->second : nullptr;
 }
 
 const Topic* Controller::find(const std::string& name) const {

@@ -105,6 +105,9 @@ class Controller {
   const std::set<std::string, std::less<>>& features() const { return features_; }
   const std::map<std::string, Topic>& topics() const { return topics_; }
   const Tiers& tiers() const { return tiers_; }
+  const Asides& asides() const { return asides_; }
+  // Like find(), but it also knows a deleted topic until the folders of its partitions are closed.
+  const Topic* find_even_deleted(const Uuid& id) const;
   const ControllerSettings& settings() const { return settings_; }
   Membership membership(NodeId node) const;
   // Of ControllerSettings::nodes, those that were not removed, and those that are not leaving either.
@@ -117,6 +120,7 @@ class Controller {
   std::vector<NodeId> candidates(std::size_t copies) const;
   std::vector<NodeId> brokers_up_to(Membership last) const;
   MetadataDecision refuse_alteration(const std::string& topic) const;
+  bool has_tiers(const Uuid& topic) const;
   bool has_history(const Topic& topic) const;  // in the bucket
   MetadataDecision with_config(const Topic& topic, TopicConfig config) const;
 
@@ -124,6 +128,8 @@ class Controller {
   std::map<std::string, Topic> topics_;
   std::map<Uuid, std::string> names_;
   Tiers tiers_;
+  Asides asides_;
+  std::map<Uuid, Topic> deleted_;  // those that still have tiers
   std::set<std::string, std::less<>> features_;
   std::map<std::string, std::string> collisions_;  // what a topic's name may not collide with, to the name
   std::map<NodeId, Membership> departures_;        // all but members

@@ -175,6 +175,8 @@ EncodedMetadata encode(const MetadataRecord& record) {
     return {bytes_of(TierKeyMessage{.partition = tier->partition}),
             tier->value ? std::optional(bytes_of(TierMessage{.tier = *tier->value})) : std::nullopt};
   }
+  if (const auto* aside = std::get_if<AsideRecord>(&record))
+    return {aside_key(aside->id), aside->value ? std::optional(encode_aside(*aside->value)) : std::nullopt};
   if (const auto* topic = std::get_if<TopicRecord>(&record)) {
     EncodedMetadata out{bytes_of(KeyMessage{format_version, Kind::topic, topic->name}), std::nullopt};
     if (!topic->value) return out;
@@ -204,6 +206,10 @@ bool is_tier_record(Bytes key) { return key.size() >= 2 && static_cast<Kind>(key
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
   const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
   if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};
+  if (is_aside_key(key)) {
+    auto aside = decode_aside(key, value);
+    return aside ? std::optional<MetadataRecord>(std::move(*aside)) : std::nullopt;
+  }
   if (kind == Kind::generation) return AccessRecord{};  // likewise read elsewhere: cloud-broker/tier/generation.h
   if (kind == Kind::tier) return decode_tier(key, value);
   KeyMessage parsed;

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "cloud-broker/controller/asides.h"
 #include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/controller/topic_config.h"
 #include "common/base/bytes.h"
@@ -74,7 +75,7 @@ struct AccessRecord {
 };
 
 using MetadataRecord =
-    std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord, BrokerRecord, TierRecord>;
+    std::variant<TopicRecord, ProducerIdsRecord, FeatureRecord, AccessRecord, BrokerRecord, TierRecord, AsideRecord>;
 
 struct EncodedMetadata {
   Buffer key;

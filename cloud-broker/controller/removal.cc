@@ -24,7 +24,11 @@ std::optional<std::string> refuse_draining(const Topic& topic, const std::vector
     if (!kept_by_any(topic, index, leavers)) continue;
     if (!condition.led(topic.id, index))
       return "Partition " + topic.name + "-" + std::to_string(number) +
-             " has no leader, so its records cannot be copied. Start its brokers, or delete the topic.";
+             " has no leader, so its records cannot be copied. Start its brokers, or " +
+             (wants_tiering(topic.config)
+                  ? "replace them by empty ones and run `edgelog-broker recover together` there, "
+                    "which continues from the bucket."
+                  : "delete the topic.");
     const std::int64_t in_sync_min = config_number(topic.config, "min.insync.replicas");
     if (std::cmp_greater(in_sync_min, remaining))
       return "Topic " + topic.name + " has min.insync.replicas=" + std::to_string(in_sync_min) + ", but only " +

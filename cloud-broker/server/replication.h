@@ -11,6 +11,7 @@
 #include "cloud-broker/controller/reassignment.h"
 #include "cloud-broker/server/cluster_view.h"
 #include "cloud-broker/server/transactions/transaction_mail.h"
+#include "cloud-broker/tier/replacement.h"
 
 namespace edgelog::broker {
 
@@ -30,7 +31,9 @@ class Replication : public ClusterView {
     std::function<void(NodeId from, const TransactionMail&)> transactions;
     std::function<void(const PartitionId&, const Tier& next)> uploaded;       // on the controller: report_upload()
     std::function<void(const std::string& generation)> continuity_confirmed;  // on the controller: report_continuity()
-    std::function<std::string(const PartitionId&)> name;                      // for operators, such as doors-3
+    // Whether a replica that has lost data has all that the bucket has. It is asked again until it has.
+    std::function<bool(const PartitionId&, const tier::Replacement&)> caught_up_with_bucket;
+    std::function<std::string(const PartitionId&)> name;  // for operators, such as doors-3
     std::function<void()> turn_soon;
   };
 

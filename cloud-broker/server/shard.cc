@@ -254,6 +254,9 @@ Status Shard::join_cluster() {
     state.tier->continuity_confirmed(generation);
     state.ports.turn_soon();
   };
+  events.caught_up_with_bucket = [&state](const PartitionId& partition, const tier::Replacement& replacement) {
+    return state.tier->is_caught_up(partition, replacement);
+  };
   events.name = [&state](const PartitionId& partition) -> std::string {
     if (partition.topic == metadata_topic_id) return metadata_topic;
     const Topic* const topic = state.controller.find(partition.topic);

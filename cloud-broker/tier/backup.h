@@ -2,11 +2,13 @@
 // The controller's backup of the cluster's metadata, from which `edgelog restore` rebuilds a cluster. Pure functions.
 //
 //   GENERATION/backups/METADATA_END-EPOCH-TIME-RANDOM.backup
+//   GENERATION/backups/KEY.spare                               its second copy
 //   GENERATION/backups/0-successor-NAME                        the generation NAME has taken this one over
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "cloud-broker/tier/claims.h"
 #include "cloud-broker/tier/generation.h"
 #include "common/base/result.h"
 #include "common/wire/backup.h"
@@ -58,10 +60,15 @@ std::string successor_key(std::string_view generation, std::string_view successo
 
 // What lies below backups_prefix().
 struct BackupListing {
-  std::vector<std::string> backups;  // ascending
+  std::vector<std::string> backups;  // ascending; a spare counts as its backup
   std::optional<BackupPosition> newest;
+  WallMillis newest_at{0};
   std::vector<std::string> successors;
+  std::vector<Claim> claims;
 };
+std::optional<BackupPosition> position_of_backup(std::string_view key);
 BackupListing parse_backup_listing(std::string_view generation, std::vector<std::string> keys);
+// The time until which another process may be writing to that generation, or 0.
+WallMillis in_use_until(const BackupListing& listing, std::string_view own_holder, WallMillis wall);
 
 }  // namespace edgelog::broker::tier

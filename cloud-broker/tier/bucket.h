@@ -35,6 +35,8 @@ class Bucket {
   // The first keys that begin with `prefix` and sort behind `after`.
   virtual void list(const std::string& prefix, const std::string& after, Done<Listing> done) = 0;
   virtual void remove(const std::string& key, Done<Ok> done) = 0;  // succeeds if there is none
+  // Where the store keeps deleted objects as old versions, this deletes those below `prefix` for good.
+  virtual void remove_old_versions(const std::string& prefix, Done<Ok> done) = 0;
   // Runs `work` on another thread, for compressing and checking, and then `done` on this one.
   virtual void compute(std::function<void()> work, std::function<void()> done) = 0;
   // While the metadata names no object, a folder that does not exist is created. Later it would be a missing mount.

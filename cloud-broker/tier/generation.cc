@@ -37,6 +37,19 @@ void take_over(Generation& generation) {
   for (std::string& name : std::exchange(generation.borrowed, {})) generation.owned.push_back(std::move(name));
 }
 
+std::vector<std::string> claimed_by(const Generation& generation) {
+  std::vector<std::string> names{generation.name};
+  for (std::size_t left = generation.borrowed.size(); left > 0 && names.back().ends_with(fork_ending);)
+    names.push_back(generation.borrowed[--left]);
+  return names;
+}
+
+EncodedMetadata inherited_record(std::string_view earlier) {
+  Buffer key{generation_key[0], generation_key[1], std::byte{2}};
+  append(key, as_bytes(earlier));
+  return {std::move(key), Buffer{generation_format}};
+}
+
 EncodedMetadata encode(const Generation& generation) {
   Buffer value{generation_format};
   wire::Encoder encoder(value, 0, false);

@@ -36,8 +36,15 @@ std::string generation_name(WallMillis now, std::uint64_t random);
 // The generation that follows `parent`, and borrows it and all before it.
 Generation child_of(const Generation& parent, std::string name);
 void take_over(Generation& generation);
+// A cluster that finds a copy of itself in its generation begins one whose name has this ending.
+inline constexpr std::string_view fork_ending = "-fork";
+// The generations whose history a cluster claims: its own, and those that it has left as a fork. So a rehearsal claims
+// nothing of the original's.
+std::vector<std::string> claimed_by(const Generation& generation);
 
 EncodedMetadata encode(const Generation& generation);
+// The record by which a cluster notes that it has set aside the history of a generation that it took over.
+EncodedMetadata inherited_record(std::string_view earlier);
 bool is_generation(Bytes key);
 std::optional<Generation> decode_generation(Bytes value);
 

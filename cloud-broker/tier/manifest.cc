@@ -40,6 +40,9 @@ Manifest stand_in(const Tier& lost, Offset end) {
 }
 
 Tier successor(const Tier& latest, const Manifest& manifest, LeaderEpoch epoch) {
+  const std::vector<Entry>& entries = manifest.entries;
+  ASSERT(manifest.start <= manifest.end);                                                                     // T2
+  ASSERT(entries.empty() || (entries.front().base <= manifest.start && entries.back().end == manifest.end));  // T2
   Tier next{latest.folder, latest.whole, latest.version + 1, manifest.key, manifest.start, manifest.end};
   next.epoch = std::max(latest.epoch, epoch);
   for (const Entry& entry : manifest.entries) {

@@ -17,6 +17,10 @@ inline constexpr std::string_view limits_state = "edgelog.state.limits";    // a
 // in the bucket, what those take there, what is not uploaded yet, and the age of the oldest such record.
 inline constexpr std::string_view tier_state = "edgelog.state.tier";
 inline constexpr std::string_view tier_problem_state = "edgelog.state.tier.trouble";  // sentences, one to a line
+// The first line has `remote.keep_deleted` in ms. Each other one describes history that is set aside in the bucket:
+// ID TOPIC CAUSE EVENTS SINCE_MS DELETED_MS UNTIL_MS, where UNTIL_MS is 0 while it is being erased. A last line `more`
+// says that the list was cut. With `.TOPIC` appended to this name, it has only that topic's lines.
+inline constexpr std::string_view deleted_state = "edgelog.state.deleted";
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";
@@ -24,5 +28,12 @@ inline constexpr std::string_view remove_action = "edgelog.action.remove";      
 inline constexpr std::string_view readmit_action = "edgelog.action.readmit";      // likewise
 inline constexpr std::string_view take_over_action = "edgelog.action.take.over";  // with the value `bucket`
 inline constexpr std::string_view expire_action = "edgelog.action.expire";        // with the value `overdue`
+// The values of take_over_action. The answer to `claims` is the time until which another cluster claims the history,
+// or 0. The answer to `preview` is what would be set aside, as in deleted_state. Neither changes anything.
+inline constexpr std::string_view take_over_claims = "claims", take_over_preview = "preview";
+inline constexpr std::string_view take_over_from_running = "bucket.from.running";
+// These two are for the superuser. They answer REQUEST_TIMED_OUT while the work goes on, and are then repeated.
+inline constexpr std::string_view undelete_action = "edgelog.action.undelete";  // ID TOPIC
+inline constexpr std::string_view purge_action = "edgelog.action.purge";        // ID,ID,...
 
 }  // namespace edgelog::wire

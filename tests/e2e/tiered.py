@@ -314,7 +314,9 @@ class Restores(OneBroker):
         wait_until(lambda: self.objects() - originals, 'the rehearsal uploads', PATIENCE)
         own = self.objects() - originals
         self.edgelog('topic', 'delete', 'history', '--yes', brokers=rehearsal.address)
-        wait_until(lambda: not own <= self.objects(), 'the rehearsal sweeps', PATIENCE)
+        self.assertIn('not the sole owner', self.call('edgelog', 'topic', 'purge', 'history', '--yes', '--brokers',
+                                                      rehearsal.address).stderr)
+        self.assertLessEqual(own, self.objects())
         self.assertIn('--generation', self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'x').stderr)
         rehearsal.stop()
 
@@ -324,13 +326,18 @@ class Restores(OneBroker):
         self.await_backup_of(400)
         self.restore('heir', self.bucket)
         heir = self.launch('heir')
-        self.edgelog('restore', '--take-over', '--root', self.folder / 'root', brokers=heir.address)
+        self.edgelog('restore', '--take-over', '--from-running', '--root', self.folder / 'root', brokers=heir.address)
         self.await_note(self.original, 'a restored cluster has taken over')
         self.assertIn('has taken over', self.call('edgelog', 'status', '--brokers', self.bootstrap).stdout)
         self.assertEqual(keys_in(heir.address, 'history'), {0: [*range(400)]})
-        self.edgelog('topic', 'delete', 'history', '--yes', brokers=heir.address)
-        self.edgelog('topic', 'delete', 'states', '--yes', brokers=heir.address)
-        wait_until(lambda: not originals & self.objects(), 'the heir sweeps what it took over', PATIENCE)
+        for topic in ('history', 'states'):
+            self.edgelog('topic', 'delete', topic, '--yes', brokers=heir.address)
+
+        def is_swept():  # The take-over sets its share aside a moment later.
+            for topic in ('history', 'states'):
+                self.call('edgelog', 'topic', 'purge', topic, '--yes', '--brokers', heir.address)
+            return not originals & self.objects()
+        harness.until(is_swept, 'the heir erases what it took over', PATIENCE, pause=1)
 
     def test_a_file_finds_its_history_after_the_bucket_has_moved_on(self):
         self.write(self.original, range(300))
@@ -348,7 +355,7 @@ class Restores(OneBroker):
             path.unlink(missing_ok=True)
 
         shutil.rmtree(self.folder / 'root')
-        self.assertNotIn('Lost', self.restore('whole', self.folder / 'file', '--take-over'))
+        self.assertNotIn('Lost', self.restore('whole', self.folder / 'file', '--take-over', '--as-of-file', '--yes'))
         whole = self.launch('whole')
         self.write(whole, range(1000, 1200))
         self.await_backup_of(510)

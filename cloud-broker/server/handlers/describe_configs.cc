@@ -67,6 +67,9 @@ void describe_topic(const World& world, const Request::Resource& wanted, bool sy
   for (const ConfigRow& row : topic_config_table()) {
     if (asked_for(wanted, row.name)) out.configs.push_back(topic_entry(row, topic->config, synonyms));
   }
+  if (!topic->config.contains(previous_ids_config) || !asked_for(wanted, previous_ids_config)) return;
+  out.configs.push_back(topic_entry({previous_ids_config, ConfigType::list, "", "", ""}, topic->config, false));
+  out.configs.back().read_only = true;
 }
 
 struct BrokerEntry {

@@ -172,7 +172,10 @@ void handle_list_offsets(World& world, const Context& context, const wire::ListO
     world.replies.send(kept, again);
     return true;
   };
-  world.fetches.park(context.connection, std::move(searching), INT64_MAX, context.at.now + search_wait_max, attempt);
+  // From version 10 on, the client says how long it waits for the bucket (KIP-1075).
+  const Duration asked = milliseconds(request.timeout_ms.value());
+  const Duration wait = asked > Duration{0} ? std::min(asked, search_wait_max) : search_wait_max;
+  world.fetches.park(context.connection, std::move(searching), INT64_MAX, context.at.now + wait, attempt);
 }
 
 }  // namespace edgelog::broker

@@ -14,6 +14,7 @@
 #include "cloud-broker/server/removals.h"
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "common/base/log.h"
+#include "common/text/strings.h"
 #include "common/wire/operator_configs.h"
 
 namespace edgelog::broker {
@@ -29,7 +30,7 @@ std::string overdue_text(const World& world, WallMillis wall) {
     std::int64_t offsets = 0;
     for (std::int32_t index = 0; index < topic.partitions; ++index)
       if (const Partition* const partition = world.find(topic, PartitionIndex{index}))
-        offsets += partition->overdue(wall);
+        offsets += std::max(partition->overdue(wall), world.tier->overdue_events(partition->id()));
     if (offsets > 0 && text.size() < text_bytes_max)
       text += fmt::format("{}{}:{}", text.empty() ? "" : ",", name, offsets);
   }
@@ -64,6 +65,27 @@ std::vector<NodeId> parse_brokers(std::string_view list) {
   return list.empty() ? nodes : std::vector<NodeId>{};
 }
 
+std::optional<TakeOver> parse_take_over(std::string_view value) {
+  if (value == wire::take_over_claims) return TakeOver::tell_claims;
+  if (value == wire::take_over_preview) return TakeOver::preview;
+  if (value == wire::take_over_from_running) return TakeOver::from_running;
+  return value == "bucket" ? std::optional(TakeOver::from_stopped) : std::nullopt;
+}
+
+// Rights go by a topic's name. Whoever could choose the name of an undeleted topic could gain access to its events.
+void act_on_deleted(World& world, const Context& context, const wire::IncrementalAlterConfigsRequest& request,
+                    MetadataLog::Done done) {
+  if (!context.caller->superuser)
+    return done(ErrorCode::policy_violation, "Only the user admin may undelete or purge a topic.");
+  if (request.validate_only) return done(ErrorCode::none, {});
+  const auto& action = request.resources.front().configs.front();
+  const bool purges = action.name == wire::purge_action;
+  const std::vector<std::string> words = text::split(action.value.value_or(""), purges ? ',' : ' ');
+  if (purges) return world.tier->purge(words, std::move(done));
+  if (words.size() != 2) return done(ErrorCode::invalid_config, "Expected an id and a topic's name.");
+  world.tier->undelete(words[0], words[1], std::move(done));
+}
+
 void perform_action(World& world, const Context& context, const wire::IncrementalAlterConfigsRequest& request,
                     MetadataLog::Done done) {
   const auto& action = request.resources.front().configs.front();
@@ -74,8 +96,11 @@ void perform_action(World& world, const Context& context, const wire::Incrementa
     return world.removals->remove(nodes, request.validate_only, context.at.wall, std::move(done));
   if (action.name == wire::readmit_action && !nodes.empty())
     return world.removals->readmit(nodes, request.validate_only, context.at.wall, std::move(done));
-  if (action.name == wire::take_over_action && value == "bucket")
-    return request.validate_only ? done(ErrorCode::none, {}) : world.tier->take_over(std::move(done));
+  if (const auto what = action.name == wire::take_over_action ? parse_take_over(value) : std::nullopt)
+    return request.validate_only && *what >= TakeOver::from_stopped ? done(ErrorCode::none, {})
+                                                                    : world.tier->take_over(*what, std::move(done));
+  if (action.name == wire::undelete_action || action.name == wire::purge_action)
+    return act_on_deleted(world, context, request, std::move(done));
   if (action.name != wire::expire_action || value != "overdue")
     return done(ErrorCode::invalid_config, "Unknown action, or a wrong value for it: " + action.name);
   if (!request.validate_only && world.settings.count_skipped_time) {
@@ -93,6 +118,8 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::limits_state) return fmt::format("{}", fmt::join(world.limits->notes(), "; "));
   if (name == wire::tier_state) return world.tier->state_text();
   if (name == wire::tier_problem_state) return world.tier->problem_text();
+  if (name.starts_with(wire::deleted_state))
+    return world.tier->deleted_text(name.substr(std::min(name.size(), wire::deleted_state.size() + 1)), wall);
   if (name != wire::disk_seconds_state) return std::nullopt;
   const auto left = world.store.time_until_full(wall);
   return std::to_string(left ? to_millis(*left) / 1000 : -1);

@@ -1,109 +1,79 @@
 #pragma once
-// Keeps the cluster restorable from its bucket (decision 0084). Every broker follows the committed generation. The
-// controller begins generations, uploads the metadata when it has changed, and only then lets the sweep go by it.
-// Shard thread only.
+// Keeps the cluster restorable from its bucket (decision 0084), and finds out whether it is the bucket's sole owner
+// (decision 0122). The controller renews its claim, uploads the metadata when that has changed, and only then lets the
+// sweep go by it. tier/backup_steps.h decides the order. Shard thread only.
 //
 // The controller lists its generation's backups before its first upload and after each one. So it never sweeps by a
 // backup that a restore, having left its marker first, could not have seen.
-#include <map>
+#include <memory>
 #include <optional>
-#include <set>
 
-#include "cloud-broker/server/replication.h"
-#include "cloud-broker/server/world.h"
-#include "cloud-broker/tier/backup.h"
-#include "cloud-broker/tier/bucket.h"
-#include "cloud-broker/tier/garbage.h"
+#include "cloud-broker/server/tiering/generations.h"
+#include "cloud-broker/tier/backup_steps.h"
+#include "cloud-broker/tier/drivers/lookups.h"
+#include "cloud-broker/tier/drivers/sweeper.h"
 
 namespace edgelog::broker {
-
-class TierService;
 
 class BucketBackups {
  public:
   // `interval` is the longest time for which a change waits for its backup.
-  BucketBackups(World& world, InternalLog& log, Replication* cluster, TierService& tier, Duration interval,
+  BucketBackups(World& world, Generations& generations, tier::Bucket& bucket, tier::Sweeper& sweeper, Duration interval,
                 std::uint64_t seed);
 
-  // Comes before the tier's turn. `current`: this broker has all committed metadata.
-  void end_of_turn(At at, bool current);
-  Instant deadline() const { return term_ && !term_->busy && applied_ >= appended_ ? term_->due : never; }
-  void stop();
+  // `inherited`: the earlier generations that the sweep may enter.
+  void end_of_turn(At at, const std::vector<std::string>& inherited);
+  Instant deadline() const { return term_ && !term_->busy && generations_.in_charge() ? term_->due : never; }
 
-  // On the controller: this cluster is no rehearsal, and may delete what earlier generations left.
-  void take_over(MetadataLog::Done done);
-  // On the controller: a broker has been running since the cluster wrote to that generation.
-  void continuity_confirmed(const std::string& generation);
-
+  // T8: whether this broker has current proof that no other cluster claims its history.
+  bool may_delete() const;
+  bool has_rival() const { return others_ && !others_->rivals().empty(); }
+  // Whether the bucket has a backup of this generation that this controller wrote.
+  bool is_backed_up() const { return term_ && term_->confirmed; }
+  const std::string& holder() const { return holder_; }  // of this process's claims
   std::vector<std::string> notes() const;
-  const tier::Generation& generation() const { return generation_; }
 
  private:
-  struct Uploaded {
-    std::string key;
-    tier::Baseline baseline;
-    Instant at;
-  };
-  // What this broker has done since it became the controller, or since the generation's record changed.
+  using Uploaded = tier::backup_stage::Uploaded;
+  // What this broker has done in one term of Generations.
   struct Term {
-    LeaderEpoch epoch;
-    Instant due{};
+    std::uint64_t number = 0;
+    tier::BackupStage stage = tier::backup_stage::Unverified{};
+    Instant due{}, claim_at{}, upload_at{};
+    WallMillis claimed_until{0};
     bool busy = false;
-    bool checked = false;  // The bucket held no backup of another timeline.
-    bool foreign = false;  // It did.
-    std::optional<Uploaded> unconfirmed = {}, confirmed = {};
-    std::set<std::string> claimed = {};  // Owned generations that have our marker.
-    std::string conflict = {};
+    std::optional<Uploaded> confirmed = {};
     int failures = 0;  // since the bucket was last known to hold a current backup
     std::string failure = {};
   };
 
-  void follow();
-  void instruct_tier();
-  void confirm_continuity(bool current);
-  bool lacks_generation() const;
-  bool has_gone_back() const;
-  bool renew_generation();
-  bool append(tier::Generation next);
-
-  bool wants_backup() const;
-  tier::Backup snapshot();
-  void upload();
+  bool is_outdated() const;
+  bool has_new_purge() const;
+  void renew_claim();
   void list_backups();
-  void verify_ownership(const tier::BackupListing& backups);
-  void claim(const std::string& earlier);
-  void confirm(const tier::BackupListing& backups);
-  void remove_all(std::vector<std::string> keys, std::function<void()> done);
+  void take_listing(const tier::Keys& keys, Instant asked);
+  tier::Keys observe_claims(const tier::Keys& keys, Instant asked);
+  bool is_shared(const tier::BackupListing& listing) const;
+  void confirm(Uploaded backup);
+  tier::Backup snapshot();
+  void upload_backup();
   void rest(Duration time);
-  void rest_after_success();
   void rest_after_failure(const Error& error);
   // Calls `next` with a success, if the term is still the same. After a failure the step is repeated later.
   template <class T>
   tier::Bucket::Done<T> then(std::function<void(T)> next);
 
   World& world_;
-  InternalLog& log_;
-  Replication* const cluster_;
-  TierService& tier_;
+  Generations& generations_;
+  tier::Bucket& bucket_;
+  tier::Sweeper& sweeper_;
   const Duration interval_;
   Prng prng_;
+  const std::string holder_;
   At at_{};
-  bool stopped_ = false;
-
-  // The committed metadata below `applied_`.
-  Offset applied_{0};
-  std::map<Buffer, Buffer> records_;
-  Tiers tiers_;
-  tier::Generation generation_;
-  bool unreadable_ = false;  // A newer version wrote the generation's record.
-
-  // The latest generation that this process has seen in use, by a cluster that owned all its history.
-  tier::Generation continuous_generation_;
-  Instant testify_at_{};
-
-  Offset appended_{0};  // The end of this broker's last record of a generation.
+  std::vector<std::string> inherited_;
   std::shared_ptr<Term> term_;
-  std::string halted_;
+  std::optional<tier::OtherClaims> others_;  // while this broker is the controller
 };
 
 }  // namespace edgelog::broker

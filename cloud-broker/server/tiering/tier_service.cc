@@ -13,6 +13,7 @@ namespace edgelog::broker {
 namespace {
 // Each look at the uploads visits all partitions, so with many of them one look serves several events.
 constexpr Duration look_pause_per_partition = microseconds(20);
+constexpr const char* no_bucket_text = "The controller has no bucket. Set `url` under [remote] on every broker.";
 }  // namespace
 
 TierService::State::State(World& shard, InternalLog& internal, Replication* brokers, tier::Bucket* configured,
@@ -32,7 +33,10 @@ TierService::State::State(World& shard, InternalLog& internal, Replication* brok
                   [this](const PartitionId& id, const Tier& next) {
                     cluster != nullptr ? cluster->report_upload(id, next) : folders.commit(id, next, environment.wall);
                   }},
-      cold_reads(environment, [this](const PartitionId& id) { world.fetches.loaded(id); }) {}
+      cold_reads(environment, [this](const PartitionId& id) { world.fetches.loaded(id); }),
+      generations(world, log, cluster, seed + 1),
+      backups(world, generations, bucket, sweeper,
+              std::min(tier::claim_interval_max, world.settings.tier.upload_interval), seed + 2) {}
 
 // The controller's own state is ahead of what is committed, so it must not decide what leaves a disk (T1).
 void TierService::State::follow_metadata() {
@@ -81,14 +85,17 @@ bool TierService::State::drop_history(Partition& partition, Offset end) {
 
 // The closing of its folder tells a replica, even if tiering is on again by now. One that was down at the time goes by
 // the topic's settings, but only once it leads: a follower may have begun a new copy while its settings were old (T4).
+// Until the folder is closed the log start stays, or an upload would delete what is about to be set aside (T7).
 void TierService::State::drop_histories() {
   std::erase_if(closed_ends, [this](const auto& each) {
     Partition* const partition = environment.whole_replica(each.first);
-    return partition == nullptr || drop_history(*partition, each.second);
+    return partition == nullptr || world.controller.find(each.first.topic) == nullptr ||
+           drop_history(*partition, each.second);
   });
   if (!has_current_metadata()) return;
   for (Partition* const partition : world.store.all())
-    if (partition->settings().drops_history && environment.led_replica(partition->id()) != nullptr)
+    if (partition->settings().drops_history && environment.led_replica(partition->id()) != nullptr &&
+        environment.tier(partition->id()) == nullptr)
       drop_history(*partition, partition->local_start());
 }
 
@@ -107,6 +114,15 @@ void TierService::State::delay_compactions() {
   }
 }
 
+void TierService::State::follow_generation(At at) {
+  generations.end_of_turn(at, has_current_metadata());
+  halted = generations.obstacle(bucket.name());
+  const std::vector<std::string>& borrowed = generations.current().borrowed;
+  environment.parent_generation = borrowed.empty() ? "" : borrowed.back();
+  backups.end_of_turn(at, take_overs.inherited());
+  if (!backups.may_delete()) sweeper.tick(false);  // T8
+}
+
 void TierService::State::tick() {
   const bool current = has_current_metadata();
   const bool works = bucket.configured() && halted.empty();
@@ -114,20 +130,24 @@ void TierService::State::tick() {
   bucket.expect_empty(current && std::ranges::all_of(tiers, [](const auto& each) { return each.second.version == 0; }));
   drop_histories();
   delay_compactions();
-  folders.align(works, generation, environment.wall);
+  folders.align(works, generations.current().name, environment.wall);
   crowded = !tiers.empty() && is_crowded();
   if (works && knew_metadata) trims.tick(crowded);
   if (works) scrub.tick();
-  sweeper.tick(works && folders.controls());
+  sweeper.tick(works && folders.controls() && backups.may_delete());
   cold_reads.tick();
+  recoveries.tick();
+  if (!bucket.configured()) return;
+  const At at{environment.now, environment.wall};
+  overdue_objects.tick();
+  take_overs.tick(at);
+  deleted_topics.tick(at);
+  undeletions.tick(at);
 }
 
 TierService::TierService(World& world, InternalLog& log, Replication* cluster, tier::Bucket* bucket, std::uint64_t seed,
                          std::function<void()> turn_soon)
-    : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {
-  const Duration interval = std::min(seconds(60), world.settings.tier.upload_interval);
-  if (bucket != nullptr) state_->backups.emplace(world, log, cluster, *this, interval, seed + 1);
-}
+    : state_(std::make_unique<State>(world, log, cluster, bucket, seed, std::move(turn_soon))) {}
 
 TierService::~TierService() = default;
 
@@ -139,7 +159,8 @@ void TierService::end_of_turn(At at) {
   const Offset applied = state.applied;
   state.follow_metadata();
   state.bucket.end_of_turn();
-  if (state.backups) state.backups->end_of_turn(at, state.has_current_metadata());
+  if (state.bucket.configured()) state.follow_generation(at);
+  state.folders.close_unused(at.wall);
   const bool ticks = state.tick_at <= at.now;
   if (ticks) {
     state.tick_at = at.now + std::min(seconds(1), Duration{state.world.settings.tier.upload_interval.value() / 4});
@@ -161,18 +182,36 @@ bool TierService::in_use() const {
 
 Instant TierService::deadline() const {
   if (state_->stopped || !in_use()) return never;
-  const Instant next = std::min(state_->tick_at, state_->backups ? state_->backups->deadline() : never);
+  const Instant next = std::min({state_->tick_at, state_->generations.deadline(), state_->backups.deadline()});
   return state_->uploads.has_news() ? std::min(next, state_->uploads_at) : next;
 }
 
 void TierService::stop() {
   state_->stopped = true;
   state_->bucket.stop();
-  if (state_->backups) state_->backups->stop();
 }
 
-void TierService::take_over(MetadataLog::Done done) {
-  state_->backups ? state_->backups->take_over(std::move(done)) : done(wire::ErrorCode::none, {});
+void TierService::take_over(TakeOver what, MetadataLog::Done done) {
+  if (!state_->bucket.configured()) return done(wire::ErrorCode::none, {});
+  state_->take_overs.request(what, std::move(done));
+}
+
+void TierService::undelete(const std::string& id, const std::string& name, MetadataLog::Done done) {
+  if (!state_->bucket.configured()) return done(wire::ErrorCode::policy_violation, no_bucket_text);
+  state_->undeletions.undelete(id, name, std::move(done));
+}
+
+void TierService::purge(const std::vector<std::string>& ids, MetadataLog::Done done) {
+  if (!state_->bucket.configured()) return done(wire::ErrorCode::policy_violation, no_bucket_text);
+  state_->deleted_topics.purge(ids, std::move(done));
+}
+
+std::string TierService::deleted_text(std::string_view topic, WallMillis wall) const {
+  return asides_text(state_->world, state_->world.controller.asides(), topic, wall);
+}
+
+std::int64_t TierService::overdue_events(const PartitionId& partition) const {
+  return state_->overdue_objects.events(partition);
 }
 
 void TierService::uploaded(const PartitionId& partition, const Tier& next) {
@@ -180,7 +219,13 @@ void TierService::uploaded(const PartitionId& partition, const Tier& next) {
 }
 
 void TierService::continuity_confirmed(const std::string& generation) {
-  if (state_->backups) state_->backups->continuity_confirmed(generation);
+  if (!state_->stopped) state_->take_overs.continuity_confirmed(generation);
+}
+
+// Only the committed metadata says which partitions have a history.
+bool TierService::is_caught_up(const PartitionId& partition, const tier::Replacement& replacement) {
+  if (!state_->bucket.configured() || partition.topic == metadata_topic_id) return true;
+  return state_->has_current_metadata() && state_->recoveries.is_caught_up(partition, replacement);
 }
 
 const Tier* TierService::history(const PartitionId& partition) const {
@@ -189,12 +234,8 @@ const Tier* TierService::history(const PartitionId& partition) const {
 }
 
 tier::ColdReads& TierService::cold_reads() { return state_->cold_reads; }
-tier::Bucket* TierService::bucket() { return state_->bucket.configured() ? &state_->bucket : nullptr; }
 const Tiers& TierService::committed() const { return state_->tiers; }
 Offset TierService::committed_end() const { return state_->applied; }
-void TierService::set_generation(std::string generation) { state_->generation = std::move(generation); }
-void TierService::backed_up(tier::Baseline baseline) { state_->sweeper.set_baseline(std::move(baseline)); }
-void TierService::halt(std::string why) { state_->halted = std::move(why); }
 const tier::Metrics& TierService::metrics() const { return state_->metrics; }
 
 }  // namespace edgelog::broker

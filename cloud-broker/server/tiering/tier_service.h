@@ -9,7 +9,6 @@
 #include "cloud-broker/server/replication.h"
 #include "cloud-broker/server/world.h"
 #include "cloud-broker/tier/bucket.h"
-#include "cloud-broker/tier/garbage.h"
 
 namespace edgelog::broker {
 
@@ -17,6 +16,9 @@ namespace tier {
 class ColdReads;
 struct Metrics;
 }  // namespace tier
+
+// What an operator wants of a take-over. Only the last two change anything.
+enum class TakeOver : std::uint8_t { tell_claims, preview, from_stopped, from_running };
 
 class TierService {
  public:
@@ -32,27 +34,24 @@ class TierService {
   void uploaded(const PartitionId& partition, const Tier& next);
   // On the controller: Replication::report_continuity().
   void continuity_confirmed(const std::string& generation);
+  // Replication::Events::caught_up_with_bucket.
+  bool is_caught_up(const PartitionId& partition, const tier::Replacement& replacement);
 
   // ---- For handlers.
   const Tier* history(const PartitionId& partition) const;  // null: none of its records are read from the bucket
   tier::ColdReads& cold_reads();
 
-  // ---- For backups.
-  // The configured bucket, or null. Its calls are counted, their failures reported, and a turn follows each.
-  tier::Bucket* bucket();
   // The committed TierRecords, as of the metadata below committed_end().
   const Tiers& committed() const;
   Offset committed_end() const;
-  // New folders go into this generation, which is one part of a key.
-  void set_generation(std::string generation);
-  // On the controller: a backup with this state is whole in the bucket. Nothing is deleted but by such a state.
-  void backed_up(tier::Baseline baseline);
-  // Unless `why` is empty, this broker neither uploads, nor trims, nor deletes, and tells operators why.
-  void halt(std::string why);
 
-  // ---- For operators.
-  // On the controller: this cluster was restored, and is no rehearsal.
-  void take_over(MetadataLog::Done done);
+  // ---- For operators. The first three are for the controller; common/wire/operator_configs.h has their answers.
+  void take_over(TakeOver what, MetadataLog::Done done);
+  void undelete(const std::string& id, const std::string& name, MetadataLog::Done done);
+  void purge(const std::vector<std::string>& ids, MetadataLog::Done done);
+  std::string deleted_text(std::string_view topic, WallMillis wall) const;
+  // The events in the bucket that `edgelog topic expire` would erase of a partition that is led here.
+  std::int64_t overdue_events(const PartitionId& partition) const;
   const std::vector<std::string>& notes() const;
   // Not empty: records have waited for more than two upload intervals, so this broker is not ready.
   const std::string& overdue() const;

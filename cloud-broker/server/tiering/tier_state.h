@@ -4,9 +4,14 @@
 #include <string>
 
 #include "cloud-broker/server/tiering/bucket_backups.h"
+#include "cloud-broker/server/tiering/deleted_topics.h"
+#include "cloud-broker/server/tiering/take_overs.h"
 #include "cloud-broker/server/tiering/tier_folders.h"
 #include "cloud-broker/server/tiering/tier_service.h"
+#include "cloud-broker/server/tiering/undeletions.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
+#include "cloud-broker/tier/drivers/overdue.h"
+#include "cloud-broker/tier/drivers/recoveries.h"
 #include "cloud-broker/tier/drivers/scrub.h"
 #include "cloud-broker/tier/drivers/sweeper.h"
 #include "cloud-broker/tier/drivers/trims.h"
@@ -25,6 +30,7 @@ struct TierService::State {
   bool drop_history(Partition& partition, Offset end);
   void drop_histories();
   void delay_compactions();
+  void follow_generation(At at);
   void tick();
 
   // tier_status.cc
@@ -47,14 +53,20 @@ struct TierService::State {
   tier::Environment environment;
   TierFolders folders{world, cluster};
   tier::Uploads uploads{environment};
-  tier::Trims trims{environment};
+  tier::Trims trims{environment, uploads};
   tier::Scrub scrub{environment, uploads};
   tier::Sweeper sweeper{environment};
+  tier::Recoveries recoveries{environment};
+  tier::Overdue overdue_objects{environment};
   tier::ColdReads cold_reads;
-  std::optional<BucketBackups> backups;  // if there is a bucket
+  // These work only if a bucket is configured.
+  Generations generations;
+  BucketBackups backups;
+  TakeOvers take_overs{world, generations, backups, bucket};
+  DeletedTopics deleted_topics{world, generations, backups, sweeper, bucket};
+  Undeletions undeletions{world, cluster, generations, bucket};
 
-  std::string generation;  // empty: there is none yet
-  std::string halted;
+  std::string halted;          // why this broker neither uploads, nor trims, nor deletes
   bool knew_metadata = false;  // it has been current since the start
   bool crowded = false;
   bool stopped = false;

@@ -79,8 +79,9 @@ void TierService::State::survey() {
         worst.second.problem.empty() ? bucket.name() + " takes them too slowly" : worst.second.problem));
   const bool is_overdue = !worst.second.problem.empty() && worst.second.age_ms >= late_ms && all.pending_ms >= late_ms;
   overdue = is_overdue ? notes.back() : std::string();
+  add_tier_notes(notes, backups.notes());
   add_tier_notes(notes, {halted, folders.obstacle(), trims.problem(), sweeper.problem(), bucket.warning()});
-  if (backups) add_tier_notes(notes, backups->notes());
+  add_tier_notes(notes, {recoveries.problem(), take_overs.problem(), deleted_topics.problem()});
   add_tier_notes(notes, cold_reads.problems());
   add_tier_notes(notes, scrub.problems());
 }

@@ -70,6 +70,7 @@ ColdRead ColdReads::read(const Partition& partition, const ColdFetch& fetch) {
   blocks.reads_ahead = true;
   // What precedes a failure is served first. Out of range would reset the consumer.
   if (walk(partition, blocks) == Step::failed && out.empty()) return {{.error = cold_read_error}, {}};
+  ASSERT(read.found.next >= fetch.from);  // T3
   std::ranges::stable_sort(read.aborted, {}, &AbortedRange::first);
   return read;
 }

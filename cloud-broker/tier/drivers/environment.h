@@ -34,6 +34,7 @@ struct Environment {
   std::function<void(const PartitionId&, const Tier& next)> report;
   Instant now{};
   WallMillis wall{};
+  std::string parent_generation = {};  // that the cluster wrote to before, unless it has taken that over
   std::multimap<Instant, std::function<void()>> paused = {};  // steps of uploads, which Uploads::tick() resumes
 
   // The replica here, unless there is none or it is damaged.

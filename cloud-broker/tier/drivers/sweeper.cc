@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/tier/timeline.h"
+
 namespace edgelog::broker::tier {
 
 namespace {
@@ -24,9 +26,13 @@ void Sweeper::tick(bool active) {
     prefixes_.clear();
     everything_at_ = {};  // others sweep meanwhile, and may not finish
     problem_.clear();
+    planned_ = finished_ = nullptr;
   }
   if (!active || !baseline_) return;
-  if (prefixes_.empty() && !search_) plan();
+  if (prefixes_.empty() && !search_) {
+    if (again_.empty()) finished_ = planned_;
+    plan();
+  }
   advance();
 }
 
@@ -66,6 +72,24 @@ void Sweeper::plan() {
     enqueue_inherited(closed);
   }
   for (const std::string& folder : std::exchange(again_, {})) enqueue(folder);
+  if (!everything && planned_) plan_unpinned();
+  planned_ = baseline_;
+}
+
+// Searches the folders of partitions whose pins keep less than they did.
+void Sweeper::plan_unpinned() {
+  if (planned_ == baseline_) return;
+  if (!std::ranges::includes(planned_->purged, baseline_->purged)) {  // No earlier baseline may have had its pins.
+    enqueue(data_prefix(baseline_->generation));
+    for (const std::string& generation : baseline_->inherited) enqueue(data_prefix(generation));
+    return;
+  }
+  for (const auto& [partition, before] : planned_->pins) {
+    const auto now = baseline_->pins.find(partition);
+    if (now != baseline_->pins.end() && std::ranges::equal(before, now->second, {}, &Pin::from, &Pin::from)) continue;
+    enqueue(partition_prefix(baseline_->generation, partition));
+    for (const std::string& generation : baseline_->inherited) enqueue(partition_prefix(generation, partition));
+  }
 }
 
 void Sweeper::advance() {
@@ -130,22 +154,23 @@ void Sweeper::turn_to(const TierKey& partition) {
   search.partition = partition;
   search.named.clear();
   search.unknown_through = -1;
-  const auto tier = baseline_->tiers.find(partition);
-  if (tier != baseline_->tiers.end() && !tier->second.manifest.empty()) search.unread = {tier->second.manifest};
+  search.unread = pins_of(*baseline_, partition);
 }
 
 void Sweeper::read_names() {
   ++requests_;
-  get_manifest(environment_.bucket, search_->unread.back(), [this](const Result<Manifest>& manifest) {
+  get_manifest(environment_.bucket, search_->unread.back().manifest, [this](const Result<Manifest>& manifest) {
     --requests_;
     Search& search = *search_;
-    const auto read = parse_key(search.unread.back());
+    const auto read = parse_key(search.unread.back().manifest);
+    const Offset from = search.unread.back().from;
     search.unread.pop_back();
     if (manifest) {
       search.named.insert({manifest->key, spare_key(manifest->key), manifest->producers});
       for (const Entry& entry : manifest->entries) {
+        if (entry.end <= from) continue;
         search.named.insert(entry.key);
-        if (entry.page) search.unread.push_back(entry.key);
+        if (entry.page) search.unread.push_back({entry.key, from});
       }
     } else {
       failed(manifest.error());
@@ -156,6 +181,8 @@ void Sweeper::read_names() {
 }
 
 void Sweeper::remove(const std::string& key) {
+  ASSERT(active_);                        // T8
+  ASSERT(!search_->named.contains(key));  // T5
   ++requests_;
   environment_.bucket.remove(key, [this, key](const Status& removed) {
     --requests_;
@@ -171,7 +198,7 @@ void Sweeper::remove(const std::string& key) {
 }
 
 void Sweeper::failed(const Error& error) {
-  // An answer may come after this broker has ceased to be the controller, and then nothing would clear the trouble.
+  // An answer may come after this broker has ceased to be the controller, and then nothing would clear the problem.
   if (++failures_ > sweep_failures_tolerated && active_)
     problem_ = "Objects that are no longer needed stay in the bucket: " + error.what + ".";
 }

@@ -19,6 +19,8 @@ class Sweeper {
   // `active`: this broker is the controller, and may delete.
   void tick(bool active);
   const std::string& problem() const { return problem_; }
+  // The latest baseline by which nothing was left to delete, or null.
+  const Baseline* finished() const { return finished_.get(); }
 
  private:
   struct Swept {
@@ -33,12 +35,13 @@ class Sweeper {
     std::shared_ptr<const Baseline> baseline;  // for the keys of `partition`
     std::optional<TierKey> partition;
     std::set<std::string> named;
-    std::vector<std::string> unread;    // manifests and pages whose names are still missing from `named`
+    std::vector<Pin> unread;            // manifests and pages whose names are still missing from `named`
     std::int64_t unknown_through = -1;  // One of this version could not be read, so no older object goes.
     std::set<std::string> unfinished;   // folders that have to be searched again
   };
 
   void plan();
+  void plan_unpinned();
   void enqueue(const std::string& prefix);
   void advance();
   void end_search();
@@ -50,7 +53,8 @@ class Sweeper {
 
   Environment& environment_;
   std::shared_ptr<const Baseline> baseline_;
-  std::map<std::string, Swept> swept_;  // by folder
+  std::shared_ptr<const Baseline> planned_, finished_;  // while this broker has been sweeping without a break
+  std::map<std::string, Swept> swept_;                  // by folder
   std::deque<std::string> prefixes_;
   std::set<std::string> again_;  // folders
   std::optional<Search> search_;

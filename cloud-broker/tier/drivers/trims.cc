@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/tier/drivers/lookups.h"
 
 namespace edgelog::broker::tier {
 
@@ -48,19 +49,47 @@ void Trims::tick(bool crowded) {
 void Trims::check(const PartitionId& id, const Tier& tier, Offset wanted) {
   ++running_;
   checks_[id].running = true;
-  get_manifest(environment_.bucket, tier.manifest, [this, id, tier, wanted](const Result<Manifest>& manifest) {
-    --running_;
-    Check& check = checks_.at(id);
-    if (!manifest) {
-      check = {false, check.failures + 1, environment_.retry_time(check.failures + 1), manifest.error().what};
-      return;
-    }
-    checks_.erase(id);
-    Partition* const partition = environment_.whole_replica(id);
-    const Tier* const latest = environment_.tier(id);
-    if (partition != nullptr && latest != nullptr && latest->folder == tier.folder)
-      partition->log().release_below(trimmable_end(*partition, tier, wanted));
+  const Partition& replica = *environment_.whole_replica(id);
+  const Offset from = std::max(replica.local_start(), replica.log_start());
+  const auto is_dropped = [from, wanted](const Entry& entry) { return entry.end > from && entry.base < wanted; };
+  const auto done = [this, id, tier, wanted](const Status& outcome) { ended(id, tier, wanted, outcome); };
+  get_opened(environment_.bucket, tier.manifest, is_dropped, [this, id, is_dropped, done](Result<Manifest> manifest) {
+    if (!manifest) return done(manifest.error());
+    const auto objects = std::make_shared<std::vector<Entry>>(std::move(manifest->entries));
+    std::erase_if(*objects, std::not_fn(is_dropped));
+    for_each_index(
+        objects->size(),
+        [this, id, objects](std::size_t index, const auto& checked) { check_object(id, (*objects)[index], checked); },
+        done);
   });
+}
+
+void Trims::check_object(const PartitionId& id, const Entry& object, const Bucket::Done<Ok>& done) {
+  if (object.page) return done(Error{Code::not_found, object.key + " is missing or damaged"});
+  environment_.bucket.get(object.key, footer_range(object), [this, id, object, done](const Result<Buffer>& stored) {
+    const auto footer = stored ? decode_footer(object, *stored) : Result<Footer>(stored.error());
+    if (footer) return done(Ok{});
+    const Partition* const leader = environment_.led_replica(id);
+    const bool is_lost = is_damage(footer.error()) && checks_.at(id).failures + 1 >= damage_confirmations;
+    if (is_lost && leader != nullptr) uploads_.repair(id, std::max(object.base, leader->log_start()));
+    done(footer.error());
+  });
+}
+
+void Trims::ended(const PartitionId& id, const Tier& tier, Offset wanted, const Status& outcome) {
+  --running_;
+  Check& check = checks_.at(id);
+  if (!outcome) {
+    check = {false, check.failures + 1, environment_.retry_time(check.failures + 1), outcome.error().what};
+    return;
+  }
+  checks_.erase(id);
+  Partition* const partition = environment_.whole_replica(id);
+  const Tier* const latest = environment_.tier(id);
+  if (partition == nullptr || latest == nullptr || latest->folder != tier.folder) return;
+  const Offset end = trimmable_end(*partition, tier, wanted);
+  ASSERT(end <= std::max(tier.end, partition->local_start()));  // T1
+  partition->log().release_below(end);
 }
 
 std::string Trims::problem() const {
@@ -68,7 +97,7 @@ std::string Trims::problem() const {
     if (check.failures > check_failures_tolerated)
       return fmt::format(
           "This broker keeps old records of {} on its disk, since it cannot find them in the bucket: {}. All brokers "
-          "need the same `url` under [remote].",
+          "need the same `url` under [remote]. If an object is lost, make this broker the partition's leader.",
           environment_.name(id), check.failure);
   return {};
 }

@@ -1,17 +1,18 @@
 #pragma once
 // Lets each replica drop the segments that local retention no longer wants, once they are committed to the bucket (T1).
-// It first reads the manifest from its own bucket. So a broker whose bucket is empty, unmounted or not the leader's
-// keeps its records. Shard thread only.
+// It first reads the manifest and the footer of each object from its own bucket. So a broker keeps its records if its
+// bucket is empty, unmounted or not the leader's, or has lost an object. A leader uploads that one again. Shard thread
+// only.
 #include <map>
 #include <string>
 
-#include "cloud-broker/tier/drivers/environment.h"
+#include "cloud-broker/tier/drivers/uploads.h"
 
 namespace edgelog::broker::tier {
 
 class Trims {
  public:
-  explicit Trims(Environment& environment) : environment_(environment) {}
+  Trims(Environment& environment, Uploads& uploads) : environment_(environment), uploads_(uploads) {}
   void tick(bool crowded);
   std::string problem() const;  // empty: there is none
 
@@ -23,8 +24,11 @@ class Trims {
     std::string failure;
   };
   void check(const PartitionId& id, const Tier& tier, Offset wanted);
+  void check_object(const PartitionId& id, const Entry& object, const Bucket::Done<Ok>& done);
+  void ended(const PartitionId& id, const Tier& tier, Offset wanted, const Status& outcome);
 
   Environment& environment_;
+  Uploads& uploads_;
   std::map<PartitionId, Check> checks_;  // that run, or have failed
   std::size_t running_ = 0;
 };

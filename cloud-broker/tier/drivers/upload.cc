@@ -2,6 +2,8 @@
 // (T5).
 #include "cloud-broker/tier/drivers/upload.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
@@ -42,14 +44,25 @@ void Upload::put_with_retries(const std::string& key, const std::shared_ptr<Buff
 }
 
 void Upload::start() {
-  epoch_ = environment_.led_replica(order_.partition)->leader_epoch();
+  const Partition& log = *environment_.led_replica(order_.partition);
+  epoch_ = log.leader_epoch();
+  reshaped_ = !order_.latest.manifest.empty() && !order_.latest.manifest.starts_with(order_.latest.folder);
+  if (has_gap(log, order_.latest))
+    return find_newer({Code::not_found, fmt::format("no manifest lists the records below offset {}, where this "
+                                                    "broker's disk begins",
+                                                    log.local_start().value())});
   order_.latest.manifest.empty() || order_.task == Task::rebuild ? expire() : load_latest();
 }
 
 void Upload::expire() {
   Partition* const log = partition();
   if (log == nullptr) return;
-  cut_at(manifest_, agreed_end(order_.latest, log->epochs()));
+  const Offset agreed = agreed_end(order_.latest, log->epochs());
+  if (agreed < order_.latest.end) {
+    cut_at(manifest_, agreed);
+    // Nothing else changes with a cut, so that the controller sees it and sets the rest aside (T7).
+    if (order_.task != Task::rebuild) order_.task = Task::expire;
+  }
   drop_below(manifest_, log->log_start());
   const Offset retained = retained_start(manifest_, retention_of(*log, order_.latest, environment_.wall));
   log->delete_records(std::min(retained, log->last_stable()));
@@ -131,6 +144,7 @@ void Upload::store_manifest() {
   manifest_.epochs.clear();
   for (const disklog::EpochStart& epoch : log->epochs())
     if (epoch.start < manifest_.end || manifest_.epochs.empty()) manifest_.epochs.push_back(epoch);
+  ASSERT(manifest_.end <= std::max({log->last_stable(), log->log_start(), latest.end}));  // T1
   outcome_.next = successor(latest, manifest_, epoch_);
   manifest_.compacted = std::max(manifest_.compacted, log->log().compacting_through());
   add_markers(manifest_.writers, log->producers().transactions(), manifest_.end);

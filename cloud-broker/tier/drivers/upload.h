@@ -22,6 +22,11 @@ enum class Task : std::uint8_t {
   rebuild,  // everything from this broker's disk, without a look at the latest manifest
 };
 
+// Whether records lie between the committed end of the bucket and this replica's disk. Only a later manifest has them.
+inline bool has_gap(const Partition& replica, const Tier& tier) {
+  return !tier.whole && std::max(tier.end, replica.log_start()) < replica.local_start();
+}
+
 struct Order {
   PartitionId partition;
   Tier latest;
@@ -61,7 +66,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
   void load(const std::string& key, const Bucket::Done<Manifest>& done, int attempt = 1);
   void load_latest();
   bool is_outdated(const Manifest& latest) const;
-  void replace_lost(const Error& damage);
+  void find_newer(const Error& why);
+  void replace_lost(const Error& why, std::optional<Manifest> newer);
   void open(std::size_t page);
   void put_twice(const Manifest& manifest, std::function<void()> then);
 
@@ -80,7 +86,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
   LeaderEpoch epoch_{-1};
   Manifest manifest_;
   std::set<std::string> lost_pages_;
-  bool reshaped_ = false;  // The first page was opened.
+  bool reshaped_ = false;  // A manifest is stored even if it lists the same records.
   Stretch replaced_;       // by the object that is being built; none where it is appended
   Offset until_;           // where the objects of this attempt end at the latest
   std::optional<ObjectBuilder> builder_;

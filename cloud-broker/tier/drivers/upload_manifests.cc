@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "cloud-broker/partition/partition_log.h"
+#include "cloud-broker/tier/drivers/lookups.h"
 #include "cloud-broker/tier/drivers/upload.h"
+#include "cloud-broker/tier/timeline.h"
 #include "common/base/log.h"
 
 namespace edgelog::broker::tier {
@@ -29,17 +31,32 @@ void Upload::load_latest() {
         self->manifest_ = std::move(*latest);
       return self->expire();
     }
-    const std::string& key = self->order_.latest.manifest;
-    const std::string folder = key.substr(0, key.rfind('/') + 1);
-    self->environment_.bucket.list(folder, "", [self, folder, damage = latest.error()](const Result<Listing>& listing) {
-      if (!listing) return self->fail(listing.error());
-      if (!listing->keys.empty()) return self->replace_lost(damage);
-      self->fail({Code::not_found,
-                  fmt::format("{} has nothing below {}. Correct `url` under [remote], or put the objects back. If they "
-                              "are lost, turn the topic's tiering off with remote.log.delete.on.disable=true, and on "
-                              "again",
-                              self->environment_.bucket.name(), folder)});
-    });
+    self->find_newer(latest.error());
+  });
+}
+
+// After a recovery or on a copied disk the metadata is older than the bucket, where a later manifest has replaced the
+// one that it names. That one lists the same records, provided that it follows the same epochs (T9).
+void Upload::find_newer(const Error& why) {
+  const auto reaches_disk = [self = shared_from_this()](const Manifest& manifest) {
+    const Partition* const log = self->environment_.led_replica(self->order_.partition);
+    return log != nullptr && log->local_start() > log->log_start() &&
+           common_end({manifest.epochs, manifest.end}, {log->epochs(), log->end()}) >= log->local_start();
+  };
+  const auto found = [self = shared_from_this(), why](Result<std::optional<Manifest>> newer) {
+    newer ? self->replace_lost(why, std::move(*newer)) : self->fail(newer.error());
+  };
+  const Keys folders = folders_to_search(order_.latest, environment_.parent_generation);
+  list_all(environment_.bucket, folders, [self = shared_from_this(), folders, reaches_disk, found](const auto& keys) {
+    Bucket& bucket = self->environment_.bucket;
+    if (!keys) return self->fail(keys.error());
+    if (!keys->empty())
+      return get_first_manifest(bucket, manifests_after(*keys, self->order_.latest.version), reaches_disk, found);
+    self->fail({Code::not_found,
+                fmt::format("{} has nothing below {}. Correct `url` under [remote], or put the objects back. If they "
+                            "are lost, turn the topic's tiering off with remote.log.delete.on.disable=true, and on "
+                            "again with remote.log.delete.on.disable=false",
+                            bucket.name(), folders.back())});
   });
 }
 
@@ -51,7 +68,7 @@ bool Upload::is_outdated(const Manifest& latest) const {
 }
 
 // What this broker still has is uploaded again. The scrub names the rest.
-void Upload::replace_lost(const Error& damage) {
+void Upload::replace_lost(const Error& why, std::optional<Manifest> newer) {
   const Partition* const log = partition();
   if (log == nullptr) return;
   const Tier& lost = order_.latest;
@@ -59,12 +76,21 @@ void Upload::replace_lost(const Error& damage) {
   if (committed == nullptr || committed->manifest != lost.manifest)
     return fail({Code::closed, "another upload was committed meanwhile"});
   const Offset end = agreed_end(lost, log->epochs());
-  if (log->last_stable() < end) return fail(damage);
-  const Offset kept_from = std::min(log->local_start(), end);
-  LOG(error, "{}: the bucket has lost the manifest, so the records from offset {} are uploaded again: {}",
-      environment_.name(order_.partition), kept_from.value(), damage.what);
-  manifest_ = stand_in(lost, kept_from);
-  lost_pages_.insert(lost.manifest);
+  if (log->last_stable() < end || (!newer && has_gap(*log, lost))) return fail(why);
+  if (newer) {
+    LOG(warning, "{}: continuing from {}, which is newer than the metadata", environment_.name(order_.partition),
+        newer->key);
+    manifest_ = std::move(*newer);
+    cut_at(manifest_, log->local_start());
+    manifest_.writers.clear();
+  } else {
+    const Offset kept_from = std::min(log->local_start(), end);
+    LOG(error, "{}: the bucket has lost the manifest, so the records from offset {} are uploaded again: {}",
+        environment_.name(order_.partition), kept_from.value(), why.what);
+    manifest_ = stand_in(lost, kept_from);
+    lost_pages_.insert(lost.manifest);
+  }
+  reshaped_ = true;
   order_.task = Task::rebuild;
   expire();
 }

@@ -109,6 +109,10 @@ bool Uploads::is_append_due(Partition& partition, const Tier& tier, const Progre
 }
 
 std::optional<Task> Uploads::due(Partition& partition, const Tier& tier, const Progress& progress, bool crowded) const {
+  if (agreed_end(tier, partition.epochs()) < tier.end) return Task::expire;
+  // A manifest in another folder may be swept by that folder's owner.
+  const bool is_borrowed = !tier.manifest.empty() && !tier.manifest.starts_with(tier.folder);
+  if (is_borrowed || has_gap(partition, tier)) return Task::expire;
   const bool all_here = partition.local_start() == partition.log_start() && partition.last_stable() >= tier.end;
   if (all_here && tier.whole && progress.damaged) return Task::rebuild;
   if (progress.damaged) return Task::repair;
@@ -122,7 +126,6 @@ std::optional<Task> Uploads::due(Partition& partition, const Tier& tier, const P
   }
   if (is_append_due(partition, tier, progress, crowded))
     return tier.whole && is_copy_outdated(partition, tier) ? Task::rebuild : Task::append;
-  if (agreed_end(tier, partition.epochs()) < tier.end) return Task::expire;
   const bool expires =
       !tier.empty() && (partition.log_start() >= tier.oldest.end ||
                         retention_of(partition, tier, environment_.wall).takes(tier.oldest, tier.bytes));

@@ -51,6 +51,11 @@ void WatchedBucket::remove(const std::string& key, Done<Ok> done) {
   bucket_ != nullptr ? bucket_->remove(key, watched(std::move(done))) : refuse(std::move(done));
 }
 
+void WatchedBucket::remove_old_versions(const std::string& prefix, Done<Ok> done) {
+  if (bucket_ == nullptr) return refuse(std::move(done));
+  bucket_->remove_old_versions(prefix, watched(std::move(done)));
+}
+
 void WatchedBucket::compute(std::function<void()> work, std::function<void()> done) {
   ASSERT(bucket_ != nullptr);  // there is nothing to compute without one
   bucket_->compute(std::move(work), [this, done = std::move(done)] {

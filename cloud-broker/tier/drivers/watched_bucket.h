@@ -23,6 +23,7 @@ class WatchedBucket final : public Bucket {
   void get(const std::string& key, std::optional<ByteRange> range, Done<Buffer> done) override;
   void list(const std::string& prefix, const std::string& after, Done<Listing> done) override;
   void remove(const std::string& key, Done<Ok> done) override;
+  void remove_old_versions(const std::string& prefix, Done<Ok> done) override;
   void compute(std::function<void()> work, std::function<void()> done) override;
   void expect_empty(bool empty) override;
   std::string warning() const override { return bucket_ != nullptr ? bucket_->warning() : ""; }

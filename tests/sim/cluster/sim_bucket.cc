@@ -10,33 +10,36 @@ constexpr std::size_t listed_keys_max = 40, remembered_removals = 20;
 
 class SimBucket::Port final : public tier::Bucket {
  public:
-  Port(SimBucket& bucket, int machine) : bucket_(bucket), machine_(machine) {}
+  Port(SimBucket& bucket, Net& net, int machine) : bucket_(bucket), net_(net), machine_(machine) {}
   std::string name() const override { return "s3://simulated"; }
   void put(const std::string& key, Buffer bytes, Done<Ok> done) override {
     const auto store = [&bucket = bucket_, key, bytes = std::move(bytes)]() -> Status {
       bucket.objects[key] = bytes;
       return Ok{};
     };
-    bucket_.request<Ok>(machine_, store, std::move(done));
+    bucket_.request<Ok>(net_, machine_, store, std::move(done));
   }
   void get(const std::string& key, std::optional<tier::ByteRange> range, Done<Buffer> done) override {
     bucket_.request<Buffer>(
-        machine_, [&bucket = bucket_, key, range] { return bucket.get(key, range); }, std::move(done));
+        net_, machine_, [&bucket = bucket_, key, range] { return bucket.get(key, range); }, std::move(done));
   }
   void list(const std::string& prefix, const std::string& after, Done<tier::Listing> done) override {
     bucket_.request<tier::Listing>(
-        machine_, [&bucket = bucket_, prefix, after] { return bucket.list(prefix, after); }, std::move(done));
+        net_, machine_, [&bucket = bucket_, prefix, after] { return bucket.list(prefix, after); }, std::move(done));
   }
   void remove(const std::string& key, Done<Ok> done) override {
     const auto erase = [&bucket = bucket_, key]() -> Status {
       bucket.remove(key);
       return Ok{};
     };
-    bucket_.request<Ok>(machine_, erase, std::move(done));
+    bucket_.request<Ok>(net_, machine_, erase, std::move(done));
+  }
+  void remove_old_versions(const std::string&, Done<Ok> done) override {
+    bucket_.request<Ok>(net_, machine_, []() -> Status { return Ok{}; }, std::move(done));
   }
   void compute(std::function<void()> work, std::function<void()> done) override {
     const Instant when = bucket_.events_.now() + microseconds(bucket_.random_.between(10, 3'000));
-    bucket_.net_.run_on(machine_, when, [work = std::move(work), done = std::move(done)] {
+    net_.run_on(machine_, when, [work = std::move(work), done = std::move(done)] {
       work();
       done();
     });
@@ -44,10 +47,13 @@ class SimBucket::Port final : public tier::Bucket {
 
  private:
   SimBucket& bucket_;
+  Net& net_;
   int machine_;
 };
 
-std::unique_ptr<tier::Bucket> SimBucket::port(int machine) { return std::make_unique<Port>(*this, machine); }
+std::unique_ptr<tier::Bucket> SimBucket::port(Net& net, int machine) {
+  return std::make_unique<Port>(*this, net, machine);
+}
 
 bool SimBucket::strikes(BucketFault fault) {
   const auto kind = static_cast<std::size_t>(fault);
@@ -57,7 +63,7 @@ bool SimBucket::strikes(BucketFault fault) {
 }
 
 template <class T>
-void SimBucket::request(int machine, std::function<Result<T>()> effect, tier::Bucket::Done<T> done) {
+void SimBucket::request(Net& net, int machine, std::function<Result<T>()> effect, tier::Bucket::Done<T> done) {
   const auto outcome = std::make_shared<Result<T>>(Error{Code::timeout, "s3://simulated does not answer"});
   const Instant arrives = events_.now() + latency();
   Instant answered = arrives + latency();
@@ -72,7 +78,7 @@ void SimBucket::request(int machine, std::function<Result<T>()> effect, tier::Bu
   } else {
     events_.at(arrives, [effect, outcome] { *outcome = effect(); });
   }
-  net_.run_on(machine, answered, [outcome, done = std::move(done)] { done(std::move(*outcome)); });
+  net.run_on(machine, answered, [outcome, done = std::move(done)] { done(std::move(*outcome)); });
 }
 
 Result<Buffer> SimBucket::get(const std::string& key, std::optional<tier::ByteRange> range) {

@@ -22,7 +22,8 @@ class SimBucket {
  public:
   SimBucket(Events& events, Net& net, Prng& random) : events_(events), net_(net), random_(random) {}
   // How that machine's broker reaches it.
-  std::unique_ptr<tier::Bucket> port(int machine);
+  std::unique_ptr<tier::Bucket> port(int machine) { return port(net_, machine); }
+  std::unique_ptr<tier::Bucket> port(Net& net, int machine);  // of another cluster
 
   std::map<std::string, Buffer> objects;
   std::function<void(const std::string& key)> removing = [](const std::string&) {};
@@ -35,7 +36,7 @@ class SimBucket {
   bool strikes(BucketFault fault);
   Duration latency() { return Duration{random_.between(100'000, latency_max.value())}; }
   template <class T>
-  void request(int machine, std::function<Result<T>()> effect, tier::Bucket::Done<T> done);
+  void request(Net& net, int machine, std::function<Result<T>()> effect, tier::Bucket::Done<T> done);
   Result<Buffer> get(const std::string& key, std::optional<tier::ByteRange> range);
   tier::Listing list(const std::string& prefix, const std::string& after);
   void remove(const std::string& key);

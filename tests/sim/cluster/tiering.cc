@@ -24,6 +24,7 @@ tier::Settings draw_tier_settings(Prng& random) {
   settings.retry_pause_max = milliseconds(640);
   settings.sweep_interval = seconds(4);
   settings.scrub_period = seconds(60);
+  settings.keep_deleted = seconds(2);
   return settings;
 }
 
@@ -134,7 +135,8 @@ void World::end_tiering() {
     // An old disk makes the epochs leap as a restore does. If all other brokers have restarted too, none is a witness.
     for (const auto& node : nodes_)
       if (old_disk_ && node->running() && node->shard().tier().problem_text().find("--take-over") != std::string::npos)
-        node->shard().tier().take_over([](wire::ErrorCode, const std::string&) {});
+        node->shard().tier().take_over(edgelog::broker::TakeOver::from_stopped,
+                                       [](wire::ErrorCode, const std::string&) {});
     return tiers.unfinished(nodes_);
   };
   checker_.expect(pass_until(seconds(60), [&] { return tiering_->has_read_all(); }), Check::caught_up,

@@ -87,6 +87,7 @@ class ThreeBrokers {
   void give_bucket(Node& node) {
     node.bucket = bucket_.port(node.machine());
     node.tier_settings = {.upload_interval = seconds(2),
+                          .keep_deleted = seconds(40),
                           .block_bytes = 20'000,
                           .object_bytes = 60'000,
                           .page_entries = 2,

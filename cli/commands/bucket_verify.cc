@@ -1,0 +1,66 @@
+// edgelog bucket verify.
+#include <fmt/core.h>
+
+#include "cli/commands/commands.h"
+#include "cli/commands/recovery.h"
+#include "cloud-broker/restore/drivers/verify.h"
+
+namespace edgelog::cli {
+namespace {
+
+Status print_damage(const Call& call, const restore::Verdict::Damage& damage) {
+  const restore::Loss& loss = damage.loss;
+  if (!call.has("json")) {
+    print_line(printable(fmt::format("{}: offsets {} to {} are damaged or missing: {}", damage.partition,
+                                     loss.base.value(), loss.end.value() - 1, loss.why)));
+    return Ok{};
+  }
+  return print_json([&](Document& out) {
+    out.put("partition", damage.partition);
+    out.put("first_offset", loss.base.value());
+    out.put("last_offset", loss.end.value() - 1);
+    out.put("reason", loss.why);
+  });
+}
+
+}  // namespace
+
+Status bucket_verify(Call& call) {
+  const auto root = folder_flag(call, "root", "/");
+  if (!root) return root.error();
+  backup::RemoteFlags flags = remote_flags(call);
+  if (!call.words.empty()) flags["url"] = call.words[0];
+  const auto remote = backup::remote_settings(flags, *root, {});
+  if (!remote) return remote.error();
+  if (remote->settings.url.empty())
+    return Error{Code::invalid, "name a bucket, or run this with sudo on a server whose broker.toml has [remote]"};
+  const auto opened = bucket::open(remote->settings);
+  if (!opened) return opened.error();
+  ByteProgress progress;
+  const auto verdict =
+      restore::verify({**opened, Prng(0)}, call.text("generation"),
+                      [&progress](std::int64_t bytes, std::int64_t total) { progress("Reading", bytes, total); });
+  if (!verdict) return verdict.error();
+  std::int64_t damaged = 0;
+  for (const restore::Verdict::Damage& damage : verdict->damaged) {
+    damaged += damage.loss.end - damage.loss.base;
+    TRY(print_damage(call, damage));
+  }
+  for (const std::string& warning : verdict->warnings) tell(printable("edgelog: no event is lost, but " + warning));
+  if (!verdict->damaged.empty() || !verdict->warnings.empty()) call.exit_code = 1;
+  const std::string outcome =
+      damaged == 0 ? "All events are intact."
+                   : fmt::format(
+                         "{} cannot be read there. Brokers upload again what their disks still have; put other "
+                         "objects back from a copy of the bucket, or restore a backup file that has them.",
+                         plural(damaged, "event"));
+  return call.done(
+      fmt::format("Read {} with {} in {} of generation {}. {}", plural(verdict->objects, "object"),
+                  size_text(verdict->bytes), plural(verdict->partitions, "partition"), verdict->generation, outcome),
+      {{"objects", verdict->objects},
+       {"bytes", verdict->bytes},
+       {"events", verdict->events},
+       {"damaged_events", damaged}});
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,49 @@
+#include "cli/commands/consent.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace edgelog::cli {
+
+std::string second_text(std::int64_t ms) {
+  return local_time_text(ms).substr(0, std::string_view("2026-12-17 02:00:00").size());
+}
+
+std::string events_text(std::int64_t count, std::int64_t since_ms) {
+  const std::string events = count < 0 ? "events" : plural(count, "event");
+  return count == 0 || since_ms < 0 ? events : fmt::format("{} since {}", events, second_text(since_ms));
+}
+
+void Consequences::warn(std::string sentence) {
+  loses_ = true;
+  tell(std::move(sentence));
+}
+
+void Consequences::list(const std::vector<std::string>& rows) {
+  constexpr std::size_t rows_shown_max = 50;
+  for (std::size_t index = 0; index < std::min(rows.size(), rows_shown_max); ++index) tell("  " + rows[index]);
+  if (rows.size() > rows_shown_max) tell(fmt::format("  and {} more", rows.size() - rows_shown_max));
+}
+
+// Sentences share a line, unless there is a list.
+std::string Consequences::text() const {
+  const bool has_list = std::ranges::any_of(lines_, [](const std::string& line) { return line.starts_with(' '); });
+  std::string all;
+  for (const std::string& line : lines_) all += (all.empty() ? "" : has_list ? "\n" : " ") + printable(line);
+  return has_list ? all + "\n" : all;
+}
+
+Result<bool> Consequences::agreed(const Call& call, const std::string& word) const {
+  if (call.has("dry-run") && call.has("json")) {
+    TRY(call.done(text(), {{"loses", loses_ ? 1 : 0}}));
+  } else if (call.has("dry-run")) {
+    for (const std::string& line : lines_) print_line(printable(line));
+    print_line(loses_ ? "Nothing was changed." : "Nothing was changed, and nothing would be lost.");
+  } else if (asks(call)) {
+    TRY(confirm(text(), word));
+  }
+  return !call.has("dry-run");
+}
+
+}  // namespace edgelog::cli
