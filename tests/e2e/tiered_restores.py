@@ -93,6 +93,30 @@ class Transactions(OneBroker):
         with self.consumer('billing', restored.address) as consumer:
             self.assertEqual(consumer.committed([TopicPartition('history', 0)], PATIENCE)[0].offset, 1)
 
+    def test_a_file_and_the_bucket_give_whole_transactions(self):
+        everywhere = [('history', 0), ('copies', 0), ('states', 0)]
+        teller, blocker = map(self.producer, ('teller', 'blocker'))
+        self.transact(teller, 1, everywhere)
+        self.edgelog('backup', self.folder / 'file', '--root', self.folder)
+        self.transact(teller, 2, everywhere)
+        self.await_backup_of(4)
+        wait_until(lambda: 'aborted' not in (report := self.rehearse('restored')) and 'copies-0: continues at offset 4' in report,
+                   'the bucket has the whole second transaction', PATIENCE)
+        blocker.begin_transaction()
+        blocker.produce('copies', b'x', '0', partition=0)  # Nothing behind it is uploaded.
+        self.assertEqual(blocker.flush(PATIENCE), 0)
+        self.transact(teller, 3, everywhere)
+        self.edgelog('backup', self.folder / 'later', '--root', self.folder)
+        self.transact(teller, 4, everywhere)
+        self.await_backup_of(8)
+        self.original.kill()
+        for file, keys in (('file', [1, 2]), ('later', [1, 2, 3])):
+            self.restore(f'from-{file}', self.folder / file, '--url', self.bucket)
+            restored = self.launch(f'from-{file}')
+            wait_until(lambda restored=restored, keys=keys: keys_in(restored.address, 'copies') == {0: keys},
+                       'the open transaction is aborted', PATIENCE)
+            self.assertEqual([keys_in(restored.address, topic) for topic in ('history', 'states')], [{0: keys}] * 2)
+
     def test_a_successor_in_the_group_goes_back_with_its_predecessor(self):
         former, successor, blocker = map(self.producer, ('former', 'successor', 'blocker'))
         with self.consumer('billing', self.bootstrap) as consumer:

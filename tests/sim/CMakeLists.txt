@@ -1,7 +1,7 @@
 # The simulators: seeded worlds around the real cores.
 edgelog_library(tests/sim/edge DEPENDS edge-agent_agent gateway_core firmware-sim_core common_window tests_support)
 edgelog_library(tests/sim/broker DEPENDS cloud-broker_server_handlers tests_support)
-edgelog_library(tests/sim/cluster DEPENDS cloud-broker_server_handlers cloud-broker_cluster tests_support)
+edgelog_library(tests/sim/cluster DEPENDS cloud-broker_server_handlers cloud-broker_restore_drivers tests_support)
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 set(sim_commit ${CMAKE_CURRENT_BINARY_DIR}/commit.cc)
 add_custom_target(sim_commit BYPRODUCTS ${sim_commit}
@@ -15,7 +15,7 @@ if(EDGELOG_SANITIZE)
   set_target_properties(edgelog-sim PROPERTIES EXCLUDE_FROM_ALL TRUE)  # only `simulators` makes it: too slow for seeds
 endif()
 # ./run test runs the label `sim`; ./run check adds `seeds`.
-foreach(kind edge broker cluster transactions tiered groups restore)
+foreach(kind edge broker cluster transactions tiered groups restore operator)
   add_test(NAME sim.${kind} COMMAND edgelog-sim ${kind} --seeds 1..30 --jobs 1)
   add_test(NAME sim.${kind}.more COMMAND edgelog-sim ${kind} --seeds 31..300 --jobs 2)
   add_test(NAME sim.${kind}.twice COMMAND edgelog-sim ${kind} --twice 1..10)

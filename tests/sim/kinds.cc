@@ -8,8 +8,8 @@ namespace edgelog::sim {
 // Every simulator, by name.
 const std::vector<Kind>& kinds() {
   static const std::vector<Kind> all{
-      edge::kind(),           broker::kind(),         cluster::kind(),        cluster::transactions_kind(),
-      cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind()};
+      edge::kind(),           broker::kind(),         cluster::kind(),         cluster::transactions_kind(),
+      cluster::tiered_kind(), cluster::groups_kind(), cluster::restore_kind(), cluster::operator_kind()};
   return all;
 }
 

@@ -7,4 +7,5 @@ Kind transactions_kind();  // the same cluster and faults, with transactional cl
 Kind tiered_kind();        // and with a faulty bucket
 Kind groups_kind();        // and with members of the consumer protocol
 Kind restore_kind();       // brokers whose old copies are put back
+Kind operator_kind();      // backups, restores, take-overs and mistakes
 }  // namespace edgelog::sim::cluster

@@ -9,6 +9,14 @@ namespace shard = edgelog::broker;
 
 namespace {
 constexpr std::uint64_t reserve_bytes = 256 << 10;
+
+void copy_files(testing::SimDisk& from, testing::SimDisk& to) {
+  for (const std::string& path : from.files()) {
+    for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
+      ASSERT(to.make_directory(path.substr(0, slash)));
+    to.close(*shard::disklog::write_file(to, path, *from.contents(path)));
+  }
+}
 }  // namespace
 
 // Clients' requests, with the time that they come.
@@ -47,11 +55,13 @@ void Node::lose_disk() {
 void Node::back_up() {
   old_clock_file_ = clock_file_;
   old_disk_ = std::make_unique<testing::SimDisk>();
-  for (const std::string& path : disk_->files()) {
-    for (auto slash = path.find('/'); slash != std::string::npos; slash = path.find('/', slash + 1))
-      ASSERT(old_disk_->make_directory(path.substr(0, slash)));
-    old_disk_->close(*shard::disklog::write_file(*old_disk_, path, *disk_->contents(path)));
-  }
+  copy_files(*disk_, *old_disk_);
+}
+
+void Node::copy_disk_of(Node& other) {
+  clock_file_ = other.clock_file_;
+  disks_returned_ = other.disks_returned_;
+  copy_files(*other.disk_, *disk_);
 }
 
 bool Node::return_disk() {

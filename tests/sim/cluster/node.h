@@ -65,9 +65,10 @@ class Node {
 
   void start();
   void kill(bool power);
-  void stop();       // as after a SIGTERM
-  void lose_disk();  // while it is dead
-  void back_up();    // while it is dead; return_disk() restores it
+  void stop();                     // as after a SIGTERM
+  void lose_disk();                // while it is dead
+  void back_up();                  // while it is dead; return_disk() restores it
+  void copy_disk_of(Node& other);  // block by block, while both are dead
   testing::SimDisk& disk() { return *disk_; }
   bool has_old_disk() const { return old_disk_ != nullptr; }
   bool return_disk();  // the one that it lost, as it was then

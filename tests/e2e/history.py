@@ -1,0 +1,324 @@
+#!/usr/bin/env python3
+"""No command destroys history that survived.
+
+Deleted    a deleted topic, and one whose tiering was turned off, can be undeleted until they are purged
+Joined     a backup file and the bucket restore together
+Owners     take-overs; the simulator `operator` clones disks, which a test cannot do unnoticed
+Damage     damaged and missing objects, and `edgelog bucket verify`
+Recovered  `edgelog-broker recover` and undelete on three brokers
+Released   what 0.4 stored: its data directory, its backup file and its bucket
+"""
+import json
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+import harness
+from harness import wait_until
+
+# isort: split
+from brokers import Brokers
+from procs import get
+from tiered import TIERED, Base, OneBroker, keys_in
+
+TIMEOUT = 180
+
+
+class Commands(Base):
+    def put(self, keys, topic='history', brokers=None, partition=0):
+        subprocess.run(['kcat', '-b', brokers or self.bootstrap, '-P', '-t', topic, '-K:', '-p', str(partition)],
+                       input=''.join(f'{key}:event-{key}\n' for key in keys), text=True, check=True, timeout=TIMEOUT)
+
+    def refused(self, *words, brokers=None):
+        done = self.call('edgelog', *words, '--brokers', brokers or self.bootstrap)
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+        return done.stderr
+
+    def await_upload(self, events):
+        """Until the bucket's metadata names the topics, and its objects hold so many events."""
+        def found():
+            lines = self.call('edgelog', 'bucket', 'verify', self.bucket, '--json').stdout.splitlines()
+            return json.loads(lines[-1])['events'] if lines else 0
+        harness.until(lambda: found() >= events, 'the events are uploaded', TIMEOUT, pause=0.3)
+
+    def deleted(self, brokers=None):
+        rows = map(json.loads, self.edgelog('topic', 'list', '--deleted', '--json', brokers=brokers).splitlines())
+        return [(row['name'], row['cause'], row['events']) for row in rows]
+
+
+class Single(Commands, OneBroker):
+    def back_up(self, name, brokers=None):
+        (self.folder / 'root').mkdir(exist_ok=True)
+        return self.edgelog('backup', self.folder / name, '--root', self.folder / 'root', brokers=brokers)
+
+    def restore_file(self, target, name, *flags):
+        return self.restore(target, self.folder / name, '--url', self.bucket, *flags)
+
+    def trim(self, name='original'):
+        self.edgelog('topic', 'set', 'history', 'local.retention.ms=1000')
+        wait_until(lambda: not self.is_on_disk(name), 'the events leave the disk', TIMEOUT)
+
+    def is_on_disk(self, name):
+        return subprocess.run(['grep', '-rqa', 'event-', self.folder / name / 'partitions'], check=False).returncode != 1
+
+
+class Deleted(Single):
+    def test_a_deleted_topic_comes_back_until_it_is_purged(self):
+        self.create('states', 1, 'cleanup.policy=compact')
+        self.put(range(100))
+        self.put(range(5), 'states')
+        self.await_upload(105)
+        self.assertRegex(self.edgelog('topic', 'delete', 'history', '--dry-run'), r'(?s)100 events since .*can be undeleted')
+        for topic in ('history', 'states'):
+            self.assertIn('The bucket keeps', self.edgelog('topic', 'delete', topic, '--yes'))
+        self.assertEqual(self.deleted(), [('history', 'deleted', 100), ('states', 'deleted', 5)])
+        self.edgelog('topic', 'undelete', 'states')
+        self.edgelog('topic', 'undelete', 'history', '--as', 'back')
+        self.put([100], 'back')
+        self.original.kill()
+        self.bootstrap = self.launch('original').address
+        self.assertEqual(keys_in(self.bootstrap, 'back'), {0: [*range(101)]})
+        self.assertEqual(keys_in(self.bootstrap, 'states'), {0: [*range(5)]})
+        self.assertIn('edgelog.previous.ids', self.edgelog('topic', 'describe', 'back'))
+
+        self.edgelog('topic', 'delete', 'states', '--yes')
+        self.edgelog('topic', 'purge', 'states', '--yes')
+        self.assertEqual(keys_in(self.bootstrap, 'back'), {0: [*range(101)]}, 'a sweep has passed')
+        self.edgelog('topic', 'delete', 'back', '--yes')
+        self.assertIn('--yes', self.refused('topic', 'purge', 'back'))
+        self.edgelog('topic', 'purge', 'back', '--yes')
+        self.assertEqual((self.deleted(), self.objects()), ([], set()))
+
+    def test_turning_tiering_off_asks_and_can_be_undone(self):
+        self.edgelog('topic', 'set', 'history', 'remote.log.delete.on.disable=true')
+        self.put(range(100))
+        self.trim()
+        self.assertIn('removes 100 events since', self.refused('topic', 'set', 'history', 'remote.storage.enable=false'))
+        self.edgelog('topic', 'set', 'history', 'remote.storage.enable=false', '--yes')
+        self.assertIn('--as', self.refused('topic', 'undelete', 'history'))
+        self.edgelog('topic', 'undelete', 'history', '--as', 'earlier')
+        self.assertEqual(keys_in(self.bootstrap, 'earlier'), {0: [*range(100)]})
+
+    def test_nothing_is_kept_beyond_its_retention(self):
+        self.put(range(100))
+        self.await_upload(100)
+        self.edgelog('topic', 'set', 'history', '--retention', '15s', '--yes')
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        wait_until(lambda: not self.objects() and not self.deleted(), 'it is erased', TIMEOUT)
+
+    def test_expire_counts_the_events_in_the_bucket(self):
+        self.put(range(100))
+        self.await_upload(100)
+        self.trim()
+        self.assertIn('only in the bucket: 100 events of history', self.back_up('file'))
+        self.original.stop()
+        time.sleep(25)
+        self.restore_file('restored', 'file')
+        self.bootstrap = self.launch('restored').address
+        self.edgelog('topic', 'set', 'history', '--retention', '25s', '--yes')
+        wait_until(lambda: 'Nothing' not in self.edgelog('topic', 'expire', '--dry-run'), 'they are overdue', TIMEOUT)
+        self.assertIn('This erases 100 of 100 events', self.refused('topic', 'expire'))
+
+
+class Joined(Single):
+    def test_each_gives_what_it_has(self):
+        self.create('plain', 1, 'retention.ms=-1')
+        self.put(range(100))
+        self.put(range(7), 'plain')
+        self.await_upload(100)
+        self.back_up('file')
+        first_objects = self.objects()
+        self.create('later', 1, *TIERED)
+        self.put(range(3), 'later')
+        self.put(range(100, 200))
+        self.await_upload(203)
+        wait_until(lambda: 'later-0: 3 events' in self.restore_file('joined', 'file', '--dry-run'), 'its name is saved', TIMEOUT)
+        self.original.kill()
+        for path in first_objects:
+            path.unlink()
+        self.assertRegex(self.restore_file('joined', 'file', '--dry-run'), r'(?s)adds these.*history-0: 100 events since')
+        self.assertFalse((self.folder / 'joined').exists())
+        self.assertNotIn('no longer has', self.restore_file('joined', 'file'))
+        joined = self.launch('joined').address
+        self.assertEqual([keys_in(joined, topic)[0] for topic in ('history', 'plain', 'later')],
+                         [[*range(200)], [*range(7)], [*range(3)]])
+
+    def test_events_that_a_short_retention_erased_come_back_and_a_hole_needs_a_choice(self):
+        self.put(range(100))
+        self.await_upload(100)
+        self.back_up('file')
+        self.put(range(100, 150))
+        self.edgelog('topic', 'set', 'history', '--retention', '1s', '--yes')
+        wait_until(lambda: not self.objects() and not keys_in(self.bootstrap, 'history'), 'all is erased', TIMEOUT)
+        self.assertRegex(self.restore_file('first', 'file'), r'come BACK:\n  history-0: 100 events')
+        first = self.launch('first')
+        self.assertEqual(keys_in(first.address, 'history'), {0: [*range(100)]})
+        first.stop()
+
+        self.edgelog('topic', 'set', 'history', '--retention', 'unlimited')
+        self.put(range(150, 160))
+        wait_until(lambda: self.call('edgelog', 'restore', self.folder / 'file', '--url', self.bucket, '--root',
+                                     self.folder / 'x', '--dry-run').returncode == 2, 'the bucket has the others', TIMEOUT)
+        said = self.refused('restore', self.folder / 'file', '--url', self.bucket, '--root', self.folder / 'x', '--yes')
+        self.assertRegex(said, r'(?s)The file has 100 events .* the bucket 10 events.*--keep file')
+        self.restore_file('second', 'file', '--keep', 'bucket')
+        self.assertEqual(keys_in(self.launch('second').address, 'history'), {0: [*range(150, 160)]})
+
+
+class Owners(Single):
+    def test_a_take_over_asks_and_sets_newer_events_aside(self):
+        self.put(range(100))
+        self.await_upload(100)
+        self.back_up('file')
+        self.put(range(100, 200))
+        self.await_upload(200)
+        self.restore_file('heir', 'file', '--as-of-file')
+        heir, take_over = self.launch('heir').address, ('restore', '--take-over', '--root', self.folder / 'root')
+        self.assertIn('is still running', self.refused(*take_over, '--yes', brokers=heir))
+        self.original.kill()
+        self.assertIn('history: 100 events since', self.refused(*take_over, brokers=heir))
+        self.edgelog(*take_over, '--yes', brokers=heir)
+        wait_until(lambda: self.deleted(heir) == [('history', 'take-over', 100)], 'they are set aside', TIMEOUT)
+        self.edgelog('topic', 'undelete', 'history', '--as', 'newer', brokers=heir)
+        self.assertEqual([keys_in(heir, topic)[0] for topic in ('history', 'newer')], [[*range(100)], [*range(100, 200)]])
+
+    def test_a_take_over_from_a_running_cluster_can_be_undone(self):
+        self.put(range(100))
+        self.await_upload(100)
+        self.restore('rehearsal', self.bucket)
+        rehearsal = self.launch('rehearsal')
+        self.put(range(100, 200))
+        self.trim()
+        self.edgelog('restore', '--take-over', '--from-running', '--yes', '--root', self.folder / 'root',
+                     brokers=rehearsal.address)
+        self.await_note(self.original, 'has taken over')
+        wait_until(lambda: self.deleted(rehearsal.address), 'the rest is set aside', TIMEOUT)
+        time.sleep(5)  # for the sweep
+        rehearsal.stop()
+        for marker in self.bucket.glob('*/backups/0-successor-*'):
+            marker.unlink()
+        wait_until(lambda: 'has taken over' not in get(f'{self.original.admin}/readyz')[1], 'it goes on', TIMEOUT)
+        self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(200)]})
+
+
+class Damage(Single):
+    def test_damaged_metadata_costs_no_event(self):
+        self.put(range(100))
+        self.trim()
+        self.back_up('file')
+        self.put(range(100, 200))
+        self.await_upload(200)
+        self.original.kill()
+        for path in self.objects('.backup'):
+            path.write_bytes(b'damaged')
+        self.assertIn('history-0: continues at offset 200', self.restore('spare', self.bucket))
+        for path in self.objects('.backup.spare'):
+            path.write_bytes(b'damaged')
+        self.assertIn('metadata is damaged', self.restore_file('restored', 'file'))
+        self.assertEqual(keys_in(self.launch('restored').address, 'history'), {0: [*range(200)]})
+
+    def test_a_lost_object_is_named_and_uploaded_again_before_the_disk_drops_it(self):
+        self.put(range(100))
+        self.await_upload(100)
+        time.sleep(3)  # The scrub reads a new object at once.
+        self.original.stop()
+        for path in self.objects():
+            path.unlink()
+        done = self.call('edgelog', 'bucket', 'verify', self.bucket)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, r'(?s)history-0: offsets 0 to \d+ are damaged or missing.*100 events cannot be read')
+        self.bootstrap = self.launch('original').address
+        self.trim()
+        self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(100)]})
+        self.assertIn('All events are intact', self.edgelog('bucket', 'verify', self.bucket))
+
+
+class Recovered(Commands):
+    def setUp(self):
+        super().setUp()
+        self.bucket = self.folder / 'bucket'
+        self.cluster = Brokers(self.bin, self.folder, self.folder / 'logs', 28_692,
+                               arguments=(f'--remote-url={self.bucket}', '--remote-upload-interval=1s'))
+        self.addCleanup(self.cluster.stop)
+        self.bootstrap = self.cluster.start().bootstrap
+
+    def recover(self, index, how):
+        done = self.call('edgelog-broker', 'recover', how, *self.cluster.processes[index].command[1:])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def test_together_continues_at_the_end_of_the_bucket_and_undelete_replicates(self):
+        self.edgelog('topic', 'create', 'history', *TIERED, '--partitions', 3, '--replicas', 1)
+        self.edgelog('topic', 'create', 'states', '--compact', '--partitions', 3, '--replicas', 1)
+        for topic in ('history', 'states'):
+            for partition in range(3):
+                self.put(range(50), topic, partition=partition)
+        self.await_upload(300)
+        self.cluster.processes[1].kill()
+        done = self.call('edgelog', 'backup', self.folder / 'file', '--root', self.folder, '--brokers', self.bootstrap)
+        self.assertEqual((done.returncode, 'INCOMPLETE' in done.stdout), (1, True), done.stderr)
+        shutil.rmtree(self.cluster.directory(1))
+        self.cluster.directory(1).mkdir()
+        self.assertIn(str(self.bucket), self.recover(1, 'together'))
+        self.cluster.processes[1].start()
+        self.cluster.await_ready(1, TIMEOUT)
+        everything = {partition: [*range(50)] for partition in range(3)}
+        self.assertEqual([keys_in(self.bootstrap, topic) for topic in ('history', 'states')], [everything] * 2)
+
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'undelete', 'history')
+        wait_until(lambda: 'under-replicated' not in self.call('edgelog', 'status', '--brokers', self.bootstrap).stdout,
+                   'the others have copied it', TIMEOUT)
+        self.assertEqual(keys_in(self.bootstrap, 'history'), everything)
+
+    def test_alone_catches_up_with_the_bucket(self):
+        self.create('history', 1, *TIERED, 'local.retention.ms=1000')
+        self.put(range(100))
+        self.await_upload(100)
+        self.cluster.processes[0].stop()
+        for first in (100, 200):
+            self.put(range(first, first + 100))
+            self.await_upload(first + 100)
+        self.cluster.stop()
+        self.assertIn('the bucket has offsets 0 to 299', self.recover(0, 'alone'))
+        self.cluster.processes[0].start()
+        self.cluster.await_ready(0, TIMEOUT)
+        self.put([300])
+        self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(301)]})
+
+
+class Released(Single):
+    def setUp(self):
+        harness.TestCase.setUp(self)
+        subprocess.run(['tar', '--zstd', '-xf', harness.ROOT / 'tests/released/203ac82d.tar.zst', '-C', self.folder], check=True)
+        self.bucket = self.folder / 'bucket'
+
+    def contents(self, name):
+        """The records of each topic. The sample's events must not expire, however old it is."""
+        broker = self.launch(name)
+        topics = self.edgelog('topic', 'list', '--show', 'all', '--names', brokers=broker.address).split()
+        kcat = ['kcat', '-b', broker.address, '-C', '-e', '-q', '-f', '%p %o %T %S\n', '-t']
+        found = {topic: sorted(subprocess.run([*kcat, topic],
+                                              capture_output=True, text=True, check=True, timeout=TIMEOUT).stdout.splitlines())
+                 for topic in topics if not topic.startswith('__') and topic != 'edgelog.audit'}
+        broker.stop()
+        return found
+
+    def test_its_directory_its_file_and_its_bucket_hold_the_same(self):
+        self.bootstrap = 'unused:1'
+        self.assertIn('All events are intact', self.edgelog('bucket', 'verify', self.bucket))
+        self.restore('from-bucket', self.bucket)
+        self.restore_file('from-both', 'edgelog.backup')
+        from_bucket, from_both, stored = map(self.contents, ('from-bucket', 'from-both', 'broker'))
+        self.assertEqual(from_both.keys(), stored.keys())
+        self.assertGreater(sum(map(len, from_bucket.values())), 0)
+        for topic, records in stored.items():
+            self.assertLessEqual(set(from_bucket[topic]), set(from_both[topic]), topic)
+            self.assertEqual(from_both[topic], records, topic)
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
