@@ -48,7 +48,8 @@ Result<bool> take_over_history(Call& call) {
   if (known)
     TRY(add_take_over(consequences, call));
   else
-    consequences.tell("These brokers set nothing aside. If they have a bucket, they delete at once what this cluster lacks of it.");
+    consequences.tell(
+        "These brokers set nothing aside. If they have a bucket, they delete at once what this cluster lacks of it.");
   auto agreed = consequences.agreed(call, "take over");
   if (!agreed || !*agreed) return agreed;
   if (!consequences.asks(call))

@@ -164,8 +164,11 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   }
   if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
   if (!found) fmt::print("{}.\n", found.error().what);
-  if (bucket) fmt::print("Tiered partitions continue at the end of their history in {0}.\n"
- "If no broker has the list of topics any more, run this instead: edgelog restore {0}\n", bucket->name());
+  if (bucket)
+    fmt::print(
+        "Tiered partitions continue at the end of their history in {0}.\n"
+        "If no broker has the list of topics any more, run this instead: edgelog restore {0}\n",
+        bucket->name());
   if (how == Recovery::together && listed) TRY(mark_as_restored(**disk));
   if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
   fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);
