@@ -78,7 +78,8 @@ Status fleet_apply(Call& call) {
   SiteLog log(call.cluster());
   const Signer signer(call.text("dir"));
   const auto code = roll_out(*sites, {*labels, dry_run, call.has("allow-idle"), call.has("json")},
-                             {call.cluster(), log, signer, *trial, *timeout}, {call.cluster(), log, signer, *timeout});
+                             {call.cluster(), log, signer, *trial, *timeout, call.has("allow-loss")},
+                             {call.cluster(), log, signer, *timeout});
   TRY(code);
   call.exit_code = *code;
   return Ok{};
@@ -103,7 +104,8 @@ std::vector<Command> manage_commands() {
       {"dry-run", "", "only have the online sites check their bundles"},
       {"trial", "DURATION", "how long a site tries its order while connected; default: 5m"},
       {"wait", "DURATION", "how long after that a silent site has failed; default: 10m"},
-      {"allow-idle", "", "go on although no site has mapped a message with a bundle"}, authority_flag},
+      {"allow-idle", "", "go on although no site has mapped a message with a bundle"},
+      {"allow-loss", "", "apply a bundle although a site then stores less, such as when going back"}, authority_flag},
      {"fleet/ --dry-run", "fleet/ --label region=north"}},
   };
 }

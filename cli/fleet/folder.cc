@@ -118,7 +118,7 @@ Result<std::vector<PlannedSite>> read_fleet_folder(const std::string& folder) {
     const std::string& name = site.row.bundle;
     if (name.empty()) continue;
     if (const Status planned = bundles.try_emplace(name, root / name, name).first->second.plan(site); !planned)
-      return Error{Code::invalid, fmt::format("{}\nThat is the bundle of {}, by {}. Nothing was sent.",
+      return Error{Code::invalid, fmt::format("{}. That is the bundle of {}, by {}. Nothing was sent.",
                                               planned.error().what, site.row.agent, site.row.place)};
   }
   return sites;

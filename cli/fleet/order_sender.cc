@@ -67,7 +67,8 @@ bool OrderSender::is_current(const PlannedSite& site) const {
 
 bool OrderSender::is_under_way(const PlannedSite& site) const {
   const KnownSite& known = log.site(site.row.agent);
-  return known.order && known.order->digest == site.digest && has_open_order(known);
+  return known.order && known.order->digest == site.digest && known.order->allow_loss == allow_loss &&
+         has_open_order(known);
 }
 
 Status OrderSender::send(Sites sites) const {
@@ -79,8 +80,8 @@ Status OrderSender::send(Sites sites) const {
       const PlannedSite& site = *sites.front();
       if (is_under_way(site)) continue;
       keys.push_back(fleet::key_of(fleet::Kind::order, site.row.agent));
-      documents.push_back(fleet::encode(
-          fleet::Order{site.row.agent, next_serial(log.site(site.row.agent)), author, trial, *site.bundle}));
+      documents.push_back(fleet::encode(fleet::Order{site.row.agent, next_serial(log.site(site.row.agent)), author,
+                                                     trial, *site.bundle, allow_loss}));
     }
     const auto signed_texts = signer.sign(documents);
     TRY(signed_texts);

@@ -25,6 +25,7 @@ struct OrderSender {
   SiteLog& log;
   const Signer& signer;
   Duration trial, timeout;  // the second counts from the end of the first
+  bool allow_loss = false;
 
   // The site runs this bundle, and no other order is on its way to it. A later order that has failed there is an
   // alert, which only a new order ends.

@@ -119,7 +119,10 @@ class Rollout {
       std::vector<fleet::Question> questions;
       for (; !left.empty() && questions.size() < questions_at_once; left = left.subspan(1)) {
         const PlannedSite& site = *left.front();
-        questions.push_back({.agent = site.row.agent, .what = std::string(fleet::ask::check), .bundle = *site.bundle});
+        questions.push_back({.agent = site.row.agent,
+                             .what = std::string(fleet::ask::check),
+                             .bundle = *site.bundle,
+                             .allow_loss = sender_.allow_loss});
         outcomes[site.row.agent] = {"silent", "it has not answered"};
       }
       show_progress(fmt::format("Checking: {} left", plural(std::ssize(left) + std::ssize(questions), "site")));
@@ -127,7 +130,7 @@ class Rollout {
       TRY(answers);
       for (const auto& [agent, answer] : *answers)
         if (outcomes.contains(agent))
-          outcomes[agent] = answer.ok ? SiteOutcome{"accepted"} : SiteOutcome{"refused", answer.verdict};
+          outcomes[agent] = answer.ok ? SiteOutcome{"accepted", answer.text} : SiteOutcome{"refused", answer.verdict};
     }
     for (const PlannedSite* site : offline_) outcomes[site->row.agent] = {"offline"};
     tally_.add("dry run", outcomes);

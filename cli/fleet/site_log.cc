@@ -65,7 +65,7 @@ void SiteLog::add(const EventView& record) {
   if (key->kind != fleet::Kind::order) return;
   site.order.reset();
   if (const auto order = fleet::decode_order(enrol::unverified_document(record.value())))
-    site.order = SentOrder{order->serial, order->bundle.digest(), fleet::short_hash(record.value())};
+    site.order = SentOrder{order->serial, order->bundle.digest(), fleet::short_hash(record.value()), order->allow_loss};
 }
 
 Status SiteLog::refresh_online() {

@@ -31,6 +31,7 @@ struct SentOrder {
   std::int64_t serial = 0;
   std::string digest;  // of its bundle
   std::string hash;    // of the signed text
+  bool allow_loss = false;
 };
 
 struct KnownSite {

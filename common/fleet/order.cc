@@ -18,6 +18,8 @@ std::string bundle_json(const Bundle& bundle) {
                      json::quoted(bundle.settings), json_object(bundle.files), json_object(bundle.values));
 }
 
+std::string_view loss_member(bool allow_loss) { return allow_loss ? R"(,"allow_loss":true)" : ""; }
+
 Bundle bundle_in(const JsonFields& document) {
   const JsonFields fields = document.object("bundle");
   return {fields.text("name"), fields.text("settings"), fields.object("files").texts(),
@@ -34,31 +36,34 @@ std::optional<JsonFields> document_of_kind(std::string_view kind, std::string_vi
 std::string Bundle::digest() const { return short_hash(bundle_json(*this)); }
 
 std::string encode(const Order& order) {
-  return fmt::format(R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"bundle":{}}})",
+  return fmt::format(R"({{"v":1,"kind":"order","agent":{},"serial":{},"author":{},"trial_ms":{},"bundle":{}{}}})",
                      json::quoted(order.agent), order.serial, json::quoted(order.author), to_millis(order.trial),
-                     bundle_json(order.bundle));
+                     bundle_json(order.bundle), loss_member(order.allow_loss));
 }
 
 std::optional<Order> decode_order(std::string_view json) {
   const auto fields = document_of_kind("order", json);
   if (!fields || fields->integer("serial") < 1) return std::nullopt;
-  return Order{fields->text("agent"), fields->integer("serial"), fields->text("author"),
-               milliseconds(std::clamp(fields->integer("trial_ms"), trial_ms_min, trial_ms_max)), bundle_in(*fields)};
+  return Order{
+      fields->text("agent"),  fields->integer("serial"),
+      fields->text("author"), milliseconds(std::clamp(fields->integer("trial_ms"), trial_ms_min, trial_ms_max)),
+      bundle_in(*fields),     fields->is_true("allow_loss")};
 }
 
 std::string encode(const Question& question) {
   return fmt::format(
-      R"({{"v":1,"kind":"question","agent":{},"run":{},"number":{},"author":{},"what":{},"input":{},"mapping":{},"bundle":{}}})",
+      R"({{"v":1,"kind":"question","agent":{},"run":{},"number":{},"author":{},"what":{},"input":{},"mapping":{},"bundle":{}{}}})",
       json::quoted(question.agent), json::quoted(question.run), question.number, json::quoted(question.author),
       json::quoted(question.what), json::quoted(question.input), json::quoted(question.mapping),
-      bundle_json(question.bundle));
+      bundle_json(question.bundle), loss_member(question.allow_loss));
 }
 
 std::optional<Question> decode_question(std::string_view json) {
   const auto fields = document_of_kind("question", json);
   if (!fields) return std::nullopt;
-  return Question{fields->text("agent"), fields->text("run"),   fields->integer("number"), fields->text("author"),
-                  fields->text("what"),  fields->text("input"), fields->text("mapping"),   bundle_in(*fields)};
+  return Question{fields->text("agent"),   fields->text("run"),  fields->integer("number"),
+                  fields->text("author"),  fields->text("what"), fields->text("input"),
+                  fields->text("mapping"), bundle_in(*fields),   fields->is_true("allow_loss")};
 }
 
 std::string encode(const Answer& answer) {

@@ -30,6 +30,7 @@ struct Order {
   std::string author;
   Duration trial{0};
   Bundle bundle;
+  bool allow_loss = false;  // the site applies it even if it then stores less
 };
 std::string encode(const Order& order);
 std::optional<Order> decode_order(std::string_view json);
@@ -47,6 +48,7 @@ struct Question {
   std::string author = {}, what = {};
   std::string input = {}, mapping = {};  // the mapping ships, or is one of the bundle's files
   Bundle bundle = {};
+  bool allow_loss = false;  // as in an order
 };
 std::string encode(const Question& question);
 std::optional<Question> decode_question(std::string_view json);

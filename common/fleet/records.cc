@@ -13,7 +13,7 @@
 namespace edgelog::fleet {
 namespace {
 
-constexpr std::array<std::string_view, 5> kind_names{"report", "order", "labels", "question", "answer"};
+constexpr std::array<std::string_view, 6> kind_names{"report", "order", "labels", "question", "answer", "forgotten"};
 constexpr std::array<std::string_view, 6> state_names{"none", "waiting", "trial", "applied", "refused", "reverted"};
 constexpr std::size_t name_bytes_max = 64, sentence_bytes_max = 400;
 

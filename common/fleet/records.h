@@ -4,6 +4,7 @@
 //   report/AGENT   written by gateways           how the site is, in its own words
 //   order/AGENT    written by `edgelog fleet`    its settings, signed (order.h)
 //   labels/AGENT   written by `edgelog fleet`    its columns in sites.csv
+//   forgotten/AGENT   written by `edgelog agent forget`; a gateway empties it when the site connects again
 //
 // A record without a value removes the key. Readers skip keys and fields that they do not know.
 #include <cstdint>
@@ -17,10 +18,11 @@ namespace edgelog::fleet {
 
 inline constexpr std::string_view sites_topic = "edgelog.sites";
 inline constexpr std::string_view questions_topic = "edgelog.questions";
+inline constexpr std::string_view forgotten_mark = R"({"v":1,"forgotten":true})";
 inline constexpr std::size_t report_bytes_max = 8 << 10;
 
 // Questions and answers are in edgelog.questions.
-enum class Kind : std::uint8_t { report, order, labels, question, answer };
+enum class Kind : std::uint8_t { report, order, labels, question, answer, forgotten };
 
 struct Key {
   Kind kind;

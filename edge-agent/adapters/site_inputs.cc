@@ -157,6 +157,16 @@ void SiteInputs::begin_trial(const std::vector<InputConfig>& next) {
     if (intake(config.name) == nullptr) add_on_trial(config);
 }
 
+void SiteInputs::allow_loss() {
+  for (Input& input : inputs_)
+    if (input.fate == Fate::stays || input.fate == Fate::comes) input.intake.allow_loss_in_trial();
+}
+
+void SiteInputs::take_new_topics(const std::function<void(const std::string&, const std::string&)>& take) {
+  for (Input& input : inputs_)
+    for (const std::string& topic : input.intake.take_new_topics()) take(input.intake.options().input, topic);
+}
+
 void SiteInputs::try_on(Input& input, const InputConfig& config) {
   const auto former = input.intake.shared_mapping();
   input.tried_source = config.mapping_source;

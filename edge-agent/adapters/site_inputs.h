@@ -34,9 +34,13 @@ class SiteInputs {
   bool idle() const;
   const StdinInput* stdin_input() const;
   const Intake* intake(std::string_view name) const;
+  // Hands out each topic of which an input of a managed site has stored its first event since the last call.
+  void take_new_topics(const std::function<void(const std::string& input, const std::string& topic)>& take);
 
   // Inputs that `next` lacks, and the old subscriptions, stay until the trial has been passed.
   void begin_trial(const std::vector<InputConfig>& next);
+  // Applies MappingTrial::allow_loss() to the trial that has just begun.
+  void allow_loss();
   // The first failure and refusal of all inputs. A refusal counts only for a changed input that has mapped nothing.
   TrialResult trial_result() const;
   void end_trial(bool keep);

@@ -108,7 +108,9 @@ void Intake::finish(std::span<const Payload> payloads, Outcome outcome) {
   if (outcome == Outcome::blocked) return;  // counted when it comes again
   counts_.messages.add(payloads.size());
   for (const Payload& payload : payloads) counts_.bytes.add(payload.bytes.size());
-  if (options_.recent_bytes == 0 || tally_.ignored > 0) return;
+  if (options_.recent_bytes == 0) return;
+  if (tally_.stored > 0) recent_.note_stored(topic_);
+  if (tally_.ignored > 0) return;
   for (const Payload& payload : payloads.last(std::min(payloads.size(), RecentMessages::count_max)))
     recent_.add(mapping(), topic_, payload);
 }

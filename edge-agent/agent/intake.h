@@ -88,9 +88,11 @@ class Intake {
   // See MappingTrial. The mapping changes between two deliveries.
   void begin_trial(std::shared_ptr<const Mapping> mapping, std::vector<std::string> filters);
   TrialResult trial_result() const { return trial_ ? trial_->result() : TrialResult{}; }
+  void allow_loss_in_trial() { trial_->allow_loss(); }
   void end_trial(bool keep);
   // The last deliveries, without those that the mapping ignores, such as commands with a PIN.
   const RecentMessages& recent() const { return recent_; }
+  std::vector<std::string> take_new_topics() { return recent_.take_new_topics(); }
 
   const std::shared_ptr<const Mapping>& shared_mapping() const { return translator_.shared_mapping(); }
   const Mapping& mapping() const { return translator_.mapping(); }

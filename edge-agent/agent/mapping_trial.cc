@@ -50,8 +50,9 @@ bool MappingTrial::is_subscribed(std::string_view topic) const {
          std::ranges::any_of(filters_, [&](const std::string& filter) { return filters_meet(filter, topic); });
 }
 
-// The translator has the former mapping, and keeps it.
+// The translator has the former mapping, and keeps it if the trial ends.
 void MappingTrial::fail(std::string why) {
+  if (allows_loss_) return swap();
   judging_ = false;
   result_.failure = std::move(why);
 }

@@ -26,6 +26,9 @@ class MappingTrial {
   MappingTrial(Translator& translator, std::shared_ptr<const Mapping> tried, std::vector<std::string> filters,
                Objection objection = {});
 
+  // From now on no message ends the trial. The former mapping still translates what the new one fails on.
+  void allow_loss() { allows_loss_ = true; }
+
   // As Translator::translate().
   std::span<Translated> translate(std::string_view topic, std::span<const Payload> payloads, bool retained,
                                   WallMillis now);
@@ -45,7 +48,7 @@ class MappingTrial {
   std::shared_ptr<const Mapping> other_;  // the one that the translator does not have
   const std::vector<std::string> filters_;
   const Objection objection_;
-  bool judging_ = true;
+  bool judging_ = true, allows_loss_ = false;
   TrialResult result_;
 };
 

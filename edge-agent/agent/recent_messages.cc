@@ -1,7 +1,9 @@
 #include "edge-agent/agent/recent_messages.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "common/base/hash.h"
 #include "edge-agent/agent/mapping_secrets.h"
 
 namespace edgelog::agent {
@@ -20,12 +22,23 @@ void RecentMessages::add(const Mapping& mapping, std::string_view topic, const P
   if (before_secrets(mapping.secrets, as_bytes(message.payload)).size() < message.payload.size()) return;
   bytes_ += message.topic.size() + message.payload.size();
   messages_.push_back(std::move(message));
-  for (; messages_.size() > count_max || bytes_ > bytes_max_; messages_.pop_front())
-    bytes_ -= messages_.front().topic.size() + messages_.front().payload.size();
+  while (messages_.size() > count_max || bytes_ > bytes_max_) {
+    // A busy topic replaces its own messages, so that a rare one keeps its sample.
+    auto oldest = std::ranges::find(messages_, topic, &Message::topic);
+    if (oldest >= messages_.end() - 1) oldest = messages_.begin();
+    bytes_ -= oldest->topic.size() + oldest->payload.size();
+    messages_.erase(oldest);
+  }
+}
+
+void RecentMessages::note_stored(std::string_view topic) {
+  if (!topic.empty() && noted_.size() < topics_max && noted_.insert(fnv1a(topic)).second)
+    new_topics_.emplace_back(topic);
 }
 
 void RecentMessages::sift(const Mapping& mapping) {
   bytes_ = 0;
+  noted_.clear();
   for (const Message& message : std::exchange(messages_, {})) add(mapping, message.topic, {as_bytes(message.payload)});
 }
 

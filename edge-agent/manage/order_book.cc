@@ -59,11 +59,12 @@ Status OrderBook::attempt() {
   return write("last", *last_);
 }
 
-Status OrderBook::succeed(std::int64_t messages) {
+Status OrderBook::succeed(std::int64_t messages, std::string loss) {
   ASSERT(last_);
   Entry passed = *last_;
   passed.state = OrderState::applied;
   passed.messages = messages;
+  passed.reason = std::move(loss);
   TRY(write("good", passed));
   last_ = good_ = std::move(passed);
   damage_.clear();

@@ -49,7 +49,8 @@ class OrderBook {
 
   // Counts an attempt on disk before the trial begins, so that an order that kills the agent is not tried for ever.
   Status attempt();
-  Status succeed(std::int64_t messages);
+  // `loss` names what the site no longer stores.
+  Status succeed(std::int64_t messages, std::string loss = {});
   void fail(fleet::OrderState state, std::string reason);
 
  private:

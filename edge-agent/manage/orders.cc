@@ -16,6 +16,12 @@ namespace {
 // A new subscriber needs a moment to connect, and a new topic to be created.
 constexpr Duration problem_timeout = seconds(15);
 constexpr Duration tend_step_max = seconds(5);  // a machine that has slept has tried nothing meanwhile
+constexpr Duration topics_save_period = seconds(10);
+constexpr const char* topics_file = "topics";
+
+Error refusal_of_loss(const std::string& loss) {
+  return {Code::invalid, loss + "; correct the mapping, give it an `ignore` rule, or pass --allow-loss"};
+}
 
 OrderBook::Files order_files(const std::string& folder) {
   return {[folder](const std::string& name) { return io::read_file(folder + "/" + name); },
@@ -48,6 +54,7 @@ Orders::Orders(const AgentConfig& own, enrol::Key authority)
     problem_ = "the site runs its own file, since its last good order no longer loads: " + why;
     LOG(warning, "{}", problem_);
   }
+  if (const auto text = order_files(own.data + "/orders").read(topics_file)) stored_ = StoredTopics::decode(*text);
   if (const auto& last = book_.last()) received_ = fleet::short_hash(last->signed_text);
   if (const fleet::Order* order = good()) LOG(info, "running bundle {} of order {}", order->bundle.name, order->serial);
 }
@@ -84,19 +91,41 @@ void Orders::receive(std::string_view signed_text) {
   report();
 }
 
-Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle) const {
+void Orders::remember_topics() {
+  ports_->inputs.take_new_topics([this](const std::string& input, const std::string& topic) {
+    topics_unsaved_ = stored_.add(input, topic) || topics_unsaved_;
+  });
+  const Instant now = ports_->driver.now().now;
+  if (!topics_unsaved_ || now < topics_save_due_) return;
+  topics_save_due_ = now + topics_save_period;
+  topics_unsaved_ = !order_files(own_.data + "/orders").replace(topics_file, stored_.encode());
+}
+
+std::string Orders::dropped_topics(const Plan& next) {
+  remember_topics();
+  std::vector<std::string> streams;
+  for (const StreamStatus& stream : ports_->driver.core().status())
+    if (stream.state.newest.value() > 0) streams.push_back(stream.state.topic);
+  const std::vector<std::string> dropped = stored_.dropped(running_, next, streams);
+  return dropped.empty() ? "" : "it stops reading " + topic_list_text(dropped);
+}
+
+Result<Orders::Checked> Orders::check(const fleet::Bundle& bundle, bool allow_loss) {
   auto plan = make_plan(own_, running_, bundle);
   TRY(plan);
   Checked checked{std::move(*plan)};
+  checked.loss = dropped_topics(checked.plan);
   for (const InputConfig& input : checked.plan.inputs) {
     const Intake* const intake = ports_->inputs.intake(input.name);
     if (intake == nullptr) continue;
     const TrialResult result =
         replay(*intake, input.mapping, input.kind == "mqtt" ? filters_of(input) : std::vector<std::string>{},
                ports_->driver.now().wall);
-    if (!result.failure.empty()) return Error{Code::invalid, fmt::format("input {}: {}", input.name, result.failure)};
+    if (checked.loss.empty() && !result.failure.empty())
+      checked.loss = fmt::format("input {}: {}", input.name, result.failure);
     checked.replayed[input.name] = result.mapped;
   }
+  if (!checked.loss.empty() && !allow_loss) return refusal_of_loss(checked.loss);
   return checked;
 }
 
@@ -105,7 +134,7 @@ void Orders::begin() {
   const fleet::Order& order = book_.last()->order;
   const bool again = book_.last()->attempts > 0;
   const Status counted = book_.attempt();
-  auto checked = counted ? check(order.bundle) : Result<Checked>(counted.error());
+  auto checked = counted ? check(order.bundle, order.allow_loss) : Result<Checked>(counted.error());
   if (!checked) {
     LOG(warning, "order {} is {}: {}", order.serial, again ? "given up" : "refused", checked.error().what);
     return book_.fail(again ? fleet::OrderState::reverted : fleet::OrderState::refused, checked.error().what);
@@ -117,12 +146,14 @@ void Orders::begin() {
   if (again)
     for (const InputConfig& input : running_.inputs) trial_->old_problems.insert("input " + input.name);
   ports_->inputs.begin_trial(trial_->checked.plan.inputs);
+  if (order.allow_loss) ports_->inputs.allow_loss();
 }
 
 std::string Orders::new_problem(const std::vector<fleet::Remark>& problems, bool connected, Instant now) {
   const auto before = std::exchange(trial_->new_problems, {});
   for (const auto& [subject, text] : problems) {
-    const bool of_inputs = subject.starts_with("input ") || subject.starts_with("mapping ");
+    const bool of_inputs =
+        subject.starts_with("input ") || (subject.starts_with("mapping ") && !book_.last()->order.allow_loss);
     const bool of_order = of_inputs || (connected && subject.starts_with("stream "));
     if (!of_order || trial_->old_problems.contains(subject)) continue;
     const Instant since = before.contains(subject) ? before.at(subject) : now;
@@ -148,12 +179,14 @@ std::string Orders::backlog_in_the_way() const {
 void Orders::tend(const std::vector<fleet::Remark>& problems, bool connected) {
   problems_.clear();
   for (const fleet::Remark& problem : problems) problems_.insert(problem.subject);
+  remember_topics();
   if (!trial_) return;
   const Instant now = ports_->driver.now().now;
   const Duration passed = std::min(now - std::exchange(trial_->tended, now), tend_step_max);
   if (connected) trial_->left = Duration{std::max<std::int64_t>(trial_->left.value() - passed.value(), 0)};
   const TrialResult result = ports_->inputs.trial_result();
-  const std::string failure = result.failure.empty() ? new_problem(problems, connected, now) : result.failure;
+  const std::string failure =
+      result.failure.empty() ? new_problem(problems, connected, now) : refusal_of_loss(result.failure).what;
   if (!failure.empty())
     revert(failure);
   else if (connected && trial_->left == Duration{0} && trial_->new_problems.empty())
@@ -164,7 +197,11 @@ void Orders::tend(const std::vector<fleet::Remark>& problems, bool connected) {
 }
 
 void Orders::finish(const TrialResult& result) {
-  if (!result.refusal.empty()) return revert(result.refusal);
+  const bool allow_loss = book_.last()->order.allow_loss;
+  if (!result.refusal.empty() && !allow_loss) return revert(refusal_of_loss(result.refusal).what);
+  // An input that the bundle removes may have had its first message during the trial.
+  if (std::string loss = dropped_topics(trial_->checked.plan); !loss.empty()) trial_->checked.loss = std::move(loss);
+  if (!trial_->checked.loss.empty() && !allow_loss) return revert(refusal_of_loss(trial_->checked.loss).what);
   trial_->waits = backlog_in_the_way();
   if (!trial_->waits.empty()) return;
   MessagesByInput mapped = trial_->checked.replayed;
@@ -172,9 +209,11 @@ void Orders::finish(const TrialResult& result) {
     if (const Intake* const intake = ports_->inputs.intake(input.name))
       mapped[input.name] += intake->trial_result().mapped;
   const auto messages = static_cast<std::int64_t>(testing_messages(running_, trial_->checked.plan, mapped));
-  if (const Status stored = book_.succeed(messages); !stored) return revert(stored.error().what);
+  if (const Status stored = book_.succeed(messages, trial_->checked.loss); !stored) return revert(stored.error().what);
   LOG(info, "order {} is applied, after {} messages", book_.last()->order.serial, messages);
   running_ = std::move(trial_->checked.plan);
+  stored_.keep_read_by(running_);
+  topics_unsaved_ = true;
   trial_.reset();
   problem_.clear();
   ports_->inputs.end_trial(true);
@@ -196,6 +235,7 @@ void Orders::report() {
     shown.last.state = fleet::OrderState::waiting;
     shown.last.reason = trial_->waits;
   }
+  shown.running.reason.clear();
   shown.last.reason = without_secrets(std::move(shown.last.reason), own_);
   ports_->reporter.show(shown);
 }

@@ -14,6 +14,7 @@
 #include "edge-agent/manage/order_book.h"
 #include "edge-agent/manage/plan.h"
 #include "edge-agent/manage/reporter.h"
+#include "edge-agent/manage/stored_topics.h"
 
 namespace edgelog::agent {
 
@@ -38,9 +39,10 @@ class Orders {
   struct Checked {
     Plan plan;
     MessagesByInput replayed = {};  // the kept messages of which it makes events
+    std::string loss = {};          // what the site would no longer store; empty: nothing
   };
-  // All that can be known without a trial.
-  Result<Checked> check(const fleet::Bundle& bundle) const;
+  // All that can be known without a trial. Unless `allow_loss` is set, a bundle with a loss is refused.
+  Result<Checked> check(const fleet::Bundle& bundle, bool allow_loss);
 
   const std::string& problem() const { return problem_; }  // why the last good order does not run
   const std::string& ignored() const { return ignored_; }  // why the last thing that came was no order
@@ -59,6 +61,8 @@ class Orders {
 
   Result<fleet::Order> open_order(std::string_view signed_text) const;
   void begin();
+  void remember_topics();
+  std::string dropped_topics(const Plan& next);
   std::string new_problem(const std::vector<fleet::Remark>& problems, bool connected, Instant now);
   std::string backlog_in_the_way() const;
   void finish(const TrialResult& result);
@@ -69,6 +73,9 @@ class Orders {
   const enrol::Key authority_;
   OrderBook book_;
   Plan running_;
+  StoredTopics stored_;
+  bool topics_unsaved_ = false;
+  Instant topics_save_due_{};
   std::optional<Ports> ports_;
   std::optional<Trial> trial_;
   std::set<std::string> problems_;  // subjects, at the last tend()

@@ -57,16 +57,16 @@ std::optional<std::string> Questions::answer(std::string_view signed_text) {
 }
 
 fleet::Answer Questions::answer_to(const fleet::Question& question) const {
-  const Orders& orders = sources_.orders;
+  Orders& orders = sources_.orders;
   if (question.what == fleet::ask::logs) return {0, true, newest_of(log::recent_lines())};
   if (question.what == fleet::ask::settings)
     return {0, true, shown_settings(sources_.own, orders.running(), orders.good(), sources_.own.printed)};
   if (question.what == fleet::ask::try_mapping) return try_mapping(question);
   if (question.what != fleet::ask::check) return {0, false, "", "this version of the agent cannot answer that"};
-  const auto checked = orders.check(question.bundle);
+  const auto checked = orders.check(question.bundle, question.allow_loss);
   if (!checked) return {0, false, "", checked.error().what};
   const std::uint64_t messages = testing_messages(orders.running(), checked->plan, checked->replayed);
-  return {0, true, "", fmt::format("{} messages mapped", messages)};
+  return {0, true, checked->loss, fmt::format("{} messages mapped", messages)};
 }
 
 fleet::Answer Questions::try_mapping(const fleet::Question& question) const {

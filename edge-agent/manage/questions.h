@@ -13,7 +13,7 @@ class Questions {
  public:
   struct Sources {
     const AgentConfig& own;
-    const Orders& orders;
+    Orders& orders;
     const SiteInputs& inputs;
   };
   Questions(Sources sources, enrol::Key authority, std::string run);

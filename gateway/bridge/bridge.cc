@@ -79,7 +79,8 @@ Courier::Events Bridge::courier_events() {
           [this](const std::string& agent, const Courier::Named& named) {
             fleet_.named(agent, {named.site, named.twin}, named.at_start);
           },
-          [this] { schedule(); }};
+          [this] { schedule(); },
+          [this](const std::string& agent, bool forgotten) { fleet_.forgotten(agent, forgotten); }};
 }
 
 void Bridge::follow_former_log(const BridgeConfig& config) {
@@ -366,6 +367,7 @@ void Bridge::heartbeat_came(const std::string& agent, const UplinkMessage& messa
   const auto question = uplink::question_in(message.properties);
   sites_.heartbeat(agent, heartbeat, question);
   if (question) courier_.heartbeat(agent, message.properties);
+  if (fleet_.unforget(agent)) courier_.unforget(agent);
   fleet_.heartbeat(agent, std::move(heartbeat), ports_.wall(), question ? question->pulse : Duration{0});
   if (const auto link = uplink::link_in(message.properties)) fleet_.link(agent, *link);
 }

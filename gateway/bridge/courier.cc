@@ -55,8 +55,12 @@ void Courier::site_record(const OwnTopic::Record& record) {
       events_.named(key->agent, {read->report.site, read->twin, !caught_up_});
     }
     stamps_.logged(now, key->agent, std::move(report));
+  } else if (key->kind == fleet::Kind::forgotten) {
+    events_.forgotten(key->agent, record.value && *record.value == fleet::forgotten_mark);
   }
 }
+
+void Courier::unforget(const std::string& agent) { sites_.write(fleet::key_of(fleet::Kind::forgotten, agent), "{}"); }
 
 // Whoever asks repeats a question that gets lost.
 void Courier::question_record(const OwnTopic::Record& record) {

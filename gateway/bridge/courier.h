@@ -34,6 +34,8 @@ class Courier {
     std::function<void(std::string_view topic)> needs;  // a topic that does not exist yet
     std::function<void(const std::string& agent, const Named&)> named;
     std::function<void()> changed;  // the deadline may be another
+    // `edgelog agent forget` has marked the agent, or the mark is gone.
+    std::function<void(const std::string& agent, bool forgotten)> forgotten = [](const std::string&, bool) {};
   };
   Courier(Ports ports, Events events);
 
@@ -41,6 +43,8 @@ class Courier {
   // Of an agent of 0.4 or later.
   void heartbeat(const std::string& agent, const UserProperties& properties);
   void offline(const std::string& agent) { stamps_.offline(ports_.timer.now(), agent); }
+  // Removes the mark of `edgelog agent forget`.
+  void unforget(const std::string& agent);
   // False: it is malformed, or of a kind that sites do not send.
   bool document(const std::string& agent, uplink::Carried document, const UserProperties& properties);
 

@@ -136,6 +136,13 @@ void Fleet::throttled(const std::string& agent, bool throttled) {
   if (entry->state.online) mark(agent, *entry, true);
 }
 
+void Fleet::forgotten(const std::string& agent, bool forgotten) {
+  if (!forgotten) return void(forgotten_.erase(agent));
+  if (forgotten_.size() < config_.agents_max) forgotten_.insert(agent);
+  // The will may have been written before the mark was read.
+  if (const auto found = agents_.find(agent); found != agents_.end()) mark(agent, found->second, true);
+}
+
 void Fleet::set_online(Entry& entry, bool online, WallMillis wall) {
   if (entry.state.online != online) metrics_.online.set(metrics_.online.value() + (online ? 1 : -1));
   entry.state.online = online;
@@ -205,7 +212,8 @@ void Fleet::write(std::vector<std::string> agents, WallMillis wall) {
     const auto name = names_.find(agent);
     const std::string value =
         fleet_json(agent, entry.state, gateway_, name == names_.end() ? SiteName{} : name->second);
-    builder_.append(wall.value(), as_bytes(agent), as_bytes(value));
+    const bool listed = entry.state.online || !forgotten_.contains(agent);
+    builder_.append(wall.value(), as_bytes(agent), listed ? std::optional(as_bytes(value)) : std::nullopt);
     unmark(agent, entry);
     entry.urgent = false;
     entry.written = timer_.now();

@@ -72,6 +72,11 @@ class Fleet {
   // Follows the heartbeat that carried the figures. They stand until the agent tells others.
   void link(const std::string& agent, const uplink::LinkFigures& link);
   void throttled(const std::string& agent, bool throttled);
+  // The MQTT server retains the will of a closed site for ever. While such a site is forgotten and offline, its record
+  // is a tombstone.
+  void forgotten(const std::string& agent, bool forgotten);
+  // Returns true once for a forgotten agent, which is listed again from now on.
+  bool unforget(const std::string& agent) { return forgotten_.erase(agent) > 0; }
   void own(const Shards& shards);
   void tick(WallMillis wall);
   Instant deadline() const;
@@ -110,7 +115,8 @@ class Fleet {
   FleetMetrics metrics_;
   Shards owned_;
   std::map<std::string, Entry> agents_;
-  std::map<std::string, SiteName> names_;                // also of the sites of other servers
+  std::map<std::string, SiteName> names_;  // also of the sites of other servers
+  std::set<std::string> forgotten_;
   std::set<Place> changed_;                              // in the order in which they are written
   std::deque<std::pair<Instant, std::string>> written_;  // records of quiet sites, oldest first
   Instant next_flush_{};

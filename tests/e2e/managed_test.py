@@ -62,7 +62,8 @@ class Trials(ManagedWorld):
         opener.open(f'http://127.0.0.1:{port}/events/doors/gate', b'{"count": 7}', 60).close()
         self.assertEqual(self.await_events('doors', 2)[1], ('a1/gate', {'number': 7}))
         self.write_fleet([site], '')
-        self.apply(0)
+        self.assertRegex(self.apply(1), 'refused: it stops reading lift/left;.*--allow-loss')
+        self.assertIn('applied: it stops reading lift/left', self.apply(0, '--allow-loss'))
         self.assertNotIn('input="lifts"', ''.join(metrics(f'http://{site.admin}')))
         self.publish(device, 'lift/left', {'floor': 4})
         self.publish(device, 'events/doors/front', {'count': 1})
@@ -84,6 +85,32 @@ class Rollouts(ManagedWorld):
             self.write_fleet([site], OWN.replace('site', name), own=RENAMES)
             self.apply(0)
             self.assertEqual(site.last_order()['messages'], messages)
+
+    def test_a_rare_topic_is_remembered_across_a_restart(self):
+        site = self.site('a1').start()
+        self.until(site.ready, 'the input has subscribed')
+        self.publish(self.device(), 'events/doors/fire-exit', {'open': False})
+        self.until(lambda: (site.data / 'orders/topics').exists(), 'the topic is noted')
+        site.process.stop()
+        site.start()
+        self.write_fleet([site], OWN, own=mapping('events/{stream}/front').replace(
+            '[[topic.event]]', 'device = "front"\n[[topic.event]]'))
+        self.assertIn('refused: it stops reading events/doors/fire-exit', self.apply(1, '--dry-run'))
+        self.assertIn('accepted: it stops reading events/doors/fire-exit', self.apply(0, '--dry-run', '--allow-loss'))
+
+    def test_a_forgotten_site_stays_forgotten_until_it_connects(self):
+        site = self.site('a1').start()
+        site.process.stop()
+        self.until(lambda: not self.is_online('a1'), 'a1 is offline')
+        self.assertEqual(self.edgelog('agent', 'forget', 'a1', '--yes').returncode, 0)
+        written = len(self.records('edgelog.fleet'))
+        self.server.gateway.stop()
+        self.server.gateway.start()
+        self.site('a2').start()
+        self.until(lambda: 'a1' in dict(self.records('edgelog.fleet')[written:]), 'the gateway has read the retained will')
+        self.until(lambda: self.edgelog('agent', 'list', '--names').stdout == 'a2\n', 'only the other site is listed')
+        site.start()
+        self.until(lambda: dict(self.records('edgelog.sites'))['forgotten/a1'] == {}, 'the mark is gone')
 
     def test_going_back_leaves_nothing_of_a_bad_bundle(self):
         site, away = self.site('a1').start(), self.site('a2').start()

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "edge-agent/manage/shown_settings.h"
+#include "edge-agent/manage/stored_topics.h"
 
 namespace edgelog::agent {
 namespace {
@@ -48,6 +49,25 @@ class PlanTest : public testing::Test {
   config::Settings settings{{"edgelog-agent", "", {}}};
   Plan running;
 };
+
+TEST_F(PlanTest, EveryStoredTopicNeedsARuleAFilterOrAnIgnore) {
+  using Topics = std::vector<std::string>;
+  const std::string web = "[[input]]\nname = 'web'\nmapping = 'm.toml'\n",
+                    doors = "[[topic]]\npattern = 'events/doors/{device}'\n";
+  StoredTopics stored;
+  const auto dropped = [&](const std::string& settings, const std::string& mapping, const Topics& streams = {}) {
+    return StoredTopics::decode(stored.encode()).dropped(running, *plan(settings, mapping), streams);
+  };
+  stored.add("web", "events/doors/front");
+  EXPECT_EQ(dropped(web, doors, {"doors", "edgelog.gaps"}), Topics{});
+  stored.add("web", "events/alarms/\"cellar\"");
+  stored.add("site", "zigbee2mqtt/leak");
+  EXPECT_EQ(dropped(web, doors), Topics{"events/alarms/\"cellar\""});
+  EXPECT_EQ(dropped(web, "[[topic]]\npattern = 'events/alarms/{device}'\nignore = true\n" + doors), Topics{});
+  EXPECT_EQ(dropped("[[input]]\nname = 'site'\nfilters = ['zigbee2mqtt/front']\n", doors), Topics{"zigbee2mqtt/leak"});
+  EXPECT_EQ(dropped(web, doors, {"lifts"}), (Topics{"events/alarms/\"cellar\"", "events/lifts/#"}))
+      << "a stream from before the list";
+}
 
 TEST_F(PlanTest, NoBundleTouchesTheUplinkOrNamesAFile) {
   for (const char* text : {"id = 'a2'", "data = '/tmp'", "[uplink]\nhost = 'x'", "[manage]\nservers = ['x:1']"})
