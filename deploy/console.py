@@ -29,6 +29,7 @@ class Watch:
         self.port, self.url = port, f'http://127.0.0.1:{port}'
         self.process = Process('watch', [
             bin_dir / 'edgelog', 'watch', '--brokers', brokers, '--admin', f'127.0.0.1:{port}',
+            '--console-url', f'http://127.0.0.1:{port - WATCH_PORT + CONSOLE_PORT}',
             *(['--workers', ','.join(workers)] if workers else []), *flags], logs / 'watch.log')
 
     def start(self, seconds: float = 60) -> None:

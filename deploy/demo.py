@@ -19,6 +19,7 @@ import argparse
 import collections
 import json
 import os
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -45,11 +46,13 @@ class Demo:
         self.args, self.recorded = args, bool(args.data)
         self.topics = ['door-motion', 'climate', 'house'] if self.recorded else ['doors', 'climate']
         self.brokers = None if args.brokers else Brokers(args.bin, directory, directory / 'logs', args.base_port)
-        self.stack = Stack(args.bin, directory, args.base_port, SITES, [f'{topic}:3' for topic in self.topics],
+        self.stack = Stack(args.bin, directory, args.base_port, SITES, [*(f'{topic}:3' for topic in self.topics), 'zigbee:1'],
                            self.brokers.bootstrap if self.brokers else ','.join(args.brokers))
         mapping = 'nordwijk' if self.recorded else 'edgelog-devices'
         fast = '[stream.doors]\nlinger = "20ms"\npriority = 10\n\n[stream.climate]\nlinger = "200ms"\n'
-        self.sites = [Site(self.stack, k, name, mapping, name, fast) for k, name in enumerate(SITES)]
+        detector = f'\n[[input]]\nname = "zigbee"\nmapping = "zigbee2mqtt-2"\nport = {self.stack.ports.site(0)}\n'
+        self.sites = [Site(self.stack, k, name, mapping, name, fast + (detector if k == 0 else ''))
+                      for k, name in enumerate(SITES)]
         self.services = [] if self.recorded else [
             Process('overheating', [args.bin / 'overheating', self.stack.brokers, 'climate', 'alarms'],
                     self.stack.logs / 'overheating.log'),
@@ -177,11 +180,16 @@ class Demo:
         self.killed = self.brokers.processes[self.brokers.leader(self.topics[0]) - 1]
         self.killed.kill()
 
+    def make_smoke(self):
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.sites[0].server_port), '-q', '1', '-t',
+                        'zigbee2mqtt/kitchen', '-m', '{"smoke":true,"battery":92}'], check=True, timeout=60)
+
     def troubles(self):
         """(after how many seconds, what the line says, what happens)."""
         cut, killed = self.sites[1], self.sites[2]
         gateway = self.stack.gateways[0]
         plan = [
+            (5, f'a detector in {SITES[0]} reports smoke; the console shows the alarm', self.make_smoke),
             (12, f'{cut.agent_id} loses its link to the cloud; its agent stores events', cut.link.cut),
             (24, f'{cut.agent_id} has its link again', cut.link.restore),
             (32, 'kill -9 gateway', gateway.kill), (36, 'gateway restarted', gateway.start),

@@ -37,7 +37,7 @@ History Watcher::lag(const std::string& group) const {
 
 void Watcher::run() {
   Cluster cluster(options_.cluster);
-  Survey survey(cluster, {true, true, true}, [this](const std::string&, std::int64_t) { return !stopping_; });
+  Survey survey(cluster, {true, true, true, true}, [this](const std::string&, std::int64_t) { return !stopping_; });
   while (!stopping_) {
     auto next = std::make_shared<Snapshot>(next_snapshot(survey));
     next->alerts = alerts_of(*next);

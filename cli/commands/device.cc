@@ -1,13 +1,15 @@
-// edgelog device list, forget.
+// edgelog device list, set, forget.
 #include <fmt/core.h>
 
 #include "cli/commands/call.h"
 #include "cli/commands/device.h"
 #include "cli/devices/device_sheet.h"
 #include "cli/devices/rows.h"
+#include "cli/devices/whole_device.h"
 #include "cli/kafka/follower.h"
 #include "cli/kafka/readings.h"
-#include "cli/kafka/writer.h"
+#include "cli/kafka/table_writer.h"
+#include "common/config/quantity.h"
 
 namespace edgelog::cli {
 namespace {
@@ -23,7 +25,7 @@ Status read_devices(Call& call, const std::string& prefix, Registry& registry) {
   json::Reader reader;
   return Follower(call.cluster(), devices_topic).read_on([&](const EventView& record) {
     if (record.offset % 10'000 == 0) show_progress("Reading " + plural(std::ssize(registry), "device"));
-    if (!record.key().starts_with(prefix)) return true;
+    if (!record.key().starts_with(prefix) && !record.key().starts_with(interval_prefix)) return true;
     if (Device* device = read_device_row(registry, reader, record)) device->written_ms = record.time_ms;
     return true;
   });
@@ -33,10 +35,12 @@ Cells device_cells(const DeviceRow& row, std::int64_t now_ms) {
   const Device& device = row.device;
   std::string battery = device.battery_percent >= 0 ? fmt::format("{} %", device.battery_percent) : "";
   if (device.low_battery()) battery += battery.empty() ? "Low" : ", low";
+  std::string state = row.state == DeviceState::ok ? "OK" : label(row.state_name());
+  if (!row.silent_keys.empty()) state += ": " + joined(row.silent_keys);
   return {row.key(),
-          row.state == DeviceState::ok ? "OK" : label(row.state_name()),
+          state,
           duration_text(std::max<std::int64_t>(0, now_ms - device.last_ms)),
-          duration_text(row.silent_after_ms()),
+          row.interval_ms == Site::exempt ? "Exempt" : duration_text(row.silent_after_ms),
           battery.empty() ? "-" : battery,
           readings_text(row.readings)};
 }
@@ -99,26 +103,71 @@ Status device_list(Call& call) {
                                      duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
 }
 
-Status device_forget(Call& call) {
-  const std::string& name = call.words[0];
+// A device as the list shows it, with the keys of its rows.
+struct ChosenDevice {
+  std::string site, name;
+  std::vector<std::string> keys;
+  bool has_interval = false;
+};
+
+// `name` is SITE/DEVICE, one of a device's keys, or SITE/ for all of a site.
+Result<std::vector<ChosenDevice>> choose_devices(Call& call, const std::string& name) {
   TRY(call.connect());
   Registry registry;
-  TRY(read_devices(call, name, registry));
-  std::vector<std::string> keys;
-  for (const auto& [site, held] : registry.sites())
-    for (const Device& device : held.devices)
-      if (std::string key = site + '/' + device.name; name.ends_with('/') || key == name)
-        keys.push_back(std::move(key));
-  if (keys.empty())
-    return Error{Code::not_found, fmt::format("there is no device \"{}\"; expected SITE/DEVICE as `edgelog device "
-                                              "list` shows it, or SITE/ for all of a site",
-                                              name)};
-  const std::string count = plural(std::ssize(keys), "device");
-  TRY(call.confirmed(fmt::format("This forgets {}. One that sends again is listed again. Events stay.", count)));
-  Writer writer(call.cluster(), devices_topic);
-  for (const std::string& key : keys) TRY(writer.add(PartitionIndex{0}, as_bytes(key), std::nullopt));
+  TRY(read_devices(call, name.substr(0, name.find('/')), registry));
+  std::vector<ChosenDevice> chosen;
+  for (const auto& entry : registry.sites())
+    for_each_device(entry.second, [&](const WholeDevice& device) {
+      ChosenDevice one{entry.first, fmt::format("{}/{}", entry.first, device.name), {}, device.interval_ms >= 0};
+      for (const Device* key : device.keys) one.keys.push_back(entry.first + '/' + key->name);
+      const bool whole = one.name == name || (name.ends_with('/') && one.name.starts_with(name));
+      if (!whole && std::ranges::count(one.keys, name) == 0) return;
+      if (!whole) one.keys = {name};
+      one.has_interval = one.has_interval && whole;
+      chosen.push_back(std::move(one));
+    });
+  if (!chosen.empty()) return chosen;
+  return Error{Code::not_found, fmt::format("there is no device \"{}\"; expected SITE/DEVICE as `edgelog device "
+                                            "list` shows it, or SITE/ for all of a site",
+                                            name)};
+}
+
+Status device_set(Call& call) {
+  if (int{call.has("interval")} + int{call.has("exempt")} + int{call.has("learn")} != 1)
+    return Error{Code::invalid, "expected one of --interval, --exempt and --learn"};
+  const auto interval = config::parse_duration(call.text("interval", "1s"));
+  if (!interval || *interval < seconds(1) || *interval > seconds(366 * 86'400))
+    return Error{Code::invalid,
+                 fmt::format("--interval: expected 1s to 366d, such as 10m, got \"{}\"", call.text("interval"))};
+  const std::int64_t interval_ms = call.has("exempt") ? Site::exempt : to_millis(*interval);
+  const auto devices = choose_devices(call, call.words[0]);
+  TRY(devices);
+  TableWriter writer(call.cluster(), devices_topic);
+  for (const ChosenDevice& device : *devices)
+    writer.put(std::string(interval_prefix) + device.name,
+               call.has("learn") ? std::nullopt : std::optional(interval_row(device.site, interval_ms)));
   TRY(writer.flush());
-  return call.done("Forgot " + count, {{"devices", std::ssize(keys)}});
+  const std::string subject =
+      devices->size() == 1 ? devices->front().name : "Each of " + plural(std::ssize(*devices), "device");
+  const std::string outcome = call.has("learn")    ? "goes by its own rhythm"
+                              : call.has("exempt") ? "is never called silent"
+                                                   : "is silent after " + duration_text(3 * interval_ms);
+  return call.done(subject + ' ' + outcome, {{"devices", std::ssize(*devices)}});
+}
+
+Status device_forget(Call& call) {
+  const auto devices = choose_devices(call, call.words[0]);
+  TRY(devices);
+  const bool one_key = devices->front().name != call.words[0] && !call.words[0].ends_with('/');
+  const std::string count = one_key ? "1 key of " + devices->front().name : plural(std::ssize(*devices), "device");
+  TRY(call.confirmed(fmt::format("This forgets {}. One that sends again is listed again. Events stay.", count)));
+  TableWriter writer(call.cluster(), devices_topic);
+  for (const ChosenDevice& device : *devices) {
+    for (const std::string& key : device.keys) writer.put(key, std::nullopt);
+    if (device.has_interval) writer.put(std::string(interval_prefix) + device.name, std::nullopt);
+  }
+  TRY(writer.flush());
+  return call.done("Forgot " + count, {{"devices", std::ssize(*devices)}});
 }
 
 // main() takes these two before the table is asked, unless a flag comes first.
@@ -129,7 +178,7 @@ Status misplaced_watch(Call&) { return Error{Code::invalid, "flags go after the 
 // clang-format off
 std::vector<Command> device_commands() {
   return {
-    {"watch", "", "Keep the list of devices, and send alerts by mail or webhook", misplaced_watch, {}, {"--help"}},
+    {"watch", "", "Keep the list of devices, and send alarms and faults to people", misplaced_watch, {}, {"--help"}},
     {"alert test", "", "Send a test message to each destination of alerts", misplaced_watch, {}, {"--help"}},
     {"device list", "", "List devices with their state, battery and latest values", device_list,
      {{"show", "all|attention|silent|battery|learning|site_silent|site_away", "which ones; default: the first"},
@@ -138,6 +187,10 @@ std::vector<Command> device_commands() {
       {"names", "", "print only the names"}, {"csv", "", "print a spreadsheet with a column for each field"},
       {"semicolons", "", "with --csv: semicolons and decimal commas"}},
      {"--site ams-0042", "--show battery --sort battery", "--show silent --csv > silent.csv"}},
+    {"device set", "SITE/DEVICE", "Say how often a device reports, or that it may stay quiet", device_set,
+     {{"interval", "DURATION", "it reports this often, and is silent after three times as long"},
+      {"exempt", "", "it is never called silent or offline"}, {"learn", "", "go by the rhythm that it shows, as by default"}},
+     {"ams-0042/freezer --interval 10m", "ams-0042/fire-exit --exempt"}},
     {"device forget", "SITE/[DEVICE]", "Remove a device, or all of a site, from the list", device_forget,
      {{"yes", "", "do not ask"}}, {"ams-0042/old-sensor", "ams-0042/"}},
   };

@@ -3,11 +3,12 @@
 
 #include <set>
 
+#include "cli/commands/alert.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/kafka/options.h"
+#include "cli/kafka/table_writer.h"
 #include "cli/kafka/topics.h"
-#include "cli/kafka/writer.h"
 #include "cli/model/alerts.h"
 #include "common/uplink/names.h"
 
@@ -22,6 +23,11 @@ std::string eta_text(const Agent& agent) { return agent.stalled() ? "Not drainin
 
 std::string health_text(const Agent& agent) {
   std::vector<std::string> lines = agent.problems();
+  if (agent.alarms > 0) lines.insert(lines.begin(), plural(agent.alarms, "open alarm"));
+  if (agent.devices_silent) lines.emplace_back("all devices silent");
+  if (agent.silent_devices > 0) lines.push_back(plural(agent.silent_devices, "silent device"));
+  if (agent.low_batteries > 0)
+    lines.push_back(fmt::format("{} with a low battery", plural(agent.low_batteries, "device")));
   if (agent.twin()) lines.insert(lines.begin(), "two machines use this name");
   if (!agent.failed_order().empty()) lines.push_back(agent.failed_order());
   return !lines.empty() ? joined(lines) : agent.health_name() == "ok" ? "OK" : "Unknown";
@@ -63,7 +69,9 @@ void print_agent(const Agent& agent) {
   if (agent.health) {
     const fleet::Report& health = agent.health->report;
     table.insert(table.end(), {Cells{"Site", agent.site()}, Cells{"Host", health.host}});
-    table.push_back({"Settings", health.running.serial > 0 ? "bundle " + health.running.bundle : "its own file"});
+    table.push_back({"Settings", health.running.serial > 0 ? fmt::format("bundle {}, version {}", health.running.bundle,
+                                                                         health.running.digest)
+                                                           : "its own file"});
     for (const auto& [subject, text] : health.notes) table.push_back({"Note", fmt::format("{}: {}", subject, text)});
   }
   if (agent.labels)
@@ -146,10 +154,12 @@ Status status(Call& call) {
   add_recent_rates(call.cluster(), snapshot->topics, snapshot->at_ms);
   ask_workers(workers_in_use(*workers), *snapshot);
   snapshot->alerts = alerts_of(*snapshot);
-  if (!snapshot->alerts.empty()) call.exit_code = 1;
+  if (!snapshot->alerts.empty() || !snapshot->alarms.empty()) call.exit_code = 1;
   if (call.has("json")) return print_json([&](Document& out) { describe(out, *snapshot); });
-  print_alerts(snapshot->alerts);
+  print_alarms(*snapshot);
+  if (!snapshot->alerts.empty() || snapshot->alarms.empty()) print_alerts(snapshot->alerts);
   print_totals(*snapshot);
+  print_coverage(*snapshot);
   return Ok{};
 }
 
@@ -202,16 +212,15 @@ Status agent_forget(Call& call) {
   Writer writer(call.cluster(), std::string(uplink::fleet_topic));
   TRY(writer.add(PartitionIndex{0}, as_bytes(name), std::nullopt));
   TRY(writer.flush());
-  if (call.cluster().topic(fleet::sites_topic)) {
-    Writer sites(call.cluster(), std::string(fleet::sites_topic));
-    for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::labels})
-      TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, name)), std::nullopt));
-    TRY(sites.flush());
-  }
+  TRY(ensure_table(call.cluster(), std::string(fleet::sites_topic)));
+  Writer sites(call.cluster(), std::string(fleet::sites_topic));
+  for (const fleet::Kind kind : {fleet::Kind::report, fleet::Kind::order, fleet::Kind::labels})
+    TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(kind, name)), std::nullopt));
+  TRY(sites.add(PartitionIndex{0}, as_bytes(fleet::key_of(fleet::Kind::forgotten, name)),
+                as_bytes(fleet::forgotten_mark)));
+  TRY(sites.flush());
   if (find_named(snapshot->sites, agent->site()))
     tell(fmt::format("Its devices stay listed until `edgelog device forget {}/`.", agent->site()));
-  tell(fmt::format("Also clear the retained MQTT message {}, or a restarted gateway lists it again.",
-                   uplink::state_topic(name)));
   return call.done("Forgot agent " + name);
 }
 

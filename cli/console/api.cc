@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "cli/console/alerts.h"
+#include "cli/kafka/readings.h"
 #include "cli/kafka/topics.h"
 #include "cli/model/listing.h"
 #include "cli/model/metrics.h"
@@ -90,7 +92,9 @@ Status read_parameter(const http::Request& request, std::string_view name, std::
 
 http::Answer Api::answer(const http::Request& request) {
   const ApiPath path(request.rest);
-  const bool of_events = path.view == "devices" || (!path.part.empty() && path.part != "settings");
+  const bool of_alerts = request.rest == "alarms" || request.rest == "alerts";
+  const bool of_events = path.view == "devices" || (of_alerts && asks_for_events(request)) ||
+                         (!path.part.empty() && path.part != "settings");
   const Right needed = of_events ? Right::events : Right::state;
   if (auto refusal = access_.refusal(request, needed)) return std::move(*refusal);
   const auto snapshot = watcher_.snapshot();
@@ -109,6 +113,8 @@ http::Answer Api::answer(const http::Request& request) {
       written = write_devices(out, request, *snapshot);
     else if (request.rest == "devices/csv")
       written = write_device_sheet(out, request, *snapshot);
+    else if (of_alerts)
+      written = write_alerts(out, request, *snapshot);
     else if (path.name.empty())
       written = write_view(out, request, *snapshot);
     else if (path.part.empty())
@@ -122,6 +128,15 @@ http::Answer Api::answer(const http::Request& request) {
 http::Answer Api::metrics(const http::Request& request) const {
   if (auto refusal = access_.refusal(request, Right::state)) return std::move(*refusal);
   return {200, http::prometheus_content_type, metrics_text(*watcher_.snapshot())};
+}
+
+Status Api::write_alerts(Document& out, const http::Request& request, const Snapshot& snapshot) {
+  const Notices& notices = request.rest == "alarms" ? snapshot.alarms : snapshot.notices;
+  return write_notices(out, request, request.rest, notices, [&](std::span<Notice> page) -> Status {
+    if (!snapshot.log_error.empty()) return Error{Code::io, snapshot.log_error};
+    return with_cluster("",
+                        [&](Cluster& log) { return fetch_alarm_events(log, page, io::boottime_now() + seconds(2)); });
+  });
 }
 
 Status Api::write_view(Document& out, const http::Request& request, const Snapshot& snapshot) const {

@@ -22,6 +22,7 @@ class Api {
   Status write_view(Document& out, const http::Request& request, const Snapshot& snapshot) const;
   Status write_row(Document& out, std::string_view view, const std::string& name, const Snapshot& snapshot) const;
   Status write_from_log(Document& out, const http::Request& request, const std::string& topic, std::string_view part);
+  Status write_alerts(Document& out, const http::Request& request, const Snapshot& snapshot);
   Status write_devices(Document& out, const http::Request& request, const Snapshot& snapshot);
   Status write_device_sheet(Document& out, const http::Request& request, const Snapshot& snapshot);
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/devices/whole_device.h"
 #include "cli/model/object.h"
 #include "common/text/utf8.h"
 
@@ -21,19 +22,22 @@ Result<std::size_t> index_among(const std::array<std::string_view, size>& names,
                fmt::format("{}: expected one of {}, got \"{}\"", setting, fmt::join(names, ", "), wanted)};
 }
 
-DeviceState device_state(const SiteDevices* site, const Device& device) {
+DeviceState device_state(const SiteDevices* site, const WholeDevice& device) {
   if (site && !site->present) return DeviceState::site_away;
+  if (device.offline()) return DeviceState::offline;
   if (site && site->silent) return DeviceState::site_silent;
-  if (device.silent) return site ? DeviceState::silent : DeviceState::site_away;
-  return device.rhythm.learning() ? DeviceState::learning : DeviceState::ok;
+  if (device.silent()) return site ? DeviceState::silent : DeviceState::site_away;
+  const Device& newest = device.newest();
+  const bool learning = device.interval_ms < 0 && !newest.only_online && newest.rhythm.learning();
+  return learning ? DeviceState::learning : DeviceState::ok;
 }
 
 // In the order of device_filters.
-std::array<bool, device_filters.size()> passes(const Device& device, DeviceState state) {
+std::array<bool, device_filters.size()> passes(const WholeDevice& device, DeviceState state) {
   const bool low = device.low_battery();
   return {true,
           low || state >= DeviceState::site_silent,
-          state == DeviceState::silent,
+          state >= DeviceState::silent,
           low,
           state == DeviceState::learning,
           state == DeviceState::site_silent,
@@ -41,15 +45,19 @@ std::array<bool, device_filters.size()> passes(const Device& device, DeviceState
 }
 
 // In the order of device_figures.
-std::int64_t figure_of(const Device& device, DeviceState state, std::size_t figure) {
+std::int64_t figure_of(const WholeDevice& device, DeviceState state, std::size_t figure) {
   constexpr int no_battery = 101;
   switch (figure) {
     case 1:
       return (state >= DeviceState::site_silent ? 2 * static_cast<int>(state) : 0) + (device.low_battery() ? 1 : 0);
-    case 2: return -device.last_ms;
-    case 3: return device.battery_percent >= 0 ? device.battery_percent : device.low_battery() ? 0 : no_battery;
+    case 2: return -device.newest().last_ms;
+    case 3: return device.battery_percent() >= 0 ? device.battery_percent() : device.low_battery() ? 0 : no_battery;
     default: return 0;
   }
+}
+
+bool has_key(const WholeDevice& device, std::string_view name) {
+  return device.name == name || std::ranges::any_of(device.keys, [&](const Device* key) { return key->name == name; });
 }
 
 // Searches "site/device". SearchText allocates for each key, which is too slow for a million, so ASCII goes directly.
@@ -94,9 +102,11 @@ class Shortlist {
   using Entry = DeviceListing::Entry;
   explicit Shortlist(std::size_t size_max) : size_max_(size_max) {}
 
-  void add(const Entry& entry) {
+  // Gives the entry these keys if it is kept.
+  void add(Entry entry, std::span<const Device* const> keys) {
     if (size_max_ == 0 || (cut_ && !before(entry, entries_[size_max_ - 1]))) return;
-    entries_.push_back(entry);
+    entry.keys.assign(keys.begin(), keys.end());
+    entries_.push_back(std::move(entry));
     if (entries_.size() / 2 < size_max_) return;
     std::ranges::nth_element(entries_, entries_.begin() + static_cast<std::ptrdiff_t>(size_max_ - 1), before);
     entries_.resize(size_max_);
@@ -162,15 +172,17 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
     if (!query.key.empty() && site.first != site_of_key) continue;
     const SiteDevices* summary = find_named(sites, site.first);
     search.enter(site.first);
-    for (const Device& device : site.second.devices) {
-      if (!query.key.empty() && device.name != std::string_view(query.key).substr(site_of_key.size() + 1)) continue;
-      if (!search.finds(device.name)) continue;
+    for_each_device(site.second, [&](const WholeDevice& device) {
+      if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
+      if (std::ranges::none_of(device.keys, [&](const Device* key) { return search.finds(key->name); })) return;
       const DeviceState state = device_state(summary, device);
       const auto passed = passes(device, state);
       for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += passed[i] ? 1 : 0;
       if (passed[shown])
-        shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, &device});
-    }
+        shortlist.add({sign * figure_of(device, state, sorted_by), order_sign * counts[0], &site, device.name,
+                       device.interval_ms},
+                      device.keys);
+    });
   }
   DeviceListing listing{shortlist.take(), counts[shown]};
   for (std::size_t i = 0; i < counts.size(); ++i) listing.counts.emplace_back(device_filters[i], counts[i]);
@@ -178,9 +190,28 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
 }
 
 DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites, const DeviceListing::Entry& entry) {
+  constexpr std::size_t events_max = 64;
   const SiteDevices* site = find_named(sites, entry.site->first);
-  DeviceRow row{entry.site->first, site ? site->agent : "", *entry.device, device_state(site, *entry.device)};
-  for (const Latest& latest : row.device.latest) row.sources.push_back(registry.source(latest.source));
+  const WholeDevice device{entry.name, entry.keys, entry.interval_ms};
+  DeviceRow row{entry.site->first, site ? site->agent : "", device.newest(), device_state(site, device)};
+  row.silent_after_ms = device.limit_ms();
+  row.interval_ms = device.interval_ms;
+  row.device.name = device.name;
+  row.device.battery_percent = device.battery_percent();
+  row.device.latest.clear();
+  // The newest key comes last, and is never left out.
+  std::vector<const Device*> keys = entry.keys;
+  std::ranges::stable_partition(keys, [newest = &device.newest()](const Device* key) { return key != newest; });
+  for (const Device* key : keys) {
+    row.device.battery_flag = std::max(row.device.battery_flag, key->battery_flag);
+    if (key->silent && device.keys.size() > 1 && row.state == DeviceState::silent) row.silent_keys.push_back(key->name);
+    if (row.sources.size() >= events_max && key != keys.back()) continue;
+    for (const Latest& latest : key->latest) {
+      row.device.latest.push_back(latest);
+      row.sources.push_back(registry.source(latest.source));
+      row.keys.push_back(row.site + '/' + key->name);
+    }
+  }
   return row;
 }
 
@@ -192,6 +223,17 @@ void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Ev
     std::erase_if(readings, [time_ms = earlier->time_ms](const Reading& one) { return one.time_ms == time_ms; });
   reader.clear(event.value->size(), 1);
   add_object_readings(readings, reader, *event.value, {.topic = topic, .time_ms = event.time_ms});
+}
+
+void add_key_readings(DeviceRow& row, const std::string& key, std::vector<Reading> readings) {
+  const std::string part = key.substr(std::min(key.size(), row.key().size() + 1));
+  for (Reading& reading : readings) {
+    reading.key = key;
+    reading.field = reading.name;
+    if (!part.empty())
+      reading.name = part == reading.name || part.ends_with('/' + reading.name) ? part : part + '/' + reading.name;
+    row.readings.push_back(std::move(reading));
+  }
 }
 
 std::string readings_text(const std::vector<Reading>& readings) {
@@ -209,10 +251,14 @@ void describe(Document& out, const DeviceRow& row) {
   out.put("agent", row.agent);
   out.put("state", row.state_name());
   out.put("last_ms", device.last_ms);
-  out.put("silent_after_ms", row.silent_after_ms());
+  out.put("silent_after_ms", row.silent_after_ms);
+  out.put("interval_ms", row.interval_ms > 0 ? row.interval_ms : unknown);
+  out.put("exempt", row.interval_ms == Site::exempt);
+  out.put_texts("silent_keys", row.silent_keys);
   out.put("battery_percent", device.battery_percent);
   out.put("battery_low", device.low_battery());
   out.put("topic", row.sources.empty() ? "" : row.sources.back().topic);
+  out.put("last_key", row.keys.empty() ? row.key() : row.keys.back());
   out.put("row_ms", device.written_ms);
   out.put_rows("values", row.readings, [&](const Reading& reading) {
     out.put("name", reading.name);
@@ -221,6 +267,8 @@ void describe(Document& out, const DeviceRow& row) {
     else
       out.put_json("value", reading.text);
     out.put("text", reading.text);
+    out.put("key", reading.key);
+    out.put("field", reading.field);
     out.put("topic", reading.topic);
     out.put("time_ms", reading.time_ms);
   });

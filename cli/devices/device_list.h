@@ -7,8 +7,9 @@
 namespace edgelog::cli {
 
 // In order of urgency. While a site is away or silent as a whole, nothing is said about its single devices.
-enum class DeviceState : std::uint8_t { ok, learning, site_away, site_silent, silent };
-inline constexpr std::string_view device_state_names[] = {"ok", "learning", "site_away", "site_silent", "silent"};
+enum class DeviceState : std::uint8_t { ok, learning, site_away, site_silent, silent, offline };
+inline constexpr std::string_view device_state_names[] = {"ok",          "learning", "site_away",
+                                                          "site_silent", "silent",   "offline"};
 
 // The latest value of one field.
 struct Reading {
@@ -16,19 +17,22 @@ struct Reading {
   json::Kind kind = json::Kind::null;
   std::string text;  // a string without its quotes; anything else as the device wrote it
   std::int64_t time_ms = 0;
+  std::string key = {}, field = {};  // of its event; `name` also tells apart the keys of one device
 };
 
 // A copy of a device that no longer depends on the registry.
 struct DeviceRow {
   std::string site, agent;
-  Device device;
+  Device device;  // all its keys together
   DeviceState state = DeviceState::ok;
-  std::vector<Source> sources;    // of each of device.latest
+  std::vector<Source> sources;                                    // of each of device.latest
+  std::vector<std::string> keys;                                  // likewise, with the site
+  std::int64_t silent_after_ms = unknown, interval_ms = unknown;  // see WholeDevice
+  std::vector<std::string> silent_keys;                           // of a device that has several
   std::vector<Reading> readings;  // empty until they are fetched, and once retention has deleted the events
 
   std::string key() const { return site + '/' + device.name; }
   std::string_view state_name() const { return device_state_names[static_cast<std::size_t>(state)]; }
-  std::int64_t silent_after_ms() const { return device.rhythm.learning() ? unknown : device.rhythm.limit_ms(); }
 };
 
 struct DeviceQuery {
@@ -43,7 +47,9 @@ struct DeviceListing {
   struct Entry {
     std::int64_t rank, order;
     const Registry::Sites::value_type* site;
-    const Device* device;
+    std::string_view name;
+    std::int64_t interval_ms;
+    std::vector<const Device*> keys;
   };
   std::vector<Entry> entries;  // the first `rows_max`
   std::int64_t matching = 0;
@@ -56,6 +62,8 @@ DeviceRow row_of(const Registry& registry, const std::vector<SiteDevices>& sites
 
 // Adds the fields of an event to the readings, replacing those of the same name.
 void add_readings(std::vector<Reading>& readings, json::Reader& reader, const Event& event, const std::string& topic);
+// Appends the readings of one of the row's keys.
+void add_key_readings(DeviceRow& row, const std::string& key, std::vector<Reading> readings);
 // temperature_c=21.5 open=true
 std::string readings_text(const std::vector<Reading>& readings);
 

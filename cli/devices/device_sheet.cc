@@ -31,7 +31,7 @@ void DeviceSheet::add(const DeviceRow& row) {
       .text(device.name)
       .text(row.state_name())
       .text(device.last_ms < 0 ? "" : time_text_(device.last_ms));
-  out.number(known(row.silent_after_ms() < 0 ? unknown : row.silent_after_ms() / 1000));
+  out.number(known(row.silent_after_ms < 0 ? unknown : row.silent_after_ms / 1000));
   out.number(known(device.battery_percent));
   out.text(device.low_battery() ? "true" : device.battery_percent >= 0 || device.battery_flag >= 0 ? "false" : "");
   if (!other.empty()) cells.resize(fields_max);

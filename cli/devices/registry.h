@@ -28,6 +28,7 @@ struct Latest {
 // How urgently the row in the log must be replaced.
 enum class Change : std::uint8_t { none, figures, state };
 
+// One key of a device. Most devices have only one; see whole_device.h.
 struct Device {
   static constexpr std::size_t latest_max = 8;
   static constexpr int low_battery_percent = 15;
@@ -39,7 +40,11 @@ struct Device {
   std::int64_t written_ms = 0;  // of its row: by the site's clock in `watch`, by the wall clock in a mirror
   Rhythm rhythm;
   std::int8_t battery_percent = unknown, battery_flag = unknown;
-  bool silent = false;
+  std::uint16_t name_bytes = 0;  // see device_name_bytes()
+  bool silent : 1 = false;
+  bool offline : 1 = false;      // its last event said `online: false`
+  bool only_online : 1 = false;  // the key tells nothing but whether the device is connected
+  bool may_sleep : 1 = false;    // devices of its make disconnect between reports if they run on batteries
   Change change = Change::none;
 
   bool low_battery() const {
@@ -49,7 +54,10 @@ struct Device {
 
 // A site's clock runs only while an event of its devices would be noticed.
 struct Site {
-  std::vector<Device> devices;  // by name
+  static constexpr std::int64_t exempt = 0;
+
+  std::vector<Device> devices;                                 // by name
+  std::map<std::string, std::int64_t, std::less<>> intervals;  // by device, from `edgelog device set`; ms or exempt
   Rhythm rhythm;
   std::int64_t last_ms = unknown;
   std::int64_t clock_ms = 0;

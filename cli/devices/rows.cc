@@ -12,16 +12,18 @@ namespace {
 
 void put_rhythm(Document& out, const Rhythm& rhythm) {
   const auto& [newest, middle, oldest] = rhythm.longest_s;
-  out.put_json("rhythm", fmt::format("[{},{},{},{},{},{}]", newest, middle, oldest, rhythm.week, rhythm.observed_ms,
-                                     rhythm.events));
+  out.put_json("rhythm", fmt::format("[{},{},{},{},{},{},{},{}]", newest, middle, oldest, rhythm.week,
+                                     rhythm.observed_ms, rhythm.events, rhythm.outage_s, rhythm.outages));
 }
 
 Rhythm read_rhythm(const Object& told) {
-  const auto values = told.array("rhythm", 6);
+  const auto values = told.array("rhythm", 8);
   const auto at = [&](std::size_t index) {
     return index < values.size() ? std::max(0, text::number_in<std::int32_t>(values[index].raw)) : 0;
   };
-  return {{at(0), at(1), at(2)}, at(3), std::min(at(4), Rhythm::lesson_ms), std::min(at(5), Rhythm::lesson_events)};
+  return {
+      {at(0), at(1), at(2)}, at(3), std::min(at(4), Rhythm::lesson_ms), std::min(at(5), Rhythm::lesson_events), at(6),
+      std::min(at(7), 3)};
 }
 
 std::vector<Latest> read_latest(Registry& registry, json::Reader& reader, const Object& told) {
@@ -52,6 +54,10 @@ std::string device_row(const Registry& registry, std::string_view site_name, con
     put_rhythm(out, device.rhythm);
     if (device.battery_percent >= 0) out.put("battery_percent", device.battery_percent);
     if (device.battery_flag >= 0) out.put("battery_low", device.battery_flag > 0);
+    if (device.name_bytes > 0) out.put("name_bytes", device.name_bytes);
+    if (device.offline) out.put("offline", true);
+    if (device.only_online) out.put("only_online", true);
+    if (device.may_sleep) out.put("may_sleep", true);
     out.put_rows("latest", device.latest, [&](const Latest& latest) {
       const Source& source = registry.source(latest.source);
       out.put("topic", source.topic);
@@ -76,7 +82,30 @@ std::string site_row(const Site& site) {
   });
 }
 
+std::string interval_row(std::string_view site, std::int64_t interval_ms) {
+  return document([&](Document& out) {
+    out.put("v", 1);
+    out.put("site", site);
+    out.put("interval_ms", interval_ms);
+  });
+}
+
+bool read_interval_row(Registry& registry, json::Reader& reader, const EventView& record) {
+  if (!record.key().starts_with(interval_prefix)) return false;
+  const std::string_view key = record.key().substr(interval_prefix.size());
+  const Object told = Object::parse(reader, record.value());
+  const std::string site_name = told.valid() ? told.text("site") : std::string(registry.site_of(key));
+  Site* site = key.starts_with(site_name + '/') ? registry.site(site_name) : nullptr;
+  if (!site) return true;
+  const std::string device(key.substr(site_name.size() + 1, Registry::key_bytes_max));
+  site->intervals.erase(device);
+  if (told.count("interval_ms") >= 0 && site->intervals.size() < Registry::site_devices_max)
+    site->intervals[device] = told.count("interval_ms");
+  return true;
+}
+
 Device* read_device_row(Registry& registry, json::Reader& reader, const EventView& record) {
+  if (read_interval_row(registry, reader, record)) return nullptr;
   if (!record.record.value) registry.erase(record.key());
   const Object told = Object::parse(reader, record.value());
   const std::string site_name = told.text("site");
@@ -90,6 +119,11 @@ Device* read_device_row(Registry& registry, json::Reader& reader, const EventVie
   device->rhythm = read_rhythm(told);
   device->silent = told.value("state").text == "silent";
   device->battery_percent = static_cast<std::int8_t>(std::min<std::int64_t>(told.count("battery_percent"), 100));
+  device->name_bytes =
+      static_cast<std::uint16_t>(std::clamp<std::int64_t>(told.count("name_bytes"), 0, std::ssize(device->name)));
+  device->offline = told.is_true("offline");
+  device->only_online = told.is_true("only_online");
+  device->may_sleep = told.is_true("may_sleep");
   const bool flagged = told.value("battery_low").kind == json::Kind::boolean;
   device->battery_flag = static_cast<std::int8_t>(flagged ? int{told.is_true("battery_low")} : unknown);
   return device;

@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "cli/devices/rows.h"
-#include "cli/model/format.h"
+#include "cli/devices/whole_device.h"
 #include "common/base/hash.h"
 #include "common/text/numbers.h"
 
@@ -36,25 +36,42 @@ bool was_counted(const Device& device, const EventView& event, std::uint32_t sou
   return event.time_ms <= device.last_ms && std::ranges::any_of(device.latest, covers);
 }
 
+// Whether another key of the same device says that it is offline. The keys of one device share its first level.
+bool revives(const Site& site, const Device& key) {
+  const std::string_view level = std::string_view(key.name).substr(0, key.name.find('/'));
+  auto other = std::ranges::partition_point(site.devices, [&](const Device& one) { return one.name < level; });
+  for (; other != site.devices.end() && other->name.starts_with(level); ++other)
+    if (other->offline && &*other != &key && other->heard_ms >= key.written_ms) return true;
+  return false;
+}
+
 // A restart forgets the quiet time since the last row, so a row is renewed before that amounts to much.
 bool worth_renewing(std::int64_t unwritten_ms, const Rhythm& rhythm) {
   return unwritten_ms > std::max<std::int64_t>(3'600'000, rhythm.limit_ms() / 8);
 }
 
-void update_device_state(Site& site, Device& device) {
-  const bool silent = device.rhythm.exceeded_by((is_alone(site) ? site.clock_ms : site.heard_ms) - device.heard_ms);
-  if (std::exchange(device.silent, silent) != silent) mark(site, device, Change::state);
-  if (!silent && worth_renewing(site.heard_ms - device.written_ms, device.rhythm)) mark(site, device, Change::figures);
+void update_key_state(Site& site, Device& key, std::int64_t interval_ms) {
+  const std::int64_t limit_ms = quiet_limit_ms(key, interval_ms);
+  const bool silent = limit_ms >= 0 && (is_alone(site) ? site.clock_ms : site.heard_ms) - key.heard_ms > limit_ms;
+  if (key.silent != silent) mark(site, key, Change::state);
+  key.silent = silent;
+  if (limit_ms >= 0 && !silent && worth_renewing(site.heard_ms - key.written_ms, key.rhythm))
+    mark(site, key, Change::figures);
 }
 
-void add_to_digest(Digest& digest, const std::string& site, const Device& device, bool judged, std::int64_t now_ms) {
-  if (device.silent && judged && ++digest.silent <= std::int64_t{Digest::names_max})
-    digest.silent_lines.push_back(fmt::format("{}/{}: last event {} ago", site, device.name,
-                                              duration_text(std::max<std::int64_t>(0, now_ms - device.last_ms))));
-  if (device.low_battery() && ++digest.low_batteries <= std::int64_t{Digest::names_max})
-    digest.battery_lines.push_back(
-        fmt::format("{}/{}: {}", site, device.name,
-                    device.battery_percent < 0 ? "low" : fmt::format("{} %", device.battery_percent)));
+SiteDevices update_site(Site& site) {
+  SiteDevices counts{.overfull = site.overfull};
+  bool expects_events = false;
+  for_each_device(site, [&](const WholeDevice& device) {
+    for (const Device* key : device.keys)
+      update_key_state(site, site.devices[static_cast<std::size_t>(key - site.devices.data())], device.interval_ms);
+    ++counts.devices;
+    counts.silent_devices += device.silent() || device.offline() ? 1 : 0;
+    counts.low_batteries += device.low_battery() ? 1 : 0;
+    expects_events = expects_events || device.limit_ms() >= 0;
+  });
+  counts.silent = expects_events && site_is_silent(site);
+  return counts;
 }
 
 }  // namespace
@@ -83,7 +100,15 @@ std::uint32_t Tracker::read_fields(const EventView& event, std::string_view topi
   reader_.clear(event.value().size(), 1);
   if (!reader_.read(event.value(), fields_)) fields_.clear();
   std::uint64_t hash = fnv1a(topic);
+  if (const std::size_t bytes = device_name_bytes(device.name, topic, fields_); bytes > 0)
+    device.name_bytes = static_cast<std::uint16_t>(bytes);
+  device.offline = device.only_online = false;
+  device.may_sleep = topic == "shelly";
   for (const auto& [name, value] : fields_) {
+    if (name == "online" && value.kind == json::Kind::boolean) {
+      device.offline = value.raw == "false";
+      device.only_online = device.name.ends_with("/online");
+    }
     hash += fnv1a(name);  // in any order
     if (name == "battery_low" && value.kind == json::Kind::boolean) device.battery_flag = value.raw == "true" ? 1 : 0;
     if (name != "battery_percent" || value.kind != json::Kind::number) continue;
@@ -104,7 +129,9 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   site->overfull = site->overfull || !device;
   if (!device) return;
 
-  const auto state = [&] { return std::tuple(device->latest.empty(), device->silent, device->low_battery()); };
+  const auto state = [&] {
+    return std::tuple(device->latest.empty(), bool{device->silent}, bool{device->offline}, device->low_battery());
+  };
   const auto before = state();
   // Partitions are read in turn, so this event may be older than one of another topic.
   const bool newest =
@@ -114,7 +141,9 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   if (newest) device->last_ms = event.time_ms;
   device->heard_ms = site->clock_ms;
   device->silent = false;
-  mark(*site, *device, state() == before ? Change::figures : Change::state);
+  // Its rows must show at once that a device which was called offline has spoken again.
+  const bool news = state() != before || (site->written.silent_devices > 0 && revives(*site, *device));
+  mark(*site, *device, news ? Change::state : Change::figures);
 }
 
 void Tracker::learn_sites(const Presences& presences) {
@@ -134,18 +163,11 @@ void Tracker::pass(std::int64_t elapsed_ms, const Presences& presences, std::int
   }
 }
 
-Digest Tracker::update_states(const Write& write_site, std::int64_t now_ms) {
-  Digest digest;
+void Tracker::update_states(const Write& write_site) {
   for (auto& [name, site] : registry_.sites()) {
     if (registry_.size() < Registry::devices_max && site.devices.size() < Registry::site_devices_max)
       site.overfull = false;
-    SiteDevices counts{.devices = std::ssize(site.devices), .silent = site_is_silent(site), .overfull = site.overfull};
-    for (Device& device : site.devices) {
-      update_device_state(site, device);
-      counts.silent_devices += device.silent ? 1 : 0;
-      counts.low_batteries += device.low_battery() ? 1 : 0;
-      add_to_digest(digest, name, device, site.present && !counts.silent, now_ms);
-    }
+    const SiteDevices counts = update_site(site);
     const bool renew = counts.devices > 0 && worth_renewing(site.clock_ms - site.written_ms, site.rhythm);
     if (counts == site.written && !renew) continue;
     site.written = counts;
@@ -153,7 +175,6 @@ Digest Tracker::update_states(const Write& write_site, std::int64_t now_ms) {
     write_site(std::string(watch_site_prefix) + name,
                counts == SiteDevices{} ? std::nullopt : std::optional(site_row(site)));
   }
-  return digest;
 }
 
 void Tracker::write_device(const std::string& site_name, const Site& site, Device& device, const Write& write) const {

@@ -10,14 +10,6 @@
 
 namespace edgelog::cli {
 
-// What the daily digest tells.
-struct Digest {
-  static constexpr std::size_t names_max = 100;
-
-  std::int64_t silent = 0, low_batteries = 0;
-  std::vector<std::string> silent_lines, battery_lines;
-};
-
 class Tracker {
  public:
   // Takes a record for the log. Without a value it is a tombstone.
@@ -32,7 +24,7 @@ class Tracker {
   // Runs the clocks of the sites that are present. Call it only for time in which all events were read.
   void pass(std::int64_t elapsed_ms, const Presences& presences, std::int64_t now_ms);
   // Decides about every device, and writes the rows of the sites whose counts have changed.
-  Digest update_states(const Write& write_site, std::int64_t now_ms);
+  void update_states(const Write& write_site);
 
   // Writes up to `budget` devices that are new or have changed their state.
   void write_states(std::int64_t budget, const Write& write);

@@ -115,6 +115,7 @@ Result<bool> Reader::read_batch(Bytes batch, const record::BatchHeader& header, 
                        (!header.transactional() && record::find_header(event.record, uplink::header_origin));
     if (event.offset < range.from || event.is_fence()) continue;
     event.time_ms = append_time ? header.max_timestamp : header.base_timestamp + event.record.timestamp_delta;
+    event.producer = header.producer_id;
     range.from = event.offset + 1;
     if (!visit(event)) return false;
   }

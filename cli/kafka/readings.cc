@@ -25,25 +25,49 @@ Status fetch_wanted(Cluster& cluster, Reader& reader, const Source& source, Want
   return Ok{};
 }
 
+Status fetch_all(Cluster& cluster, std::map<Source, WantedEvents>& wanted, Instant deadline) {
+  Status status = Ok{};
+  Reader reader(cluster, Reader::Isolation::uncommitted);  // the offsets are known to be those of committed events
+  for (auto& [source, events] : wanted) {
+    if (!find_partition(cluster.topics(), source.topic, source.partition)) continue;
+    if (const Status read = fetch_wanted(cluster, reader, source, events, deadline); !read) status = read;
+  }
+  return status;
+}
+
 }  // namespace
 
 Status fetch_readings(Cluster& cluster, std::span<DeviceRow> rows, Instant deadline) {
   std::map<Source, WantedEvents> wanted;
   for (const DeviceRow& row : rows)
     for (std::size_t i = 0; i < row.sources.size(); ++i) wanted[row.sources[i]][row.device.latest[i].offset];
-  Status status = Ok{};
-  Reader reader(cluster, Reader::Isolation::uncommitted);  // agents use no transactions
-  for (auto& [source, events] : wanted) {
-    if (!find_partition(cluster.topics(), source.topic, source.partition)) continue;
-    if (const Status read = fetch_wanted(cluster, reader, source, events, deadline); !read) status = read;
-  }
+  Status status = fetch_all(cluster, wanted, deadline);
   json::Reader json;
-  for (DeviceRow& row : rows)
+  for (DeviceRow& row : rows) {
+    std::vector<Reading> of_key;
     for (std::size_t i = 0; i < row.sources.size(); ++i) {
       const Event& event = wanted[row.sources[i]][row.device.latest[i].offset];
       // A topic that was created again has other events at these offsets.
-      if (event.key == row.key()) add_readings(row.readings, json, event, row.sources[i].topic);
+      if (event.key == row.keys[i]) add_readings(of_key, json, event, row.sources[i].topic);
+      if (i + 1 == row.keys.size() || row.keys[i + 1] != row.keys[i])
+        add_key_readings(row, row.keys[i], std::exchange(of_key, {}));
     }
+  }
+  return status;
+}
+
+Status fetch_alarm_events(Cluster& cluster, std::span<Notice> notices, Instant deadline) {
+  std::map<Source, WantedEvents> wanted;
+  const auto event_of = [&](const Notice& notice) -> Event& {
+    return wanted[{notice.topic, notice.alarm.partition}][notice.alarm.offset];
+  };
+  const auto has_event = [](const Notice& notice) { return notice.is_alarm() && notice.alarm.offset >= 0; };
+  for (const Notice& notice : notices)
+    if (has_event(notice)) event_of(notice);
+  Status status = fetch_all(cluster, wanted, deadline);
+  for (Notice& notice : notices)
+    if (has_event(notice) && notice.was_raised_by(event_of(notice)))
+      notice.event = std::make_shared<const Event>(event_of(notice));
   return status;
 }
 

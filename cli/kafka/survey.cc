@@ -58,8 +58,9 @@ void Survey::read_fleet(Snapshot& snapshot) {
   bool complete = true;
   for (const Topic& topic : snapshot.topics) {
     const bool fleet = topic.name == uplink::fleet_topic, watch = topic.name == watch_topic;
-    const bool sites = topic.name == fleet::sites_topic;
-    if (!fleet && !watch && !sites && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name)) continue;
+    const bool sites = topic.name == fleet::sites_topic, alerts = topic.name == alerts_topic;
+    if (!fleet && !watch && !sites && !alerts && topic.name != uplink::gaps_topic && !is_dead_letter_topic(topic.name))
+      continue;
     const Status read = read_on(topic, [&](const EventView& record) {
       if (fleet)
         fleet_.add(record);
@@ -67,6 +68,8 @@ void Survey::read_fleet(Snapshot& snapshot) {
         healths_.add(record);
       else if (watch)
         watched_.add(record);
+      else if (alerts)
+        alerts_.add(record);
       else  // a site that returns after a week reports old losses, which are news all the same
         losses_.add(topic.name, record, caught_up_ ? snapshot.at_ms : std::min(record.time_ms, snapshot.at_ms));
       return true;
@@ -81,6 +84,10 @@ void Survey::read_fleet(Snapshot& snapshot) {
   attribute_losses(snapshot);
   snapshot.watch = watched_.state();
   snapshot.sites = watched_.sites(snapshot.agents);
+  snapshot.alarms = alerts_.alarms();
+  snapshot.notices = alerts_.history();
+  snapshot.mutes = alerts_.mutes(snapshot.at_ms);
+  attribute_sites(snapshot);
 }
 
 // A topic that was deleted, created again or restored from a backup is read from its start.
@@ -93,6 +100,7 @@ void Survey::forget_replaced(const std::vector<Topic>& topics) {
     if (topic && topic->id == entry.second.id && std::ranges::none_of(topic->partitions, went_back)) return false;
     if (entry.first == uplink::fleet_topic) fleet_.clear();
     if (entry.first == watch_topic) watched_.clear();
+    if (entry.first == alerts_topic) alerts_.clear();
     if (entry.first == fleet::sites_topic) healths_.clear();
     losses_.forget(entry.first);
     caught_up_ = false;

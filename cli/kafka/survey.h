@@ -1,6 +1,7 @@
 #pragma once
 // Takes snapshots of a pipeline. It remembers how far it has read the fleet's topics, so each further one is cheap.
 #include "cli/kafka/groups.h"
+#include "cli/model/alert_log.h"
 #include "cli/model/health.h"
 #include "cli/model/snapshot.h"
 
@@ -9,7 +10,8 @@ namespace edgelog::cli {
 struct SurveyParts {
   bool sizes = false;  // and nodes, and retention
   bool groups = false;
-  bool fleet = false;  // and losses
+  bool fleet = false;    // and losses, alarms and mutes
+  bool history = false;  // of alerts; it needs `fleet`
 };
 
 class Survey {
@@ -40,6 +42,7 @@ class Survey {
   Healths healths_;
   Losses losses_;
   Watched watched_;
+  AlertLog alerts_{parts_.history};
   std::map<std::string, Followed> followed_;
   bool caught_up_ = false;
 };

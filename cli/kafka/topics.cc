@@ -101,9 +101,9 @@ Result<Offsets> offsets_at(Cluster& cluster, const std::string& name, std::int64
   return offsets;
 }
 
-void add_offsets(Cluster& cluster, std::vector<Topic>& topics) {
+void add_offsets(Cluster& cluster, std::vector<Topic>& topics, bool committed_only) {
   std::ignore = list_offsets(cluster, topics, {at_start, &Partition::start});
-  std::ignore = list_offsets(cluster, topics, {at_end, &Partition::end});
+  std::ignore = list_offsets(cluster, topics, {at_end, &Partition::end, committed_only});
 }
 
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms) {

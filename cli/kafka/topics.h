@@ -12,7 +12,8 @@ using Offsets = std::vector<std::int64_t>;
 Result<Offsets> offsets_at(Cluster& cluster, const std::string& topic, std::int64_t time_ms);
 
 // These fill in what the brokers tell now, without retries; the rest stays unknown. `topics` is sorted by name.
-void add_offsets(Cluster& cluster, std::vector<Topic>& topics);
+// With `committed_only`, a partition ends where its first open transaction begins.
+void add_offsets(Cluster& cluster, std::vector<Topic>& topics, bool committed_only = false);
 void add_retention(Cluster& cluster, std::vector<Topic>& topics);
 // By the timestamps of the last minute. After add_offsets().
 void add_recent_rates(Cluster& cluster, std::vector<Topic>& topics, std::int64_t now_ms);

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <set>
+
 #include "cli/model/format.h"
 #include "common/text/strings.h"
 
@@ -90,6 +92,15 @@ constexpr Rule warning_rules[] = {
 
 using Findings = std::vector<Finding>;
 
+// A reason is its own cause, apart from its numbers, which count attempts, bytes or seconds.
+Finding finding_by_reason(std::string kind, std::string subject, std::string reason, std::int64_t since_ms = unknown) {
+  constexpr std::size_t cause_bytes_max = 120;
+  std::string cause = reason;
+  std::erase_if(cause, [](char c) { return c != ' ' && (c < 'A' || c > 'z'); });
+  cause.resize(std::min(cause.size(), cause_bytes_max));
+  return {std::move(kind), std::move(subject), std::move(reason), since_ms, std::move(cause)};
+}
+
 void examine_disk(const Node& node, const std::string& name, Findings& findings) {
   constexpr std::int64_t day_ms = 86'400'000, notice_ms = 14 * day_ms;  // enough to order a disk
   if (node.disk_free_bytes < 0) return;
@@ -109,15 +120,17 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     const std::string name = fmt::format("node {}", node.id.value());
     if (!node.online) findings.push_back({"node_offline", name, node.address});
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
-    if (!node.limits.empty()) findings.push_back({"limit", name, node.limits});
+    if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
     examine_disk(node, name, findings);
     for (const std::string& problem : node.bucket_problem)
-      findings.push_back({problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem});
+      findings.push_back(finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem));
   }
   for (const Topic& topic : snapshot.topics) {
+    const std::size_t first = findings.size();
     if (topic.overdue > 0) findings.push_back({"overdue", topic.name, plural(topic.overdue, "event")});
     if (topic.sum(&Partition::offline) > 0) findings.push_back({"partition_offline", topic.name});
     if (topic.sum(&Partition::under_replicated) > 0) findings.push_back({"under_replicated", topic.name});
+    for (Finding& finding : std::span(findings).subspan(first)) finding.topic = topic.name;
   }
   for (const std::string& reason : snapshot.unreadable) findings.push_back({"unreadable", "", reason});
 }
@@ -125,36 +138,49 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
 void examine_agent(const Agent& agent, std::int64_t now_ms, Findings& findings) {
   const std::int64_t heard_ms = std::max(agent.report->since_ms, agent.report->seen_ms);
   const bool pushed_out = agent.twin() && !agent.connected() && now_ms - heard_ms < 60'000;  // by its twin
-  if (agent.state != AgentState::online && !pushed_out)
-    findings.push_back({std::string(agent.state_name()), agent.name, agent.reason(),
-                        agent.connected() ? agent.flow.oldest_ms : heard_ms});
+  if (agent.state != AgentState::online && agent.state < AgentState::blocked && !pushed_out)
+    findings.push_back(
+        {std::string(agent.state_name()), agent.name, "", agent.connected() ? agent.flow.oldest_ms : heard_ms});
+  for (const Agent::StuckStream& stream : agent.stuck_streams())
+    findings.push_back({std::string(agent_state_names[static_cast<std::size_t>(stream.state)]), agent.name,
+                        stream.reason, agent.flow.oldest_ms, "stream " + stream.topic});
   if (agent.connected() && agent.clock_wrong())
     findings.push_back({"clock", agent.name, std::string(agent.report->clock)});
   if (agent.twin()) findings.push_back({"twin", agent.name, "", agent.health->received_ms});
-  if (agent.unwell()) findings.push_back({"unwell", agent.name, joined(agent.problems()), agent.health->received_ms});
+  for (const std::string& problem : agent.problems())
+    findings.push_back(
+        {"unwell", agent.name, problem, agent.health->received_ms, problem.substr(0, problem.find(": "))});
   if (std::string failed = agent.failed_order(); !failed.empty())
-    findings.push_back({"order", agent.name, std::move(failed)});
+    findings.push_back(finding_by_reason("order", agent.name, std::move(failed)));
 }
 
 void examine_fleet(const Snapshot& snapshot, Findings& findings) {
   if (!snapshot.agents.empty() && gateways_of(snapshot) == Gateways::gone)
     findings.push_back({"no_gateway", "", "the group of the gateways has no member"});
-  for (const Agent& agent : snapshot.agents) examine_agent(agent, snapshot.at_ms, findings);
+  for (const Agent& agent : snapshot.agents) {
+    const std::size_t first = findings.size();
+    examine_agent(agent, snapshot.at_ms, findings);
+    for (Finding& finding : std::span(findings).subspan(first)) finding.site = agent.site();
+  }
   constexpr std::int64_t day_ms = 86'400'000;
-  for (const Loss& loss : snapshot.losses)
-    if (loss.last_ms > snapshot.at_ms - day_ms)
-      findings.push_back(
-          {loss.is_gap() ? "lost_events" : "dead_letters", loss.name, loss.explanation(), loss.first_ms});
+  for (const Loss& loss : snapshot.losses) {
+    if (loss.last_ms <= snapshot.at_ms - day_ms) continue;
+    const Agent* agent = loss.of_agent() ? find_named(snapshot.agents, loss.name) : nullptr;
+    findings.push_back({loss.is_gap() ? "lost_events" : "dead_letters", loss.name,
+                        (loss.subject.empty() ? "" : loss.subject + ": ") + loss.explanation(), loss.first_ms,
+                        loss.explanation() + '/' + loss.subject, agent ? agent->site() : "", loss.topic});
+  }
 }
 
 void examine_devices(const Snapshot& snapshot, Findings& findings) {
   const WatchState& watch = snapshot.watch;
   if (watch.stopped(snapshot.at_ms)) findings.push_back({"watch", "", "it has stopped", watch.written_ms});
-  for (const std::string& problem : watch.problems) findings.push_back({"watch", "", problem});
+  for (const std::string& problem : watch.problems) findings.push_back(finding_by_reason("watch", "", problem));
   for (const SiteDevices& site : snapshot.sites) {
     if (site.silent && site.present)
-      findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms});
-    if (site.overfull) findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed"});
+      findings.push_back({"site_silent", site.name, plural(site.devices, "device"), site.last_ms, "", site.name});
+    if (site.overfull)
+      findings.push_back({"devices", site.name, plural(site.devices, "device") + " listed", unknown, "", site.name});
   }
 }
 
@@ -164,9 +190,9 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
     if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
   }
   for (const Job& job : snapshot.connectors)
-    if (job.has_problem()) findings.push_back({"connector", job.name, job.reason, job.since_ms});
+    if (job.has_problem()) findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
   for (const Job& job : snapshot.queries)
-    if (job.has_problem()) findings.push_back({"query", job.name, job.reason, job.since_ms});
+    if (job.has_problem()) findings.push_back(finding_by_reason("query", job.name, job.reason, job.since_ms));
   for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"
     std::string_view reason = line;
     const std::string address(text::take_until(reason, ' '));
@@ -179,15 +205,17 @@ void add_alert(const Rule& rule, bool critical, const Findings& findings, std::i
                std::vector<Alert>& alerts) {
   Alert alert{rule.kind, critical, "", "", rule.remedy, fmt::format("#/{}", rule.link)};
   std::int64_t count = 0;
+  std::set<std::string_view> subjects;
   for (const Finding& finding : findings) {
     if (finding.kind != alert.kind) continue;
+    subjects.insert(finding.subject);
     if (++count <= examples_max) alert.detail += (count > 1 ? ", " : "") + finding.text();
     if (finding.since_ms > 0 && (alert.since_ms < 0 || finding.since_ms < alert.since_ms))
       alert.since_ms = finding.since_ms;
   }
   if (count == 0) return;
   if (count > examples_max) alert.detail += fmt::format(" and {} more", count_text(count - examples_max));
-  alert.title = fmt::format(fmt::runtime(rule.title), plural(count, rule.noun));
+  alert.title = fmt::format(fmt::runtime(rule.title), plural(std::ssize(subjects), rule.noun));
   alerts.push_back(std::move(alert));
 }
 
@@ -209,6 +237,14 @@ Gateways gateways_of(const Snapshot& snapshot) {
 
 bool is_critical(std::string_view kind) {
   return std::ranges::any_of(critical_rules, [kind](const Rule& rule) { return rule.kind == kind; });
+}
+
+std::string title_of(std::string_view kind, std::int64_t subjects) {
+  for (const std::span<const Rule> rules :
+       {std::span<const Rule>(critical_rules), std::span<const Rule>(warning_rules)})
+    for (const Rule& rule : rules)
+      if (rule.kind == kind) return fmt::format(fmt::runtime(rule.title), plural(subjects, rule.noun));
+  return label(kind);
 }
 
 std::vector<Finding> findings_of(const Snapshot& snapshot) {

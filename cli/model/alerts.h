@@ -6,10 +6,13 @@ namespace edgelog::cli {
 
 inline constexpr std::int64_t lagging_after_ms = 5 * 60'000;
 
-// One subject that breaks one rule. Kind and subject stay the same while the cause lasts; the note may change.
+// One subject that breaks one rule for one cause. Kind, subject and cause stay the same while it lasts, and the note
+// may change.
 struct Finding {
   std::string kind, subject, note = {};
   std::int64_t since_ms = unknown;
+  std::string cause = {};             // tells apart several findings of one kind and subject
+  std::string site = {}, topic = {};  // that it concerns; empty: none
 
   std::string text() const;  // "subject (note)"
 };
@@ -21,6 +24,8 @@ Gateways gateways_of(const Snapshot& snapshot);
 
 std::vector<Finding> findings_of(const Snapshot& snapshot);
 bool is_critical(std::string_view kind);
+// "3 agents offline"
+std::string title_of(std::string_view kind, std::int64_t subjects);
 
 // The critical ones first. Each names at most `examples_max` of its subjects.
 std::vector<Alert> alerts_of(const std::vector<Finding>& findings, std::int64_t examples_max);

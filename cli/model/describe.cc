@@ -71,6 +71,17 @@ void describe(Document& out, const Snapshot& snapshot) {
     out.put("link", alert.link);
     out.put("since_ms", alert.since_ms);
   });
+  constexpr std::size_t listed_max = 100;
+  out.put("alarm_count", std::ssize(snapshot.alarms));
+  out.put_rows("alarms", std::span(snapshot.alarms).first(std::min(snapshot.alarms.size(), listed_max)),
+               [&](const auto& alarm) { describe(out, *alarm); });
+  out.put("mute_count", std::ssize(snapshot.mutes));
+  out.put_rows("mutes", std::span(snapshot.mutes).first(std::min(snapshot.mutes.size(), listed_max)));
+  out.put_object("uncovered", [&] {
+    out.put("count", snapshot.watch.uncovered_count);
+    out.put_texts("sites", snapshot.watch.uncovered);
+    out.put("pipeline", snapshot.watch.pipeline_uncovered);
+  });
   put_totals(out, snapshot);
   out.put_rows("nodes", snapshot.nodes, [&](const Node& node) { describe(out, node); });
 }
@@ -110,6 +121,13 @@ void describe(Document& out, const Agent& agent) {
   out.put_texts("problems", agent.problems());
   out.put("failed_order", agent.failed_order());
   out.put("bundle", agent.health ? agent.health->report.running.bundle : "");
+  out.put("bundle_version", agent.health ? agent.health->report.running.digest : "");
+  out.put("alarms", agent.alarms);
+  out.put("devices", agent.devices);
+  out.put("silent_devices", agent.silent_devices);
+  out.put("low_batteries", agent.low_batteries);
+  out.put("devices_silent", agent.devices_silent);
+  out.put("muted_until_ms", agent.muted_until_ms);
   out.put_object("labels", [&] {
     if (!agent.labels) return;
     for (const auto& [name, value] : *agent.labels) out.put(name, value);

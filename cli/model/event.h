@@ -18,6 +18,7 @@ struct EventView {
   std::int64_t offset = 0, time_ms = 0;
   record::RecordView record;
   bool from_agent = false;  // a site wrote it, not a query or an application
+  ProducerId producer{-1};  // of its batch
 
   std::string_view key() const { return as_text(record.key.value_or(Bytes{})); }
   std::string_view value() const { return as_text(record.value.value_or(Bytes{})); }

@@ -105,14 +105,24 @@ std::int64_t Agent::eta_ms() const {
   return static_cast<std::int64_t>(1000 * std::min(eta_s, 1e12));
 }
 
-std::string Agent::reason() const {
-  if (state < AgentState::blocked) return "";
+std::vector<Agent::StuckStream> Agent::stuck_streams() const {
+  std::vector<StuckStream> stuck;
+  if (state < AgentState::blocked) return stuck;
   for (const Stream& stream : report->streams) {
-    if (stream_state(stream, report->seen_ms) != state) continue;
-    if (state == AgentState::log_full) return fmt::format("stream {} takes no more events", stream.topic);
-    if (stream.waits_for.empty()) return fmt::format("the log does not take stream {}", stream.topic);
-    return fmt::format("stream {} waits for {}", stream.topic, stream.waits_for);
+    const AgentState own = stream_state(stream, report->seen_ms);
+    if (own == AgentState::log_full)
+      stuck.push_back({own, stream.topic, fmt::format("stream {} takes no more events", stream.topic)});
+    else if (own == AgentState::blocked && stream.waits_for.empty())
+      stuck.push_back({own, stream.topic, fmt::format("the log does not take stream {}", stream.topic)});
+    else if (own == AgentState::blocked)
+      stuck.push_back({own, stream.topic, fmt::format("stream {} waits for {}", stream.topic, stream.waits_for)});
   }
+  return stuck;
+}
+
+std::string Agent::reason() const {
+  for (const StuckStream& stream : stuck_streams())
+    if (stream.state == state) return stream.reason;
   return "";
 }
 

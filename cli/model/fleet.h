@@ -46,6 +46,9 @@ struct Agent {
   std::int64_t lost = 0, gaps = 0, dead_letters = 0;
   std::shared_ptr<const fleet::ReportRecord> health = {};  // null: unknown, as for agents up to 0.3
   std::shared_ptr<const fleet::Labels> labels = {};
+  // Of its site, as far as `edgelog watch` knows it.
+  std::int64_t alarms = 0, devices = unknown, silent_devices = 0, low_batteries = 0, muted_until_ms = unknown;
+  bool devices_silent = false;  // all of them together
 
   // Its name in the keys of its events.
   const std::string& site() const { return health && !health->report.site.empty() ? health->report.site : name; }
@@ -61,8 +64,8 @@ struct Agent {
   }
   // `wanted` is NAME=VALUE, or NAME for any value.
   bool has_label(std::string_view wanted) const;
-  // Whether an event of its devices would reach the log now.
-  bool delivers() const { return state == AgentState::online && flow.backlog >= 0 && !unwell() && !twin(); }
+  // Whether an event that one of its working inputs takes would reach the log now.
+  bool delivers() const { return state == AgentState::online && flow.backlog >= 0 && !twin(); }
   std::string_view state_name() const { return agent_state_names[static_cast<std::size_t>(state)]; }
   bool connected() const { return state != AgentState::offline && state != AgentState::silent; }
   bool clock_wrong() const { return report->clock != "ok" && report->clock != "unknown"; }
@@ -72,6 +75,11 @@ struct Agent {
   bool stalled() const { return behind() && flow.sent_per_s >= 0 && flow.sent_per_s <= flow.received_per_s; }
   // Until the backlog is gone, at the present rates; unknown if it never is.
   std::int64_t eta_ms() const;
+  struct StuckStream {
+    AgentState state;  // blocked or log_full
+    std::string topic, reason;
+  };
+  std::vector<StuckStream> stuck_streams() const;
   // Why it is blocked or full.
   std::string reason() const;
 };

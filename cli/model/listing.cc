@@ -33,6 +33,14 @@ Result<Figure<Row>> choose(Figures<Row> figures, std::string_view wanted, std::s
   return Error{Code::invalid, fmt::format("{} {}got \"{}\"", expected, names, wanted)};
 }
 
+bool is_found(const auto& row, const SearchText& search) { return search.is_in(row.name); }
+
+bool is_found(const Agent& agent, const SearchText& search) {
+  const auto in_label = [&](const auto& label) { return search.is_in(label.second); };
+  return search.is_in(agent.name) || search.is_in(agent.site()) ||
+         (agent.labels && std::ranges::any_of(*agent.labels, in_label));
+}
+
 template <class Row>
 Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Figures<Row> filters,
                        Figures<Row> figures) {
@@ -49,7 +57,7 @@ Result<Listing> select(const std::vector<Row>& rows, const ListQuery& query, Fig
   for (const auto& each : filters) listing.counts.emplace_back(each.name, 0);
   std::vector<std::tuple<double, std::string_view, std::size_t>> order;
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    if (!search.is_in(rows[i].name)) continue;
+    if (!is_found(rows[i], search)) continue;
     if constexpr (std::is_same_v<Row, Agent>)
       if (!std::ranges::all_of(query.labels, [&](const std::string& one) { return rows[i].has_label(one); })) continue;
     for (auto count = listing.counts.begin(); const auto& each : filters) (count++)->second += each.of(rows[i]) > 0;
@@ -67,7 +75,9 @@ constexpr auto every_row = [](const auto&) { return true; };
 int urgency(const Agent& agent) {
   constexpr int as_bad_as_blocked = static_cast<int>(AgentState::blocked);
   const int state = std::max(static_cast<int>(agent.state), agent.twin() || agent.unwell() ? as_bad_as_blocked : 0);
-  return 4 * state + (agent.gaps > 0 ? 2 : 0) + (agent.clock_wrong() || !agent.failed_order().empty() ? 1 : 0);
+  const bool devices_missed = agent.devices_silent || agent.silent_devices > 0;
+  return (agent.alarms > 0 ? 1000 : 0) + 16 * state + (devices_missed ? 8 : 0) + (agent.gaps > 0 ? 4 : 0) +
+         (agent.clock_wrong() || !agent.failed_order().empty() ? 2 : 0) + (agent.low_batteries > 0 ? 1 : 0);
 }
 
 }  // namespace
@@ -76,6 +86,7 @@ Result<Listing> list(const std::vector<Agent>& rows, const ListQuery& query) {
   const Figures<Agent> filters{
       {"all", every_row},
       {"attention", [](const Agent& a) { return urgency(a); }},
+      {"alarms", [](const Agent& a) { return a.alarms; }},
       {"offline", [](const Agent& a) { return !a.connected(); }},
       {"backlog", [](const Agent& a) { return a.behind(); }},
       {"lost", [](const Agent& a) { return a.gaps; }},
@@ -83,6 +94,7 @@ Result<Listing> list(const std::vector<Agent>& rows, const ListQuery& query) {
   };
   const Figures<Agent> figures{
       {"urgency", [](const Agent& a) { return urgency(a); }},
+      {"devices", [](const Agent& a) { return a.devices_silent ? a.devices : a.silent_devices + a.low_batteries; }},
       {"seen", [](const Agent& a) { return -a.report->seen_ms; }},
       {"backlog", [](const Agent& a) { return a.flow.backlog; }},
       {"bytes", [](const Agent& a) { return a.flow.bytes; }},

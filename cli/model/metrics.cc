@@ -143,6 +143,15 @@ void expose(Exposition& out, const SiteDevices& site) {
   if (site.overfull) problem("too_many");
 }
 
+void expose_alarms(Exposition& out, const Notices& alarms) {
+  std::map<std::string, std::int64_t> counts;
+  for (const auto& alarm : alarms) ++counts[labelled("alarm", alarm->subject) + "," + labelled("site", alarm->site)];
+  for (const auto& [labels, count] : counts) {
+    out.labels(labels);
+    out.add("edgelog_alarms", count, "Open alarms of devices and queries.");
+  }
+}
+
 void expose(Exposition& out, const Job& job, std::string_view kind) {
   out.labels(
       fmt::format("{},{},{}", labelled("kind", kind), labelled("name", job.name), labelled("worker", job.worker)));
@@ -191,6 +200,7 @@ std::string metrics_text(const Snapshot& snapshot) {
   for (const Agent& agent : snapshot.agents) expose(out, agent);
   expose_versions(out, snapshot.agents);
   for (const SiteDevices& site : snapshot.sites) expose(out, site);
+  expose_alarms(out, snapshot.alarms);
   for (const Job& job : snapshot.connectors) expose(out, job, "connector");
   for (const Job& job : snapshot.queries) expose(out, job, "query");
   return out.take();

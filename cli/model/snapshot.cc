@@ -75,6 +75,22 @@ void attribute_losses(Snapshot& snapshot) {
   }
 }
 
+void attribute_sites(Snapshot& snapshot) {
+  std::map<std::string_view, std::int64_t> alarms, muted_until;
+  for (const auto& alarm : snapshot.alarms) ++alarms[alarm->site];
+  for (const Mute& mute : snapshot.mutes) muted_until[mute.site] = mute.until_ms;
+  for (Agent& agent : snapshot.agents) {
+    if (alarms.contains(agent.site())) agent.alarms = alarms[agent.site()];
+    if (muted_until.contains(agent.site())) agent.muted_until_ms = muted_until[agent.site()];
+    const SiteDevices* site = find_named(snapshot.sites, agent.site());
+    if (!site) continue;
+    agent.devices = site->devices;
+    agent.devices_silent = site->present && site->silent;
+    agent.silent_devices = site->present && !site->silent ? site->silent_devices : 0;
+    agent.low_batteries = site->low_batteries;
+  }
+}
+
 bool add_jobs(Snapshot& snapshot, const std::string& worker, std::string_view body) {
   json::Reader reader;
   const Object status = Object::parse(reader, body);

@@ -3,6 +3,7 @@
 // seconds.
 #include "cli/model/fleet.h"
 #include "cli/model/losses.h"
+#include "cli/model/notice.h"
 #include "cli/model/watched.h"
 
 namespace edgelog::cli {
@@ -43,6 +44,9 @@ struct Snapshot {
   std::vector<SiteDevices> sites;  // by name
   WatchState watch;
   bool had_gateways = false;  // an earlier snapshot had their group; the log drops it minutes after it ran empty
+  Notices alarms;             // the open ones, the newest first
+  Notices notices;            // the history of alarms and faults, if the survey reads it
+  std::vector<Mute> mutes;    // those in force, by site
 };
 
 struct Totals {
@@ -57,6 +61,8 @@ struct Totals {
 Totals totals_of(const Snapshot& snapshot);
 // Gives each agent its part of the losses.
 void attribute_losses(Snapshot& snapshot);
+// Gives each agent the alarms, device counts and mute of its site.
+void attribute_sites(Snapshot& snapshot);
 // Adds the jobs that a worker's /status lists. False if `body` is something else.
 bool add_jobs(Snapshot& snapshot, const std::string& worker, std::string_view body);
 // Of topics and jobs, from what was added since an earlier snapshot.

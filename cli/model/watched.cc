@@ -10,8 +10,22 @@ Presences presence_of(const std::vector<Agent>& agents) {
     Presence& site = sites.try_emplace(agent.site(), Presence{true, agent.report->seen_ms, agent.name}).first->second;
     site.present = site.present && agent.delivers();
     site.seen_ms = std::min(site.seen_ms, agent.report->seen_ms);
+    site.unwell = site.unwell || agent.unwell();
+    if (!site.labels) site.labels = agent.labels;
   }
   return sites;
+}
+
+std::string_view known_site_of(const Presences& sites, std::string_view key) {
+  for (std::size_t end = key.size(); end != std::string_view::npos && end > 0; end = key.rfind('/', end - 1))
+    if (sites.contains(key.substr(0, end))) return key.substr(0, end);
+  return {};
+}
+
+const fleet::Labels& labels_of(const Presences& sites, std::string_view site) {
+  static const fleet::Labels none;
+  const auto found = sites.find(site);
+  return found == sites.end() || !found->second.labels ? none : *found->second.labels;
 }
 
 void Watched::add(const EventView& record) {
@@ -21,6 +35,10 @@ void Watched::add(const EventView& record) {
     state_ = {told.valid() ? record.time_ms : unknown, told.count("destinations")};
     for (const json::Value& problem : told.array("troubles", problems_max))
       state_.problems.emplace_back(problem.text.substr(0, problem_bytes_max));
+    state_.uncovered_count = std::max<std::int64_t>(0, told.count("uncovered_count"));
+    for (const json::Value& site : told.array("uncovered", problems_max))
+      state_.uncovered.emplace_back(site.text.substr(0, problem_bytes_max));
+    state_.pipeline_uncovered = told.is_true("pipeline_uncovered");
   }
   if (!record.key().starts_with(watch_site_prefix)) return;
   const std::string name(record.key().substr(watch_site_prefix.size(), 256));
@@ -51,7 +69,8 @@ std::vector<SiteDevices> Watched::sites(const std::vector<Agent>& agents) const 
     all.push_back(site);
     const auto found = presences.find(name);
     if (found == presences.end()) continue;
-    all.back().present = found->second.present;
+    // If nothing at all comes from a site with a broken input, that input is the cause.
+    all.back().present = found->second.present && !(site.silent && found->second.unwell);
     all.back().agent = found->second.agent;
   }
   return all;

@@ -17,6 +17,9 @@ struct WatchState {
   std::int64_t written_ms = unknown;  // unknown: it has never run
   std::int64_t destinations = unknown;
   std::vector<std::string> problems;
+  std::int64_t uncovered_count = 0;    // sites of which no destination hears
+  std::vector<std::string> uncovered;  // the first of them
+  bool pipeline_uncovered = false;     // each destination has labels, so none hears of what belongs to no site
 
   bool stopped(std::int64_t now_ms) const { return written_ms >= 0 && now_ms - written_ms > 4 * period_ms; }
 };
@@ -34,14 +37,20 @@ struct SiteDevices {
 };
 
 struct Presence {
-  bool present = true;  // each of the site's agents is online, caught up and hears its devices
+  bool present = true;  // each of the site's agents is online and caught up
   std::int64_t seen_ms = 0;
   std::string agent;  // the first one
+  std::shared_ptr<const fleet::Labels> labels = {};
+  bool unwell = false;
 };
 using Presences = std::map<std::string, Presence, std::less<>>;
 
 // By the site's name in the keys of events, which several agents may share.
 Presences presence_of(const std::vector<Agent>& agents);
+// The longest known site that is the key or its beginning; empty: there is none.
+std::string_view known_site_of(const Presences& sites, std::string_view key);
+// Empty for a site that is not known.
+const fleet::Labels& labels_of(const Presences& sites, std::string_view site);
 
 class Watched {
  public:

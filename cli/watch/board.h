@@ -1,9 +1,10 @@
 #pragma once
-// What the three threads of `edgelog watch` share. Any thread.
+// What the threads of `edgelog watch` share. Any thread.
 #include <atomic>
 #include <memory>
 
 #include "cli/kafka/cluster.h"
+#include "cli/model/snapshot.h"
 #include "cli/watch/destination.h"
 #include "common/http/admin.h"
 
@@ -14,8 +15,19 @@ struct WatchConfig {
   std::vector<Address> workers;
   std::vector<Destination> destinations;
   std::string name, ping_url;
+  std::string console_url = "http://127.0.0.1:8090";
   Duration alert_after = seconds(300);
+
+  Sender sender() const { return {name, console_url, io::wall_now().value()}; }
+  std::vector<Audience> audiences() const {
+    std::vector<Audience> all;
+    all.reserve(destinations.size());
+    for (const Destination& destination : destinations) all.push_back(destination.audience);
+    return all;
+  }
 };
+
+using Digests = std::map<std::string, Digest>;  // by the destination's id
 
 inline constexpr const char* not_elected_yet = "it has not joined its group yet";
 
@@ -30,20 +42,32 @@ struct Board {
 
   std::atomic<bool> stopping{false};
   std::atomic<std::int64_t> elected{0}, lease_end{0};
-  http::Readiness readiness;  // by the subjects election, alerts, devices and notify
+  http::Readiness readiness;  // by the subjects start, election, alerts, alarms, devices and notify
 
   struct Sites {
     Instant at{};
     std::shared_ptr<const Presences> presences;
   };
-  http::Shared<Sites> sites;
-  http::Shared<Digest> digest;
+  http::Shared<Sites> sites;  // of the last survey that could read everything
+
+  // The last survey. After an error it keeps the snapshot and the sites of an earlier one, if there was any.
+  struct Surveyed {
+    std::int64_t term = 0;
+    Instant at{};
+    std::string error;
+    std::shared_ptr<const Snapshot> snapshot;
+    std::shared_ptr<const Presences> sites;
+  };
+  http::Shared<Surveyed> surveyed;
+  http::Shared<Digests> digests;
+  http::Shared<std::vector<std::string>> problems;  // of `watch` itself
   Counter events, messages;
   Gauge devices;
 };
 
 // Each runs until the stop.
 void stand_for_election(const WatchConfig& config, Board& board);
+void survey_pipeline(const WatchConfig& config, Board& board);
 void send_alerts(const WatchConfig& config, Board& board);
 void track_devices(const WatchConfig& config, Board& board);
 

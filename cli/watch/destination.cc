@@ -11,8 +11,9 @@
 #include "cli/model/format.h"
 #include "common/base/hash.h"
 #include "common/curl/handle.h"
-#include "common/io/loop.h"
 #include "common/text/host.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
 
 namespace edgelog::cli {
 namespace {
@@ -42,20 +43,65 @@ void read_mail_settings(const config::Table& table, Destination& d) {
   if (d.user.empty() && !d.password.empty()) d.user = d.from;
 }
 
+void read_format(const config::Table& table, Destination& d) {
+  const std::string path = url_part(d.url, CURLUPART_PATH);
+  const Format guessed = format_of({d.host, path, url_part(d.url, CURLUPART_QUERY)});
+  const std::string name = table.choice("format", std::string(format_names[static_cast<std::size_t>(guessed)]),
+                                        {std::begin(format_names), std::end(format_names)});
+  const auto* const chosen = std::ranges::find(format_names, name);
+  if (chosen != std::end(format_names)) d.format = static_cast<Format>(chosen - format_names);
+  if (d.format == Format::alertmanager && path == "/") d.url = d.name() + "/api/v2/alerts";
+}
+
+// Takes { region = "north" }, or ["region=north", "region=east"] for one of several values.
+void read_labels(const config::Table& table, Audience& audience) {
+  const auto add = [&](std::string_view name, std::string_view value) {
+    audience.labels[text::lower_case(text::trim(name))].emplace_back(text::trim(value));
+    if (text::trim(name).empty() || text::trim(value).empty())
+      table.refuse("labels",
+                   R"(names and values of sites.csv, as { region = "north" } or ["region=north", "region=east"])");
+  };
+  if (table.is_table("labels")) {
+    const config::Table labels = table.table("labels");
+    for (const std::string& name : labels.keys()) add(name, labels.text(name, ""));
+    return;
+  }
+  for (const std::string& label : table.texts("labels", {})) {
+    std::string_view value = label;
+    const std::string_view name = text::take_until(value, '=');
+    add(name, value);
+  }
+}
+
+// Mail is known by its recipients, so that servers with different relays agree. With other labels or another level it
+// is a new destination, which is told all that is open.
+void read_audience(const config::Table& table, Destination& d) {
+  Audience& audience = d.audience;
+  std::string identity = d.mail ? joined(d.to) : d.url;
+  read_labels(table, audience);
+  for (const auto& [name, values] : audience.labels) identity += fmt::format("\n{}={}", name, joined(values));
+  const std::string level = table.choice("level", "warning", {std::begin(level_names), std::end(level_names)});
+  audience.level = level == "alarm" ? Level::alarm : level == "critical" ? Level::critical : Level::warning;
+  audience.personal = table.boolean("personal", false);
+  audience.id = fmt::format("{:016x}", fnv1a(audience.level == Level::warning ? identity : identity + '\n' + level));
+}
+
 class Transfer : public curl::Handle {
  public:
   Transfer(const std::string& url, const std::string& ca_file) {
     reset({.url = url, .user_agent = "edgelog-watch", .ca_file = ca_file});
     set(CURLOPT_TIMEOUT, 20L);
-    set(CURLOPT_WRITEFUNCTION, +[](char*, std::size_t, std::size_t size, void*) { return size; });
+    set(CURLOPT_WRITEDATA, &answer_);
+    set(CURLOPT_WRITEFUNCTION, keep_answer);
     set(CURLOPT_HEADERDATA, &refusal_);
     set(CURLOPT_HEADERFUNCTION, keep_refusal);
   }
 
   Status perform() {
-    const CURLcode code = curl_easy_perform(get());
+    const CURLcode code = code_ = curl_easy_perform(get());
     if (code == CURLE_OK && status() / 100 == 2) return Ok{};
-    if (code == CURLE_OK) return Error{Code::io, fmt::format("it answered with status {}", status())};
+    if (code == CURLE_OK)
+      return Error{Code::io, fmt::format("it answered with status {}{}", status(), quoted_answer())};
     std::string why = describe(code);
     if (!refusal_.empty()) why += fmt::format(" (\"{}\")", printable(refusal_));
     if (code == CURLE_LOGIN_DENIED) why += "; check user and password_file";
@@ -65,7 +111,32 @@ class Transfer : public curl::Handle {
     return Error{Code::io, why};
   }
 
+  bool login_failed() const { return code_ == CURLE_LOGIN_DENIED; }
+  bool was_refused() const { return !refusal_.empty(); }
+  // The path of a webhook is its secret, and error pages tend to repeat it.
+  void hide(std::string secret) { secret_ = std::move(secret); }
+
  private:
+  static std::size_t keep_answer(char* data, std::size_t, std::size_t size, void* answer) {
+    constexpr std::size_t bytes_max = 2000;
+    auto& kept = *static_cast<std::string*>(answer);
+    kept.append(data, std::min(size, bytes_max - kept.size()));
+    return size;
+  }
+
+  std::string quoted_answer() const {
+    constexpr std::size_t bytes_max = 300, secret_bytes_min = 8;
+    std::string answer(text::trim(answer_));
+    std::ranges::replace_if(answer, [](char c) { return c == '\n' || c == '\r'; }, ' ');
+    for (std::string_view rest = secret_; !rest.empty();) {
+      const std::string_view word = rest.substr(0, rest.find_first_of("/?&= "));
+      rest.remove_prefix(std::min(rest.size(), word.size() + 1));
+      for (std::size_t at = 0; word.size() >= secret_bytes_min && (at = answer.find(word)) != std::string::npos;)
+        answer.replace(at, word.size(), "...");
+    }
+    return answer.empty() ? "" : fmt::format(" ({})", printable(answer.substr(0, bytes_max)));
+  }
+
   // A mail server explains itself in a line that begins with a code of 400 or more.
   static std::size_t keep_refusal(char* data, std::size_t, std::size_t size, void* refusal) {
     const std::string_view line(data, std::min<std::size_t>(size, 200));
@@ -74,7 +145,8 @@ class Transfer : public curl::Handle {
     return size;
   }
 
-  std::string refusal_;
+  std::string refusal_, answer_, secret_;
+  CURLcode code_ = CURLE_OK;
 };
 
 std::size_t take_mail_bytes(char* to, std::size_t, std::size_t room, void* from) {
@@ -129,18 +201,28 @@ std::string url_with_greeting(const Destination& d) {
   return fmt::format("{}/{}", d.name(), name);
 }
 
-Result<Delivery> send_mail(const Destination& d, const Message& message) {
+// How a mail is sent. What a server offers is not known beforehand.
+struct MailManner {
+  bool password_logins = true;  // Exchange also offers Kerberos, which libcurl prefers although it has no ticket
+  bool tls_on_loopback = false;
+};
+
+Result<Delivery> send_mail(const Destination& d, const Message& message, MailManner manner = {}) {
   // MAIL_RCPT_ALLOWFAILS, which libcurl has spelled in two ways.
   constexpr auto allow_failing_recipients = static_cast<CURLoption>(CURLOPTTYPE_LONG + 290);
   RecipientAnswers answers(d);
-  const std::string mail = mail_text(message, d.from, d.to, io::wall_now().value());
+  const std::string mail = mail_text(message, d.from, d.to);
   std::string_view rest = mail;
   Transfer transfer(url_with_greeting(d), d.ca_file);
-  const bool local = text::is_loopback(d.host) && d.ca_file.empty();
+  const bool local = text::is_loopback(d.host) && d.ca_file.empty() && !manner.tls_on_loopback;
   const long tls = local ? CURLUSESSL_NONE : d.password.empty() && d.ca_file.empty() ? CURLUSESSL_TRY : CURLUSESSL_ALL;
   transfer.set(CURLOPT_USE_SSL, tls);
   if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
   if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
+  // A certificate cannot name loopback, and nothing leaves the machine.
+  if (manner.tls_on_loopback) transfer.set(CURLOPT_SSL_VERIFYPEER, 0L);
+  if (manner.tls_on_loopback) transfer.set(CURLOPT_SSL_VERIFYHOST, 0L);
+  if (manner.password_logins) transfer.set(CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5");
   transfer.set(CURLOPT_MAIL_FROM, d.from.c_str());
   transfer.set_list(CURLOPT_MAIL_RCPT, d.to);
   transfer.set(CURLOPT_UPLOAD, 1L);
@@ -150,19 +232,28 @@ Result<Delivery> send_mail(const Destination& d, const Message& message) {
   transfer.set(CURLOPT_DEBUGDATA, &answers);
   transfer.set(CURLOPT_DEBUGFUNCTION, RecipientAnswers::listen);
   transfer.set(CURLOPT_VERBOSE, 1L);
-  TRY(transfer.perform());
-  return answers.delivery();
+  const Status sent = transfer.perform();
+  if (sent) return answers.delivery();
+  constexpr int must_start_tls = 530;
+  if (local && transfer.status() == must_start_tls && d.url.starts_with("smtp:"))
+    return send_mail(d, message, {manner.password_logins, true});
+  // No password was tried, so the server offers only other logins, such as NTLM.
+  if (manner.password_logins && transfer.login_failed() && !transfer.was_refused())
+    return send_mail(d, message, {false, manner.tls_on_loopback});
+  return sent.error();
 }
 
 Result<Delivery> post_webhook(const Destination& d, const Message& message) {
-  const std::string body = webhook_json(message);
-  std::vector<std::string> headers{"Content-Type: application/json", "Expect:", "Idempotency-Key: " + message.id};
+  auto [body, headers] = post_of(message, d.format);
+  headers.emplace_back("Expect:");
+  if (d.format != Format::alertmanager) headers.push_back("Idempotency-Key: " + message.id);
   if (d.user.empty() && !d.password.empty()) headers.push_back("Authorization: Bearer " + d.password);
   Transfer transfer(d.url, d.ca_file);
   if (!d.user.empty()) transfer.set(CURLOPT_USERNAME, d.user.c_str());
   if (!d.user.empty()) transfer.set(CURLOPT_PASSWORD, d.password.c_str());
   transfer.set_list(CURLOPT_HTTPHEADER, headers);
   transfer.set_body(body);
+  transfer.hide(fmt::format("{}?{} {}", url_part(d.url, CURLUPART_PATH), url_part(d.url, CURLUPART_QUERY), d.password));
   TRY(transfer.perform());
   return Delivery{{d.name()}};
 }
@@ -173,9 +264,6 @@ std::string Destination::name() const {
   const std::string port = url_part(url, CURLUPART_PORT);
   return fmt::format("{}://{}{}", url_part(url, CURLUPART_SCHEME), host, port.empty() ? "" : ":" + port);
 }
-
-// Mail is known by its recipients, so that servers with different relays agree.
-std::string Destination::id() const { return fmt::format("{:016x}", fnv1a(mail ? joined(to) : url)); }
 
 bool is_web_url(const std::string& url) {
   const std::string scheme = url_part(url, CURLUPART_SCHEME);
@@ -193,10 +281,13 @@ Destination read_destination(const config::Table& table) {
   if (d.mail) {
     read_mail_settings(table, d);
   } else if (!is_web_url(d.url)) {
-    for (const char* other : {"to", "from"}) table.ignore(other);
+    for (const char* other : {"to", "from", "format"}) table.ignore(other);
     if (!d.url.empty() || !table.has("url_file"))
       table.refuse(key, "a URL that begins with https://, http://, smtps:// or smtp://");
+  } else {
+    read_format(table, d);
   }
+  read_audience(table, d);
   if (!url_part(d.url, CURLUPART_USER).empty()) table.refuse(key, "a URL without a login; use user and password_file");
   if (!d.user.empty() && !table.has("password_file")) table.refuse("user", "password_file beside it");
   if (!d.ca_file.empty() && !std::ifstream(d.ca_file)) table.refuse("ca_file", "a file that can be read");

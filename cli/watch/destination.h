@@ -1,6 +1,6 @@
 #pragma once
 // Where alerts go: a webhook or a mail server, reached with libcurl. Any thread; each call has its own connection.
-#include "cli/watch/alerts/message.h"
+#include "cli/watch/alerts/formats.h"
 #include "common/config/table.h"
 
 namespace edgelog::cli {
@@ -10,11 +10,11 @@ struct Destination {
   bool mail = false;
   std::vector<std::string> to;
   std::string from, user, password, ca_file;
+  Format format = Format::json;  // of a webhook
+  Audience audience = {};
 
   // Without the path, which is often a secret.
   std::string name() const;
-  // Stays the same across restarts and servers.
-  std::string id() const;
 };
 
 // Reads one [[notify]] table. Mistakes are noted in its document.

@@ -5,11 +5,11 @@
 
 #include "cli/devices/rows.h"
 #include "cli/kafka/follower.h"
+#include "cli/kafka/table_writer.h"
 #include "cli/model/format.h"
 #include "cli/model/object.h"
 #include "cli/watch/board.h"
 #include "cli/watch/event_feed.h"
-#include "cli/watch/table_writer.h"
 #include "common/base/log.h"
 
 namespace edgelog::cli {
@@ -23,7 +23,8 @@ constexpr const char* since_key = "since";
 // One term of this instance, or the part of it between two errors.
 class Tracking {
  public:
-  Tracking(Cluster& cluster, Board& board) : cluster_(cluster), board_(board) {}
+  Tracking(const WatchConfig& config, Cluster& cluster, Board& board)
+      : config_(config), cluster_(cluster), board_(board) {}
 
   Status run(std::int64_t term) {
     TRY(load());
@@ -64,6 +65,7 @@ class Tracking {
   Status read_tombstones() {
     std::set<std::string, std::less<>> forgotten;
     TRY(own_rows_.read_on([&](const EventView& record) {
+      if (read_interval_row(registry_, json_, record)) return true;
       if (!record.record.value) {
         registry_.erase(record.key());
         forgotten.emplace(record.key());
@@ -75,12 +77,37 @@ class Tracking {
     return devices_.flush();
   }
 
+  Reader::Visit visitor(const EventFeed::Lane& lane) {
+    return [this, source = registry_.source_number({*lane.topic, lane.range.partition})](const EventView& event) {
+      tracker_->add(event, source);
+      board_.events.add();
+      return true;
+    };
+  }
+
+  // A destination hears only of its own sites, and of none that is muted.
+  void publish_digests() {
+    const Board::Surveyed surveyed = board_.surveyed.load();
+    if (!surveyed.snapshot) return;
+    Digests digests;
+    for (const Destination& destination : config_.destinations) {
+      const Audience& audience = destination.audience;
+      const auto wanted = [&](const std::string& site) {
+        return audience.covers(site, labels_of(*surveyed.sites, site)) &&
+               !std::ranges::binary_search(surveyed.snapshot->mutes, site, {}, &Mute::site);
+      };
+      if (audience.level == Level::warning && destination.format != Format::alertmanager)
+        digests[audience.id] = digest_of(registry_, wanted, io::wall_now().value());
+    }
+    board_.digests.store(digests);
+  }
+
   void read_events() {
     const Board::Sites sites = board_.sites.load();
     const bool sites_known = sites.presences && io::boottime_now() - sites.at < unwatched_after;
     if (!sites_known && current_at_ == never) return;  // they tell where a site's name ends in a key
     if (sites_known) tracker_->learn_sites(*sites.presences);
-    const auto current = feed_.read(*tracker_);
+    const auto current = feed_.read([this](const EventFeed::Lane& lane) { return visitor(lane); });
     const Instant now = io::boottime_now();
     if (current_at_ == never) current_at_ = now;
     if (current && *current) {
@@ -97,9 +124,9 @@ class Tracking {
     const Instant now = io::boottime_now();
     const std::int64_t elapsed_ms = std::min<std::int64_t>(to_millis(now - std::exchange(written_at_, now)), 4000);
     if (now >= evaluation_due_) {
-      const Digest digest = tracker_->update_states(sites_.putter(), io::wall_now().value());
+      tracker_->update_states(sites_.putter());
       // A first reading is incomplete, and a digest goes out only once a day.
-      if (current_at_ != never && now - current_at_ < seconds(1)) board_.digest.store(digest);
+      if (current_at_ != never && now - current_at_ < seconds(1)) publish_digests();
       evaluation_due_ = now + evaluation_period;
     }
     tracker_->write_states(states_per_s * elapsed_ms / 1000, devices_.putter());
@@ -116,11 +143,15 @@ class Tracking {
     return sites_.flush();
   }
 
+  const WatchConfig& config_;
   Cluster& cluster_;
   Board& board_;
   Registry registry_;
   std::optional<Tracker> tracker_;
-  EventFeed feed_{cluster_, registry_, board_.events};
+  // Agents use no transactions. A topic that the login may not read is a fault only if known devices would fall silent.
+  EventFeed feed_{cluster_,
+                  {Reader::Isolation::uncommitted, seconds(3),
+                   [this](const std::string& topic, const Error&) { return registry_.has_devices_in(topic); }}};
   EventFeed::Places swept_from_;  // the rows in the log cover these events once the present sweep has ended
   Follower own_rows_{cluster_, devices_topic};
   TableWriter devices_{cluster_, devices_topic}, sites_{cluster_, watch_topic};
@@ -129,10 +160,10 @@ class Tracking {
   Instant written_at_{}, evaluation_due_{}, sweep_due_{}, saving_due_{};
 };
 
-Status track_for_a_term(Cluster& cluster, Board& board, std::int64_t term) {
+Status track_for_a_term(const WatchConfig& config, Cluster& cluster, Board& board, std::int64_t term) {
   TRY(cluster.refresh());
   for (const char* topic : {devices_topic, watch_topic}) TRY(ensure_table(cluster, topic));
-  return Tracking(cluster, board).run(term);
+  return Tracking(config, cluster, board).run(term);
 }
 
 }  // namespace
@@ -141,11 +172,11 @@ void track_devices(const WatchConfig& config, Board& board) {
   Cluster cluster(config.cluster);
   for (std::string last_problem; !board.stopping;) {
     const std::int64_t term = board.term();
-    const Status tracked = term == 0 ? Ok{} : track_for_a_term(cluster, board, term);
+    const Status tracked = term == 0 ? Ok{} : track_for_a_term(config, cluster, board, term);
     const std::string problem = tracked || board.stopping ? "" : "devices: " + tracked.error().what;
     if (!problem.empty() && problem != last_problem) LOG(warning, "{}; retrying", problem);
     board.readiness.report("devices", last_problem = problem);
-    board.digest.store({});
+    board.digests.store({});
     board.devices.set(0);
     board.rest(cluster, tracked ? milliseconds(100) : seconds(2));
   }

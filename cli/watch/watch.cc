@@ -31,6 +31,10 @@ constexpr const char* notify_sample = R"(# Where alerts go. Write one table for 
 # user = "edgelog@example.org"       # default for mail: from. Without one, a webhook gets the password as a bearer token
 # password_file = "smtp.password"
 # ca_file = "mail-ca.pem"            # default: the system's CAs
+# format = "ntfy"                    # default: by the URL. json, slack, mattermost, teams, google-chat, discord, ntfy, alertmanager
+# labels = { region = "north" }      # only the sites with these labels; default: all, and the pipeline itself
+# level = "alarm"                    # only this and above: warning (the default), critical, alarm
+# personal = true                    # messages may say who was involved; default: they leave out person, name and card
 )";
 
 struct WatchSettings {
@@ -51,7 +55,7 @@ Status read_destinations(const config::Table& root, std::vector<Destination>& de
   std::set<std::string> ids;
   for (const config::Table& table : root.tables("notify")) {
     const Destination& added = destinations.emplace_back(read_destination(table));
-    if (!ids.insert(added.id()).second) table.refuse(added.mail ? "to" : "url", "each destination only once");
+    if (!ids.insert(added.audience.id).second) table.refuse(added.mail ? "to" : "url", "each destination only once");
   }
   if (destinations.size() > destinations_max) root.refuse("notify", "at most 16 destinations");
   return Ok{};
@@ -67,6 +71,11 @@ Status resolve(WatchSettings& w) {
   if (!workers) return workers.error();
   if (!w.config.ping_url.empty() && !is_web_url(w.config.ping_url))
     return Error{Code::invalid, "ping_url: expected a URL that begins with https:// or http://"};
+  std::string& console = w.config.console_url;
+  while (console.ends_with('/')) console.pop_back();
+  if (!console.empty() &&
+      (!is_web_url(console) || std::ranges::any_of(console, [](char c) { return c <= ' ' || c == '#'; })))
+    return Error{Code::invalid, "console_url: expected a URL that begins with https:// or http://, or \"\""};
   w.admin_address = *admin;
   w.config.cluster = *cluster;
   w.config.workers = *workers;
@@ -92,6 +101,9 @@ std::optional<int> read_watch_settings(config::Program program, int argc, const 
       .range = {seconds(1).value(), seconds(86'400).value()};
   s.add("ping_url", w.config.ping_url, "is fetched each minute while alerts work, for a service that notices its end",
         "a dead server cannot tell of itself");
+  s.add("console_url", w.config.console_url,
+        "where the readers of a message open the console; empty: messages have no link",
+        "the address of a new server's console");
   s.nested(notify_sample, [&w](const config::Table& root) { return read_destinations(root, w.config.destinations); });
   s.check([&w] { return resolve(w); });
   return s.start(argc, argv);
@@ -113,6 +125,7 @@ int serve_watch(const WatchSettings& w) {
   if (w.config.destinations.empty()) LOG(warning, "there is no [[notify]] table, so no alert is sent anywhere");
   Board board;
   board.readiness.set("election", not_elected_yet);
+  board.readiness.set("start", "it has not read the open alerts yet");
   MetricList metrics;
   list_metrics(metrics, board);
   http::Admin admin(metrics, board.readiness);
@@ -120,8 +133,8 @@ int serve_watch(const WatchSettings& w) {
     LOG(error, "{}", started.error().what);
     return started.error().code == Code::invalid ? config::exit_bad_config : 1;
   }
-  std::atomic<int> running = 3;
-  for (const auto work : {stand_for_election, send_alerts, track_devices})
+  std::atomic<int> running = 4;
+  for (const auto work : {stand_for_election, survey_pipeline, send_alerts, track_devices})
     std::thread([&, work] {
       work(w.config, board);
       --running;
@@ -140,7 +153,7 @@ int run_watch(int argc, const char* const* argv) {
   WatchSettings w;
   const auto code = read_watch_settings(
       {"edgelog watch",
-       "Keeps the list of devices, and sends what `edgelog status` would show by mail or to a webhook.",
+       "Keeps the list of devices, and sends alarms and faults by mail, to chat services or to a webhook.",
        {"edgelog watch --config /etc/edgelog/watch.toml", "edgelog watch --print-config > watch.toml"}},
       argc, argv, w);
   return code ? *code : serve_watch(w);
@@ -185,7 +198,7 @@ int run_alert_test(int argc, const char* const* argv) {
   }
   int exit_code = 0;
   for (const Destination& destination : w.config.destinations) {
-    const auto sent = deliver(destination, test_message(w.config.name, io::wall_now().value()));
+    const auto sent = deliver(destination, test_message(w.config.sender()));
     if (sent) print_line("Sent to " + joined(sent->reached));
     const std::string& problem = sent ? sent->problem : sent.error().what;
     if (problem.empty()) continue;

@@ -3,6 +3,14 @@
 groups:
   - name: edgelog
     rules:
+      - alert: EdgelogAlarm
+        expr: edgelog_alarms > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.alarm }} at {{ $labels.site }}"
+          cause: "A device or a query has raised an alarm. Prometheus misses one that ends between two scrapes."
+          remedy: "`edgelog alert list` names the device. Leave this rule out if `edgelog watch` sends to Alertmanager itself."
+
       - alert: EdgelogConsoleDown
         expr: up{job="edgelog"} == 0 or time() - edgelog_snapshot_timestamp_seconds > 300
         for: 2m

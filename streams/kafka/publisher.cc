@@ -6,13 +6,16 @@
 #include "common/io/loop.h"
 #include "common/rdkafka/topics.h"
 #include "streams/kafka/retention.h"
+#include "streams/query/alarm.h"
 
 namespace edgelog::streams {
 
 Publisher::Publisher(const Assignment& task, KafkaReader& reader, bool uses_previous)
     : task_(task), query_(task.query), reader_(reader), uses_previous_(uses_previous) {
   // Only these read their results back, and have to tell them from others in the topic.
-  if (query_.windows || query_.keep > 0 || uses_previous) headers_.emplace_back(task_header, task.name());
+  if (query_.windows || query_.keep > 0 || uses_previous || !query_.alarm.empty())
+    headers_.emplace_back(task_header, task.name());
+  for (auto& [name, value] : alarm_headers(query_)) headers_.emplace_back(name, std::move(value));
 }
 
 Status Publisher::open(const std::atomic<bool>& stop) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "common/text/iso8601.h"
+#include "streams/query/alarm.h"
 #include "streams/query/keys.h"
 
 namespace edgelog::streams {
@@ -109,6 +110,7 @@ Result<Query> read_query(const config::Document& document, const std::string& pa
   read_sources(root, query);
   read_windows(root, query);
   read_start(root, query);
+  read_alarm(root, query);
   const config::Table tables = root.table("tables");
   for (const std::string& name : tables.keys()) {
     if (root.table("from").has(name)) tables.refuse(name, "a name that no topic in `from` has");

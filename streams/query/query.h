@@ -72,6 +72,7 @@ struct Query {
   std::vector<Source> sources;
   std::vector<TableSpec> tables;
   std::string to;
+  std::string alarm;  // the title of the alarms that its results raise; empty: they raise none
 
   Windows windows;
   std::optional<Zone> zone;

@@ -9,6 +9,7 @@
 
 #include "common/json/writer.h"
 #include "common/text/base64.h"
+#include "streams/query/alarm.h"
 #include "streams/query/decoder.h"
 #include "streams/sql/api.h"
 #include "streams/sql/conversions.h"
@@ -65,7 +66,28 @@ Result<Encoder> Encoder::of(const std::vector<ResultField>& results, const Query
     encoder.members_.push_back({column, (fields.empty() ? "" : ",") + json::quoted(name) + ':', is_json, is_boolean});
     fields.push_back(name);
   }
+  if (!query.alarm.empty()) TRY(encoder.add_alarm_member(query));
   return encoder;
+}
+
+// `edgelog watch` looks for the member `alarm`. A single boolean column of another name is repeated under that one.
+Status Encoder::add_alarm_member(const Query& query) {
+  const auto is_alarm = [](const Member& member) {
+    return member.label.ends_with(fmt::format("\"{}\":", alarm_column));
+  };
+  if (const auto named = std::ranges::find_if(members_, is_alarm); named != members_.end()) {
+    named->boolean = true;
+    return Ok{};
+  }
+  const auto booleans = std::ranges::count(members_, true, &Member::boolean);
+  if (booleans > 1)
+    return query.sql_error(Code::invalid,
+                           "several columns are boolean; name the one that raises the alarm with AS alarm");
+  if (booleans == 0) return Ok{};
+  members_.push_back({std::ranges::find(members_, true, &Member::boolean)->column,
+                      fmt::format(",\"{}\":", alarm_column), false, true});
+  fields_.emplace_back(alarm_column);
+  return Ok{};
 }
 
 bool Encoder::encode(const sqlite::Statement& statement, Output& result) {

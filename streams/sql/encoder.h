@@ -24,6 +24,7 @@ class Encoder {
     std::string label;  // "name":
     bool json = false, boolean = false;
   };
+  Status add_alarm_member(const Query& query);
   int key_ = -1;
   bool windowed_ = false;
   std::vector<Member> members_;

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """The console and `edgelog watch` in front of a large fleet: the time of each list, the events a second that watch
-follows, and the peak of their memory.
+follows, the time from a smoke detector to a webhook meanwhile, and the peak of their memory.
 
 The broker and its topics are real. The fleet's records are generated, and keep arriving as one gateway writes them.
-kcat writes the events of all devices in turn. `--rounds 10 --topics 100` is a short form."""
+kcat writes the events of all devices in turn. The detectors send through a real agent and gateway.
+`--rounds 10 --topics 100` is a short form."""
 import itertools
 import os
+import random
 import re
 import subprocess
 import sys
@@ -24,14 +26,16 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / 'cli'))
 from world import BASE, now_ms, report, until, world
 
 # isort: split
+from alerting import Webhook
 from console import Watch
-from procs import metrics, programs
+from procs import Stack, metrics, programs
+from sites import Site
 
 PATHS = [*(f'api/v1/{path}' for path in (
     'overview', 'agents?sort=-urgency', 'agents?sort=-backlog&limit=500', 'agents?text=99&show=backlog',
     'devices?sort=-urgency', 'devices?sort=-seen&limit=500', 'devices?text=Sensor-7&show=battery',
     'devices?sort=-urgency&values=1', 'devices?site=building-00007&values=1',
-    'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'topics/topic-0/messages')), 'metrics']
+    'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'alerts?values=1', 'topics/topic-0/messages')), 'metrics']
 
 
 def reports(agents):
@@ -104,17 +108,51 @@ def write_events(portions, pause):
     return count
 
 
+class Detectors:
+    """Smoke detectors at one real site, and a webhook that takes only alarms."""
+
+    def __init__(self):
+        stack = Stack(world.bin, world.folder, BASE, ['detectors'], ['zigbee:1'], world.log.brokers)
+        world.started.enter_context(stack).start()
+        self.site = Site(stack, 0, 'detectors', 'zigbee2mqtt-2', 'detectors', subscribe=True, link=False)
+        world.started.callback(self.site.stop)
+        self.site.start(300)
+        self.hook, self.sent = world.started.enter_context(Webhook()), {}
+        self.config = world.folder / 'watch.toml'
+        self.config.write_text(self.hook.notify_table() + 'level = "alarm"\n')
+
+    def smoke(self, name):
+        self.sent[f'detectors/{name}'] = time.time()
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.site.mqtt_port), '-q', '1', '-t', f'zigbee2mqtt/{name}',
+                        '-m', '{"smoke":true}'], check=True)
+
+    def smoke_for(self, seconds):
+        """About three detectors a second."""
+        end = time.monotonic() + seconds
+        for number in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count()):
+            self.smoke(f'room-{number}')
+            time.sleep(random.uniform(0, 0.6))
+
+    def delays(self):
+        """In seconds, sorted, once all have arrived."""
+        def arrived():
+            return {one['key']: at for post, at in zip(self.hook.posts, self.hook.arrivals) for one in post['opened']}
+        until(lambda: arrived().keys() >= self.sent.keys(), 'every alarm has arrived', 600)
+        return sorted(arrived()[key] - at for key, at in self.sent.items())
+
+
 def main():
     args = arguments()
     with world.opened(programs(args.bin)), ThreadPoolExecutor() as pool:
         fleet, times, portions = reports(args.agents), {path: [] for path in PATHS}, turns(args)
         populate(args, fleet)
         world.topic('climate', partitions=3)
-        watch = Watch(world.bin, world.log.brokers, BASE + 801, world.folder)
+        detectors = Detectors()
+        watch = Watch(world.bin, world.log.brokers, BASE + 801, world.folder, flags=['--config', detectors.config])
         world.started.callback(watch.stop)
         watch.start()
         world.start_console('--refresh', '5s')
-        assert (world.api('agents')['matching'], world.api('topics')['matching']) == (args.agents, args.topics + 1)
+        assert world.api('agents')['matching'] >= args.agents and world.api('topics')['matching'] > args.topics
 
         def beat():
             world.produce('edgelog.fleet', itertools.islice(fleet, 500))
@@ -125,6 +163,10 @@ def main():
         print(f'Listing {args.devices:,} devices', file=sys.stderr)
         write_events(portions, 0)
         until(lambda: beat() or time.sleep(0.75) or world.api('devices')['matching'] == args.devices, 'all are listed', 600)
+        detectors.smoke('first')
+        detectors.delays()
+        detectors.sent.clear()
+        alarms = pool.submit(detectors.smoke_for, args.rounds)
         before, cpu, start = followed(), cpu_seconds(watch.process), time.monotonic()
         written = pool.submit(write_events, itertools.islice(itertools.cycle(portions), args.rounds), 1)
         for _ in range(args.rounds):
@@ -143,6 +185,10 @@ def main():
             print(f'  {path:<48}{Figure(times[path]):.1f}')
         print(f'watch: {events:,} events in {offered:.1f} s ({events / offered:,.0f} a second), all read {behind:.1f} s later; '
               f'{events / cpu:,.0f} for each second of processor time; goal: 100,000')
+        alarms.result()
+        delays = detectors.delays()
+        print(f'{len(delays)} alarms from detector to webhook: median {delays[len(delays) // 2]:.2f} s, '
+              f'p99 {delays[len(delays) * 99 // 100]:.2f} s; goal: 2')
         print(f'peak memory: watch {peak_mb(watch.process):.0f} MB, goal: 300; console {peak_mb(world.console.process):.0f} MB')
 
 

@@ -30,8 +30,11 @@ BUILDING = {
     'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
     'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
-    'agents?label=region=west': r'utrecht\s+Trouble\s+input site: <img', 'agents/utrecht': r'Trouble\s+input site: <img',
-    '': r'Trouble at 1 agent[^]*1 silent'}
+    'agents?label=region=west': r'utrecht\s+Region west\s+Trouble\s+input site: <img', 'agents/utrecht': r'Trouble\s+input site: <img',
+    'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
+    'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
+    'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Alarm',
+    '': r'2 open alarms[^]*Smoke at rotterdam-hq/kitchen-smoke[^]*Trouble at 1 agent[^]*utrecht is muted[^]*1 silent'}
 
 
 class InBrowser(unittest.TestCase):
@@ -60,11 +63,17 @@ class Devices(InBrowser):
         world.topic('climate', partitions=3)
         world.run('topic', 'set', 'climate', '--retention', '7d', '--yes')
         world.topic('doors', partitions=3)
-        watch = world.start('watch', world.bin / 'edgelog', 'watch', '--admin', f'127.0.0.1:{BASE + 802}')
+        watch = world.start('watch', world.bin / 'edgelog', 'watch', '--admin', f'127.0.0.1:{BASE + 802}', '--alert-after', '2s')
         furnish('rotterdam-hq')
+        world.topic('safety', [event(f'rotterdam-hq/{device}', now_ms() - age, **fields) for device, age, fields in (
+            ('cellar', 7_200_000, {'water_leak': True}), ('cellar', 5_400_000, {'water_leak': False}),
+            ('loading-dock', 1_500_000, {'event': 'forced'}), ('kitchen-smoke', 0, {'smoke': True, 'battery_percent': 92}))])
+        until(lambda: 'Trouble' in world.run('alert', 'list').stdout, 'the fault is open')
+        world.run('alert', 'mute', 'utrecht', '--for', '4h', '--why', 'new switch')
         world.start_console()
         cls.addClassCleanup(world.console.stop)
         cls.addClassCleanup(world.run, 'topic', 'delete', 'edgelog.watch', '--yes')
+        cls.addClassCleanup(world.run, 'topic', 'delete', 'edgelog.alerts', '--yes')
         cls.addClassCleanup(watch.stop)
         cls.browser = Browser(world.folder / 'devices-profile', world.folder / 'downloads')
         cls.addClassCleanup(cls.browser.driver.quit)
@@ -87,11 +96,18 @@ class Devices(InBrowser):
         page.shows(r'kitchen[^]*Low, 9 %[^]*14\d values')
         self.assertEqual(page.run('return document.querySelector("[name=field]").value'), 'co2_ppm')
 
+    def test_charts_have_units_and_round_ticks(self):
+        self.open('devices/rotterdam-hq%2Flobby?tab=chart&field=temperature_c').shows(r'\d values')
+        scale, times = (self.browser.run('return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent)', part)
+                        for part in ('.scale span', '.times text'))
+        self.assertRegex('|'.join(scale), r'^(\d+(\.5)? °C\|?){2,}$')
+        self.assertRegex('|'.join(times), r'^((\d\d:00|\d+ \w+)\|?){3,}$')
+
     def test_text_of_devices_stays_text_on_the_page_and_in_downloads(self):
         key = f'rotterdam-hq/={MARKUP}?#%'
         # Its new fields appear in a later step of the download than the first.
         world.topic('side-doors', [*(event('elsewhere', now_ms(), event='opened') for _ in range(9000)),
-                                   event(key, now_ms(), event='badge', person='=1+1', card=2**70, **{MARKUP: MARKUP})])
+                                   event(key, now_ms(), tamper=True, event='badge', person='=1+1', card=2**70, **{MARKUP: MARKUP})])
         page = self.open('agents/rotterdam-hq?text=IMG')
         page.shows('onerror=alert.*\\s+Learning')
         self.assertEqual([(row['device'], row['person']) for row in self.downloaded('devices-rotterdam-hq.csv')],
@@ -100,6 +116,10 @@ class Devices(InBrowser):
         page.shows(f'1 event, newest first[^]*{2**70}')
         self.assertEqual(page.run('return document.images.length'), 0)
         self.examine('markup')
+        self.open('').shows('Tampering at rotterdam-hq/=<img')
+        self.assertEqual(page.run('return document.images.length'), 0)
+        self.examine('markup-alarm')
+        world.run('alert', 'ack', 'Tampering', '--force')
         self.open('topics/side-doors').shows('100 events')
         rows = self.downloaded('side-doors.csv')
         self.assertEqual((len(rows), rows[0]['card'], rows[-1]['card'], rows[-1][MARKUP]), (9001, '', str(2**70), MARKUP))

@@ -65,10 +65,10 @@ def doors(site, now):
                     result='granted' if granted else 'denied', person=f'staff-{100 + i * 7 % 23}', method='card', **granted)
 
 
-def tell_health(site, *problems):
+def tell_health(site, *problems, **labels):
     told = {'version': VERSION, 'site': site, 'host': f'{site}-pi', 'run': '1',
             'problems': [{'subject': 'input site', 'text': text} for text in problems]}
-    values = {'report': {'received_ms': now_ms(), 'report': told}, 'labels': {'labels': {'region': 'west'}}}
+    values = {'report': {'received_ms': now_ms(), 'report': told}, 'labels': {'labels': {'region': 'west', **labels}}}
     world.topic('edgelog.sites', [{'key': f'{kind}/{site}', 'value': json.dumps({'v': 1, **value})}
                                   for kind, value in values.items()])
 
@@ -76,7 +76,7 @@ def tell_health(site, *problems):
 def furnish(site):
     """Needs a running `edgelog watch`. History shows a device to be silent only if its topic is read before newer ones."""
     now = now_ms()
-    tell_health(site)
+    tell_health(site, address='Coolsingel 40')
     world.topic('climate', ({**one, 'partition': 0} for one in climate(site, now)))
     until(lambda: 'edgelog.devices' in world.run('topic', 'list', '--show', 'all', '--names').stdout, 'watch has started')
     until(lambda: f'{site}/archive' in world.run('device', 'list', '--show', 'silent', '--names').stdout, 'the archive is silent')

@@ -37,6 +37,7 @@ class Monitoring(unittest.TestCase):
         world.commit('billing', 'climate', [0, 0, 0])
         world.produce('edgelog.fleet', [report('full', seen=now_ms() + 3_600_000, state='full')])
         world.topic('edgelog.watch', [{'key': 'state', 'value': '{}'}, {'key': 'site/full', 'value': '{"overfull":true}'}])
+        world.topic('edgelog.alerts', [{'key': 'alarm/1', 'value': '{"id":1,"open":true,"kind":"alarm","subject":"Smoke"}'}])
         cls.streams = world.start_streams()
         world.start_console('--workers', f'{world.start_connect("doors")},{cls.streams}')
         shutil.copy(FILES / 'alerts.yml', world.folder)

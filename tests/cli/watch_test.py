@@ -51,7 +51,7 @@ class Alerts(Case):
         first = self.watch(settings)
         subject, body = mail.wait_for(1)[0]
         self.assertEqual(subject, '[test] 10,000 agents offline')
-        self.assertIn('building-00019 and 9,980 more', body)
+        self.assertRegex(body, r'building-00019\. Began .*\s+and 9,980 more')
         until(lambda: hook.posts, 'the webhook is called')
         first.stop()
         sites.beat(online=True)
@@ -124,7 +124,7 @@ class Destinations(Case):
         write_text(world.folder / 'smtp.password', 'sesame\r\n')
         write_text(world.folder / 'wrong.password', 'barley\n')
         for starttls in (False, True):
-            with self.subTest(starttls=starttls), MailServer(None, folder, starttls=starttls,
+            with self.subTest(starttls=starttls), MailServer(None, folder, starttls=starttls, exchange=starttls,
                                                              login=('ops@example.org', 'sesame')) as mail:
                 table = f'name = "Zürich"\n{mail.notify_table()}ca_file = "{ca}"\n'
                 done = alert_test(table + 'password_file = "smtp.password"\n')
@@ -133,6 +133,13 @@ class Destinations(Case):
                 done = alert_test(table + 'password_file = "wrong.password"\n')
                 self.assertRegex(done.stderr, 'check user and password_file')
                 self.assertEqual((done.returncode, len(mail.messages)), (1, 1))
+                if starttls:  # a relay on loopback that insists on TLS needs no ca_file
+                    self.assertEqual(alert_test(mail.notify_table() + 'password_file = "smtp.password"\n').stderr, '')
+
+    def test_a_refusal_is_shown_with_its_reason_and_without_the_secret(self):
+        hook = self.enterContext(Webhook())
+        hook.status, hook.reason = 400, b'{"error":"unknown field at /secret-path"}\n'
+        self.assertIn('status 400 ({"error":"unknown field at /..."})', alert_test(hook.notify_table()).stderr)
 
     def test_a_closed_mailbox_silences_no_other_and_is_shown(self):
         mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('far'))
@@ -161,6 +168,8 @@ class Destinations(Case):
                 '[[notify]]\nurl = "smtp://127.0.0.1:1"\n': r'to: expected a list of plain addresses',
                 '[[notify]]\nurl = "smtp://127.0.0.1:1"\nto = ["a@b\\r\\nBcc: c"]\n': r'toml:3: .*to: expected',
                 '[[notify]]\nurl = "http://127.0.0.1:1"\npassword_file = "absent"\n': r'toml:3: .*password_file: expected',
+                '[[notify]]\nurl = "http://127.0.0.1:1"\nformat = "irc"\n': r'toml:3: .*format: expected.*ntfy',
+                '[[notify]]\nurl = "http://127.0.0.1:1"\nlabels = ["north"]\n': r'toml:3: .*labels: expected',
                 '[[notify]]\nurl = "http://127.0.0.1:1"\npassword = "x"\n': r'toml:3: .*password'}.items():
             done = alert_test(table)
             self.assertRegex(done.stderr, cause)
@@ -205,6 +214,13 @@ class Devices(Case):
         until(lambda: 'Devices   10, 1 silent, 1 with a low battery' in self.status(), 'the command counts them')
         [digest] = until(lambda: [post for post in hook.posts if post['type'] == 'digest'], 'the digest arrives')
         self.assertRegex(digest['body'], r'(?s)ams/archive: last event 10 h.*ams/kitchen: 9 %')
+
+        world.run('device', 'set', 'ams/archive', '--exempt')
+        until(lambda: self.states()['ams/archive'] == 'ok', 'it is exempt')
+        world.run('device', 'set', 'ams/archive', '--learn')
+        world.run('device', 'set', 'ams/absent', '--interval', '1h', code=1)
+        tell_health('ams', 'connection refused')
+        until(lambda: self.states()['ams/archive'] == 'silent', 'it is silent again, although an input is down')
 
         sites.beat(online=False)
         self.assertEqual(set(self.states().values()), {'site_away'})

@@ -3,6 +3,7 @@
 
 A site's input fails and recovers, and a mail server gets one alert and one resolve. A bad bundle stops at the first
 site. A good one reaches all, although three sites are offline and one is killed in its trial. Every event arrives once.
+Then a smoke detector's message reaches a mail server, ntfy and Alertmanager (`./run e2e fleet Smoke` alone).
 """
 import sys
 from collections import Counter
@@ -14,6 +15,7 @@ import harness
 # isort: split
 from managed_world import ManagedWorld, Traffic, add_log_flag, mapping
 from procs import programs, say
+from smoke_alarm import Smoke  # noqa: F401 (it runs with the tests of this file)
 
 SITES, OFFLINE = 20, 3
 # The devices number their messages, so one that comes again after a kill is known as a repeat.

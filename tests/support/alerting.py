@@ -11,6 +11,7 @@ import email.policy
 import json
 import ssl
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -25,10 +26,11 @@ from procs import Process, ready, wait_until
 class MailServer:
     """With `certificates`, a folder of certificates.make_server(), it demands TLS and the login.
 
-    It refuses the mailbox `gone`, and clients that greet with a short name.
+    It refuses the mailbox `gone`, and clients that greet with a short name. With `exchange` it offers the logins that
+    Microsoft Exchange does.
     """
 
-    def __init__(self, port=None, certificates=None, *, starttls=False, login=None):
+    def __init__(self, port=None, certificates=None, *, starttls=False, login=None, exchange=False):
         self.port, self.mails, self.envelopes, options = port or free_port(), [], [], {}
         self.url = f'{"smtps" if certificates and not starttls else "smtp"}://127.0.0.1:{self.port}'
         if certificates:
@@ -37,6 +39,7 @@ class MailServer:
             options = {'tls_context': context, 'require_starttls': True} if starttls else {'ssl_context': context}
             options |= {'auth_require_tls': starttls, 'auth_required': starttls, 'authenticator': lambda *given: AuthResult(
                 success=(given[-1].login.decode(), given[-1].password.decode()) == login, handled=False)}
+        self.exchange = exchange
         self.controller = Controller(self, hostname='127.0.0.1', port=self.port, server_hostname='localhost',
                                      ready_timeout=60, **options)
 
@@ -46,6 +49,10 @@ class MailServer:
 
     def __exit__(self, *_):
         self.controller.stop()
+
+    async def handle_EHLO(self, _server, session, _envelope, hostname, responses):
+        session.host_name = hostname
+        return ['250-AUTH GSSAPI NTLM LOGIN' if self.exchange and line.startswith('250-AUTH') else line for line in responses]
 
     async def handle_RCPT(self, _server, session, envelope, address, _options):
         if '.' not in session.host_name:
@@ -77,6 +84,7 @@ class Webhook:
     """Answers with `status`, and keeps what it has accepted."""
 
     def __init__(self):
+        self.reason, self.arrivals = b'', []
         self.status, self.posts, self.refused, self.pings, self.authorization = 200, [], [], 0, None
         hook = self
 
@@ -84,6 +92,7 @@ class Webhook:
             def do_POST(self):
                 status, hook.authorization = hook.status, self.headers['Authorization']
                 body = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
+                hook.arrivals.append(time.time())
                 (hook.posts if status == 200 else hook.refused).append(body)
                 self.answer(status)
 
@@ -94,6 +103,7 @@ class Webhook:
             def answer(self, status):
                 self.send_response(status)
                 self.end_headers()
+                self.wfile.write(hook.reason)
 
             def log_message(self, *_):
                 pass

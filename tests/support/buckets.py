@@ -38,7 +38,8 @@ import harness
 from procs import Process, port_answers, say
 
 CACHE = Path(os.environ.get('EDGELOG_CACHE', harness.ROOT / '.cache'))
-PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0'), 'minio': ('minio-server', '2025.01.20.14.49.07')}
+PACKAGES = {'weed': ('seaweedfs', '4.18'), 'garage': ('garage', '2.2.0'), 'minio': ('minio-server', '2025.01.20.14.49.07'),
+            'ntfy': ('ntfy', '2.17.0')}
 # Garage prescribes this form.
 ACCESS_KEY, SECRET_KEY = 'GK' + '1a' * 12, '2b' * 32
 

@@ -2,6 +2,7 @@
 import { get, token } from './api.js';
 import { duration, h, morph, time } from './ui.js';
 import * as agents from './agents.js';
+import * as alerts from './alerts.js';
 import * as devices from './devices.js';
 import * as groups from './groups.js';
 import * as lake from './lake.js';
@@ -13,7 +14,8 @@ import { connectors, queries } from './jobs.js';
 // Each view has load(route, api) and render(data, context). If the data has `again_ms`, the next load comes that soon.
 const views = {
   '': ['Overview', overview],
-  agents: ['Agents', agents],
+  alerts: ['Alerts', alerts],
+  agents: ['Sites', agents],
   devices: ['Devices', devices],
   losses: ['Losses', losses],
   topics: ['Topics', topics],
@@ -51,7 +53,8 @@ function draw() {
   if (main.childNodes.length === 1) morph(main.firstChild, page);
   else main.replaceChildren(page);
   element('cluster').textContent = data.console;
-  document.title = `${data.alerts?.length ? `(${data.alerts.length}) ` : ''}${route.name || name} · edgelog`;
+  const open = route.view === '' && data.alerts.length + data.alarm_count;
+  document.title = `${open ? `(${open}) ` : ''}${route.name || name} · edgelog`;
 }
 
 function signIn() {

@@ -1,7 +1,7 @@
 // A line over time. The pointer or the arrow keys show the value of a point.
 import { h, short, time } from './ui.js';
 
-const width = 1000, height = 150, timeLabels = 5;
+const width = 1000, height = 150, timeLabelsMax = 6;
 const selections = new Map();  // by label, the time of the selected point: it outlives a refresh
 
 // Round numbers around the values, from the top.
@@ -11,6 +11,25 @@ function ticks(min, max) {
   const bottom = Math.floor(min / step), top = Math.max(bottom + 1, Math.ceil(max / step));
   return Array.from({ length: top - bottom + 1 }, (_, i) => (top - i) * step);
 }
+
+const second = 1000, minute = 60 * second, hour = 60 * minute, day = 24 * hour;
+const timeSteps = [...[1, 2, 5, 10, 15, 30].flatMap((n) => [n * second, n * minute]), ...[1, 2, 3, 6, 12].map((n) => n * hour),
+  ...[1, 2, 7, 14, 28, 91, 182, 364].map((n) => n * day)].sort((a, b) => a - b);
+
+// Round local times within the span, and the format that tells them apart.
+function timeTicks(begin, span) {
+  const step = timeSteps.find((one) => span / one < timeLabelsMax) ?? Math.ceil(span / timeLabelsMax / day) * day;
+  const offset = (ms) => new Date(ms).getTimezoneOffset() * minute, moments = [];
+  for (let local = Math.ceil((begin - offset(begin)) / step) * step; local + offset(local) <= begin + span; local += step) moments.push(local + offset(local + offset(local)));
+  const isMidnight = (ms) => (ms - offset(ms)) % day === 0;
+  return moments.map((ms) => [ms, step < minute ? time.second(ms) : step >= day || isMidnight(ms) ? time.day(ms) : time.minute(ms)]);
+}
+
+// The policy of the page allows no style attribute, so the labels are the text of a drawing.
+const timeAxis = (begin, span) => h('svg', { class: 'times', 'aria-hidden': 'true' }, span > 0 && timeTicks(begin, span).map(([ms, text]) => {
+  const share = (ms - begin) / span;
+  return h('text', { x: `${(100 * share).toFixed(2)}%`, y: 14, 'text-anchor': share < 0.04 ? 'start' : share > 0.96 ? 'end' : 'middle' }, text);
+}));
 
 // Splits the points where many are missing, so that no line is drawn across an outage.
 function runs(points) {
@@ -33,7 +52,7 @@ function drawing(points, scale, x, selected) {
 }
 
 // points: [{at_ms, mean, min, max}] in order of time; the area between min and max is shaded.
-export function chart({ label, points, describe, redraw }) {
+export function chart({ label, points, unit = '', describe, redraw }) {
   if (!points.length) return h('p', { class: 'muted' }, 'No figures yet.');
   const begin = points[0].at_ms, span = points.at(-1).at_ms - begin, last = points.length - 1;
   const scale = ticks(Math.min(...points.map((p) => p.min)), Math.max(...points.map((p) => p.max)));
@@ -59,15 +78,14 @@ export function chart({ label, points, describe, redraw }) {
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, h('b', {}, describe(shown)), ` at ${at(shown.at_ms)}`),
     h('div', { class: 'frame' },
-      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, short(value)))),
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, short(value), unit.startsWith('/') ? '' : ' ', unit))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
         onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
       drawing(points, scale, x, selected))),
-    h('div', { class: 'times', 'aria-hidden': 'true' },
-      Array.from({ length: timeLabels }, (_, i) => h('span', {}, at(begin + (i * span) / (timeLabels - 1))))));
+    timeAxis(begin, span));
 }
 
 // One figure of the console's history, as an area from zero.
-export const historyChart = (label, history, figure, format, redraw) => h('section', {}, h('h2', {}, label),
-  chart({ label, redraw, describe: (point) => format(point.mean),
+export const historyChart = (label, history, figure, format, unit, redraw) => h('section', {}, h('h2', {}, label),
+  chart({ label, unit, redraw, describe: (point) => format(point.mean),
     points: history.map((point) => ({ at_ms: point.at_ms, min: 0, mean: figure(point), max: figure(point) })) }));

@@ -7,25 +7,27 @@ import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
 import { chartable, fieldOf, shown } from './values.js';
 
 const valuesMax = 6;
-const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'] };
+const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'], offline: ['warning', 'Offline'] };
 const meanings = {
-  learning: 'It can be called silent once it has been watched for a day and ten events.',
+  learning: 'Its rhythm is known after a day and ten events. Until then it may be quiet for at least a day.',
   site_away: 'Its site is offline, behind or cannot hear its devices, so nothing is known about it now.',
   site_silent: 'All devices of its site fell silent together. Check their hub.',
+  offline: 'Its hub, or its own last will, says that it is not connected.',
   silent: 'It has been quiet for longer than its rhythm allows, while its site was delivering.' };
 const state = (d) => status(...states[d.state]);
-const limit = (d) => d.silent_after_ms && duration(d.silent_after_ms);
+const limit = (d) => (d.exempt ? 'Exempt' : d.silent_after_ms && duration(d.silent_after_ms));
 function battery(d) {
   const percent = d.battery_percent === null ? '' : `${d.battery_percent} %`;
   return d.battery_low ? status('warning', percent ? `Low, ${percent}` : 'Low') : percent;
 }
 
 // What a device measures comes before what its maker adds.
-const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$)/.test(v.name);
+const isMinor = (v) => /^(extra\.|battery_|link_quality$|rssi_|snr_|firmware$|online$)/.test(v.field);
 const ordered = (d) => d.values.toSorted((a, b) => isMinor(a) - isMinor(b));
 
 function reading(d, v) {
-  const parts = [h('span', { class: 'muted' }, fieldOf(v.name).title), ' ', shown(v.name, v.value, v.text).slice(0, 60)];
+  const title = v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
+  const parts = [h('span', { class: 'muted' }, title), ' ', shown(v.field, v.value, v.text).slice(0, 60)];
   return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
 }
 
@@ -70,15 +72,17 @@ export async function load(route, api) {
   const data = await api('devices', { key: route.name, values: 1 }), [device] = data.devices;
   if (!device) throw Object.assign(new Error(data.trouble || `"${route.name}" is not among the devices.`), { status: 404 });
   const numbers = ordered(device).filter((v) => chartable(v.value));
-  const isDoor = device.values.some((v) => v.name === 'event') || numbers.every(isMinor);
+  const isDoor = device.values.some((v) => v.field === 'event') || numbers.every(isMinor);
   const tab = tabs.has(route.query.tab) ? route.query.tab : isDoor ? 'table' : 'chart';
   const value = numbers.find((v) => v.name === route.query.field) ?? numbers[0];
-  const topic = (tab === 'chart' ? value : device.values.find((v) => v.name === 'event'))?.topic ?? device.topic;
+  // A device may send under several keys, and a chart or table shows one of them.
+  const source = tab === 'chart' ? value : device.values.findLast((v) => v.field === 'event' && [device.key, v.key].includes(route.name));
+  const topic = source?.topic ?? device.topic;
   const part = (name, query) => api(`topics/${encodeURIComponent(topic)}/${name}`, query);
   const failed = (error) => ({ failure: error.message, again_ms: error.status === 429 ? 300 : undefined });
-  const query = tab === 'chart' ? { ...route.query, field: route.query.field ?? value?.name } : route.query;
-  const loaded = await tabs.get(tab)[1].load({ name: topic, query }, part, device.key).catch(failed);
-  return { ...data, ...loaded, device, tab, name: topic, more_fields: numbers.map((v) => v.name) };
+  const query = tab === 'chart' ? { ...route.query, field: value && [undefined, value.name].includes(route.query.field) ? value.field : route.query.field } : route.query;
+  const loaded = await tabs.get(tab)[1].load({ name: topic, query }, part, source?.key ?? device.last_key).catch(failed);
+  return { ...data, ...loaded, device, tab, name: topic, more_fields: numbers.map((v) => v.name), chosen_field: route.query.field ?? value?.name };
 }
 
 function details(data, context) {
@@ -86,13 +90,13 @@ function details(data, context) {
   return h('div', {},
     h('p', { class: 'up' }, h('a', { href: '#/devices' }, 'Devices'), ' / ', d.agent ? link('agents', d.agent, d.site) : d.site),
     h('h1', {}, d.name),
-    h('p', { class: 'lead' }, state(d), meanings[d.state] && `. ${meanings[d.state]}`),
+    h('p', { class: 'lead' }, state(d), meanings[d.state] && `. ${meanings[d.state]}`, d.silent_keys.length > 0 && ` Nothing comes from ${d.silent_keys.join(', ')}.`),
     facts([['Last event', ago(d.last_ms, data.now_ms)], limit(d) && ['Silent after', limit(d)], battery(d) && ['Battery', battery(d)],
       ['Topic', link('topics', data.name)], ['State as of', ago(d.row_ms, data.now_ms)]]),
     h('ul', { class: 'readings large', 'aria-label': 'Latest values' }, ordered(d).map((v) => reading(d, v))),
     h('nav', { class: 'tabs', 'aria-label': 'Device' }, [...tabs].map(tab)),
     h('div', { 'data-key': data.tab }, tabs.get(data.tab)[1].render(data, context)),
-    commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device forget ${word(d.key)}`));
+    commands(`edgelog consume ${data.name} --key ${word(d.key)} --last 10`, `edgelog device set ${word(d.key)} --interval 10m`, `edgelog device forget ${word(d.key)}`));
 }
 
 export const render = (data, context) => (context.route.name ? details(data, context)

@@ -12,17 +12,17 @@ export const list = (data, context, options) =>
   h('div', {}, h('h1', {}, options.title), listBody(data, context, { rows: data[context.route.view], ...options }));
 
 // The same without its heading. `more` stands at the end of the filters.
-export function listBody(data, { route: { query }, set }, { title, rows, filters, columns, none, more, key = (row) => row.name }) {
+export function listBody(data, { route: { query }, set }, { title, rows, filters, columns, none, more, search = 'Name', key = (row) => row.name }) {
   const from = Number(query.cursor ?? 0);
   const change = (changes) => set({ ...changes, cursor: '' });
   const turn = (name, cursor) =>
     h('button', { type: 'button', class: 'quiet', disabled: cursor === null, onclick: () => set({ cursor: cursor || '' }, { push: true }) }, name);
   return h('div', {},
     h('div', { class: 'tools' },
-      field('search', 'Name', query.text, 'Search', (text) => change({ text })),
+      field('search', search, query.text, 'Search', (text) => change({ text })),
       choices('Filter', Object.entries(filters).map(([id, name]) => [id, name, data.counts[id]]),
         query.show ?? Object.keys(filters)[0], (show) => change({ show })),
-      menu('order', 'Sort by', columns.filter((c) => c.sort).map((c) => [firstOrder(c), c.name]), data.sort, (sort) => change({ sort })),
+      columns.some((c) => c.sort) && menu('order', 'Sort by', columns.filter((c) => c.sort).map((c) => [firstOrder(c), c.name]), data.sort, (sort) => change({ sort })),
       more),
     table({ caption: title, columns, rows, key, sort: data.sort, onsort: (sort) => change({ sort }),
       empty: query.text || query.show || query.label ? 'Nothing matches.' : none }),

@@ -1,8 +1,12 @@
-// Overview: active alerts, the pipeline from sites to consumers, its history, and the brokers.
+// Overview: open alarms, active alerts, the pipeline from sites to consumers, its history, and the brokers.
+import { alarmList, loadAlarms } from './alerts.js';
 import { historyChart } from './chart.js';
-import { count, duration, h, label, plural, rate, section, size, status, table } from './ui.js';
+import { count, duration, h, label, plural, rate, section, size, status, table, time } from './ui.js';
 
-export const load = (_, api) => api('overview');
+export async function load(_, api) {
+  const data = await api('overview');
+  return { ...data, open: data.alarm_count > 0 ? await loadAlarms(api, { limit: 10 }) : { matching: 0 } };
+}
 
 const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
 const alert = (a, now) => h('li', { 'data-key': a.kind },
@@ -37,12 +41,26 @@ const nodes = (data) => table({ caption: 'Brokers', rows: data.nodes, key: (n) =
   { name: 'Free disk', num: true, cell: (n) => size(n.disk_free_bytes) },
   { name: 'Log size', num: true, narrow: 'hide', cell: (n) => size(n.log_bytes) }] });
 
+const headline = ({ open, alerts }) => [open.matching > 0 && plural(open.matching, 'open alarm'), alerts.length > 0 && plural(alerts.length, 'active alert')]
+  .filter(Boolean).join(', ') || 'No active alerts';
+
+const more = (shown, all) => (all > shown ? ` and ${count(all - shown)} more` : '');
+const muted = (m) => `${m.site}${m.alarms ? ' and its alarms are' : ' is'} muted until ${time.date(m.until_ms)} by ${m.by}: ${m.why}`;
+
+// Who will not be told.
+const coverage = ({ devices, uncovered, mutes, mute_count }) => h('ul', { class: 'coverage' }, [
+  !devices.destinations && withCode('Alerts are sent to nobody. For mail or a webhook, give `edgelog watch` a `[[notify]]` table.'),
+  devices.destinations > 0 && uncovered.count > 0 && `No destination covers ${uncovered.sites.join(', ')}${more(uncovered.sites.length, uncovered.count)}.`,
+  devices.destinations > 0 && uncovered.pipeline && 'Every destination has labels, so none hears of the servers, or of alarms without a site.',
+  ...mutes.slice(0, 5).map(muted), mute_count > 5 && `${plural(mute_count - 5, 'more site')} muted.`].map((line) => line && h('li', {}, line)));
+
 export const render = (data, { now, redraw }) => h('div', {},
-  h('h1', {}, data.alerts.length ? plural(data.alerts.length, 'active alert') : 'No active alerts'),
+  h('h1', {}, headline(data)),
+  h('div', {}, alarmList(data.open)),
   h('ul', { class: 'alerts', hidden: !data.alerts.length }, data.alerts.map((a) => alert(a, data.now_ms))),
-  h('p', { class: 'lead' }, !data.devices.destinations && withCode('Alerts are sent to nobody. For mail or a webhook, give `edgelog watch` a `[[notify]]` table.')),
+  coverage(data),
   section('Pipeline', pipeline(data, now)),
   h('div', { class: 'charts' },
-    historyChart('Events stored per second', data.history, (p) => p.events_per_s, rate, redraw),
-    historyChart('Backlog at connected sites', data.history, (p) => p.backlog, (n) => plural(n, 'event'), redraw)),
+    historyChart('Events stored per second', data.history, (p) => p.events_per_s, rate, '/s', redraw),
+    historyChart('Backlog at connected sites', data.history, (p) => p.backlog, (n) => plural(n, 'event'), '', redraw)),
   section('Brokers', nodes(data)));

@@ -2,6 +2,7 @@
 import { chart } from './chart.js';
 import { start } from './events.js';
 import { field, h, menu, plural, progress } from './ui.js';
+import { fieldOf } from './values.js';
 
 const periods = [['15m', '15 minutes'], ['1h', '1 hour'], ['6h', '6 hours'], ['1d', '24 hours'], ['7d', '7 days'], ['30d', '30 days'], ['0', 'All']];
 const pointsMax = 500;
@@ -34,18 +35,19 @@ export async function load({ name, query }, api, device) {
   return { series: s, again_ms: s.remaining ? 0 : undefined };
 }
 
-const describe = ({ mean, min, max }) => (min === max ? String(min) : `${Number(mean.toPrecision(5))} (${min} to ${max})`);
+const describer = (unit) => ({ mean, min, max }) => (min === max ? `${min} ${unit}` : `${Number(mean.toPrecision(5))} ${unit} (${min} to ${max})`).replace('  ', ' ').trim();
 
-export function render({ series: s, failure, more_fields = [] }, { route: { query }, set, redraw }) {
+export function render({ series: s, failure, more_fields = [], chosen_field = s?.field }, { route: { query }, set, redraw }) {
   if (failure) return h('p', { class: 'pages' }, failure);
   const device = field('search', 'Device', s.key, 'site/device', (typed) => set({ key: typed }));
   device.querySelector('input').setAttribute('list', 'keys');
   const key = s.fixed ? '' : s.key ?? '';
-  const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...s.fields, ...more_fields, s.field])].filter(Boolean);
+  const values = s.points.reduce((sum, point) => sum + point.count, 0), names = [...new Set([...(chosen_field === s.field ? s.fields : []), ...more_fields, chosen_field])].filter(Boolean);
+  const { unit } = fieldOf(s.field ?? '');
   return h('div', { class: 'tall' },
     h('div', { class: 'tools' }, !s.fixed && device, h('datalist', { id: 'keys' }, s.keys.map((value) => h('option', { value }))),
-      menu('field', 'Field', names.map((name) => [name, name]), s.field, (name) => set({ key, field: name })),
+      menu('field', 'Field', names.map((name) => [name, name]), chosen_field, (name) => set({ key, field: name })),
       menu('from', 'Period', periods, query.from ?? '1d', (from) => set({ key, from }))),
-    h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, describe, redraw })),
+    h('div', {}, values > 0 && chart({ label: `${s.field} of ${s.key}`, points: s.points, unit, describe: describer(unit), redraw })),
     h('p', { class: 'pages' }, s.remaining ? progress(s) : values ? plural(values, 'value') : 'This device sent no such numbers in this period.'));
 }

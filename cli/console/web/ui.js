@@ -1,7 +1,7 @@
 // Building blocks for all views: elements, formats, tables and filters.
 
 const SVG = 'http://www.w3.org/2000/svg';
-const svgTags = new Set(['svg', 'path', 'line']);
+const svgTags = new Set(['svg', 'path', 'line', 'text']);
 const handlers = ['onclick', 'onchange', 'oninput', 'onsubmit', 'onpointermove', 'onpointerleave', 'onkeydown', 'onblur'];
 
 // h('td', {class: 'num'}, 'text', element) creates an element. It skips null, undefined, false and ''.
@@ -100,6 +100,7 @@ export const time = {
   second: formatter(second),
   millisecond: dated({ ...second, fractionalSecondDigits: 3 }),
   full: formatter({ ...second, fractionalSecondDigits: 3, day: 'numeric', month: 'short', year: 'numeric', timeZoneName: 'short' }),
+  day: dated({}),
   date: dated(minute),
   moment: dated(second),
 };

@@ -2,62 +2,110 @@
 
 #include <fmt/core.h>
 
-#include "cli/model/document.h"
-#include "cli/model/object.h"
+#include "common/base/hash.h"
 
 namespace edgelog::cli {
 namespace {
 
-constexpr std::string_view alert_prefix = "alert/", sent_prefix = "sent/";
+std::string key_without_cause(const Finding& finding) {
+  return fmt::format("{}{}/{}", fault_prefix, finding.kind, finding.subject);
+}
+
+std::string fault_key(const Finding& finding) {
+  return key_without_cause(finding) + (finding.cause.empty() ? "" : fmt::format("/{:016x}", fnv1a(finding.cause)));
+}
+
+Notice notice_of(const Finding& finding, std::int64_t since_ms, std::int64_t id, const SiteFacts& facts) {
+  Notice notice{finding.kind, finding.subject, finding.note, since_ms, finding.cause, finding.site, finding.topic};
+  notice.labels = labels_of(facts.sites, finding.site);
+  notice.id = notice.opened_id = id;
+  return notice;
+}
 
 }  // namespace
 
-void Ledger::load(const EventView& record) {
-  const Object told = Object::parse(reader_, record.value());
-  const std::int64_t id = told.count("id");
-  last_id_ = std::max(last_id_, id);
-  if (record.key().starts_with(sent_prefix)) sent_[std::string(record.key().substr(sent_prefix.size()))] = id;
-  if (!record.key().starts_with(alert_prefix)) return;
-  const std::string key(record.key());
-  entries_.erase(key);
-  if (id <= 0 || entries_.size() >= alerts_max) return;
-  entries_[key] = {{told.text("kind"), told.text("subject", 1024), told.text("note", 4096), told.count("since_ms")},
-                   told.is_true("open"),
-                   false,
-                   id};
+void Ledger::update(const Observation& observation, const SiteFacts& facts, Now now) {
+  Found found;
+  for (const Finding& finding : observation.findings) found.try_emplace(fault_key(finding), &finding);
+  adopt_earlier_records(found, facts);
+  weigh_suspects(found, observation, now);
+  time_absences(found, observation, now);
+  updated_ms_ = now.steady_ms;
+  const std::vector<Due> changes = waiting_changes(facts, now);
+  if (!is_time_to_tell(changes, now.steady_ms)) return;
+  told_ms_ = now.steady_ms;
+  const std::int64_t id = journal_.next_id(now.wall_ms);
+  for (const auto& [key, waited_ms] : changes) {
+    if (waited_ms < wait_ms_) continue;
+    if (suspects_.contains(key))
+      open(key, id, facts);
+    else
+      resolve(key, id, now);
+  }
 }
 
-void Ledger::update(const Observation& observation, Now now) {
-  for (auto& [key, entry] : entries_) entry.found = false;
-  for (const Finding& finding : observation.findings) {
-    const std::string key = fmt::format("{}{}/{}", alert_prefix, finding.kind, finding.subject);
-    if (entries_.size() >= alerts_max && !entries_.contains(key)) continue;
-    Entry& entry = entries_[key];
-    if (!std::exchange(entry.found, true) && !entry.open) entry.finding = finding;
+// Version 0.4 kept one record for all causes, without opened_id. The causes that its note names were told already.
+void Ledger::adopt_earlier_records(const Found& found, const SiteFacts& facts) {
+  std::set<std::string> replaced;
+  for (const auto& [key, finding] : found) {
+    const std::string earlier_key = key_without_cause(*finding);
+    const Notice* earlier = journal_.find(earlier_key);
+    if (!earlier || !earlier->open || earlier->opened_id != 0 || (key != earlier_key && journal_.find(key))) continue;
+    const std::string_view cause = std::string_view(finding->cause).substr(0, finding->cause.find('/'));
+    if (earlier->note.find(cause) == std::string::npos && earlier->note != finding->note) continue;
+    journal_.notices()[key] = notice_of(*finding, earlier->since_ms, earlier->id, facts);
+    journal_.store(key);
+    if (key != earlier_key) replaced.insert(earlier_key);
   }
-  std::erase_if(entries_, [](const auto& pair) { return pair.second.id == 0 && !pair.second.found; });
-  for (auto& [key, entry] : entries_) {
-    if (entry.found == entry.open || (entry.open && observation.unknown(entry.finding)))
-      entry.differs_ms.reset();
-    else if (!entry.differs_ms)
-      entry.differs_ms = now.steady_ms;
+  for (const std::string& key : replaced) journal_.erase(key);
+}
+
+// A site that is away for three minutes out of four must be reported, so a short return takes back only its own length.
+void Ledger::weigh_suspects(const Found& found, const Observation& observation, Now now) {
+  const std::int64_t passed_ms = now.steady_ms - updated_ms_.value_or(now.steady_ms);
+  for (auto& [key, suspect] : suspects_) {
+    const auto again = found.find(key);
+    const bool was_found = std::exchange(suspect.found, again != found.end());
+    if (suspect.found) suspect.finding = *again->second;
+    if (suspect.found && was_found) suspect.weight_ms = std::min(suspect.weight_ms + passed_ms, 2 * wait_ms_);
+    if (suspect.found || observation.unknown(suspect.finding.kind, suspect.finding.subject)) continue;
+    suspect.flaps = true;
+    if (!was_found) suspect.weight_ms -= passed_ms;
   }
-  if (!is_time_to_tell(now.steady_ms)) return;
-  told_ms_ = now.steady_ms;
-  last_id_ = std::max(last_id_ + 1, now.wall_ms);
-  for (auto& [key, entry] : entries_)
-    if (entry.differs_ms && now.steady_ms - *entry.differs_ms >= wait_ms_) change(key, entry, now);
+  std::erase_if(suspects_, [](const auto& entry) { return !entry.second.found && entry.second.weight_ms <= 0; });
+  for (const auto& [key, finding] : found) {
+    const Notice* notice = journal_.find(key);
+    if ((notice && notice->open) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
+    if (!suspects_.contains(key))
+      suspects_.emplace(key, Suspect{*finding, finding->since_ms > 0 ? finding->since_ms : now.wall_ms, 0, true});
+  }
+}
+
+void Ledger::time_absences(const Found& found, const Observation& observation, Now now) {
+  for (const auto& [key, notice] : journal_.notices()) {
+    if (notice.open && !found.contains(key) && !observation.unknown(notice.kind, notice.subject))
+      absent_since_.try_emplace(key, now.steady_ms);
+    else
+      absent_since_.erase(key);
+  }
+}
+
+std::vector<Ledger::Due> Ledger::waiting_changes(const SiteFacts& facts, Now now) const {
+  std::vector<Due> changes;
+  for (const auto& [key, suspect] : suspects_)
+    if (suspect.found && !facts.mutes.mutes(suspect.finding.site, Level::critical, now.wall_ms))
+      changes.push_back({key, suspect.weight_ms});
+  for (const auto& [key, since_ms] : absent_since_) changes.push_back({key, now.steady_ms - since_ms});
+  return changes;
 }
 
 // Ten thousand sites do not fail in the same second. A change that is due waits while more are about to be, but at
 // most for as long again as it has waited already.
-bool Ledger::is_time_to_tell(std::int64_t steady_ms) const {
+bool Ledger::is_time_to_tell(const std::vector<Due>& changes, std::int64_t steady_ms) const {
   const std::int64_t pause_ms = wait_ms_ / 5;
   std::int64_t longest_ms = unknown;
   bool more_soon = false;
-  for (const auto& [key, entry] : entries_) {
-    if (!entry.differs_ms) continue;
-    const std::int64_t waited_ms = steady_ms - *entry.differs_ms;
+  for (const auto& [key, waited_ms] : changes) {
     longest_ms = std::max(longest_ms, waited_ms);
     more_soon = more_soon || (waited_ms < wait_ms_ && waited_ms >= wait_ms_ / 2);
   }
@@ -65,54 +113,22 @@ bool Ledger::is_time_to_tell(std::int64_t steady_ms) const {
   return !more_soon || longest_ms >= 2 * wait_ms_;
 }
 
-void Ledger::change(const std::string& key, Entry& entry, Now now) {
-  if (!entry.open && entry.finding.since_ms <= 0)
-    entry.finding.since_ms = now.wall_ms - (now.steady_ms - entry.differs_ms.value_or(now.steady_ms));
-  entry.open = !entry.open;
-  entry.id = last_id_;
-  entry.differs_ms.reset();
-  write_(key, document([&](Document& out) {
-           out.put("v", 1);
-           out.put("id", entry.id);
-           out.put("open", entry.open);
-           out.put("kind", entry.finding.kind);
-           out.put("subject", entry.finding.subject);
-           out.put("note", entry.finding.note);
-           out.put("since_ms", entry.finding.since_ms);
-         }));
+void Ledger::open(const std::string& key, std::int64_t id, const SiteFacts& facts) {
+  const Suspect& suspect = suspects_.at(key);
+  Notice& notice = journal_.notices()[key] = notice_of(suspect.finding, suspect.since_ms, id, facts);
+  if (suspect.flaps) notice.note += notice.note.empty() ? "comes and goes" : "; comes and goes";
+  journal_.store(key);
+  suspects_.erase(key);
 }
 
-News Ledger::news_for(const std::string& destination) const {
-  News news;
-  const std::int64_t told = sent(destination);
-  for (const auto& [key, entry] : entries_) {
-    if (entry.id <= told) continue;
-    (entry.open ? news.opened : news.resolved).push_back(entry.finding);
-    news.id = std::max(news.id, entry.id);
-  }
-  return news;
-}
-
-std::int64_t Ledger::sent(const std::string& destination) const {
-  const auto found = sent_.find(destination);
-  return found == sent_.end() ? 0 : std::max<std::int64_t>(0, found->second);
-}
-
-void Ledger::mark_sent(const std::string& destination, std::int64_t id) {
-  sent_[destination] = id;
-  write_(std::string(sent_prefix) + destination, fmt::format(R"({{"v":1,"id":{}}})", id));
-}
-
-void Ledger::forget_resolved(const std::vector<std::string>& destinations, std::int64_t wall_ms) {
-  constexpr std::int64_t week_ms = 7 * 86'400'000LL;
-  std::int64_t told_all = last_id_;
-  for (const std::string& destination : destinations) told_all = std::min(told_all, sent(destination));
-  std::erase_if(entries_, [&](const auto& pair) {
-    const Entry& entry = pair.second;
-    if (entry.open || entry.found || entry.id > std::max(told_all, wall_ms - week_ms)) return false;
-    write_(pair.first, std::nullopt);
-    return true;
-  });
+void Ledger::resolve(const std::string& key, std::int64_t id, Now now) {
+  Notice& notice = *journal_.find(key);
+  notice.open = false;
+  notice.id = id;
+  notice.ended_ms = now.wall_ms - (now.steady_ms - absent_since_.at(key));
+  journal_.archive(notice);
+  journal_.store(key);
+  absent_since_.erase(key);
 }
 
 }  // namespace edgelog::cli

@@ -1,69 +1,63 @@
 #pragma once
-// Which alerts are open, and what each destination has yet to be told (docs/formats.md, "Watch").
-//
-// Changes that come together get one id. A destination remembers the last id that it was sent, and its next message
-// is made of all later changes. So there is no queue: one that was down for a day gets one message.
-#include <functional>
-#include <map>
-#include <optional>
-
+// Decides when a finding has lasted long enough to become an open fault in the journal, and when that is resolved.
 #include "cli/model/alerts.h"
+#include "cli/watch/alerts/journal.h"
 
 namespace edgelog::cli {
 
 struct Observation {
   std::vector<Finding> findings;
-  // Whether a finding's absence means nothing, such as a wrong clock at a site that is offline.
-  std::function<bool(const Finding&)> unknown = [](const Finding&) { return false; };
+  // Whether a fault's absence means nothing, such as a wrong clock at a site that is offline.
+  std::function<bool(const std::string& kind, const std::string& subject)> unknown = [](const auto&, const auto&) {
+    return false;
+  };
 };
 
 // Applies the rules of `edgelog status`, but tells a cause without its consequences. Valid as long as the snapshot.
 Observation observe(const Snapshot& snapshot);
 
-struct News {
-  std::int64_t id = 0;  // 0: there is none
-  std::vector<Finding> opened, resolved;
+// What the ledger and the alarms need to know about sites.
+struct SiteFacts {
+  const Presences& sites;
+  const Mutes& mutes;
 };
 
 class Ledger {
  public:
-  using Write = std::function<void(const std::string& key, const std::optional<std::string>& value)>;
-  struct Now {
-    std::int64_t steady_ms;  // by a clock that never jumps
-    std::int64_t wall_ms;
-  };
-  static constexpr std::size_t alerts_max = 200'000;
+  // A fault opens once it was found for `wait_ms` longer than it was absent, and resolves once it was absent for
+  // `wait_ms` without a break. It does not open while its site is muted.
+  Ledger(Journal& journal, std::int64_t wait_ms) : journal_(journal), wait_ms_(wait_ms) {}
 
-  // An alert opens or resolves once it has been so for `wait_ms`. Changed records of edgelog.alerts go to `write`.
-  Ledger(std::int64_t wait_ms, Write write) : wait_ms_(wait_ms), write_(std::move(write)) {}
-
-  void load(const EventView& record);
-  void update(const Observation& observation, Now now);
-
-  News news_for(const std::string& destination) const;
-  // The last id that a destination was sent, or 0.
-  std::int64_t sent(const std::string& destination) const;
-  void mark_sent(const std::string& destination, std::int64_t id);
-  // Drops the resolved alerts that all these destinations have been told, and those that are a week old.
-  void forget_resolved(const std::vector<std::string>& destinations, std::int64_t wall_ms);
+  void update(const Observation& observation, const SiteFacts& facts, Now now);
 
  private:
-  struct Entry {
+  // A finding that is not open yet.
+  struct Suspect {
     Finding finding;
-    bool open = false, found = false;
-    std::int64_t id = 0;                     // of its last change; 0: it has never opened
-    std::optional<std::int64_t> differs_ms;  // since when it has been found otherwise
+    std::int64_t since_ms;
+    std::int64_t weight_ms = 0;  // the time found, less the time absent
+    bool found = false, flaps = false;
   };
-  bool is_time_to_tell(std::int64_t steady_ms) const;
-  void change(const std::string& key, Entry& entry, Now now);
+  // How long a change has waited.
+  struct Due {
+    std::string key;
+    std::int64_t waited_ms;
+  };
+  using Found = std::map<std::string, const Finding*>;  // by the key of its record
 
+  void adopt_earlier_records(const Found& found, const SiteFacts& facts);
+  void weigh_suspects(const Found& found, const Observation& observation, Now now);
+  void time_absences(const Found& found, const Observation& observation, Now now);
+  std::vector<Due> waiting_changes(const SiteFacts& facts, Now now) const;
+  bool is_time_to_tell(const std::vector<Due>& changes, std::int64_t steady_ms) const;
+  void open(const std::string& key, std::int64_t id, const SiteFacts& facts);
+  void resolve(const std::string& key, std::int64_t id, Now now);
+
+  Journal& journal_;
   const std::int64_t wait_ms_;
-  const Write write_;
-  std::map<std::string, Entry, std::less<>> entries_;  // by the record's key
-  std::map<std::string, std::int64_t, std::less<>> sent_;
-  std::int64_t last_id_ = 0;
-  std::optional<std::int64_t> told_ms_;
-  json::Reader reader_;
+  std::map<std::string, Suspect> suspects_;
+  std::map<std::string, std::int64_t> absent_since_;  // of open faults, by the steady clock
+  std::optional<std::int64_t> updated_ms_, told_ms_;
 };
 
 }  // namespace edgelog::cli

@@ -2,154 +2,280 @@
 
 #include <fmt/core.h>
 
-#include "cli/model/document.h"
+#include "cli/model/alerts.h"
 #include "cli/model/format.h"
-#include "common/base/hash.h"
-#include "common/text/base64.h"
+#include "cli/model/object.h"
 #include "common/text/iso8601.h"
+#include "common/text/strings.h"
 #include "common/text/utf8.h"
 
 namespace edgelog::cli {
 namespace {
 
-constexpr std::int64_t examples_max = 20, ms_per_day = 86'400'000;
+constexpr std::size_t examples_max = 20;
+
+std::string shortened(std::string_view text, std::size_t bytes_max) {
+  return text.size() <= bytes_max ? std::string(text)
+                                  : std::string(text.substr(0, text::valid_utf8(text.substr(0, bytes_max)))) + "…";
+}
+
+std::string utc_text(std::int64_t ms) {
+  const std::string time = text::format_iso8601(WallMillis{std::max<std::int64_t>(0, ms)});
+  return fmt::format("{} {} UTC", time.substr(0, 10), time.substr(11, 8));
+}
+
+std::string span_text(std::int64_t from_ms, std::int64_t to_ms) {
+  return duration_text(std::max<std::int64_t>(0, to_ms - from_ms));
+}
+
+std::string times_text(const Notice& notice, std::int64_t now_ms) {
+  const std::string began =
+      fmt::format("Began {} ({} ago)", utc_text(notice.since_ms), span_text(notice.since_ms, now_ms));
+  if (notice.open || notice.ended_ms < 0) return began + ".";
+  return fmt::format("{} and lasted {}.", began, span_text(notice.since_ms, notice.ended_ms));
+}
+
+std::string labels_line(const Notice& notice, std::string_view indent) {
+  const std::string labels = labels_text(notice.labels);
+  return labels.empty()
+             ? ""
+             : fmt::format("{}Site {}: {}\n", indent, printable(notice.site), printable(shortened(labels, 400)));
+}
+
+std::vector<Alert> by_kind(const std::vector<Notice>& faults) {
+  std::vector<Finding> findings;
+  findings.reserve(faults.size());
+  for (const Notice& fault : faults) findings.push_back({fault.kind, fault.subject});
+  return alerts_of(findings, 0);
+}
 
 // "1 agent offline: ams" for one subject, else the most urgent title and how many more there are.
-std::string headline(const std::vector<Alert>& alerts, const std::vector<Finding>& findings) {
-  if (alerts.empty()) return plural(std::ssize(findings), "alert");
-  if (findings.size() == 1 && !findings[0].subject.empty())
-    return fmt::format("{}: {}", alerts[0].title, findings[0].subject.substr(0, 80));
-  return alerts[0].title + (alerts.size() > 1 ? " and " + plural(std::ssize(alerts) - 1, "more alert") : "");
+std::string fault_headline(const std::vector<Notice>& faults) {
+  const std::vector<Alert> alerts = by_kind(faults);
+  if (alerts.empty()) return plural(std::ssize(faults), "alert");
+  if (alerts.size() > 1) return fmt::format("{} and {}", alerts[0].title, plural(std::ssize(alerts) - 1, "more alert"));
+  const bool one_subject = std::ranges::count(faults, faults[0].subject, &Notice::subject) == std::ssize(faults);
+  return alerts[0].title + (one_subject && !faults[0].subject.empty() ? ": " + shortened(faults[0].subject, 80) : "");
+}
+
+// `heading` is empty for open faults, which get their level and remedy.
+std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view heading, std::int64_t now_ms) {
+  std::string text;
+  for (const Alert& alert : by_kind(faults)) {
+    text += fmt::format("{}: {}\n", !heading.empty() ? heading : alert.critical ? "Critical" : "Warning", alert.title);
+    std::size_t count = 0;
+    for (const Notice& fault : faults) {
+      if (fault.kind != alert.kind || ++count > examples_max) continue;
+      const std::string what = printable(Finding{"", fault.subject, fault.note}.text());
+      text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, now_ms),
+                          labels_line(fault, "    "));
+    }
+    if (count > examples_max)
+      text += fmt::format("  and {} more\n", count_text(static_cast<std::int64_t>(count - examples_max)));
+    text += heading.empty() ? fmt::format("  {}\n\n", alert.remedy) : "\n";
+  }
+  return text;
+}
+
+std::string alarm_name(const Notice& alarm, bool personal) {
+  const std::string key = details_of(alarm, personal).key;
+  const std::string& where = key.empty() ? alarm.site : key;
+  return without_links(printable(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120))));
+}
+
+std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
+  if (alarms.size() == 1) return alarm_name(alarms[0], personal);
+  std::set<std::string> titles, sites;
+  for (const Notice& alarm : alarms) {
+    titles.insert(alarm.subject);
+    sites.insert(alarm.site);
+  }
+  const std::string where = sites.size() > 1 ? plural(std::ssize(sites), "site") : *sites.begin();
+  return without_links(
+      printable(fmt::format("{}{}{}: {}", plural(std::ssize(alarms), "alarm"), where.empty() ? "" : " at ", where,
+                            shortened(joined({titles.begin(), titles.end()}), 100))));
+}
+
+std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const Message& message) {
+  std::string text = fmt::format("{}: {}\n  {}\n{}", alarm.ended_by == "ack" ? "Acknowledged" : heading,
+                                 alarm_name(alarm, message.personal), times_text(alarm, message.sender.now_ms),
+                                 labels_line(alarm, "  "));
+  if (const std::string values = values_text(details_of(alarm, message.personal));
+      !values.empty() && heading != "Resolved")
+    text += fmt::format("  {}\n", without_links(printable(shortened(values, 400))));
+  if (alarm.alarm.count > 1) text += fmt::format("  It was raised {}.\n", plural(alarm.alarm.count, "time"));
+  if (!alarm.acknowledged_by.empty())
+    text += fmt::format("  {} has acknowledged it.\n", printable(alarm.acknowledged_by));
+  if (alarm.open && alarm.alarm.in_a_row >= 3)
+    text += "  It keeps coming back. Until it calms down, repeats are only counted.\n";
+  if (alarm.open && !alarm.alarm.ends_itself)
+    text += fmt::format("  It stays open until `edgelog alert ack {}`.\n", alarm.cause);
+  return text + '\n';
+}
+
+std::string alarm_paragraphs(const std::vector<Notice>& alarms, std::string_view heading, const Message& message) {
+  std::string text;
+  for (const Notice& alarm : std::span(alarms).first(std::min(alarms.size(), examples_max)))
+    text += alarm_paragraph(alarm, heading, message);
+  if (alarms.size() <= examples_max) return text;
+  std::set<std::string> places;
+  for (const Notice& alarm : std::span(alarms).subspan(examples_max))
+    places.insert(alarm.subject + (alarm.site.empty() ? "" : " at " + alarm.site));
+  return text + fmt::format("And {} more: {}\n\n", count_text(static_cast<std::int64_t>(alarms.size() - examples_max)),
+                            without_links(printable(shortened(joined({places.begin(), places.end()}), 2000))));
+}
+
+// Nothing may hide smoke, so it comes before the doors in a long message.
+bool threatens_life(const Notice& alarm) {
+  return alarm.subject == "Smoke" || alarm.subject == "Gas" || alarm.subject == "Carbon monoxide";
+}
+
+std::string link_for(const News& news, const Sender& sender, std::string_view page_for_several) {
+  std::set<std::string> links;
+  for (const auto* notices : {&news.opened, &news.resolved, &news.missed})
+    for (const Notice& notice : std::span(*notices).first(std::min(notices->size(), examples_max)))
+      links.insert(link_to(notice, sender));
+  return links.size() == 1 || sender.console_url.empty() ? (links.empty() ? "" : *links.begin())
+                                                         : fmt::format("{}/#/{}", sender.console_url, page_for_several);
 }
 
 std::string digest_part(const std::string& heading, std::int64_t count, const std::vector<std::string>& lines,
                         std::string_view filter) {
   if (count == 0) return "";
   std::string text = heading + "\n";
-  for (const std::string& line : lines) text += fmt::format("  {}\n", printable(line));
+  for (const std::string& line : lines) text += fmt::format("  {}\n", without_links(printable(line)));
   if (count > std::ssize(lines)) text += fmt::format("  and {} more\n", count_text(count - std::ssize(lines)));
   return text + fmt::format("`edgelog device list --show {}` lists them.\n\n", filter);
 }
 
-void put_findings(Document& out, std::string_view name, const std::vector<Finding>& findings) {
-  constexpr std::size_t listed_max = 1000;
-  out.put(fmt::format("{}_count", name), std::ssize(findings));
-  out.put_rows(name, std::span(findings).first(std::min(findings.size(), listed_max)), [&](const Finding& finding) {
-    out.put("kind", finding.kind);
-    out.put("level", is_critical(finding.kind) ? "critical" : "warning");
-    out.put("subject", finding.subject);
-    out.put("note", finding.note);
-    out.put("since_ms", finding.since_ms);
-  });
-}
-
-// Chat services read `text` as markup. In a code block, with Slack's escapes, a name mentions nobody and links nowhere.
-std::string chat_text(const Message& message) {
-  constexpr std::size_t bytes_max = 3500;
-  const std::string plain = fmt::format("[{}] {}\n\n{}", message.source, message.title, message.body);
-  std::string text = "```\n";
-  for (const char c : plain.substr(0, text::valid_utf8(std::string_view(plain).substr(0, bytes_max))))
-    text += c == '&' ? "&amp;" : c == '<' ? "&lt;" : c == '>' ? "&gt;" : std::string(1, c == '`' ? '\'' : c);
-  return text + (plain.size() > bytes_max ? "…\n```" : "```");
-}
-
-// RFC 2047.
-std::string header_text(std::string_view rest) {
-  const bool ascii = std::ranges::all_of(rest, [](char c) { return c >= ' ' && c <= '~'; });
-  if (ascii && rest.size() < 900 && rest.find("=?") == std::string_view::npos) return std::string(rest);
-  std::string words;
-  while (!rest.empty()) {
-    const std::size_t size = std::max<std::size_t>(1, text::valid_utf8(rest.substr(0, 39)));
-    words +=
-        fmt::format("{}=?UTF-8?B?{}?=", words.empty() ? "" : "\r\n ", text::base64(as_bytes(rest.substr(0, size))));
-    rest.remove_prefix(size);
-  }
-  return words;
-}
-
-// RFC 2045, section 6.7.
-std::string quoted_printable(std::string_view body) {
-  std::string text, line;
-  for (const char c : body) {
-    if (c == '\n') {
-      if (line.ends_with(' ')) line.replace(line.size() - 1, 1, "=20");
-      text += std::exchange(line, {}) + "\r\n";
-      continue;
-    }
-    if (line.size() > 70) text += std::exchange(line, {}) + "=\r\n";
-    line +=
-        c >= ' ' && c <= '~' && c != '=' ? std::string(1, c) : fmt::format("={:02X}", static_cast<unsigned char>(c));
-  }
-  return text + line;
-}
-
-std::string mail_date(std::int64_t ms) {
-  constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
-  const text::Date date = text::date_of(ms / ms_per_day);
-  return fmt::format("{} {} {} {} +0000", date.day, months.substr(3 * static_cast<std::size_t>(date.month - 1), 3),
-                     date.year, text::format_iso8601(WallMillis{ms}).substr(11, 8));
+// Nested values are the device's own, and may hold a name under any field.
+bool may_name_a_person(const json::Field& field, const AlarmFacts& facts) {
+  const std::string name = text::lower_case(field.name);
+  for (const char* word : {"person", "name", "card", "user", "auth_id", "code_id"})
+    if (name.find(word) != std::string::npos) return true;
+  const bool text = field.value.kind == json::Kind::string;
+  return field.value.raw.starts_with('{') || field.value.raw.starts_with('[') || (facts.personal && text);
 }
 
 }  // namespace
 
-Message alert_message(News news, const std::string& source) {
-  const auto opened = alerts_of(news.opened, examples_max), resolved = alerts_of(news.resolved, examples_max);
-  Message message{fmt::format("alerts-{}", news.id), "alerts", source};
-  message.title =
-      printable(news.opened.empty() ? "Resolved: " + headline(resolved, news.resolved) : headline(opened, news.opened));
-  if (!news.opened.empty() && !news.resolved.empty())
-    message.title += fmt::format("; {} resolved", count_text(std::ssize(news.resolved)));
-  for (const Alert& alert : opened) {
-    const std::string since = text::format_iso8601(WallMillis{alert.since_ms});
-    message.body +=
-        fmt::format("{}: {}, since {} {} UTC\n  {}\n  {}\n\n", alert.critical ? "Critical" : "Warning", alert.title,
-                    since.substr(0, 10), since.substr(11, 5), printable(alert.detail), alert.remedy);
+std::optional<Level> Message::level() const {
+  std::optional<Level> highest;
+  for (const auto* notices : {&news.opened, &news.missed})
+    for (const Notice& notice : *notices) highest = std::max(highest.value_or(Level::warning), notice.level());
+  return highest;
+}
+
+AlarmDetails details_of(const Notice& alarm, bool personal) {
+  constexpr std::size_t values_max = 24, value_bytes_max = 1024;
+  if (!alarm.event) return {};
+  AlarmDetails details;
+  if (personal || !alarm.alarm.personal || !alarm.site.empty()) details.key = alarm.event->key.value_or("");
+  json::Reader reader;
+  const std::string_view value = alarm.event->value ? std::string_view(*alarm.event->value) : "";
+  const Object told = Object::parse(reader, value);
+  for (const json::Field& field : told.fields()) {
+    const bool bookkeeping =
+        alarm.alarm.from_query && (field.name == "alarm" || field.name == "window_start_ms" || field.name == "final");
+    if (bookkeeping || field.value.raw.size() > value_bytes_max || details.values.size() == values_max) continue;
+    if (personal || !may_name_a_person(field, alarm.alarm)) details.values.emplace_back(field.name, field.value.raw);
   }
-  for (const Alert& alert : resolved)
-    message.body += fmt::format("Resolved: {}\n  {}\n\n", alert.title, printable(alert.detail));
-  message.body += "`edgelog status` shows all that needs attention now.\n";
+  return details;
+}
+
+std::string values_text(const AlarmDetails& details) {
+  std::string text;
+  for (const auto& [name, value] : details.values) text += fmt::format("{}{}={}", text.empty() ? "" : " ", name, value);
+  return text;
+}
+
+std::string link_to(const Notice& notice, const Sender& sender) {
+  if (sender.console_url.empty()) return "";
+  std::string link = sender.console_url + "/#/alerts";
+  if (!notice.site.empty()) link += "?site=";
+  for (const char c : notice.site)
+    link += std::isalnum(c & 0xff) != 0 || c == '-' || c == '.' ? std::string(1, c) : fmt::format("%{:02X}", c & 0xff);
+  return link;
+}
+
+std::string without_links(std::string_view text) {
+  std::string plain;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const bool scheme = text.substr(i).starts_with("://");
+    const bool web_host = text[i] == '.' && i >= 3 && text::lower_case(text.substr(i - 3, 3)) == "www";
+    plain += scheme ? "[:]" : web_host ? "[.]" : text.substr(i, 1);
+  }
+  return plain;
+}
+
+Message fault_message(News news, const Sender& sender) {
+  Message message{fmt::format("alerts-{}", news.id), "alerts", sender};
+  std::vector<Notice> ended = news.resolved;
+  ended.insert(ended.end(), news.missed.begin(), news.missed.end());
+  if (news.opened.empty())
+    message.title = (news.resolved.empty() ? "Over by now: " : "Resolved: ") + fault_headline(ended);
+  else
+    message.title = fault_headline(news.opened) +
+                    (ended.empty() ? "" : fmt::format("; {} resolved", count_text(std::ssize(ended))));
+  message.title = printable(message.title);
+  message.body = fault_paragraphs(news.opened, "", sender.now_ms) +
+                 fault_paragraphs(news.missed, "Over by now", sender.now_ms) +
+                 fault_paragraphs(news.resolved, "Resolved", sender.now_ms) +
+                 "`edgelog status` shows all that needs attention now.\n";
+  message.link = link_for(news, sender, "alerts");
   message.news = std::move(news);
   return message;
 }
 
-Message digest_message(const Digest& digest, const std::string& source, std::int64_t now_ms) {
-  return {fmt::format("digest-{}", now_ms / ms_per_day), "digest", source,
+Message alarm_message(News news, const Sender& sender, bool personal) {
+  Message message{fmt::format("alarms-{}", news.id), "alarms", sender};
+  message.personal = personal;
+  for (auto* alarms : {&news.opened, &news.missed})
+    std::ranges::sort(*alarms, {},
+                      [](const Notice& alarm) { return std::pair(!threatens_life(alarm), alarm.opened_id); });
+  // The alarm that has replaced an earlier one says all that people need to know.
+  std::vector<Notice> resolved = news.resolved;
+  if (!news.opened.empty() || !news.missed.empty())
+    std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat"; });
+  if (!news.opened.empty()) {
+    message.title = alarm_headline(news.opened, personal);
+  } else if (!news.missed.empty()) {
+    message.title = fmt::format("Over by now: {}, {} ago", alarm_headline(news.missed, personal),
+                                span_text(news.missed[0].since_ms, sender.now_ms));
+  } else if (!resolved.empty()) {
+    const bool acknowledged = std::ranges::count(resolved, "ack", &Notice::ended_by) == std::ssize(resolved);
+    message.title = (acknowledged ? "Acknowledged: " : "Resolved: ") + alarm_headline(resolved, personal);
+  }
+  message.body = alarm_paragraphs(news.opened, "Alarm", message) +
+                 alarm_paragraphs(news.missed, "Over by now", message) +
+                 alarm_paragraphs(resolved, "Resolved", message) + "`edgelog alert list` shows all open alarms.\n";
+  message.link = link_for(news, sender, "alerts?show=alarms");
+  message.news = std::move(news);
+  return message;
+}
+
+Message digest_message(const Digest& digest, const Sender& sender) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  return {fmt::format("digest-{}{}", sender.now_ms / day_ms,
+                      digest.overdue == 0 ? "" : fmt::format("-{:x}", digest.overdue)),
+          "digest",
+          sender,
           fmt::format("{} silent, {} with a low battery", plural(digest.silent, "device"),
                       count_text(digest.low_batteries)),
           digest_part("Silent:", digest.silent, digest.silent_lines, "silent") +
               digest_part("Low battery:", digest.low_batteries, digest.battery_lines, "battery") +
-              "`edgelog device forget SITE/DEVICE` removes a device that is gone for good.\n"};
+              "`edgelog device set` exempts a device that is often quiet, and `edgelog device forget` removes one that "
+              "is gone.\n",
+          sender.console_url.empty() ? "" : sender.console_url + "/#/devices?show=attention"};
 }
 
-Message test_message(const std::string& source, std::int64_t now_ms) {
-  return {fmt::format("test-{}", now_ms), "test", source, "Test message",
-          "`edgelog alert test` sent this message. Alerts will arrive the same way.\n"};
-}
-
-std::string webhook_json(const Message& message) {
-  return document([&](Document& out) {
-    out.put("id", message.id);
-    out.put("type", message.type);
-    out.put("source", message.source);
-    out.put("title", message.title);
-    out.put("body", message.body);
-    out.put("text", chat_text(message));
-    put_findings(out, "opened", message.news.opened);
-    put_findings(out, "resolved", message.news.resolved);
-  });
-}
-
-std::string mail_text(const Message& message, const std::string& from, const std::vector<std::string>& to,
-                      std::int64_t now_ms) {
-  std::string recipients;
-  for (const std::string& address : to) recipients += (recipients.empty() ? "" : ",\r\n ") + address;
-  return fmt::format(
-      "Date: {}\r\nFrom: edgelog <{}>\r\nTo: {}\r\nSubject: {}\r\nMessage-ID: <{}.{:x}{}>\r\n"
-      "Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\n"
-      "Content-Transfer-Encoding: quoted-printable\r\n\r\n{}",
-      mail_date(now_ms), from, recipients,
-      header_text(printable(fmt::format("[{}] {}", message.source, message.title))), message.id,
-      fnv1a(recipients, fnv1a(message.source)), from.substr(from.find('@')), quoted_printable(message.body));
+Message test_message(const Sender& sender) {
+  return {fmt::format("test-{}", sender.now_ms),
+          "test",
+          sender,
+          "Test message",
+          "`edgelog alert test` sent this message. Alerts will arrive the same way.\n",
+          sender.console_url.empty() ? "" : sender.console_url + "/"};
 }
 
 }  // namespace edgelog::cli

@@ -1,26 +1,46 @@
 #pragma once
-// What a destination receives: a message as a webhook's JSON or as a mail. Text that sites and devices wrote stays
-// text.
-#include "cli/devices/tracker.h"
-#include "cli/watch/alerts/ledger.h"
+// What a destination is told, in plain text. formats.h puts it into the form that each service takes.
+#include "cli/devices/digest.h"
+#include "cli/watch/alerts/journal.h"
 
 namespace edgelog::cli {
+
+// Who sends a message, and when.
+struct Sender {
+  std::string name;         // of the installation
+  std::string console_url;  // without a slash at its end; empty: messages have no link
+  std::int64_t now_ms = 0;
+};
 
 struct Message {
   std::string id;  // a repeated message has the same
   std::string_view type;
-  std::string source, title, body;
+  Sender sender;
+  std::string title = {}, body = {};
+  std::string link = {};  // to the page of the console that shows more
   News news = {};
+  bool personal = false;  // it may say who was involved
+
+  // The highest level of what is new in it; nothing if it has only good news.
+  std::optional<Level> level() const;
 };
 
-// `source` names the installation.
-Message alert_message(News news, const std::string& source);
-Message digest_message(const Digest& digest, const std::string& source, std::int64_t now_ms);
-Message test_message(const std::string& source, std::int64_t now_ms);
+Message fault_message(News news, const Sender& sender);
+Message alarm_message(News news, const Sender& sender, bool personal);
+Message digest_message(const Digest& digest, const Sender& sender);
+Message test_message(const Sender& sender);
 
-std::string webhook_json(const Message& message);
-// As RFC 5322 has it, in ASCII and with short lines.
-std::string mail_text(const Message& message, const std::string& from, const std::vector<std::string>& to,
-                      std::int64_t now_ms);
+// What a message may show of an alarm's event.
+struct AlarmDetails {
+  std::string key;                                               // empty: it is not known, or may name a person
+  std::vector<std::pair<std::string, std::string>> values = {};  // as JSON
+};
+AlarmDetails details_of(const Notice& alarm, bool personal);
+// "smoke=true battery_percent=80"
+std::string values_text(const AlarmDetails& details);
+// The page of the console for one notice.
+std::string link_to(const Notice& notice, const Sender& sender);
+// Breaks the addresses in a text, so that no mail or chat program makes a link of them.
+std::string without_links(std::string_view text);
 
 }  // namespace edgelog::cli

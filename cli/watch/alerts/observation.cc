@@ -35,8 +35,7 @@ std::map<std::string, std::int64_t> failed_gateways(const std::vector<Agent>& ag
 
 bool any_connected(const std::vector<Agent>& agents) { return std::ranges::any_of(agents, &Agent::connected); }
 
-bool cannot_be_known(const Snapshot& snapshot, const Finding& finding) {
-  const std::string& kind = finding.kind;
+bool cannot_be_known(const Snapshot& snapshot, const std::string& kind, const std::string& subject) {
   if (kind == "unreadable") return false;
   if (!snapshot.unreadable.empty()) return true;
   if (kind == "no_gateway") return gateways_of(snapshot) == Gateways::unknown && !any_connected(snapshot.agents);
@@ -45,10 +44,10 @@ bool cannot_be_known(const Snapshot& snapshot, const Finding& finding) {
   if (is_among(kind, {"disk", "disk_full", "overdue", "group_lag", "group_overtaken"}))
     return !std::ranges::all_of(snapshot.nodes, &Node::online);
   if (kind == "site_silent") {
-    const SiteDevices* site = find_named(snapshot.sites, finding.subject);
+    const SiteDevices* site = find_named(snapshot.sites, subject);
     return site != nullptr && site->silent;
   }
-  const Agent* agent = find_named(snapshot.agents, finding.subject);
+  const Agent* agent = find_named(snapshot.agents, subject);
   if (!agent) return false;
   return kind == "offline" ? !agent->connected() : is_told_by_agent(kind) && agent->flow.backlog < 0;
 }
@@ -56,20 +55,24 @@ bool cannot_be_known(const Snapshot& snapshot, const Finding& finding) {
 }  // namespace
 
 Observation observe(const Snapshot& snapshot) {
-  Observation seen{findings_of(snapshot), [&snapshot](const Finding& one) { return cannot_be_known(snapshot, one); }};
+  Observation seen{findings_of(snapshot), [&snapshot](const std::string& kind, const std::string& subject) {
+                     return cannot_be_known(snapshot, kind, subject);
+                   }};
   const auto gateways = failed_gateways(snapshot.agents);
   for (const auto& [name, agents] : gateways) seen.findings.push_back({"gateway", name, plural(agents, "agent")});
   const Topic* fleet = find_named(snapshot.topics, uplink::fleet_topic);
   const bool fleet_is_old = fleet != nullptr && fleet->sum(&Partition::offline) > 0;
   const bool no_gateway = gateways_of(snapshot) == Gateways::gone;
   std::erase_if(seen.findings, [&](const Finding& finding) {
-    if (no_gateway && is_among(finding.kind, {"silent", "gateway"})) return true;
+    // An MQTT server that stops publishes the wills of all its sites.
+    if (no_gateway && is_among(finding.kind, {"silent", "offline", "gateway"})) return true;
     if (fleet_is_old && is_about_sites(finding.kind)) return true;
     return finding.kind == "silent" && gateways.contains(find_named(snapshot.agents, finding.subject)->report->gateway);
   });
   // A dead link shows first as one and then as the other. That is one outage.
   for (Finding& finding : seen.findings)
-    if (finding.kind == "silent") finding = {"offline", finding.subject, "no heartbeat", finding.since_ms};
+    if (finding.kind == "silent")
+      finding = {"offline", finding.subject, "no heartbeat", finding.since_ms, "", finding.site};
   return seen;
 }
 

@@ -2,8 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "cli/devices/device_sheet.h"
+#include "cli/devices/digest.h"
 #include "cli/devices/rows.h"
 #include "cli/devices/tracker.h"
+#include "cli/devices/whole_device.h"
 
 namespace edgelog::cli {
 namespace {
@@ -32,7 +34,8 @@ struct Building {
       tracker->pass(minute, {{"ams", {present, seen}}}, now);
       for (const auto& [device, period] : periods)
         if (now / minute % period == 0) send(device);
-      digest = tracker->update_states(into(site_rows), now);
+      tracker->update_states(into(site_rows));
+      digest = digest_of(registry, [](const std::string&) { return true; }, now);
       ever_silent = ever_silent || !silent().empty() || site().written.silent;
     }
   }
@@ -63,6 +66,20 @@ struct Building {
     return names;
   }
 
+  // "name:state" of each row of the list.
+  Names rows() {
+    const std::vector<SiteDevices> sites{{.name = "ams", .present = true}};
+    const auto listing = list(registry, sites, {});
+    Names all;
+    for (const auto& entry : listing->entries)
+      all.push_back(fmt::format("{}:{}", entry.name, row_of(registry, sites, entry).state_name()));
+    return all;
+  }
+  void set(const std::string& device, std::int64_t interval_ms) {
+    device_rows[std::string(interval_prefix) + "ams/" + device] = interval_row("ams", interval_ms);
+    restart();
+  }
+
   Registry registry;
   std::optional<Tracker> tracker{std::in_place, registry, began};
   Rows site_rows, device_rows;
@@ -85,11 +102,74 @@ TEST(Devices, EachIsJudgedByItsOwnRhythm) {
   EXPECT_EQ(b.silent(), Names{"meter"});
 }
 
-TEST(Devices, OneThatIsStillLearningIsNeverSilent) {
+TEST(Devices, OneThatDiesOnItsFirstDayIsSilentADayLater) {
   Building b;
   b.live(20 * hour, usual);
-  b.live(3 * day, {{"fast", 1}});
+  b.live(21 * hour, {{"fast", 1}});
   EXPECT_FALSE(b.ever_silent);
+  b.live(4 * hour, {{"fast", 1}});
+  EXPECT_EQ(b.silent(), (Names{"hall", "meter"}));
+}
+
+TEST(Devices, AFlatBatteryDoesNotBecomeTheRhythm) {
+  Building b;
+  b.live(2 * day, usual);
+  b.live(3 * day, {{"fast", 1}, {"meter", 120}});
+  b.live(hour, usual);
+  b.restart();
+  b.live(hour, {{"fast", 1}, {"meter", 120}});
+  EXPECT_EQ(b.silent(), Names{"hall"});
+}
+
+TEST(Devices, AnIntervalReplacesTheRhythmAndAnExemptDeviceIsNeverSilent) {
+  Building b;
+  b.live(hour, {{"fast", 1}, {"freezer", 5}, {"exit", 30}});
+  b.set("freezer", 5 * minute);
+  b.set("exit", Site::exempt);
+  b.live(20 * minute, {{"fast", 1}});
+  EXPECT_EQ(b.rows(), (Names{"exit:ok", "fast:learning", "freezer:silent"}));
+  EXPECT_NE(b.digest.overdue, 0);
+  b.live(2 * day, {{"fast", 1}});
+  EXPECT_EQ(b.silent(), Names{"freezer"});
+}
+
+TEST(Devices, ADeviceAndItsKeysAreOneRowWhichItsHubCanCallOffline) {
+  Building b;
+  b.send("floor/smoke-1", R"({"smoke":false})");
+  b.send("floor/smoke-1/action", R"({"action":"test"})");
+  b.send("floor/smoke-2", R"({"smoke":false})");
+  b.live(minute, {});
+  b.send("floor/smoke-1/online", R"({"online":false})");
+  b.restart();
+  b.live(minute, {});
+  EXPECT_EQ(b.rows(), (Names{"floor/smoke-1:offline", "floor/smoke-2:learning"}));
+  EXPECT_EQ(b.site().written.devices, 2);
+  EXPECT_EQ(b.site().written.silent_devices, 1);
+  b.send("floor/smoke-1", R"({"smoke":false})");
+  EXPECT_EQ(b.rows(), (Names{"floor/smoke-1:learning", "floor/smoke-2:learning"}));
+}
+
+TEST(Devices, ADeadProbeShowsAlthoughItsDeviceLives) {
+  Building b;
+  b.send("barn/online", R"({"online":true})");
+  b.send("barn/action", R"({"action":"single"})");
+  b.live(2 * day, {{"barn/probe-1", 5}, {"barn/probe-2", 5}});
+  EXPECT_EQ(b.rows(), Names{"barn:ok"}) << "keys that are rarely used must not make it silent";
+  b.live(hour, {{"barn/probe-1", 5}});
+  EXPECT_EQ(b.rows(), Names{"barn:silent"});
+}
+
+TEST(Devices, TheKeysOfTheShippedMappingsNameTheirDevice) {
+  const auto device_of = [](std::string_view key, std::string_view topic, std::string_view field) {
+    const json::Field fields[] = {{field, {}}};
+    return key.substr(0, device_name_bytes(key, topic, fields));
+  };
+  EXPECT_EQ(device_of("plus1pm-a8/switch:0/power_w", "energy", "power_w"), "plus1pm-a8");
+  EXPECT_EQ(device_of("0102030405060708/status", "lorawan-network", "x"), "0102030405060708");
+  EXPECT_EQ(device_of("farm/tank/2", "lorawan", "port"), "farm/tank");
+  EXPECT_EQ(device_of("lobby/1/access", "doors", "event"), "lobby/1");
+  EXPECT_EQ(device_of("plant/line/oven/metric/Door", "sparkplug", "state"), "plant/line/oven");
+  EXPECT_EQ(device_of("hall/left", "doors", "open"), "");
 }
 
 TEST(Devices, AWeekOfflineMakesNoDeviceSilentAndTeachesNoRhythm) {
@@ -107,7 +187,7 @@ TEST(Devices, ALinkThatDiesUnnoticedMakesNoDeviceSilent) {
   Building b;
   b.live(2 * day, usual);
   for (int i = 0; i < 90; ++i) b.tracker->pass(minute, {{"ams", {true, b.seen}}}, b.now += minute);
-  b.tracker->update_states(Building::into(b.site_rows), b.now);
+  b.tracker->update_states(Building::into(b.site_rows));
   EXPECT_EQ(b.silent(), Names{});
   b.live(hour, {}, false);
   b.live(day, usual);
@@ -152,14 +232,20 @@ TEST(Devices, ARestartKeepsRhythmAndSilence) {
   EXPECT_EQ(b.silent(), (Names{"hall", "meter"}));
 }
 
-TEST(Rhythm, ALongGapIsForgottenAfterThreeActiveWeeks) {
+TEST(Rhythm, WeekendsAreLearntAtTheThirdAndForgottenAfterThreeActiveWeeks) {
   Rhythm rhythm;
-  rhythm.add(30 * day, began);
-  EXPECT_EQ(rhythm.limit_ms(), 14 * day);
+  for (int i = 0; i < 30; ++i) rhythm.add(hour, began);
+  for (const int week : {0, 1, 2}) {
+    EXPECT_EQ(rhythm.limit_ms(), 3 * hour);
+    rhythm.add((60 + week) * hour, began + week * (7 * day));
+  }
+  EXPECT_EQ(rhythm.limit_ms(), 186 * hour);
   for (const int week : {5, 9}) rhythm.add(hour, began + week * (7 * day));
-  EXPECT_EQ(rhythm.limit_ms(), 14 * day);
+  EXPECT_EQ(rhythm.limit_ms(), 186 * hour);
   rhythm.add(minute, began + 70 * day);
   EXPECT_EQ(rhythm.limit_ms(), 3 * hour);
+  for (int i = 0; i < 5; ++i) rhythm.add(6 * day, began + 70 * day);
+  EXPECT_EQ(rhythm.limit_ms(), 3 * hour) << "long outages are no rhythm, however often they come";
 }
 
 TEST(Devices, TheLatestEventOfEachSetOfFieldsIsRemembered) {
@@ -208,7 +294,7 @@ TEST(DeviceList, PagesAgreeWithTheWholeListAndSearchIgnoresCase) {
     const auto whole = list(b.registry, sites, {{"", "", sort}}),
                page = list(b.registry, sites, {{"", "", sort}, "", 7});
     ASSERT_EQ(page->entries.size(), 7U);
-    for (std::size_t i = 0; i < 7; ++i) EXPECT_EQ(page->entries[i].device, whole->entries[i].device) << sort;
+    for (std::size_t i = 0; i < 7; ++i) EXPECT_EQ(page->entries[i].name, whole->entries[i].name) << sort;
   }
   EXPECT_EQ(list(b.registry, sites, {{"", "S/room-49"}})->matching, 11);
   EXPECT_EQ(list(b.registry, sites, {{"", "küche"}})->matching, 1);

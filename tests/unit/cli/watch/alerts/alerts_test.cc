@@ -2,7 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/model/health.h"
-#include "cli/watch/alerts/message.h"
+#include "cli/watch/alerts/formats.h"
+#include "cli/watch/alerts/ledger.h"
 
 namespace edgelog::cli {
 namespace {
@@ -15,10 +16,9 @@ Agent agent_in(AgentState state, const std::string& name = "ams") {
   return agent;
 }
 
-Agent unwell_in(AgentState state) {
+Agent unwell_in(AgentState state, const std::vector<fleet::Remark>& problems = {{"input site", "connection refused"}}) {
   Agent agent = agent_in(state);
-  agent.health = std::make_shared<fleet::ReportRecord>(
-      fleet::ReportRecord{.report = {.problems = {{"input site", "connection refused"}}}});
+  agent.health = std::make_shared<fleet::ReportRecord>(fleet::ReportRecord{.report = {.problems = problems}});
   return agent;
 }
 
@@ -28,12 +28,12 @@ struct Office {
              std::int64_t step = 5 * second) {
     for (std::int64_t passed = 0; passed < time; passed += step, now += step) {
       const Snapshot snapshot = snapshot_after(passed);
-      ledger->update(observe(snapshot), {now, now});
-      if (News news = ledger->news_for("ops"); news.id > 0 && reachable) {
-        ledger->mark_sent("ops", news.id);
-        messages.push_back(alert_message(std::move(news), "test"));
+      ledger->update(observe(snapshot), {presence_of(snapshot.agents), {}}, {now, now});
+      if (News news = journal->news_for(ops); !news.empty() && reachable) {
+        journal->mark_sent(ops, news.id);
+        messages.push_back(fault_message(std::move(news), {"test", "https://console.example.org", now}));
       }
-      ledger->forget_resolved({"ops"}, now);
+      journal->tidy({ops}, now);
     }
   }
   void watch(std::int64_t time, const std::vector<Agent>& agents) {
@@ -41,11 +41,13 @@ struct Office {
   }
 
   void restart() {
-    ledger.emplace(5 * minute, [this](const std::string& key, const std::optional<std::string>& value) {
+    journal.emplace(Journal::Sort::faults, [this](const std::string& key, const std::optional<std::string>& value) {
       records.erase(key);
       if (value) records[key] = *value;
     });
-    for (const auto& [key, value] : records) ledger->load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+    for (const auto& [key, value] : records)
+      journal->load({.record = {.key = as_bytes(key), .value = as_bytes(value)}});
+    ledger.emplace(*journal, 5 * minute);
   }
   std::vector<std::string> titles() const {
     std::vector<std::string> all;
@@ -56,6 +58,8 @@ struct Office {
 
   Office() { restart(); }
   std::map<std::string, std::string> records;
+  const Audience ops{"ops"};
+  std::optional<Journal> journal;
   std::optional<Ledger> ledger;
   std::vector<Message> messages;
   std::int64_t now = began;
@@ -78,15 +82,16 @@ TEST(Alerts, TenThousandSitesThatFailTogetherSendOneMessageAndOneResolve) {
   office.restart();
   office.watch(12 * minute, [&](std::int64_t passed) { return fleet(passed / 24, 10'000); }, 30 * second);
   EXPECT_EQ(office.titles(), (Titles{"10,000 agents offline", "Resolved: 10,000 agents offline"}));
-  EXPECT_LT(webhook_json(office.messages[0]).size(), 200'000U);
-  EXPECT_EQ(office.records.size(), 1U) << "resolved alerts stay in the topic";
+  EXPECT_LT(post_of(office.messages[0], Format::json).body.size(), 300'000U);
+  EXPECT_TRUE(office.journal->notices().empty()) << "resolved alerts stay open";
+  EXPECT_EQ(office.records.size(), 10'001U) << "the history has each outage once";
 }
 
 TEST(Alerts, ShortOutagesAndShortReturnsSendNothing) {
   Office office;
   for (int i = 0; i < 3; ++i) {
     office.watch(4 * minute, {agent_in(offline)});
-    office.watch(minute, {agent_in(online)});
+    office.watch(5 * minute, {agent_in(online)});
   }
   EXPECT_EQ(office.titles(), Titles{});
   for (const AgentState state : {silent, offline, silent}) {
@@ -94,6 +99,64 @@ TEST(Alerts, ShortOutagesAndShortReturnsSendNothing) {
     office.watch(4 * minute, {agent_in(online)});
   }
   EXPECT_EQ(office.titles(), Titles{"1 agent offline: ams"});
+}
+
+TEST(Alerts, ASiteThatIsMostlyAwayIsReportedOnce) {
+  Office office;
+  for (int i = 0; i < 6; ++i) {
+    office.watch(210 * second, {agent_in(offline)});
+    office.watch(15 * second, {agent_in(online)});
+  }
+  ASSERT_EQ(office.titles(), Titles{"1 agent offline: ams"});
+  EXPECT_NE(office.messages[0].body.find("ams (comes and goes). Began 2027-01-15 08:00:00 UTC"), std::string::npos);
+}
+
+TEST(Alerts, EachCauseIsToldAndResolvedByItself) {
+  const fleet::Remark meters{"input meters", "refused"}, doors{"input doors", "refused"};
+  Office office;
+  office.watch(6 * minute, {unwell_in(online, {meters})});
+  office.watch(6 * minute, {unwell_in(online, {{"input meters", "timed out"}, doors})});
+  office.watch(6 * minute, {unwell_in(online, {doors})});
+  ASSERT_EQ(office.titles(),
+            (Titles{"Trouble at 1 agent: ams", "Trouble at 1 agent: ams", "Resolved: Trouble at 1 agent: ams"}));
+  EXPECT_EQ(office.messages[1].news.opened.at(0).cause, "input doors");
+  EXPECT_EQ(office.messages[2].news.resolved.at(0).cause, "input meters");
+}
+
+TEST(Alerts, AnOutageThatEndedUnseenIsToldWithItsTimesLabelsAndLink) {
+  Agent away = agent_in(offline);
+  away.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"address", "Dam 1"}});
+  Office office;
+  office.reachable = false;
+  office.watch(20 * minute, {away});
+  office.watch(10 * minute, {agent_in(online)});
+  office.reachable = true;
+  office.watch(minute, {agent_in(online)});
+  ASSERT_EQ(office.titles(), Titles{"Over by now: 1 agent offline: ams"});
+  EXPECT_NE(office.messages[0].body.find("08:00:00 UTC (30 min ago) and lasted 20 min.\n    Site ams: address=Dam 1"),
+            std::string::npos);
+  EXPECT_EQ(office.messages[0].link, "https://console.example.org/#/alerts?site=ams");
+}
+
+TEST(Alerts, WhatVersionFourHasToldIsNotToldAgain) {
+  Office office;
+  office.records = {
+      {"alert/unwell/ams",
+       R"({"v":1,"id":7,"open":true,"kind":"unwell","subject":"ams","note":"input meters: refused","since_ms":5})"},
+      {"alert/offline/rtm", R"({"v":1,"id":7,"open":true,"kind":"offline","subject":"rtm","note":"","since_ms":5})"},
+      {"sent/ops", R"({"v":1,"id":7})"}};
+  office.restart();
+  office.watch(12 * minute, {unwell_in(online, {{"input meters", "refused"}, {"input doors", "refused"}}),
+                             agent_in(offline, "rtm")});
+  ASSERT_EQ(office.titles(), Titles{"Trouble at 1 agent: ams"});
+  EXPECT_EQ(office.messages[0].news.opened.size(), 1U);
+  EXPECT_EQ(office.messages[0].news.opened[0].cause, "input doors");
+}
+
+TEST(Alerts, AStoppedMqttServerIsToldInsteadOfItsSites) {
+  Office office;
+  office.watch(12 * minute, [](std::int64_t) { return Snapshot{.agents = {agent_in(offline)}, .had_gateways = true}; });
+  EXPECT_EQ(office.titles(), Titles{"No gateway carries events to the log"});
 }
 
 TEST(Alerts, WhatIsUnknownDoesNotResolve) {
@@ -138,7 +201,7 @@ TEST(Alerts, AMessageThatWasNotMarkedIsRepeatedWithItsId) {
   Office office;
   office.reachable = false;
   office.watch(6 * minute, {agent_in(offline)});
-  const std::int64_t id = office.ledger->news_for("ops").id;
+  const std::int64_t id = office.journal->news_for(office.ops).id;
   office.restart();
   office.reachable = true;
   office.watch(6 * minute, {agent_in(offline)});
@@ -179,12 +242,12 @@ TEST(Health, ARestartLoopIsNoTwinAndAnOldAgentHasNone) {
 
 TEST(Messages, WhatASiteWroteAddsNoHeaderAndMentionsNobody) {
   const Message message =
-      alert_message({1, {{"unwell", "a\r\nBcc: x@example.org", "<!channel> ```\n.\n", began}}}, "t");
-  const std::string mail = mail_text(message, "a@example.org", {"b@example.org"}, began);
+      fault_message({1, {{"unwell", "a\r\nBcc: x@example.org", "<!channel> ```\n.\n", began}}}, {"t", "", began});
+  const std::string mail = mail_text(message, "a@example.org", {"b@example.org"});
   EXPECT_EQ(mail.find("\nBcc:"), std::string::npos);
   EXPECT_EQ(mail.find("\n.\r"), std::string::npos);
   EXPECT_NE(mail.find("Date: 15 Jan 2027 08:00:00 +0000\r\n"), std::string::npos);
-  EXPECT_NE(webhook_json(message).find("&lt;!channel&gt; '''"), std::string::npos);
+  EXPECT_NE(post_of(message, Format::json).body.find("&lt;!channel&gt; '''"), std::string::npos);
 }
 
 }  // namespace

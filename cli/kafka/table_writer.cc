@@ -1,4 +1,4 @@
-#include "cli/watch/table_writer.h"
+#include "cli/kafka/table_writer.h"
 
 #include "cli/kafka/topics.h"
 

@@ -1,0 +1,236 @@
+#include "cli/commands/alert.h"
+
+#include <fmt/core.h>
+
+#include <set>
+
+#include "cli/commands/call.h"
+#include "cli/fleet/signer.h"
+#include "cli/kafka/readings.h"
+#include "cli/kafka/table_writer.h"
+#include "cli/model/alerts.h"
+#include "common/config/quantity.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string minute_text(std::int64_t ms) { return local_time_text(ms).substr(0, 16); }
+
+std::string some_of(const std::vector<std::string>& names, std::int64_t count) {
+  constexpr std::ptrdiff_t named_max = 10;
+  const std::vector<std::string> first(names.begin(), names.begin() + std::min(std::ssize(names), named_max));
+  return joined(first) +
+         (count > std::ssize(first) ? fmt::format(" and {} more", count_text(count - std::ssize(first))) : "");
+}
+
+Result<Snapshot> survey_alerts(Call& call, bool history) {
+  auto snapshot = call.survey({.fleet = true, .history = history});
+  if (!snapshot || call.cluster().topic(alerts_topic)) return snapshot;
+  return Error{
+      Code::not_found,
+      fmt::format(
+          "there is no topic {}, or this login may not see it; `edgelog watch` keeps the alerts there, so start that",
+          alerts_topic)};
+}
+
+// Takes the name of a site or of one of its agents.
+Result<std::string> site_named(const Snapshot& snapshot, const std::string& name) {
+  if (const Agent* agent = find_named(snapshot.agents, name)) return agent->site();
+  const auto is_its = [&](const auto& notice) { return notice->site == name; };
+  if (presence_of(snapshot.agents).contains(name) || std::ranges::any_of(snapshot.alarms, is_its) ||
+      std::ranges::any_of(snapshot.notices, is_its))
+    return name;
+  return Error{Code::not_found, fmt::format("there is no site \"{}\"; `edgelog agent list` shows all", name)};
+}
+
+Cells notice_cells(const Notice& notice, std::int64_t now_ms) {
+  const std::string state = notice.open                   ? "Open"
+                            : notice.ended_by == "ack"    ? "Acknowledged"
+                            : notice.ended_by == "repeat" ? "Repeated"
+                                                          : "Over";
+  std::string detail = notice.is_alarm() ? notice.note : Finding{"", notice.subject, notice.note}.text();
+  if (notice.is_alarm() && notice.event)
+    detail = notice.event->key.value_or("") + ' ' + notice.event->value.value_or("").substr(0, 120);
+  return {notice.is_alarm() ? notice.cause : "-",
+          label(notice.level_name()),
+          notice.title(),
+          notice.site.empty() ? "-" : notice.site,
+          state,
+          minute_text(notice.since_ms),
+          duration_text(std::max<std::int64_t>(0, (notice.open ? now_ms : notice.ended_ms) - notice.since_ms)),
+          detail.empty() ? "-" : detail};
+}
+
+Status alert_list(Call& call) {
+  NoticeQuery query{call.text("show", "open"), call.text("site"), call.text("text")};
+  if (const auto tried = list(Notices{}, query); !tried) return Error{Code::invalid, "--" + tried.error().what};
+  std::int64_t limit = 1000;
+  TRY(call.number("limit", limit, {1, AlertLog::notices_max}));
+  const auto snapshot = survey_alerts(call, true);
+  TRY(snapshot);
+  if (!query.site.empty()) {
+    const auto site = site_named(*snapshot, query.site);
+    TRY(site);
+    query.site = *site;
+  }
+  const Notices rows = list(snapshot->notices, query)->rows;
+  std::vector<Notice> notices = copies_of(rows, 0, limit);
+  const Status fetched = fetch_alarm_events(call.cluster(), notices);
+  std::vector<Cells> table{{"ID", "LEVEL", "WHAT", "SITE", "STATE", "BEGAN", "LASTED", "DETAIL"}};
+  for (const Notice& notice : notices) {
+    if (call.has("json")) TRY(print_json([&](Document& out) { describe(out, notice); }));
+    table.push_back(notice_cells(notice, snapshot->at_ms));
+  }
+  if (!call.has("json")) print_table(std::move(table));
+  if (std::ssize(rows) > limit)
+    tell(fmt::format("These are the newest {} of {}; --limit shows more.", count_text(limit),
+                     count_text(std::ssize(rows))));
+  if (!fetched) tell("edgelog: some devices and values are missing: " + fetched.error().what);
+  if (!snapshot->watch.stopped(snapshot->at_ms)) return Ok{};
+  return Error{Code::io, fmt::format("this list is {} old, because `edgelog watch` has stopped",
+                                     duration_text(snapshot->at_ms - snapshot->watch.written_ms))};
+}
+
+// A door controller may never say that a door has closed again.
+bool is_still_on(const Notice& alarm) {
+  return alarm.alarm.ends_itself && alarm.alarm.off_ms < 0 &&
+         (alarm.alarm.from_query || alarm.subject != "Door held open");
+}
+
+Status await_ends(Call& call, const std::set<std::string>& ids) {
+  const auto is_chosen = [&](const auto& alarm) { return ids.contains(alarm->cause); };
+  Survey survey(call.cluster(), {.fleet = true}, [](const std::string&, std::int64_t) { return true; });
+  for (const Instant end = io::boottime_now() + seconds(30); io::boottime_now() < end;
+       call.cluster().pause(milliseconds(200))) {
+    const auto snapshot = survey.take();
+    TRY(snapshot);
+    if (snapshot->unreadable.empty() && std::ranges::none_of(snapshot->alarms, is_chosen)) return Ok{};
+    show_progress("Waiting for edgelog watch");
+  }
+  return Error{Code::timeout,
+               "the acknowledgement is stored, but `edgelog watch` has not acted on it; it will once it runs"};
+}
+
+Status alert_ack(Call& call) {
+  const std::string& name = call.words[0];
+  const auto snapshot = survey_alerts(call, false);
+  TRY(snapshot);
+  std::set<std::string> ids;
+  std::int64_t still_on = 0;
+  for (const auto& alarm : snapshot->alarms) {
+    if (alarm->cause != name && alarm->site != name && alarm->subject != name &&
+        alarm->alarm.key_hash != alarm_key_hash(name))
+      continue;
+    if (is_still_on(*alarm) && !call.has("force"))
+      ++still_on;
+    else
+      ids.insert(alarm->cause);
+  }
+  const std::string left =
+      fmt::format("{} still on, and will end when the device or query says so; if that is gone for good, pass --force",
+                  still_on == 1 ? "1 alarm is" : plural(still_on, "alarm") + " are");
+  if (ids.empty() && still_on > 0) return Error{Code::locked, left};
+  if (ids.empty())
+    return Error{
+        Code::not_found,
+        fmt::format("no open alarm has the id, site, device or title \"{}\"; `edgelog alert list` shows all", name)};
+  TableWriter writer(call.cluster(), alerts_topic);
+  const std::string value = document([](Document& out) {
+    out.put("v", 1);
+    out.put("by", author_name());
+  });
+  for (const std::string& id : ids) writer.put(std::string(ack_prefix) + id, value);
+  TRY(writer.flush());
+  TRY(await_ends(call, ids));
+  if (still_on > 0) tell(left);
+  return call.done("Acknowledged " + plural(std::ssize(ids), "alarm"),
+                   {{"alarms", std::ssize(ids)}, {"still_on", still_on}});
+}
+
+Status alert_mute(Call& call) {
+  constexpr std::size_t why_bytes_max = 200;
+  const auto time = config::parse_duration(call.text("for"));
+  if (!time || *time < seconds(1) || *time > seconds(30 * 86'400))
+    return Error{Code::invalid, fmt::format("--for: expected 1s to 30d, such as 4h, got \"{}\"", call.text("for"))};
+  if (call.text("why").empty() || call.text("why").size() > why_bytes_max)
+    return Error{Code::invalid, "--why: expected a reason of up to 200 bytes, which others see in `edgelog status`"};
+  const auto snapshot = survey_alerts(call, false);
+  TRY(snapshot);
+  const auto site = site_named(*snapshot, call.words[0]);
+  TRY(site);
+  const Mute mute{*site, call.text("why"), author_name(), io::wall_now().value() + to_millis(*time),
+                  call.has("alarms")};
+  TableWriter writer(call.cluster(), alerts_topic);
+  writer.put(std::string(mute_prefix) + mute.site, encode(mute));
+  TRY(writer.flush());
+  return call.done(fmt::format("Muted {} until {}. {}", mute.site, minute_text(mute.until_ms),
+                               mute.alarms ? "Its alarms reach nobody until then." : "Its alarms are still sent."),
+                   {{"until_ms", mute.until_ms}});
+}
+
+Status alert_unmute(Call& call) {
+  const auto snapshot = survey_alerts(call, false);
+  TRY(snapshot);
+  const Agent* agent = find_named(snapshot->agents, call.words[0]);
+  const std::string& site = agent ? agent->site() : call.words[0];
+  if (std::ranges::count(snapshot->mutes, site, &Mute::site) == 0)
+    return Error{Code::not_found, fmt::format("\"{}\" is not muted; `edgelog status` shows the sites that are", site)};
+  TableWriter writer(call.cluster(), alerts_topic);
+  writer.put(std::string(mute_prefix) + site, std::nullopt);
+  TRY(writer.flush());
+  return call.done("Unmuted " + site);
+}
+
+}  // namespace
+
+void print_alarms(const Snapshot& snapshot) {
+  if (snapshot.alarms.empty()) return;
+  std::map<std::string, std::set<std::string>> sites;  // by title
+  for (const auto& alarm : snapshot.alarms)
+    sites[alarm->subject].insert(alarm->site.empty() ? "topic " + alarm->topic : alarm->site);
+  print_line(plural(std::ssize(snapshot.alarms), "open alarm"));
+  for (const auto& [title, names] : sites)
+    print_line(printable(
+        fmt::format("{:<10}{}: {}", "Alarm", title, some_of({names.begin(), names.end()}, std::ssize(names)))));
+  print_line(fmt::format("{:<10}`edgelog alert list` names the devices.\n", ""));
+}
+
+void print_coverage(const Snapshot& snapshot) {
+  constexpr std::size_t mutes_max = 20;
+  for (const Mute& mute : std::span(snapshot.mutes).first(std::min(snapshot.mutes.size(), mutes_max)))
+    print_line(
+        printable(fmt::format("Muted     {}{} until {} by {}: {}", mute.site, mute.alarms ? " and its alarms" : "",
+                              minute_text(mute.until_ms), mute.by, mute.why)));
+  if (snapshot.mutes.size() > mutes_max)
+    print_line(fmt::format("Muted     {} more sites", snapshot.mutes.size() - mutes_max));
+  const WatchState& watch = snapshot.watch;
+  if (watch.destinations == 0)
+    return print_line("Alerts    go to nobody; add a [[notify]] table to the settings of edgelog watch");
+  if (watch.uncovered_count > 0)
+    print_line(printable(fmt::format("Alerts    no destination covers {}: {}", plural(watch.uncovered_count, "site"),
+                                     some_of(watch.uncovered, watch.uncovered_count))));
+  if (watch.pipeline_uncovered)
+    print_line("Alerts    every destination has labels, so none hears of the servers, or of alarms without a site");
+}
+
+// clang-format off
+std::vector<Command> alert_commands() {
+  return {
+    {"alert list", "", "List the open alarms and faults, or their history", alert_list,
+     {{"show", "open|all|alarms|faults", "which ones; default: the first. The others include those that have ended"},
+      {"site", "NAME", "only those of this site"}, {"text", "TEXT", "only those with this in the title, note, site or labels"},
+      {"limit", "N", "the newest N; default: 1000"}},
+     {"", "--show alarms --site ams-0042"}},
+    {"alert ack", "ALARM", "End the alarms with this id, site, device or title, such as a forced door", alert_ack,
+     {{"force", "", "also those that a device or query still reports as on"}},
+     {"3f9c01d27be4", "ams-0042/back-door", "ams-0042"}},
+    {"alert mute", "SITE", "Send no faults of a site for some time, such as during maintenance", alert_mute,
+     {{"for", "DURATION", "how long, up to 30d; required"}, {"why", "TEXT", "the reason, which others see; required"},
+      {"alarms", "", "send none of its alarms either"}},
+     {"ams-0042 --for 4h --why 'new switch'", "ams-0042 --for 30m --why 'testing the detectors' --alarms"}},
+    {"alert unmute", "SITE", "End a mute early", alert_unmute, {}, {"ams-0042"}},
+  };
+}
+// clang-format on
+
+}  // namespace edgelog::cli

@@ -1,0 +1,73 @@
+// Alarms and faults: the open alarms on the overview and on a site's page, and the history of all.
+import { listBody } from './list.js';
+import { commands, count, duration, h, label, link, plural, status, time, word } from './ui.js';
+import { fieldOf, fieldsOf, shown } from './values.js';
+
+const valuesMax = 5;
+
+// Devices and values need the right to read events. Without it, an alarm still shows its title and its site.
+const withValues = (api, path, query) =>
+  api(path, { ...query, values: 1 }).catch((error) => (error.status === 403 ? api(path, query) : Promise.reject(error)));
+
+export const loadAlarms = (api, query) => withValues(api, 'alarms', query);
+
+export const labelText = (labels) => Object.entries(labels).filter(([name, value]) => value && name !== 'bundle')
+  .toSorted(([a], [b]) => (b === 'address') - (a === 'address')).map(([name, value]) => (name === 'address' ? value : `${label(name)} ${value}`)).join(' · ');
+
+const siteLink = (site) => h('a', { href: `#/agents?${new URLSearchParams({ text: site })}` }, site);
+
+function place(n) {
+  const key = n.event?.key;
+  if (!key) return n.site ? siteLink(n.site) : n.from_query && link('topics', n.topic);
+  return n.from_query ? link('topics', n.topic, key, { tab: 'table', key }) : link('devices', key);
+}
+
+function values(n) {
+  const fields = [...(n.event?.value && fieldsOf(n.event.value)) || []]
+    .filter(([name, { value }]) => typeof value !== 'object' && !['alarm', 'window_start_ms', 'final'].includes(name));
+  return fields.slice(0, valuesMax).map(([name, { value, text }]) => `${fieldOf(name).title} ${shown(name, value, text).slice(0, 60)}`).join(', ');
+}
+
+const repeats = (n) => n.count > 1 && `Raised ${count(n.count)} times`;
+const sentences = (...parts) => parts.filter(Boolean).join(' · ');
+
+const alarm = (n, now) => h('li', { 'data-key': n.id },
+  status('critical', 'Alarm'),
+  h('p', {}, h('b', {}, n.title), place(n) && ' at ', place(n),
+    h('span', { class: 'remedy' }, sentences(labelText(n.labels), values(n), repeats(n))),
+    !n.ends_itself && h('span', { class: 'remedy' }, 'It stays until ', h('code', {}, `edgelog alert ack ${n.id}`))),
+  h('span', { class: 'since', title: time.full(n.since_ms) }, `for ${duration(now - n.since_ms)}`));
+
+// `data` is an answer of loadAlarms().
+export const alarmList = (data, site) => data.matching > 0 && h('ul', { class: 'alerts alarms', 'aria-label': 'Open alarms' },
+  data.alarms.map((n) => alarm(n, data.now_ms)),
+  data.matching > data.alarms.length && h('li', {}, h('span', {}),
+    h('p', {}, h('a', { href: `#/alerts?${new URLSearchParams({ show: 'open', ...(site && { site }) })}` }, `And ${plural(data.matching - data.alarms.length, 'more alarm')}`))));
+
+const endings = { ack: 'Acknowledged', repeat: 'Repeated' };
+const state = (n) => (n.open ? status(n.level === 'warning' ? 'warning' : 'critical', label(n.level)) : status('ok', endings[n.ended_by] ?? 'Over'));
+const detail = (n) => (n.kind === 'alarm'
+  ? [n.event && place(n), n.event && ' ', h('span', { class: 'muted' }, sentences(values(n), repeats(n), n.acknowledged_by && `By ${n.acknowledged_by}`, n.note))]
+  : sentences(n.subject !== n.site && n.subject, n.note));
+
+const filters = { all: 'All', open: 'Open', alarms: 'Alarms', faults: 'Faults' };
+const columns = (now) => [
+  { name: 'What', narrow: 'main', cell: (n) => n.title.replace(/^1 (\w)/, (_, first) => first.toUpperCase()) },
+  { name: 'State', narrow: 'side', cell: state },
+  { name: 'Site', narrow: 'wide', cell: (n) => n.site && [siteLink(n.site), ' ', h('span', { class: 'muted' }, n.labels.address)] },
+  { name: 'Detail', narrow: 'wide', cell: detail },
+  { name: 'Began', num: true, cell: (n) => h('span', { title: time.full(n.since_ms) }, time.moment(n.since_ms)) },
+  { name: 'Lasted', num: true, cell: (n) => duration((n.open ? now : n.ended_ms) - n.since_ms) }];
+
+export const load = ({ query }, api) => withValues(api, 'alerts', { ...query, limit: 100 });
+
+export function render(data, context) {
+  const { site } = context.route.query, key = (n) => n.id ?? JSON.stringify([n.kind, n.subject, n.note, n.since_ms]);
+  return h('div', {},
+    site && h('p', { class: 'up' }, h('a', { href: '#/alerts' }, 'Alerts'), ' / ', siteLink(site)),
+    h('h1', {}, site ? `Alerts of ${site}` : 'Alerts'),
+    h('p', { class: 'lead', role: 'status' }, data.values_error && status('warning', `Some devices are missing: ${data.values_error}`)),
+    listBody(data, context, { title: 'Alerts', rows: data.alerts, filters, columns: columns(data.now_ms), key, search: 'Title, site or label',
+      none: 'No alarm or fault in the last 90 days.' }),
+    commands(`edgelog alert list --show all${site ? ` --site ${word(site)}` : ''}`, `edgelog alert mute ${site ? word(site) : 'SITE'} --for 4h --why TEXT`));
+}

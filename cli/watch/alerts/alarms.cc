@@ -1,0 +1,257 @@
+#include "cli/watch/alerts/alarms.h"
+
+#include <fmt/core.h>
+
+#include "common/base/hash.h"
+
+namespace edgelog::cli {
+namespace {
+
+// An alarm that is older than the first came in a backlog, and waits for the second in case its end follows.
+constexpr std::int64_t backlog_age_ms = 5000, backlog_wait_ms = 3000;
+constexpr std::int64_t query_memory_ms = 86'400'000;  // corrections of a query's windows may come this much later
+constexpr std::size_t event_bytes_kept = 4096;
+
+// A device may report one field in several topics, but the results of two queries have nothing in common.
+std::string source_title(const std::string& title, bool from_query, const std::string& topic) {
+  return from_query ? topic + '/' + title : title;
+}
+
+// The key of a query's result may be anything, such as a person, so only a known site is taken from it.
+std::string_view site_of_alarm(const EventView& event, const Presences& sites) {
+  const std::string_view known = known_site_of(sites, event.key());
+  return known.empty() && event.from_agent ? event.key().substr(0, std::min<std::size_t>(event.key().find('/'), 256))
+                                           : known;
+}
+
+}  // namespace
+
+Alarms::Alarms(Journal& journal, std::int64_t calm_ms) : journal_(journal), calm_ms_(calm_ms) {
+  for (const auto& [key, notice] : journal_.notices()) {
+    const AlarmFacts& facts = notice.alarm;
+    Source& source = sources_[{facts.key_hash, source_title(notice.subject, facts.from_query, notice.topic)}];
+    const Notice* other = journal_.find(source.newest);
+    const auto rank = [](const Notice& one) { return std::tuple(one.open, one.alarm.last_ms, one.alarm.last_offset); };
+    if (other && rank(*other) > rank(notice)) continue;
+    source = {key,
+              facts.last_place,
+              facts.last_offset,
+              facts.last_ms,
+              notice.ended_by == "ack" ? 0 : facts.in_a_row,
+              facts.raised_ms,
+              facts.window_ms,
+              facts.window_ms,
+              facts.window_ms};
+  }
+}
+
+Notice* Alarms::open_alarm(const Source& source) {
+  Notice* notice = journal_.find(source.newest);
+  return notice && notice->open ? notice : nullptr;
+}
+
+bool Alarms::is_recent(const Source& source, Now now) const {
+  return source.raised_ms >= 0 && std::abs(now.wall_ms - source.raised_ms) < 2 * calm_ms_;
+}
+
+void Alarms::add(const EventView& event, const Origin& origin, const Presences& sites, Now now) {
+  const bool may_raise = SignalReader::may_raise(event);
+  if (!may_raise && (sources_.empty() || !event.from_agent)) return;
+  const std::int64_t key_hash = alarm_key_hash(event.key());
+  const auto known = sources_.lower_bound({key_hash, ""});
+  if (!may_raise && (known == sources_.end() || known->first.first != key_hash)) return;
+  for (const Signal& signal : signals_.read(event)) take({event, origin, signal, sites, now}, key_hash);
+}
+
+void Alarms::take(const Step& step, std::int64_t key_hash) {
+  const auto& [event, origin, signal, sites, now] = step;
+  const SourceName name{key_hash, source_title(signal.title, signal.from_query, origin.topic)};
+  const bool off = signal.says == Signal::Says::off;
+  if ((off && !sources_.contains(name)) || (origin.old && !off && !signal.ends_itself)) return;
+  Source& source = sources_[name];
+  // Offsets tell which events of a partition are known. Between partitions, only times can tell.
+  if (source.place == origin.place ? event.offset <= source.offset : event.time_ms < source.time_ms) return;
+  source.place = origin.place;
+  source.offset = event.offset;
+  source.time_ms = std::min(event.time_ms, now.wall_ms);
+  if (off) {
+    if (signal.window_ms >= source.on_until_ms || signal.window_ms < 0) switch_off(source, step);
+  } else if (signal.window_ms >= 0 && signal.window_ms < source.window_ms) {
+    take_older_window(source, step);
+  } else {
+    switch_on(source, step);
+  }
+  source.window_ms = std::max(source.window_ms, signal.window_ms);
+}
+
+// Late records have corrected a window that is not the newest. It says nothing about the present.
+void Alarms::take_older_window(Source& source, const Step& step) {
+  const std::int64_t window_ms = step.signal.window_ms;
+  if (window_ms >= source.on_from_ms && window_ms <= source.on_until_ms) return;
+  if (step.signal.says == Signal::Says::happened) return switch_on(source, step);
+  if (open_alarm(source)) return;
+  switch_on(source, step);
+  if (open_alarm(source)) end(source, step.event.time_ms, "", step.now);
+}
+
+void Alarms::switch_on(Source& source, const Step& step) {
+  const std::int64_t window_ms = step.signal.window_ms;
+  const bool same_window = window_ms >= 0 && window_ms == source.on_until_ms;
+  const bool happened = step.signal.says == Signal::Says::happened;
+  if (happened && same_window) return;
+  Notice* newest = journal_.find(source.newest);
+  const bool untold = newest && newest->id == 0;
+  if (!untold && !(newest && newest->open)) return raise(source, step);
+  const bool rattles = source.in_a_row >= rattles_at && is_recent(source, step.now);
+  if (happened && !untold && !rattles) {
+    end(source, step.event.time_ms, "repeat", step.now);
+    return raise(source, step);
+  }
+  // It belongs to the newest alarm.
+  const bool again = happened || !newest->open || newest->alarm.off_ms >= 0;
+  if (!again && window_ms <= source.on_until_ms) return;
+  if (again) {
+    ++newest->alarm.count;
+    source.raised_ms = step.now.wall_ms;
+  }
+  newest->open = true;
+  newest->ended_ms = newest->alarm.off_ms = unknown;
+  newest->ended_by.clear();
+  source.on_until_ms = std::max(source.on_until_ms, window_ms);
+  store(source);
+}
+
+void Alarms::switch_off(Source& source, const Step& step) {
+  Notice* alarm = open_alarm(source);
+  if (!alarm || alarm->alarm.off_ms >= 0) return;
+  if (step.signal.from_query && !step.signal.ends_itself)
+    source.on_from_ms = source.on_until_ms = unknown;  // retracted
+  if (alarm->alarm.old && step.origin.old) {
+    journal_.erase(source.newest);
+    source.raised_ms = unknown;
+  } else if (alarm->id > 0 && source.in_a_row >= rattles_at && is_recent(source, step.now)) {
+    alarm->alarm.off_ms = step.now.wall_ms;
+    store(source);
+  } else {
+    end(source, step.event.time_ms, "", step.now);
+  }
+}
+
+void Alarms::raise(Source& source, const Step& step) {
+  const auto& [event, origin, signal, sites, now] = step;
+  const std::string site(site_of_alarm(event, sites));
+  if (++site_alarms_[site] > site_alarms_max || journal_.notices().size() >= Journal::notices_max) {
+    overfull_ = site;
+    return;
+  }
+  const std::string seed = fmt::format("{}/{}/{}/{}", origin.place, event.offset, event.time_ms, signal.title);
+  const std::string id = fmt::format("{:016x}", fnv1a(seed + seed)).substr(0, 12);
+  source.in_a_row = is_recent(source, now) ? source.in_a_row + 1 : 1;
+  source.raised_ms = now.wall_ms;
+  source.on_from_ms = source.on_until_ms = signal.window_ms;
+  source.newest = std::string(alarm_prefix) + id;
+  Notice notice{std::string(alarm_kind),
+                signal.title,
+                "",
+                std::clamp<std::int64_t>(event.time_ms, 0, now.wall_ms),
+                id,
+                site,
+                origin.topic};
+  notice.labels = labels_of(sites, site);
+  notice.alarm = {event.partition,
+                  event.offset,
+                  event.time_ms,
+                  alarm_key_hash(event.key()),
+                  event.from_agent ? std::max<std::int64_t>(0, event.producer.value() >> 32) : 0,
+                  signal.from_query,
+                  signal.personal,
+                  signal.ends_itself,
+                  origin.old};
+  notice.event = std::make_shared<const Event>(copy_event(event, event_bytes_kept));
+  journal_.notices()[source.newest] = std::move(notice);
+  store(source);
+}
+
+void Alarms::end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now) {
+  Notice& notice = *open_alarm(source);
+  notice.open = false;
+  notice.ended_ms = std::max(notice.since_ms, std::min(ended_ms, now.wall_ms));
+  notice.ended_by = ended_by;
+  if (notice.id > 0) {
+    notice.id = journal_.next_id(now.wall_ms);
+    journal_.archive(notice);
+  }
+  store(source);
+}
+
+void Alarms::store(const Source& source) {
+  AlarmFacts& facts = journal_.find(source.newest)->alarm;
+  facts.in_a_row = source.in_a_row;
+  facts.raised_ms = source.raised_ms;
+  facts.window_ms = source.on_until_ms;
+  facts.last_place = source.place;
+  facts.last_offset = source.offset;
+  facts.last_ms = source.time_ms;
+  journal_.store(source.newest);
+}
+
+void Alarms::acknowledge(std::string_view id, const std::string& by, Now now) {
+  Notice* notice = journal_.find(std::string(alarm_prefix).append(id));
+  if (!notice || !notice->open) return;
+  Source& source =
+      sources_[{notice->alarm.key_hash, source_title(notice->subject, notice->alarm.from_query, notice->topic)}];
+  source.newest = std::string(alarm_prefix).append(id);
+  notice->acknowledged_by = by;
+  source.in_a_row = 0;
+  end(source, now.wall_ms, "ack", now);
+}
+
+void Alarms::release(const std::string& key, const SiteFacts& facts, Now now) {
+  Notice& notice = *journal_.find(key);
+  const bool was_old = std::exchange(notice.alarm.old, false);
+  if (facts.mutes.mutes(notice.site, Level::alarm, now.wall_ms)) {
+    if (notice.open && was_old) journal_.store(key);
+    if (notice.open) return;
+    notice.note = "not sent, because the site was muted";
+    journal_.archive(notice);
+    return journal_.erase(key);
+  }
+  notice.labels = labels_of(facts.sites, notice.site);
+  notice.id = notice.opened_id = journal_.next_id(now.wall_ms);
+  if (!notice.open) journal_.archive(notice);
+  journal_.store(key);
+}
+
+void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) {
+  std::vector<std::string> due;
+  site_alarms_.clear();
+  for (const auto& [key, notice] : journal_.notices()) {
+    ++site_alarms_[notice.site];
+    const AlarmFacts& alarm = notice.alarm;
+    const bool settling = notice.open && alarm.ends_itself && alarm.count == 1 &&
+                          alarm.raised_ms - notice.since_ms > backlog_age_ms &&
+                          std::abs(now.wall_ms - alarm.raised_ms) < backlog_wait_ms;
+    if (notice.id == 0 && (alarm.old ? caught_up(notice.topic) : !settling)) due.push_back(key);
+  }
+  for (const std::string& key : due) release(key, facts, now);
+  for (auto at = sources_.begin(); at != sources_.end();) {
+    Source& source = at->second;
+    const Notice* alarm = open_alarm(source);
+    if (alarm && alarm->alarm.off_ms >= 0 && std::abs(now.wall_ms - alarm->alarm.off_ms) >= calm_ms_)
+      end(source, alarm->alarm.off_ms, "", now);
+    const bool may_be_corrected = source.window_ms >= 0 && std::abs(now.wall_ms - source.raised_ms) < query_memory_ms;
+    at =
+        journal_.find(source.newest) || is_recent(source, now) || may_be_corrected ? std::next(at) : sources_.erase(at);
+  }
+  if (overfull_ && site_alarms_[*overfull_] < site_alarms_max / 2 &&
+      journal_.notices().size() < Journal::notices_max / 2)
+    overfull_.reset();
+}
+
+std::string Alarms::problem() const {
+  if (!overfull_) return "";
+  return fmt::format("there are too many alarms{}, and further ones are not raised; `edgelog alert ack` ends them",
+                     overfull_->empty() ? "" : " at " + *overfull_);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,76 @@
+#pragma once
+// Follows the events and keeps the alarms in their journal.
+//
+//   raised --> held back --> told --> ended by its source, by `edgelog alert ack`, or by the next happening
+//
+// An alarm is held back only while its site's alarms are muted, while the end of an old one may be next in a backlog,
+// and while the events from before the first start are read. Silence never ends an alarm.
+#include "cli/watch/alerts/ledger.h"
+#include "cli/watch/alerts/signals.h"
+
+namespace edgelog::cli {
+
+class Alarms {
+ public:
+  static constexpr std::int64_t rattles_at = 3;  // alarms of one source in a row
+  static constexpr std::int64_t site_alarms_max = 5000;
+
+  // The partition that an event was read from.
+  struct Origin {
+    std::string topic;
+    std::int64_t place = 0;  // a hash of the topic's id and the partition, in 47 bits
+    bool old = false;        // the event was in the log before the first start, so only what is still on counts
+  };
+  // Whether all old events of a topic have been read.
+  using CaughtUp = std::function<bool(const std::string& topic)>;
+
+  // The journal is loaded already. A rattling alarm ends once it has been off for `calm_ms`.
+  Alarms(Journal& journal, std::int64_t calm_ms);
+
+  // Events that were added before a restart may come again.
+  void add(const EventView& event, const Origin& origin, const Presences& sites, Now now);
+  // Ends the alarm with this id, if it is open.
+  void acknowledge(std::string_view id, const std::string& by, Now now);
+  // Lets the destinations hear of the alarms that need not be held back, and ends those that have calmed down.
+  void update(const SiteFacts& facts, const CaughtUp& caught_up, Now now);
+  // Why some alarms are not raised; empty: all are.
+  std::string problem() const;
+
+ private:
+  // One alarm field of one key. It is remembered while it has an alarm, and for a while afterwards.
+  struct Source {
+    std::string newest;                                           // the key of its newest notice
+    std::int64_t place = 0, offset = unknown, time_ms = unknown;  // of its newest event
+    std::int64_t in_a_row = 0, raised_ms = unknown;
+    std::int64_t window_ms = unknown;                          // the newest one that had a result
+    std::int64_t on_from_ms = unknown, on_until_ms = unknown;  // the windows of its newest alarm
+  };
+  using SourceName = std::pair<std::int64_t, std::string>;  // the hash of the key, and the title with a query's topic
+  struct Step {
+    const EventView& event;
+    const Origin& origin;
+    const Signal& signal;
+    const Presences& sites;
+    Now now;
+  };
+
+  void take(const Step& step, std::int64_t key_hash);
+  void take_older_window(Source& source, const Step& step);
+  void switch_on(Source& source, const Step& step);
+  void switch_off(Source& source, const Step& step);
+  void raise(Source& source, const Step& step);
+  void end(Source& source, std::int64_t ended_ms, std::string_view ended_by, Now now);
+  void store(const Source& source);
+  void release(const std::string& key, const SiteFacts& facts, Now now);
+  bool is_recent(const Source& source, Now now) const;
+  Notice* open_alarm(const Source& source);
+
+  Journal& journal_;
+  const std::int64_t calm_ms_;
+  std::map<SourceName, Source> sources_;
+  std::map<std::string, std::int64_t> site_alarms_;  // how many notices each site has
+  std::optional<std::string> overfull_;              // a site that has had too many
+  SignalReader signals_;
+};
+
+}  // namespace edgelog::cli

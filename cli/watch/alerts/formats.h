@@ -1,0 +1,31 @@
+#pragma once
+// A message in the form that each service takes. Text that sites and devices wrote stays text in all of them: it adds
+// no header, mentions nobody and links nowhere.
+#include "cli/watch/alerts/message.h"
+
+namespace edgelog::cli {
+
+enum class Format : std::uint8_t { json, slack, mattermost, teams, google_chat, discord, ntfy, alertmanager };
+inline constexpr std::string_view format_names[] = {"json",        "slack",   "mattermost", "teams",
+                                                    "google-chat", "discord", "ntfy",       "alertmanager"};
+
+struct UrlParts {
+  std::string host, path, query = {};
+};
+// The format of the service that such a URL belongs to; json if it is not a known one.
+Format format_of(const UrlParts& url);
+
+struct Post {
+  std::string body;
+  std::vector<std::string> headers{"Content-Type: application/json"};
+};
+Post post_of(const Message& message, Format format);
+
+// As RFC 5322 has it, in ASCII and with short lines.
+std::string mail_text(const Message& message, const std::string& from, const std::vector<std::string>& to);
+
+// The parts that the formats share.
+std::string body_with_link(const Message& message);
+std::string alertmanager_json(const Message& message);
+
+}  // namespace edgelog::cli

@@ -1,0 +1,74 @@
+#include "cli/watch/alerts/signals.h"
+
+#include "common/text/numbers.h"
+
+namespace edgelog::cli {
+namespace {
+
+using Says = Signal::Says;
+
+// docs/formats.md, "Queries".
+constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "edgelog.personal";
+
+constexpr std::pair<std::string_view, const char*> alarm_fields[] = {{"smoke", "Smoke"},
+                                                                     {"gas", "Gas"},
+                                                                     {"carbon_monoxide", "Carbon monoxide"},
+                                                                     {"water_leak", "Water leak"},
+                                                                     {"tamper", "Tampering"}};
+constexpr const char* held_open_title = "Door held open";
+
+}  // namespace
+
+bool SignalReader::may_raise(const EventView& event) {
+  if (!event.from_agent) return !event.header(alarm_header).empty();
+  const auto has = [value = event.value()](std::string_view word) {
+    return value.find(word) != std::string_view::npos;
+  };
+  if (has("forced") || has("held_open")) return true;
+  return has("true") && std::ranges::any_of(alarm_fields, [&](const auto& alarm) { return has(alarm.first); });
+}
+
+const std::vector<Signal>& SignalReader::read(const EventView& event) {
+  signals_.clear();
+  fields_.clear();
+  reader_.clear(event.value().size(), 1);
+  if (!reader_.read(event.value(), fields_)) return signals_;
+  if (event.from_agent)
+    read_device_event();
+  else if (!event.header(alarm_header).empty())
+    read_query_result(event);
+  return signals_;
+}
+
+// As it is written in JSON; empty if the event lacks it.
+std::string_view SignalReader::field(std::string_view name) const {
+  const auto found = std::ranges::find(fields_, name, &json::Field::name);
+  return found == fields_.end() ? std::string_view{} : found->value.raw;
+}
+
+void SignalReader::read_device_event() {
+  for (const auto& [name, title] : alarm_fields)
+    if (const std::string_view value = field(name); value == "true" || value == "false")
+      signals_.push_back({title, value == "true" ? Says::on : Says::off});
+  const std::string_view happening = field("event");
+  if (happening == R"("forced")") signals_.push_back({"Door forced", Says::happened, false});
+  if (happening == R"("held_open")")
+    signals_.push_back({held_open_title, Says::happened});
+  else if (happening == R"("closed")" || field("open") == "false")
+    signals_.push_back({held_open_title, Says::off});
+}
+
+void SignalReader::read_query_result(const EventView& event) {
+  constexpr std::size_t title_bytes_max = 200;
+  const std::string_view state = field("alarm");
+  if (state == "null") return;  // between the two limits of a hysteresis
+  const bool off = state == "false" || state == "0" || field("retracted") == "true";
+  signals_.push_back({std::string(event.header(alarm_header).substr(0, title_bytes_max)),
+                      off             ? Says::off
+                      : state.empty() ? Says::happened
+                                      : Says::on,
+                      !state.empty(), true, !event.header(personal_header).empty(),
+                      text::number_in<std::int64_t>(field("window_start_ms"), unknown)});
+}
+
+}  // namespace edgelog::cli

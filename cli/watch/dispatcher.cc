@@ -1,0 +1,148 @@
+#include "cli/watch/dispatcher.h"
+
+#include <thread>
+
+#include "common/base/log.h"
+
+namespace edgelog::cli {
+namespace {
+
+// A storm is grouped by making its messages wait. Programs get one a second; people get ten, then two a minute.
+constexpr Duration message_pause = seconds(1), people_pause = seconds(30), people_allowance = seconds(9 * 30);
+constexpr Duration repost_period = seconds(60);
+
+bool reaches_people(const Destination& destination) {
+  return destination.mail || (destination.format != Format::json && destination.format != Format::alertmanager);
+}
+
+void add_once(std::vector<std::string>& texts, const std::string& text) {
+  if (!text.empty() && std::ranges::count(texts, text) == 0) texts.push_back(text);
+}
+
+}  // namespace
+
+// Each message moves `allowance_from` ahead by people_pause, and the next waits while that is too far in the future.
+bool Dispatcher::is_free(const Line& line, const Destination& destination) const {
+  const Instant now = io::boottime_now();
+  if (board_.stopping || line.taken || now < line.free_at) return false;
+  return !reaches_people(destination) || line.allowance_from <= now + people_allowance;
+}
+
+void Dispatcher::start(Line& line, const Destination& destination, Message message,
+                       std::function<void(Journal&)> taken) {
+  line.title = message.title;
+  line.taken = std::move(taken);
+  line.free_at = io::boottime_now() + message_pause;
+  std::packaged_task<Result<Delivery>()> task(
+      [destination, sent = std::move(message)] { return deliver(destination, sent); });
+  line.sending = task.get_future();
+  std::thread(std::move(task)).detach();
+}
+
+void Dispatcher::finish(Line& line, const Destination& destination, Channel channel) {
+  const Result<Delivery> sent = line.sending.get();
+  const Instant now = io::boottime_now();
+  line.arrived = static_cast<bool>(sent);
+  line.failure = sent ? "" : sent.error().what;
+  line.failures = sent ? 0 : std::min(line.failures + 1, 5);
+  if (!sent) {
+    const Duration usual = std::clamp(Duration{config_.alert_after.value() / 5}, seconds(1), seconds(60));
+    const Duration pause = channel == Channel::alarms ? std::min(usual, seconds(1 << (line.failures - 1))) : usual;
+    LOG(warning, "{}; retrying in {} s", line.failure, to_millis(pause) / 1000);
+    line.free_at = now + pause;
+    line.repost_at = std::min(line.repost_at, now);
+    line.taken = nullptr;
+    return;
+  }
+  // The title of an alarm names a device, which does not belong in a log.
+  if (!line.title.empty())
+    LOG(info, "sent to {}: {}", destination.name(), channel == Channel::alarms ? "news of alarms" : line.title);
+  board_.messages.add();
+  line.allowance_from = std::max(line.allowance_from, now) + people_pause;
+  refusals_[destination.audience.id] = sent->problem;
+  if (!sent->problem.empty()) LOG(warning, "{}", sent->problem);
+}
+
+void Dispatcher::collect(Journal& journal, Channel channel) {
+  for (const Destination& destination : config_.destinations) {
+    Line& line = line_of(destination, channel);
+    if (line.sending.valid() && line.sending.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
+      finish(line, destination, channel);
+    if (std::exchange(line.arrived, false)) std::exchange(line.taken, nullptr)(journal);
+  }
+}
+
+void Dispatcher::send_news_to(const Destination& destination, Journal& journal, Channel channel) {
+  Line& line = line_of(destination, channel);
+  const Audience& audience = destination.audience;
+  if (!is_free(line, destination)) return;
+  News news = journal.news_for(audience);
+  const bool changed = !news.empty();
+  if (destination.format == Format::alertmanager && io::boottime_now() >= line.repost_at) {
+    news.opened = journal.open_for(audience);
+    line.repost_at = io::boottime_now() + repost_period;
+  }
+  if (news.empty()) {
+    journal.mark_sent(audience, journal.last_id());
+    return line.failure.clear();  // nothing waits for it any more, so no success would clear this
+  }
+  const Sender sender = config_.sender();
+  Message message = channel == Channel::alarms ? alarm_message(std::move(news), sender, audience.personal)
+                                               : fault_message(std::move(news), sender);
+  if (!changed) message.title.clear();
+  start(line, destination, std::move(message),
+        [&audience, id = journal.last_id()](Journal& its) { its.mark_sent(audience, id); });
+}
+
+void Dispatcher::send_news(Journal& journal, Channel channel) {
+  for (const Destination& destination : config_.destinations) send_news_to(destination, journal, channel);
+}
+
+void Dispatcher::send_digests(Journal& journal, const Digests& digests) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  collect(journal, Channel::digest);
+  for (const Destination& destination : config_.destinations) {
+    Line& line = line_of(destination, Channel::digest);
+    const auto found = digests.find(destination.audience.id);
+    if (found == digests.end() || !is_free(line, destination)) continue;
+    const Digest& digest = found->second;
+    const std::string time_memo = found->first + "/digest", overdue_memo = found->first + "/overdue";
+    const Sender sender = config_.sender();
+    const std::int64_t since_last_ms = std::abs(sender.now_ms - journal.memo(time_memo));
+    if (digest.overdue == 0) journal.set_memo(overdue_memo, 0);
+    const bool urgent = digest.overdue != journal.memo(overdue_memo) && since_last_ms >= to_millis(config_.alert_after);
+    if (digest.silent + digest.low_batteries == 0 || (since_last_ms < day_ms && !urgent)) {
+      line.failure.clear();
+      continue;
+    }
+    start(line, destination, digest_message(digest, sender), [=, overdue = digest.overdue](Journal& its) {
+      its.set_memo(time_memo, sender.now_ms);
+      its.set_memo(overdue_memo, overdue);
+    });
+  }
+}
+
+bool Dispatcher::is_sending() const {
+  return std::ranges::any_of(lines_, [](const auto& entry) {
+    return entry.second.sending.valid() &&
+           entry.second.sending.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  });
+}
+
+std::vector<std::string> Dispatcher::failures() const {
+  std::vector<std::string> all;
+  for (const auto& [name, line] : lines_) add_once(all, line.failure);
+  return all;
+}
+
+std::vector<std::string> Dispatcher::refusals() const {
+  std::vector<std::string> all;
+  for (const auto& [id, refusal] : refusals_) add_once(all, refusal);
+  return all;
+}
+
+void Dispatcher::stand_by() {
+  std::erase_if(lines_, [](const auto& entry) { return entry.first.second != Channel::outage; });
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,124 @@
+#include "cli/watch/stored_alerts.h"
+
+#include <fmt/core.h>
+
+#include "cli/kafka/readings.h"
+#include "cli/model/object.h"
+#include "common/base/hash.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr const char* alarms_since_key = "since";
+constexpr Duration places_period = seconds(30), alarms_late_after = seconds(30), calm_min = seconds(30);
+
+// A login may be kept from some topics, which is the operator's choice.
+bool hides_alarms(const std::string&, const Error& error) { return error.code != Code::io; }
+
+}  // namespace
+
+StoredAlerts::StoredAlerts(const WatchConfig& config, Cluster& cluster)
+    : config_(config),
+      cluster_(cluster),
+      audiences_(config.audiences()),
+      faults_(Journal::Sort::faults, writer_.putter()),
+      alarm_journal_(Journal::Sort::alarms,
+                     [this](const std::string& key, const std::optional<std::string>& value) {
+                       alarms_changed_ = alarms_changed_ || key.starts_with(alarm_prefix);
+                       writer_.put(key, value);
+                     }),
+      ledger_(faults_, to_millis(config.alert_after)),
+      feed_(cluster, {Reader::Isolation::committed, milliseconds(300), hides_alarms}) {}
+
+Status StoredAlerts::load() {
+  TRY(records_.read_on([this](const EventView& record) {
+    if (record.key() == alarms_since_key) since_ms_ = Object::parse(json_, record.value()).count("since_ms");
+    faults_.load(record);
+    alarm_journal_.load(record);
+    feed_.load(record);
+    take_command(record);
+    return true;
+  }));
+  if (since_ms_ < 0)
+    writer_.put(alarms_since_key, fmt::format(R"({{"v":1,"since_ms":{}}})", since_ms_ = io::wall_now().value()));
+  for (const Audience& audience : audiences_) {
+    faults_.introduce(audience);
+    alarm_journal_.introduce(audience);
+  }
+  alarms_.emplace(alarm_journal_, to_millis(std::max(config_.alert_after, calm_min)));
+  fetch_events();
+  return writer_.flush();
+}
+
+// An alarm whose event cannot be fetched is told without its device.
+void StoredAlerts::fetch_events() {
+  std::vector<Notice> copies;
+  for (const auto& [key, notice] : alarm_journal_.notices()) copies.push_back(notice);
+  std::ignore = fetch_alarm_events(cluster_, copies, io::boottime_now() + seconds(5));
+  for (auto copy = copies.begin(); auto& [key, notice] : alarm_journal_.notices()) notice.event = (copy++)->event;
+}
+
+void StoredAlerts::take_command(const EventView& record) {
+  mutes_.add(json_, record);
+  if (!record.key().starts_with(ack_prefix)) return;
+  const std::string id(record.key().substr(ack_prefix.size()));
+  acknowledgements_.erase(id);
+  if (record.record.value && acknowledgements_.size() < Journal::notices_max)
+    acknowledgements_[id] = Object::parse(json_, record.value()).text("by");
+}
+
+Status StoredAlerts::read_commands() {
+  TRY(records_.read_on([this](const EventView& record) {
+    take_command(record);
+    return true;
+  }));
+  for (const auto& [id, by] : std::exchange(acknowledgements_, {})) {
+    alarms_->acknowledge(id, by, alerts_now());
+    writer_.put(std::string(ack_prefix) + id, std::nullopt);
+  }
+  return Ok{};
+}
+
+Reader::Visit StoredAlerts::visitor(const EventFeed::Lane& lane, const Presences& sites) {
+  const std::uint64_t hash = fnv1a(fmt::format("{}/{}/{}", *lane.topic, lane.place->id, lane.range.partition.value()));
+  return [this, &sites, old_end = lane.old_end(), now = alerts_now(),
+          origin = Alarms::Origin{*lane.topic, static_cast<std::int64_t>(hash >> 17)}](const EventView& event) mutable {
+    origin.old = event.offset < old_end && event.time_ms < since_ms_;
+    alarms_->add(event, origin, sites, now);
+    return true;
+  };
+}
+
+bool StoredAlerts::follow_events(const Presences& sites) {
+  const auto current = feed_.read([&](const EventFeed::Lane& lane) { return visitor(lane, sites); });
+  feed_error_ = current ? "" : current.error().what;
+  if (current && *current) current_at_ = io::boottime_now();
+  alarms_->update(
+      {sites, mutes_}, [this](const std::string& topic) { return feed_.has_read_old_events(topic); }, alerts_now());
+  return !current || *current;
+}
+
+void StoredAlerts::update_faults(const Observation& observation, const Presences& sites) {
+  ledger_.update(observation, {sites, mutes_}, alerts_now());
+}
+
+void StoredAlerts::tidy() {
+  faults_.tidy(audiences_, io::wall_now().value());
+  alarm_journal_.tidy(audiences_, io::wall_now().value());
+}
+
+// The places follow the alarms in the same partition, so no crash leaves a place beyond an alarm that is missing.
+Status StoredAlerts::flush() {
+  if (std::exchange(alarms_changed_, false) || io::boottime_now() >= places_due_) {
+    feed_.save(feed_.places(), writer_.putter());
+    places_due_ = io::boottime_now() + places_period;
+  }
+  return writer_.flush();
+}
+
+std::string StoredAlerts::problem() const {
+  if (io::boottime_now() - current_at_ < alarms_late_after) return alarms_->problem();
+  return "alarms may come late: " + (feed_error_.empty() ? "it is still reading older events" : feed_error_);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,19 @@
+#pragma once
+// A query with `alarm = "TITLE"` marks its results with headers, of which `edgelog watch` makes alarms
+// (docs/formats.md, "Queries").
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "streams/query/query.h"
+
+namespace edgelog::streams {
+
+inline constexpr std::string_view alarm_column = "alarm";
+
+// Reads the key `alarm`, after `to` and `start`.
+void read_alarm(const config::Table& root, Query& query);
+// The names and values of the headers that each result gets; none for a query without `alarm`.
+std::vector<std::pair<const char*, std::string>> alarm_headers(const Query& query);
+
+}  // namespace edgelog::streams

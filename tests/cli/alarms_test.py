@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""Alarms of devices and queries, their commands and their API, in front of a real log."""
+import json
+import subprocess
+import sys
+import unittest
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+from building import Sites, event, tell_health
+from world import BASE, ROOT, main, now_ms, ready, until, world, write_text
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / 'support'))
+from alerting import Webhook, start_watch
+
+
+class Alarms(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(Sites('ams', 'rtm'))
+        tell_health('ams')  # which gives it the label region=west
+        hour_ago = now_ms() - 3_600_000
+        world.topic('safety', [event('ams/old', hour_ago, smoke=True), event('ams/old', hour_ago + 1, smoke=False),
+                               event('ams/old', hour_ago, event='forced'), event('ams/boiler', hour_ago, gas=True)])
+        cls.west = cls.enterClassContext(Webhook())
+        settings = cls.west.notify_table() + 'labels = { region = "west" }\nlevel = "alarm"\n'
+        cls.addClassCleanup(start_watch(world.bin, world.folder, world.log.brokers, settings, alert_after='1s').stop)
+        until(lambda: cls.west.posts, 'what is still on is told')
+
+    def told(self, side='opened'):
+        return [(one['title'], one['key']) for post in self.west.posts for one in post[side]]
+
+    def say(self, key, **fields):
+        world.produce('safety', [event(key, now_ms(), **fields)])
+
+    def status(self):
+        return subprocess.run([world.bin / 'edgelog', 'status'], env=world.environment, capture_output=True, text=True,
+                              check=False).stdout
+
+    def test_a_new_watcher_tells_what_is_still_on_and_status_shows_it(self):
+        self.assertEqual([one['key'] for one in self.west.posts[0]['opened'] + self.west.posts[0]['resolved']], ['ams/boiler'])
+        until(lambda: 'no destination covers 1 site: rtm' in self.status(), 'the uncovered site is named')
+        self.assertRegex(self.status(), r'Alarm     Gas: ams\n')
+        self.assertIn('pass --force', world.run('alert', 'ack', 'ams/boiler', code=1).stderr)
+
+    def test_a_forced_door_stays_until_it_is_acknowledged_and_names_nobody(self):
+        self.say('rtm/back', event='forced')
+        self.say('ams/back', event='forced', person='p-007', reader='2')
+        until(lambda: ('Door forced', 'ams/back') in self.told(), 'it is told')
+        self.assertNotRegex(json.dumps(self.west.posts), 'p-007|rtm')
+        self.assertNotRegex(world.run('consume', 'edgelog.alerts').stdout, 'p-007|/back')
+        self.assertRegex(world.run('alert', 'list', '--site', 'ams').stdout, 'Alarm\tDoor forced\tams\tOpen.*ams/back')
+        self.assertEqual(world.run('alert', 'ack', 'ams/back').stdout, 'Acknowledged 1 alarm\n')
+        until(lambda: ('Door forced', 'ams/back') in self.told('resolved'), 'its end is told')
+        self.assertRegex(world.run('alert', 'list', '--show', 'alarms').stdout, 'Door forced\tams\tAcknowledged.*ams/back')
+
+    def test_a_mute_is_visible_and_holds_alarms_back_on_request(self):
+        world.run('alert', 'mute', 'absent', '--for', '1h', '--why', 'x', code=1)
+        world.run('alert', 'mute', 'ams', '--for', '1h', code=2)
+        world.run('alert', 'mute', 'ams', '--for', '1h', '--why', 'testing', '--alarms')
+        self.assertRegex(self.status(), 'Muted     ams and its alarms until .*: testing')
+        self.say('ams/cellar', water_leak=True)
+        until(lambda: 'Water leak: ams' in self.status(), 'the alarm is shown')
+        self.assertNotIn(('Water leak', 'ams/cellar'), self.told())
+        world.run('alert', 'unmute', 'ams')
+        until(lambda: ('Water leak', 'ams/cellar') in self.told(), 'it is told after the mute')
+
+    def test_the_example_query_raises_and_ends_an_alarm(self):
+        world.topic('climate')
+        admin = f'127.0.0.1:{BASE + 811}'
+        streams = world.start('streams', world.bin / 'edgelog-streams', '--brokers', world.log.brokers, '--admin', admin,
+                              '--queries', ROOT / 'examples/queries/alarms/freezer-too-warm.toml', '--data', world.folder / 'streams')
+        self.addCleanup(streams.stop)
+        until(lambda: streams.must_run() or ready(f'http://{admin}'), 'edgelog-streams is ready')
+        alarm = 'Freezer too warm', 'ams/freezer'
+
+        def read(*degrees):
+            world.produce('climate', [event('ams/freezer', now_ms(), temperature_c=one) for one in degrees])
+
+        until(lambda: read(-14, -16, -14) or alarm in self.told(), 'it is raised')
+        read(-17, -19)
+        until(lambda: alarm in self.told('resolved'), 'it ends')
+        self.assertEqual(self.told().count(alarm), 1)
+
+    def test_devices_and_values_need_the_events_token(self):
+        tokens = [write_text(world.folder / name, name * 4) for name in ('state', 'events')]
+        world.start_console('--token-file', tokens[0], '--events-token-file', tokens[1])
+
+        def get(path, token):
+            request = urllib.request.Request(f'{world.console.url}/api/v1/{path}', headers={'Authorization': f'Bearer {token * 4}'})
+            try:
+                with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=90) as answer:
+                    return answer.read().decode()
+            except urllib.error.HTTPError as error:
+                return str(error.code)
+
+        for path in ('overview', 'alarms', 'alerts'):
+            self.assertIn('"title":"Gas"', get(path, 'state'))
+            self.assertNotIn('boiler', get(path, 'state'))
+        self.assertEqual(get('alerts?values=1', 'state'), '403')
+        self.assertIn('ams/boiler', get('alarms?values=1', 'events'))
+        self.assertEqual([row['name'] for row in json.loads(get('agents?text=WEST&show=alarms', 'state'))['agents']], ['ams'])
+
+
+if __name__ == '__main__':
+    main(__doc__)
