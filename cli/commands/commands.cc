@@ -217,8 +217,8 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), alert_commands(), device_commands(), log_commands(), query_commands(), broker_commands(),
-                               user_commands(), quota_commands(), backup_commands()})
+    for (const auto& family : {fleet_commands(), alert_commands(), device_commands(), log_commands(), query_commands(),
+                               broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

@@ -123,8 +123,8 @@ class Detectors:
 
     def smoke(self, name):
         self.sent[f'detectors/{name}'] = time.time()
-        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.site.mqtt_port), '-q', '1', '-t', f'zigbee2mqtt/{name}',
-                        '-m', '{"smoke":true}'], check=True)
+        subprocess.run(['mosquitto_pub', '-h', '127.0.0.1', '-p', str(self.site.mqtt_port), '-q', '1',
+                        '-t', f'zigbee2mqtt/{name}', '-m', '{"smoke":true}'], check=True)
 
     def smoke_for(self, seconds):
         """About three detectors a second."""
@@ -136,7 +136,8 @@ class Detectors:
     def delays(self):
         """In seconds, sorted, once all have arrived."""
         def arrived():
-            return {one['key']: at for post, at in zip(self.hook.posts, self.hook.arrivals) for one in post['opened']}
+            posts = zip(self.hook.posts, self.hook.arrivals, strict=False)
+            return {one['key']: at for post, at in posts for one in post['opened']}
         until(lambda: arrived().keys() >= self.sent.keys(), 'every alarm has arrived', 600)
         return sorted(arrived()[key] - at for key, at in self.sent.items())
 

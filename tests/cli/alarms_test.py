@@ -70,7 +70,8 @@ class Alarms(unittest.TestCase):
         world.topic('climate')
         admin = f'127.0.0.1:{BASE + 811}'
         streams = world.start('streams', world.bin / 'edgelog-streams', '--brokers', world.log.brokers, '--admin', admin,
-                              '--queries', ROOT / 'examples/queries/alarms/freezer-too-warm.toml', '--data', world.folder / 'streams')
+                              '--queries', ROOT / 'examples/queries/alarms/freezer-too-warm.toml',
+                              '--data', world.folder / 'streams')
         self.addCleanup(streams.stop)
         until(lambda: streams.must_run() or ready(f'http://{admin}'), 'edgelog-streams is ready')
         alarm = 'Freezer too warm', 'ams/freezer'
@@ -88,7 +89,8 @@ class Alarms(unittest.TestCase):
         world.start_console('--token-file', tokens[0], '--events-token-file', tokens[1])
 
         def get(path, token):
-            request = urllib.request.Request(f'{world.console.url}/api/v1/{path}', headers={'Authorization': f'Bearer {token * 4}'})
+            request = urllib.request.Request(f'{world.console.url}/api/v1/{path}',
+                                             headers={'Authorization': f'Bearer {token * 4}'})
             try:
                 with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=90) as answer:
                     return answer.read().decode()

@@ -30,7 +30,8 @@ BUILDING = {
     'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
     'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
-    'agents?label=region=west': r'utrecht\s+Region west\s+Trouble\s+input site: <img', 'agents/utrecht': r'Trouble\s+input site: <img',
+    'agents?label=region=west': r'utrecht\s+Region west\s+Trouble\s+input site: <img',
+    'agents/utrecht': r'Trouble\s+input site: <img',
     'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
     'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
     'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Alarm',
@@ -98,8 +99,8 @@ class Devices(InBrowser):
 
     def test_charts_have_units_and_round_ticks(self):
         self.open('devices/rotterdam-hq%2Flobby?tab=chart&field=temperature_c').shows(r'\d values')
-        scale, times = (self.browser.run('return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent)', part)
-                        for part in ('.scale span', '.times text'))
+        texts = 'return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent)'
+        scale, times = (self.browser.run(texts, part) for part in ('.scale span', '.times text'))
         self.assertRegex('|'.join(scale), r'^(\d+(\.5)? °C\|?){2,}$')
         self.assertRegex('|'.join(times), r'^((\d\d:00|\d+ \w+)\|?){3,}$')
 
@@ -107,7 +108,8 @@ class Devices(InBrowser):
         key = f'rotterdam-hq/={MARKUP}?#%'
         # Its new fields appear in a later step of the download than the first.
         world.topic('side-doors', [*(event('elsewhere', now_ms(), event='opened') for _ in range(9000)),
-                                   event(key, now_ms(), tamper=True, event='badge', person='=1+1', card=2**70, **{MARKUP: MARKUP})])
+                                   event(key, now_ms(), tamper=True, event='badge', person='=1+1', card=2**70,
+                                         **{MARKUP: MARKUP})])
         page = self.open('agents/rotterdam-hq?text=IMG')
         page.shows('onerror=alert.*\\s+Learning')
         self.assertEqual([(row['device'], row['person']) for row in self.downloaded('devices-rotterdam-hq.csv')],

@@ -90,7 +90,7 @@ class Rollouts(ManagedWorld):
         site = self.site('a1').start()
         self.until(site.ready, 'the input has subscribed')
         self.publish(self.device(), 'events/doors/fire-exit', {'open': False})
-        self.until(lambda: (site.data / 'orders/topics').exists(), 'the topic is noted')
+        self.until((site.data / 'orders/topics').exists, 'the topic is noted')
         site.process.stop()
         site.start()
         self.write_fleet([site], OWN, own=mapping('events/{stream}/front').replace(
