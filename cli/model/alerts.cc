@@ -123,7 +123,8 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
     examine_disk(node, name, findings);
     for (const std::string& problem : node.bucket_problem)
-      findings.push_back(finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem));
+      findings.push_back(
+          finding_by_reason(problem.starts_with("Two clusters claim") ? "two_clusters" : "bucket", name, problem));
   }
   for (const Topic& topic : snapshot.topics) {
     const std::size_t first = findings.size();

@@ -8,6 +8,7 @@
 
 #include "common/base/log.h"
 #include "streams/sql/api.h"
+#include "streams/sql/conditions.h"
 #include "streams/sql/rewrite.h"
 #include "streams/sql/source_table.h"
 #include "streams/sql/window_values.h"
@@ -217,6 +218,7 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   compiled.results = declared_results(compiled.statement.handle());
   TRY(use_rewritten(database, query, compiled));
   compiled.takes_batches = !query.windows && takes_batches(database, compiled);
+  if (!query.alarm.empty()) mark_conditions(query.sql, compiled.results);
   return compiled;
 }
 

@@ -84,6 +84,18 @@ class Alarms(unittest.TestCase):
         until(lambda: alarm in self.told('resolved'), 'it ends')
         self.assertEqual(self.told().count(alarm), 1)
 
+    def test_the_only_condition_of_a_query_is_its_alarm_whatever_its_name(self):
+        def tried(columns):
+            query = write_text(world.folder / 'tried.toml', f'alarm = "Warm"\nsql = "SELECT {columns} FROM climate"\n'
+                               'to = "out"\nfrom.climate = { c = "number" }\n')
+            return subprocess.run([world.bin / 'edgelog-streams', 'try', query], input='{"key":"a","time_ms":5,"c":4}\n',
+                                  capture_output=True, text=True, check=False)
+
+        for columns, alarm in {'key, c > 8 AS warm': False, '*, c BETWEEN 1 AND 5 AS mild': True, 'key, c': 'absent',
+                               'key, CASE WHEN c > 8 THEN true WHEN c < 2 THEN false END AS warm': None}.items():
+            self.assertEqual(json.loads(tried(columns).stdout).get('alarm', 'absent'), alarm, columns)
+        self.assertIn('name the one that raises the alarm', tried('key, c > 8 AS warm, c < 0 AS cold').stderr)
+
     def test_devices_and_values_need_the_events_token(self):
         tokens = [write_text(world.folder / name, name * 4) for name in ('state', 'events')]
         world.start_console('--token-file', tokens[0], '--events-token-file', tokens[1])

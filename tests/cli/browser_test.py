@@ -30,7 +30,7 @@ BUILDING = {
     'agents/rotterdam-hq': r'archive\s+Silent\s+Temperature [\d.]+ °C', 'devices/rotterdam-hq%2Farchive': r'rhythm[^]*\d values',
     'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
-    'agents?label=region=west': r'utrecht\s+Region west\s+Trouble\s+input site: <img',
+    'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
     'agents/utrecht': r'Trouble\s+input site: <img',
     'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
     'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
@@ -98,7 +98,7 @@ class Devices(InBrowser):
         self.assertEqual(page.run('return document.querySelector("[name=field]").value'), 'co2_ppm')
 
     def test_charts_have_units_and_round_ticks(self):
-        self.open('devices/rotterdam-hq%2Flobby?tab=chart&field=temperature_c').shows(r'\d values')
+        self.open('devices/rotterdam-hq%2Flobby?tab=chart&field=temperature_c').shows(r'lobby[^]*°C.* at [^]*\d values')
         texts = 'return [...document.querySelectorAll(arguments[0])].map((one) => one.textContent)'
         scale, times = (self.browser.run(texts, part) for part in ('.scale span', '.times text'))
         self.assertRegex('|'.join(scale), r'^(\d+(\.5)? °C\|?){2,}$')

@@ -187,7 +187,7 @@ class ManagedWorld(harness.TestCase):
 
     def reports(self):
         return {key.removeprefix('report/'): value['report'] | {'twin': value['twin']}
-                for key, value in self.records('edgelog.sites') if key.startswith('report/')}
+                for key, value in dict(self.records('edgelog.sites')).items() if key.startswith('report/') and value}
 
     def is_online(self, name):
         return dict(self.records('edgelog.fleet')).get(name, {}).get('online', False)

@@ -78,7 +78,7 @@ export function chart({ label, points, unit = '', describe, redraw }) {
   return h('figure', { class: 'chart' },
     h('p', { class: 'values', 'aria-live': selected ? 'polite' : 'off' }, h('b', {}, describe(shown)), ` at ${at(shown.at_ms)}`),
     h('div', { class: 'frame' },
-      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, short(value), unit.startsWith('/') ? '' : ' ', unit))),
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, scale.map((value) => h('span', {}, scale[0] < 10_000 ? Number(value.toPrecision(6)) : short(value), unit.startsWith('/') ? '' : ' ', unit))),
       h('div', { class: 'plot', tabindex: '0', role: 'img', 'aria-label': `${label}. Use the arrow keys to read values.`,
         onpointermove, onkeydown, onpointerleave: () => select(undefined), onblur: () => selections.delete(label) },
       drawing(points, scale, x, selected))),
