@@ -5,7 +5,8 @@ edgelog_library(cli/kafka DEPENDS cli_devices common_client common_config common
 edgelog_library(cli/adapters DEPENDS cli_kafka)
 edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_restore_drivers common_enrol)
 edgelog_library(cli/fleet DEPENDS cli_adapters common_csv common_enrol common_fleet edge-agent_agent edge-agent_mappings)
-edgelog_library(cli/commands DEPENDS cli_fleet cli_adapters cli_backup connect_lake_requests)
+edgelog_library(cli/lake DEPENDS cli_adapters common_csv connect_lake_rescue connect_lake_settings)
+edgelog_library(cli/commands DEPENDS cli_lake cli_fleet cli_adapters cli_backup)
 target_compile_definitions(cli_commands PRIVATE EDGELOG_VERSION="${PROJECT_VERSION}")
 
 # The page's files as one source file: see web_assets() in console/console.h.

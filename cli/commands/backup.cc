@@ -5,6 +5,7 @@
 #include "cli/backup/server_files.h"
 #include "cli/commands/commands.h"
 #include "cli/commands/recovery.h"
+#include "cli/lake/files.h"
 #include "common/io/files.h"
 
 namespace edgelog::cli {
@@ -46,9 +47,11 @@ Status write_backup(Call& call, const backup::Path& root, backup::ArchiveWriter&
   }
   TRY(archive.finish());
   const auto partitions = static_cast<std::int64_t>(cut.partitions());
-  const std::string settings =
+  std::string settings =
       folders->empty() ? "This machine has no settings, CAs or register, so the file has none: back up on a server."
                        : "It has " + joined(*folders) + ", with keys and passwords: keep it secret.";
+  if (const auto lakes = read_lake_settings(root / backup::settings_folder / "connect.toml"); lakes && !lakes->empty())
+    settings += " It does not have the lake: back that up with `edgelog lake copy DESTINATION`.";
   return call.done(
       fmt::format("{}: {}, {} as of {}. {}{}", archive.path(), size_text(archive.bytes()),
                   plural(partitions, "partition"), local_time_text(heading->at.value()), settings, omissions_text(cut)),

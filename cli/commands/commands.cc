@@ -90,12 +90,6 @@ std::vector<Command> log_commands() {
      {deleted_id_flag, dry_run_flag, yes_flag}, {"lifts"}},
     {"topic expire", "", "Erase the events that outlived their retention in a long stop or a backup", topic_expire,
      {{"dry-run", "", "only tell what would happen"}, yes_flag}, {"--dry-run", "--yes"}},
-    {"lake erase", "TOPIC", "Erase a person's rows from every file of the topic's tables", lake_erase,
-     {{"where", "FIELD=VALUE", "the rows that have this value in this field, at any depth; or site=, device="},
-      {"anywhere", "", "also the rows that have the value as a word in any other column"},
-      {"lake", "NAME,...", "the lakes to wait for; default: those whose groups read the topic"},
-      {"wait", "DURATION", "how long to wait for them; default: 10m"}, yes_flag},
-     {"doors --where badge=4711", "visits --where guest.mail=ada@example.org --anywhere --yes"}},
     {"group list", "", "List consumer groups with their lag in events and in time", group_list,
      list_flags("consumers|all|attention|empty", "name|lag|time_lag|members"), {"--show attention"}},
     {"group describe", "GROUP", "Show a group's lag and member for each partition", group_describe, {}, {"billing"}},
@@ -172,6 +166,30 @@ std::vector<Command> quota_commands() {
   };
 }
 
+std::vector<Command> lake_commands() {
+  constexpr Flag config_flag{"worker-config", "FILE", "the settings of the lake's worker; default: /etc/edgelog/connect.toml"};
+  constexpr Flag lake_flag{"lake", "NAME", "which lake, if that file has several"};
+  constexpr Flag wait_flag{"wait", "DURATION", "how long to wait for the lakes; default: 10m"};
+  return {
+    {"lake erase", "TOPIC [TOPIC...]", "Erase a person's rows from every file of these topics' tables", lake_erase,
+     {{"where", "FIELD=VALUE", "a field, a path such as guest.mail, or site, device or key; repeat it to require several"},
+      {"anywhere", "", "also the rows that have the value as a word in another place"},
+      {"dry-run", "", "only count the rows, and show some"}, {"csv", "", "with --dry-run: print all of them"},
+      {"lake", "NAME,...", "the lakes to wait for; default: all that have the tables"}, config_flag, wait_flag, yes_flag},
+     {"doors --where badge=4711", "doors visits --where site=ams --where person=7", "doors --where badge=4711 --dry-run --csv"}},
+    {"lake erasures", "", "List the requests to erase, or repeat those that a restore has lost", lake_erasures,
+     {{"repeat", "PATH", "a file that --json wrote, or the folder of a lake or its copy"}, wait_flag, yes_flag},
+     {"--json > erasures.jsonl", "--repeat erasures.jsonl"}},
+    {"lake copy", "DESTINATION", "Bring a copy of the lake up to date, in a folder or a bucket, while it runs", lake_copy,
+     {config_flag, lake_flag, {"endpoint", "URL", "of the destination's S3 server; default: as for the lake, with its keys"},
+      {"region", "NAME", "of the destination"}, {"credentials-file", "FILE", "with the destination's keys"},
+      {"credentials-command", "COMMAND", "prints them instead"}, {"ca-file", "FILE", "the CA of that server's certificate"}},
+     {"/backup/lake", "s3://acme-backup/lake --credentials-file /etc/edgelog/backup-keys"}},
+    {"lake repair", "TOPIC", "Check every file of a table, and make it readable again if some are lost", lake_repair,
+     {config_flag, lake_flag, {"dry-run", "", "only tell what would happen"}, yes_flag}, {"doors --dry-run", "doors"}},
+  };
+}
+
 std::vector<Command> backup_commands() {
   constexpr Flag root_flag{"root", "DIR", "holds etc/edgelog and var/lib; default: /"};
   return {
@@ -217,8 +235,9 @@ std::vector<Flag> Command::all_flags() const {
 const std::vector<Command>& commands() {
   static const std::vector<Command> table = [] {
     std::vector<Command> all;
-    for (const auto& family : {fleet_commands(), alert_commands(), device_commands(), log_commands(), query_commands(),
-                               broker_commands(), user_commands(), quota_commands(), backup_commands()})
+    for (const auto& family :
+         {fleet_commands(), alert_commands(), device_commands(), log_commands(), lake_commands(), query_commands(),
+          broker_commands(), user_commands(), quota_commands(), backup_commands()})
       all.insert(all.end(), family.begin(), family.end());
     const std::vector<Command> manage = manage_commands();
     all.insert(std::ranges::find(all, "losses", &Command::name), manage.begin(), manage.end());

@@ -1,6 +1,8 @@
 // edgelog consume.
 #include <fmt/core.h>
 
+#include <cstdlib>
+
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/kafka/scan.h"
@@ -8,6 +10,7 @@
 #include "cli/model/event_sheet.h"
 #include "cli/model/object.h"
 #include "common/config/quantity.h"
+#include "common/text/iso8601.h"
 
 namespace edgelog::cli {
 namespace {
@@ -17,6 +20,15 @@ std::string header_text(const std::string& name, const std::optional<std::string
   if (name == "edgelog.time" || name == "edgelog.taken")
     if (const auto ms = config::parse_integer(*value); ms && *ms >= 0) return name + "=" + local_time_text(*ms);
   return name + "=" + *value;
+}
+
+// Without its offset, an hour in autumn would appear twice.
+std::string time_with_offset(std::int64_t ms) {
+  std::string local = local_time_text(ms);
+  const auto as_utc = text::parse_iso8601(local);
+  if (!as_utc) return local;
+  const std::int64_t minutes = (as_utc->wall().value() - ms) / 60'000;
+  return fmt::format("{}{}{:02}:{:02}", local, minutes < 0 ? '-' : '+', std::abs(minutes) / 60, std::abs(minutes) % 60);
 }
 
 class Consumption {
@@ -106,7 +118,7 @@ Status Consumption::learn_columns(const Search& search, const std::vector<Range>
 // The events are read twice, first for their columns, so that none has to be kept in memory.
 Status Consumption::begin_sheet() {
   sheet_ =
-      std::make_unique<EventSheet>(EventSheet::Options{local_time_text, call_.has("headers"), call_.has("follow")});
+      std::make_unique<EventSheet>(EventSheet::Options{time_with_offset, call_.has("headers"), call_.has("follow")});
   TRY(learn_columns(search_, ranges_, max_));
   if (call_.has("follow")) {
     constexpr std::int64_t recent_offsets = 10'000;  // they show the columns of the events to come

@@ -8,6 +8,7 @@
 #include "cli/commands/commands.h"
 #include "cli/kafka/deleted.h"
 #include "cli/kafka/topics.h"
+#include "cli/lake/requests.h"
 #include "common/io/process.h"
 #include "common/uplink/names.h"
 
@@ -172,6 +173,7 @@ Status topic_undelete(Call& call) {
       name);
   if (call.has("dry-run"))
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));
+  TRY(repeat_erasures_as(call.cluster(), call.words[0], name));
   TRY(undelete_topic(call.cluster(), history.id, name, show_waiting));
   const auto has_leaders = [&]() -> Status {
     TRY(call.cluster().refresh());

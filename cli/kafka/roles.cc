@@ -103,7 +103,8 @@ void Granting::source() {
 // the topic of erasures can erase from every lake.
 void Granting::lake() {
   allow({read}, Resource::topic, required("topics"));
-  allow({read}, Resource::topic, {std::string(uplink::fleet_topic), std::string(fleet::sites_topic)});
+  allow({read}, Resource::topic,
+        {std::string(uplink::fleet_topic), std::string(fleet::sites_topic), std::string(uplink::gaps_topic)});
   allow({read, write}, Resource::topic, {"edgelog.connect.erasures"});
   allow({read}, Resource::group, given("groups", {"connect-*"}));
   allow({describe}, Resource::group, {"edgelog-connect"});

@@ -191,7 +191,10 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
     if (group.lag_ms > lagging_after_ms) findings.push_back({"group_lag", group.name, duration_text(group.lag_ms)});
   }
   for (const Job& job : snapshot.connectors)
-    if (job.has_problem()) findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
+    if (job.has_problem())
+      findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
+    else if (job.reason.find(" has versioning, ") != std::string::npos)  // See common/bucket/version_watch.h.
+      findings.push_back({"bucket", job.name, job.reason});
   for (const Job& job : snapshot.queries)
     if (job.has_problem()) findings.push_back(finding_by_reason("query", job.name, job.reason, job.since_ms));
   for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"

@@ -6,6 +6,7 @@
 
 #include "cli/model/object.h"
 #include "common/json/writer.h"
+#include "common/text/iso8601.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "common/uplink/names.h"
@@ -32,6 +33,14 @@ std::int64_t arrived_at_ms(const Event& event) { return header_ms(event, uplink:
 std::int64_t happened_at_ms(const Event& event) {
   const bool trusted = header_of_event(event, "edgelog.clock") == "ok";
   return trusted ? header_ms(event, "edgelog.time", arrived_at_ms(event)) : arrived_at_ms(event);
+}
+
+// A local time of an unknown zone is shown as the device gave it, without an offset.
+std::string device_time_text(const Event& event, const EventSheet::Options& options) {
+  const std::int64_t ms = header_ms(event, "edgelog.time", INT64_MIN);
+  if (ms == INT64_MIN) return std::string(header_of_event(event, "edgelog.time"));
+  if (header_of_event(event, "edgelog.clock") != "local") return options.time_text(ms);
+  return text::format_iso8601(WallMillis{ms}).substr(0, 23).replace(10, 1, " ");
 }
 
 void add_json_member(std::string& object, std::string_view name, std::string_view json) {
@@ -64,6 +73,8 @@ EventSheet::Cells EventSheet::cells_of(const Event& event, bool adds_columns) {
 
 void EventSheet::learn(const Event& event) {
   if (!cells_of(event, true).other.empty()) has_other_ = true;
+  if (!header_of_event(event, "edgelog.time").empty() || !header_of_event(event, "edgelog.clock").empty())
+    has_device_time_ = true;
 }
 
 void EventSheet::write_header(csv::Writer& out) const {
@@ -71,6 +82,7 @@ void EventSheet::write_header(csv::Writer& out) const {
   if (options_.with_places) all.insert(all.end(), {"partition", "offset", "headers"});
   all.insert(all.end(), names_.begin(), names_.end());
   if (has_other_) all.emplace_back("other");
+  if (has_device_time_) all.insert(all.end(), {"device_time", "edgelog_clock"});
   std::set<std::string> used;
   for (const std::string& name : all) {
     std::string unique = name;
@@ -106,6 +118,7 @@ Status EventSheet::write_row(const Event& event, csv::Writer& out) {
       out.text(value.kind == json::Kind::null ? "" : value.text);
   }
   if (has_other_) out.text(cells.other);
+  if (has_device_time_) out.text(device_time_text(event, options_)).text(header_of_event(event, "edgelog.clock"));
   out.end_row();
   return Ok{};
 }

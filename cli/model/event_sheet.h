@@ -21,7 +21,8 @@ class EventSheet {
   };
   static constexpr std::size_t fields_max = 1000;
 
-  explicit EventSheet(Options options) : options_(std::move(options)), has_other_(options_.open_ended) {}
+  explicit EventSheet(Options options)
+      : options_(std::move(options)), has_other_(options_.open_ended), has_device_time_(options_.open_ended) {}
 
   void learn(const Event& event);
   const std::vector<std::string>& fields() const { return names_; }
@@ -40,6 +41,7 @@ class EventSheet {
 
   Options options_;
   bool has_other_;
+  bool has_device_time_;  // Adds the columns device_time and edgelog_clock.
   std::vector<std::string> names_;
   std::map<std::string, std::size_t, std::less<>> columns_;  // by name
   json::Reader reader_;

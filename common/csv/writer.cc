@@ -18,6 +18,12 @@ bool begins_formula(std::string_view cell) {
   return std::ranges::any_of(signs, [&](std::string_view sign) { return cell.starts_with(sign); });
 }
 
+// The "-2]" of a JSON list calls nothing, in whichever cell it lands.
+bool begins_plain_number(std::string_view rest) {
+  rest = rest.substr(0, rest.find_first_of(",;"));
+  return text::is_json_number(rest.substr(0, rest.find_last_not_of("]}") + 1));
+}
+
 bool is_tab_or_break(char c) { return c == '\t' || c == '\r' || c == '\n'; }
 
 std::string with_visible_bytes(std::string_view value) {
@@ -44,14 +50,17 @@ Writer& Writer::text(std::string_view value) {
   begin_cell();
   const std::string visible = with_visible_bytes(value);
   const bool quoted = visible.find_first_of("\",;\t\r\n") != std::string::npos;
+  const bool is_json = visible.starts_with('[') || visible.starts_with('{');
   if (quoted) out_ += '"';
-  if (begins_formula(visible) || (!visible.empty() && is_tab_or_break(visible.front()))) out_ += '\'';
+  if ((begins_formula(visible) && !edgelog::text::is_json_number(visible)) ||
+      (!visible.empty() && is_tab_or_break(visible.front())))
+    out_ += '\'';
   for (std::string_view rest = visible; !rest.empty();) {
     const char c = rest.front();
     rest.remove_prefix(1);
     out_.append(c == '"' ? 2 : 1, c);
     const bool may_end_cell = is_tab_or_break(c) || c == (separator_ == ';' ? ',' : ';');
-    if (may_end_cell && begins_formula(rest)) out_ += '\'';
+    if (may_end_cell && begins_formula(rest) && !(c == ',' && is_json && begins_plain_number(rest))) out_ += '\'';
   }
   if (quoted) out_ += '"';
   return *this;

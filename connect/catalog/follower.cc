@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/io/loop.h"
 #include "common/text/utf8.h"
 
@@ -18,23 +20,33 @@ Result<Follower> Follower::open(const rdkafka::KafkaSettings& kafka, std::string
 }
 
 Status Follower::catch_up(const std::atomic<bool>& stop, const Take& take) {
-  if (const auto places = log_->partitions(place_.topic); !places)
-    return places.error().code == Code::not_found ? Status(Ok{}) : places.error();
-  const auto ends = log_->ends(place_);
-  if (!ends) return ends.error();
-  if (generation_ != log_->generation() || log_->positions().at(place_) > ends->end) {
-    TRY(log_->read_from({{place_, ends->first}}));
+  const auto places = log_->partitions(topic_);
+  if (!places) return places.error().code == Code::not_found ? Status(Ok{}) : places.error();
+  rdkafka::Positions ends;
+  std::vector<std::pair<rdkafka::Place, std::int64_t>> firsts;
+  bool continues = generation_ == log_->generation();
+  for (const rdkafka::Place& place : *places) {
+    const auto range = log_->ends(place);
+    if (!range) return range.error();
+    ends[place] = range->end;
+    firsts.emplace_back(place, range->first);
+    continues = continues && log_->positions().contains(place) && log_->positions().at(place) <= range->end;
+  }
+  if (!continues) {
+    TRY(log_->read_from(firsts));
     generation_ = log_->generation();
+    ++starts_;
   }
   const Instant give_up = io::boottime_now() + seconds(5);
   while (!stop && generation_ == log_->generation() && io::boottime_now() < give_up) {
-    if (log_->positions().at(place_) >= ends->end) return Ok{};
+    if (std::ranges::all_of(ends, [&](const auto& end) { return log_->positions().at(end.first) >= end.second; }))
+      return Ok{};
     std::vector<rdkafka::Record> records;
     log_->poll(10'000, 4 << 20, milliseconds(100), records);
     for (const rdkafka::Record& record : records)
-      if (record.key && text::is_utf8(*record.key)) take(*record.key, record.value);
+      if (record.key && text::is_utf8(*record.key)) take(*record.key, record);
   }
-  return Error{Code::timeout, fmt::format("topic {} is not read to its end yet", place_.topic)};
+  return Error{Code::timeout, fmt::format("topic {} is not read to its end yet", topic_)};
 }
 
 }  // namespace edgelog::catalog

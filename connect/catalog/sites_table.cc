@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -42,8 +43,9 @@ lake::Rows rows_of_sites(const std::vector<SiteRow>& sites, WallMillis since, st
 
 }  // namespace
 
-SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits)
-    : store_(store), limits_(limits) {
+SitesTable::SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits,
+                       Duration advance_every)
+    : store_(store), limits_(limits), advance_every_(advance_every) {
   std::ranges::sort(topics);
   topics_ = fmt::format("{}", fmt::join(topics, ","));
 }
@@ -73,12 +75,21 @@ Status SitesTable::store(const Claims& claims, WallMillis since, WallMillis now)
     return claim == claims.end() || (!earlier.second.site.empty() && earlier.second.site != claim->second.site);
   });
   if (stored_ == wanted && !loses_name && now >= stored_at_) return Ok{};
+  const auto has_advanced = [](const SiteRow& before, const SiteRow& after) {
+    return before.site == after.site && before.agents == after.agents && before.until <= after.until &&
+           (before.until.value() > 0) == (after.until.value() > 0);
+  };
+  if (stored_ && stored_->second == since && std::ranges::equal(stored_->first, wanted.first, has_advanced) &&
+      !loses_name && now >= stored_at_ && now < stored_at_ + advance_every_)
+    return Ok{};
   TRY(lake::replace_rows(store_, sites_table.prefix(), site_columns, rows_of_sites(wanted.first, since, topics_),
                          loses_name ? lake::History::ended : lake::History::kept, now, limits_));
   std::string text = first_line_ + '\n';
   for (const auto& [agent, claim] : claims) text += fmt::format("{} {}\n", claim.until.value(), agent);
   if (loses_name) TRY(store_.abandon_puts(agent_claims_key, limits_));
   TRY(store_.put(agent_claims_key, text, {}, limits_));
+  // A bucket that refuses this shows the warning of its old versions, and the claims must still advance.
+  if (loses_name) std::ignore = store_.remove_old_versions(sites_table.space + "/", limits_);
   stored_ = std::move(wanted);
   stored_at_ = now;
   named_ = claims;

@@ -11,7 +11,9 @@ namespace edgelog::catalog {
 
 class SitesTable {
  public:
-  SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits);
+  // Claims that have only advanced are stored once in `advance_every`, since each store costs a dozen requests.
+  SitesTable(bucket::Bucket& store, std::vector<std::string> topics, bucket::Limits limits,
+             Duration advance_every = {});
 
   // Claims that were made for other topics, or for other tables of them, are void. `uuids` names the tables, here and
   // for every store() that follows.
@@ -20,11 +22,14 @@ class SitesTable {
   // Nothing is written if nothing has changed and the clock has not gone back. The name of an agent or a site that is
   // gone is left in no file.
   Status store(const Claims& claims, WallMillis since, WallMillis now);
+  // What the table holds since the last store().
+  std::vector<SiteRow> rows() const { return stored_ ? stored_->first : std::vector<SiteRow>(); }
 
  private:
   bucket::Bucket& store_;
   std::string topics_, first_line_;
   bucket::Limits limits_;
+  Duration advance_every_;
   WallMillis stored_at_{};
   Claims named_;  // The agents and sites that the table's earlier snapshots may name.
   std::optional<std::pair<std::vector<SiteRow>, WallMillis>> stored_;

@@ -2,14 +2,17 @@
 
 #include <fmt/ranges.h>
 
+#include "common/bucket/retrying.h"
 #include "common/fleet/records.h"
 #include "common/io/loop.h"
 #include "common/json/writer.h"
 #include "common/rdkafka/reader.h"
 #include "common/text/host.h"
+#include "common/uplink/names.h"
 #include "common/worker/wait.h"
 #include "connect/catalog/currency.h"
 #include "connect/catalog/follower.h"
+#include "connect/catalog/losses.h"
 #include "connect/catalog/service.h"
 #include "connect/catalog/sites_table.h"
 #include "connect/lake/iceberg/metadata.h"
@@ -19,7 +22,7 @@ namespace {
 
 struct SurveyClients {
   std::shared_ptr<bucket::Bucket> store;
-  Follower reports, heartbeats;
+  Follower reports, heartbeats, gaps;
   rdkafka::KafkaClient uncommitted;  // It also sees the events behind another producer's open transaction.
 };
 
@@ -30,9 +33,12 @@ Result<SurveyClients> open_survey_clients(const lake::Settings& lake, const rdka
   if (!reports) return reports.error();
   auto heartbeats = Follower::open(kafka, "edgelog.fleet");
   if (!heartbeats) return heartbeats.error();
+  auto gaps = Follower::open(kafka, std::string(uplink::gaps_topic));
+  if (!gaps) return gaps.error();
   auto uncommitted = rdkafka::make_client(RD_KAFKA_CONSUMER, kafka, {}, {{"isolation.level", "read_uncommitted"}}, {});
   if (!uncommitted) return uncommitted.error();
-  return SurveyClients{*store, std::move(*reports), std::move(*heartbeats), std::move(*uncommitted)};
+  return SurveyClients{bucket::with_retries(*store), std::move(*reports), std::move(*heartbeats), std::move(*gaps),
+                       std::move(*uncommitted)};
 }
 
 struct SurveyedTable {
@@ -42,6 +48,9 @@ struct SurveyedTable {
   lake::Totals totals = {};
   WallMillis missing_at = {};
   std::int64_t waiting = 0;  // offsets in the log that it has not reached
+  std::optional<lake::Metadata> metadata = {};
+  std::string hint = {};
+  std::int64_t read_in_round = 0;
 };
 
 std::string catalog_json(const std::optional<Settings>& catalog) {
@@ -62,11 +71,14 @@ class Survey {
         clients_(std::move(clients)),
         stop_(stop),
         fleet_(lake.topics),
-        sites_(*clients_.store, lake.topics, limits()) {
+        losses_(lake.topics),
+        sites_(*clients_.store, lake.topics, limits(),
+               std::min(Duration{lake.commit_every.value() * 5}, seconds(300))) {
     for (const std::string& topic : lake.topics) tables_.push_back({topic});
   }
   Status usable() {
     TRY(clients_.reports.log().usable());
+    TRY(clients_.gaps.log().usable());
     return clients_.heartbeats.log().usable();
   }
   Status run_round();
@@ -75,14 +87,21 @@ class Survey {
  private:
   bucket::Limits limits() const { return {seconds(30), &stop_}; }
   Status note_claims();
+  Status note_gaps();
+  bool should_read(const SurveyedTable& table) const;
+  Status read_table(SurveyedTable& table);
   Status survey_table(SurveyedTable& table);
   Claims proved_claims();
+  Status store_gaps();
   Status store_sites();
 
   const lake::Settings& lake_;
   SurveyClients clients_;
   const std::atomic<bool>& stop_;
   Completeness fleet_;
+  Losses losses_;
+  std::int64_t gap_starts_ = 0;
+  bool may_read_gaps_ = true;
   SitesTable sites_;
   std::vector<SurveyedTable> tables_;
   Round round_;
@@ -94,32 +113,63 @@ class Survey {
 };
 
 Status Survey::note_claims() {
-  TRY(clients_.reports.catch_up(stop_, [&](std::string_view key, std::optional<std::string_view> value) {
+  TRY(clients_.reports.catch_up(stop_, [&](std::string_view key, const rdkafka::Record& record) {
     if (const auto named = fleet::parse_key(key); named && named->kind == fleet::Kind::report)
-      fleet_.take_report(named->agent, value);
+      fleet_.take_report(named->agent, record.value);
   }));
   TRY(clients_.heartbeats.catch_up(
-      stop_, [&](std::string_view key, std::optional<std::string_view> value) { fleet_.take(key, value); }));
+      stop_, [&](std::string_view key, const rdkafka::Record& record) { fleet_.take(key, record.value); }));
+  TRY(note_gaps());
   if (unproved_.size() == Currency::rounds_max) unproved_.pop_back();
   unproved_.emplace_back(round_.number, fleet_.claims());
   return Ok{};
 }
 
-Status Survey::survey_table(SurveyedTable& table) {
-  const auto newest = lake::load_newest(*clients_.store, lake::topic_prefix(table.topic), limits());
-  if (!newest) return newest.error();
+// The gaps are read after the heartbeats, so they include each one that a claim relies on.
+Status Survey::note_gaps() {
+  Status read = clients_.gaps.catch_up(stop_, [&](std::string_view agent, const rdkafka::Record& record) {
+    if (std::exchange(gap_starts_, clients_.gaps.starts()) != clients_.gaps.starts()) losses_.start_again();
+    AgentClaim claim;
+    if (const auto known = fleet_.claims().find(agent); known != fleet_.claims().end()) claim.site = known->second.site;
+    if (const auto proved = proved_.find(agent); proved != proved_.end()) claim.until = proved->second.until;
+    if (record.value) losses_.take(agent, *record.value, WallMillis{record.at_ms}, claim);
+  });
+  may_read_gaps_ = read || read.error().what.find("uthoriz") == std::string::npos;
+  losses_.set_unreadable(!may_read_gaps_);
+  return may_read_gaps_ ? read : Ok{};
+}
+
+// Stores bill each request, so a table is read when a commit is due, and otherwise in every sixth round.
+bool Survey::should_read(const SurveyedTable& table) const {
+  constexpr std::int64_t rounds_unread_max = 6, backlog_records = 1000;
+  if (!table.uuid || (!table.metadata && round_.number <= rounds_unread_max) || table.waiting > backlog_records)
+    return true;
+  const bool is_starting = !table.metadata || table.currency.reached().number == 0;
+  const bool commit_is_due =
+      table.waiting > 0 && (is_starting || round_.at >= table.metadata->clock + lake_.commit_every);
+  return commit_is_due || round_.number - table.read_in_round >= rounds_unread_max;
+}
+
+Status Survey::read_table(SurveyedTable& table) {
+  TRY(lake::follow_hint(*clients_.store, lake::topic_prefix(table.topic), table.metadata, table.hint, limits()));
+  table.read_in_round = round_.number;
   // A table that was moved away and begins again lacks the events that were proved to be in it.
-  if (const std::string uuid = *newest ? (*newest)->metadata.uuid : ""; table.uuid != uuid) {
-    table = {table.topic, uuid};
+  if (const std::string uuid = table.metadata ? table.metadata->uuid : ""; table.uuid != uuid) {
+    table.uuid = uuid;
+    table.currency = {};
     took_over_ = false;
   }
+  has_lake_ = has_lake_ || table.metadata;
+  table.totals = table.metadata ? table.metadata->totals() : lake::Totals{};
+  table.missing_at = table.metadata ? table.metadata->progress.missing_at : WallMillis{};
+  return Ok{};
+}
+
+Status Survey::survey_table(SurveyedTable& table) {
+  if (should_read(table)) TRY(read_table(table));
   Offsets stored, ends;
-  if (const std::optional<lake::Version>& version = *newest) {
-    has_lake_ = true;
-    table.totals = version->metadata.totals();
-    table.missing_at = version->metadata.progress.missing_at;
-    for (const auto& [partition, position] : version->metadata.progress.positions) stored[partition] = position.next;
-  }
+  if (table.metadata)
+    for (const auto& [partition, position] : table.metadata->progress.positions) stored[partition] = position.next;
   const auto places = clients_.heartbeats.log().partitions(table.topic);
   if (!places && places.error().code != Code::not_found) return places.error();
   if (places) {
@@ -149,6 +199,14 @@ Claims Survey::proved_claims() {
   return proved_ = claims;
 }
 
+Status Survey::store_gaps() {
+  for (const SurveyedTable& table : tables_) losses_.note_unread(table.topic, table.missing_at);
+  if (!losses_.has_news()) return Ok{};
+  TRY(lake::store_gaps({clients_.store.get(), lake::gaps_prefix, limits()}, losses_.rows(), false, io::wall_now()));
+  losses_.stored();
+  return Ok{};
+}
+
 Status Survey::store_sites() {
   if (!has_lake_) return Ok{};  // The writer prepares the folder and checks the bucket first.
   if (!took_over_) {
@@ -166,9 +224,10 @@ Status Survey::store_sites() {
   const Claims claims = proved_claims();
   if (io::boottime_now() < next_store_) return Ok{};
   const WallMillis since = std::ranges::max_element(tables_, {}, &SurveyedTable::missing_at)->missing_at;
-  const Status stored = sites_.store(claims, since, io::wall_now());
+  Status stored = store_gaps();
+  if (stored) stored = sites_.store(claims, since, io::wall_now());
   if (!stored) return stored.error().code == Code::exists ? Ok{} : stored;  // Another worker was faster.
-  stored_ = site_rows(claims);
+  stored_ = sites_.rows();
   next_store_ = io::boottime_now() + lake_.commit_every;
   return Ok{};
 }
@@ -181,7 +240,11 @@ Status Survey::run_round() {
     if (const Status surveyed = survey_table(table); !surveyed) tables = surveyed;
   if (sites) sites = store_sites();
   TRY(tables);
-  if (sites) return Ok{};
+  if (sites && may_read_gaps_) return Ok{};
+  if (sites)
+    return Error{Code::unsupported,
+                 "no month counts as complete, since this user may not read the topic edgelog.gaps; "
+                 "give it the role lake again with `edgelog user add`"};
   if (sites.error().what.find("uthoriz") != std::string::npos)
     return Error{Code::unsupported,
                  "for complete_until, this user must read the topics edgelog.fleet and edgelog.sites"};

@@ -8,7 +8,7 @@
 
 #include "common/rdkafka/client.h"
 #include "connect/catalog/settings.h"
-#include "connect/lake/writer/settings.h"
+#include "connect/lake/settings/settings.h"
 #include "connect/port/report.h"
 
 namespace edgelog::catalog {

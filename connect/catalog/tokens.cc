@@ -35,7 +35,7 @@ std::string id_of_token(const Token& token) {
 }  // namespace
 
 bool TableName::is_valid() const {
-  if (space != topics_space) return prefix() == sites_table.prefix();
+  if (space != topics_space) return prefix() == sites_table.prefix() || prefix() == gaps_table.prefix();
   return !name.empty() && name.size() < 250 && name.front() != '.' && consists_of_name_characters(name);
 }
 

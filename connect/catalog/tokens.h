@@ -25,13 +25,13 @@ struct TableName {
 };
 
 inline constexpr const char* topics_space = "topics";
-inline const TableName sites_table{"edgelog", "sites"};
+inline const TableName sites_table{"edgelog", "sites"}, gaps_table{"edgelog", "gaps"};
 
 struct Token {
   std::string secret;
   std::vector<std::string> topics;  // Names or PREFIX*. Empty means all.
 
-  // Every token may read the table of sites.
+  // Every token may read the tables of sites and gaps.
   bool may_read(const TableName& table) const;
   bucket::Credentials keys_for(const TableName& table) const;
 };

@@ -3,4 +3,6 @@ edgelog_library(connect/lake/rows HOT DEPENDS connect_lake_requests PkgConfig::U
 edgelog_library(connect/lake/parquet HOT DEPENDS connect_lake_rows PkgConfig::ZSTD)
 edgelog_library(connect/lake/iceberg DEPENDS connect_lake_parquet common_bucket)
 edgelog_library(connect/lake/tables DEPENDS connect_lake_iceberg)
-edgelog_library(connect/lake/writer DEPENDS connect_lake_tables connect_sink common_io common_rdkafka common_worker)
+edgelog_library(connect/lake/rescue DEPENDS connect_lake_tables)
+edgelog_library(connect/lake/settings DEPENDS common_bucket common_config)
+edgelog_library(connect/lake/writer DEPENDS connect_lake_settings connect_lake_tables connect_sink common_io common_rdkafka common_worker)

@@ -69,12 +69,12 @@ void Health::look_for(const std::vector<std::string>& topics) {
   }
 }
 
-void Health::running(const std::string& stopped) {
+void Health::running(const std::string& stopped, const std::string& note) {
   report_.lag.set(reader_.lag());
   const std::string stuck = forbidden_.empty() ? why_stuck() : forbidden_;
   worked(stopped.empty() && stuck.empty());
   if (stopped.empty())
-    report_.state(stuck.empty() ? "running" : "waiting", stuck.empty() ? remark() : stuck);
+    report_.state(stuck.empty() ? "running" : "waiting", !stuck.empty() ? stuck : note.empty() ? remark() : note);
   else
     report_.state("stopped", stopped);
 }

@@ -23,7 +23,8 @@ class Health {
   // Now and then, looks for topics of the sink that it does not read. running() reports them.
   void look_for(const std::vector<std::string>& topics);
   // After a turn in which nothing failed. `stopped`: why a partition needs a person; empty if none does.
-  void running(const std::string& stopped);
+  // `note` is shown while nothing else is wrong.
+  void running(const std::string& stopped, const std::string& note = "");
   // Shows a fact that does not stop the sink as the reason of the state "running".
   void note(const std::string& notice) { notice_ = notice; }
 

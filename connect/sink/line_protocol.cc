@@ -7,6 +7,7 @@
 #include <set>
 
 #include "common/text/numbers.h"
+#include "common/text/readings.h"
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "connect/core/fit.h"
@@ -83,12 +84,31 @@ std::string LineProtocol::name_for(std::string_view topic, std::string name, std
   }
 }
 
+// {"fields":{"temp":21}} also gives the field fields_temp.
+// NOLINTNEXTLINE(misc-no-recursion): `depth` limits it.
+void LineProtocol::add_nested(const std::string& path, std::string_view json, int depth) {
+  constexpr int depth_max = 4;
+  constexpr std::size_t nested_max = 500;
+  std::vector<json::Field> members;
+  if (depth > depth_max || !json.starts_with('{') || !reader_.read(json, members)) return;
+  for (const auto& [name, value] : members) {
+    std::string nested = fmt::format("{}_{}", path, name);
+    if (value.kind == json::Kind::nested)
+      add_nested(nested, value.raw, depth + 1);
+    else if (line_type_of(value) != "string" && nested_names_.size() < nested_max)
+      fields_.push_back({nested_names_.emplace_back(std::move(nested)), value});
+  }
+}
+
 Status LineProtocol::append(const LineEvent& event, std::string& lines) {
   if (event.time_ms < -line_time_ms_max || event.time_ms > line_time_ms_max)
     return Error{Code::invalid, "its time is outside the years 1677 to 2262, which InfluxDB can store"};
   reader_.clear(event.value.size(), 1);
   fields_.clear();
   TRY(reader_.read(event.value, fields_));
+  nested_names_.clear();
+  for (std::size_t i = 0, top_level = fields_.size(); i < top_level; ++i)
+    if (fields_[i].value.kind == json::Kind::nested) add_nested(std::string(fields_[i].name), fields_[i].value.raw, 1);
   std::string_view device = event.key;
   const std::string_view site = device.find('/') == std::string_view::npos ? "" : text::take_until(device, '/');
   lines += event.topic;
@@ -100,7 +120,11 @@ Status LineProtocol::append(const LineEvent& event, std::string& lines) {
   for (const json::Field& field : fields_) {
     const std::string_view type = line_type_of(field.value);
     if (field.value.kind == json::Kind::null || (numbers_only_ && type == "string")) continue;
-    std::string name = name_for(event.topic, allowed_field_name(field.name), type);
+    std::string name = allowed_field_name(field.name);
+    if (field.value.kind == json::Kind::string && text::stands_for_no_reading(field.name, field.value.text) &&
+        !types_.contains(fmt::format("{} {}", event.topic, name)))
+      name += "_text";  // The numbers that follow keep the name.
+    name = name_for(event.topic, std::move(name), type);
     const std::string first_choice = name;
     for (std::size_t number = written.size(); written.contains(name); ++number)
       name = name_for(event.topic, fmt::format("{}_{}", first_choice, number + 1), type);

@@ -1,10 +1,11 @@
 #pragma once
 // Turns records into lines of InfluxDB's line protocol. The topic is the measurement; site, device and partition are
-// tags; each top-level field of the JSON is a field. One thread.
+// tags; each top-level field of the JSON is a field, and so is each nested number and boolean. One thread.
 //
 // InfluxDB overwrites a point that has the same tags and time. Events have milliseconds, so the six digits below them
 // carry the offset: two events of one millisecond both stay, and a record that is sent again replaces itself.
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -42,6 +43,7 @@ class LineProtocol {
   void learn_field_keys(std::string_view answer);
 
  private:
+  void add_nested(const std::string& path, std::string_view json, int depth);
   std::string name_for(std::string_view topic, std::string name, std::string_view type);
 
   const bool numbers_only_;
@@ -49,6 +51,7 @@ class LineProtocol {
   bool is_unsure_ = false;
   json::Reader reader_;
   std::vector<json::Field> fields_;
+  std::deque<std::string> nested_names_;  // Of the last of fields_.
 };
 
 // The form that asks for the types of these topics' fields, and where to post it, given the URL for writing.

@@ -53,15 +53,17 @@ constexpr const char* sample = R"TOML(
 
 # [lake.buildings]                         # topics -> Iceberg tables of Parquet files, exactly once
 # topics = ["climate", "doors"]
-# url = "/var/lib/edgelog-connect/lake"    # or "s3://acme/lake", with the next four
+# url = "/var/lib/edgelog-connect/lake"    # or "s3://acme/lake", with the next five
 # endpoint = "https://s3.example.org"      # default: Amazon's
 # region = "us-east-1"
 # credentials_file = "/run/secrets/lake"
+# credentials_command = "aws configure export-credentials"    # instead of the file, for keys that expire
 # ca_file = "/etc/edgelog/s3-ca.pem"       # default: the system's authorities
 # columns = { badge = "long" }             # or "double", "string", "boolean"; default: by the first value
 # commit_every = "60s"                     # how soon new rows are visible
 # history = "30m"                          # how long replaced files stay for queries that are running
 # retention = "730d"                       # counts from when the lake stored a row; default: unlimited
+# tables.doors.retention = "90d"           # for one table; also "unlimited"
 # start_over = []                          # for a recreated topic, the word that the status names
 
 # [lake.buildings.catalog]                 # a read-only Iceberg REST catalog, for analysts on other machines

@@ -9,7 +9,7 @@
 #include "common/base/time.h"
 #include "common/config/quantity.h"
 #include "connect/catalog/settings.h"
-#include "connect/lake/writer/settings.h"
+#include "connect/lake/settings/settings.h"
 
 namespace edgelog::connect {
 

@@ -2,12 +2,13 @@
 """The lake beside a warm Kafka Connect with Apache Iceberg's own sink: the same broker, topic and disk, in turn.
 
   ./run bench lake            warms the peer until it stops improving, then measures 5 rounds
-  ./run bench lake --quick    3 rounds after 4 to warm up; it ends within three minutes
+  ./run bench lake --quick    3 rounds after 4 to warm up; it ends within four minutes
 
 Both read a backlog of copies of the recorded house with one task, and commit each second to a folder. A round's rate
 runs between two snapshots of the table, so neither start is measured. The peer fetches 5,000 records a poll, and
 neither sorts nor partitions its table. Memory, size and the delay until a row is visible come from another
-edgelog-connect, with default settings. A year of commits is simulated last. Needs a JRE and Maven."""
+edgelog-connect, with default settings. lake_price.py prices a month's requests, and a year of commits is simulated last.
+ Needs a JRE and Maven."""
 import itertools
 import json
 import shutil
@@ -25,6 +26,7 @@ import harness
 sys.path.insert(0, str(harness.ROOT / 'tests/connect'))
 # isort: split
 import house
+import lake_price
 import lake_readers
 from kafka_connect import VERSION, KafkaConnect, Unavailable
 from procs import Process, Trouble, has_librdkafka, json_line, programs, raise_when_stopped, say
@@ -229,6 +231,7 @@ def main() -> int:
             size, delay = snapshots(tables / 'house')[-1]['bytes'] / len(records), max(trickle.delays)
         finally:
             peer.process.kill()
+        dollars = lake_price.prices(world, 24 if args.quick else 60)
     ours, theirs = (Figure(rates) for rates in zip(*pairs, strict=True))
     ratio = Figure([one / other for one, other in pairs])
     judge('rate', f'{ours:,.0f} records/s against {theirs:,.0f}: {ratio:.2f} times', '3', ratio.median >= 3)
@@ -238,7 +241,8 @@ def main() -> int:
     simulated_year(world.bin)
     json_line({'records_per_s': round(ours.median), 'peer_records_per_s': round(theirs.median), 'ratio': round(ratio.median, 2),
                'peak_mb': round(memory), 'peer_peak_mb': round(peer_memory), 'visible_s': round(delay),
-               'bytes_per_event': round(size, 1), 'warm_rounds': len(warm), 'recorded': recorded})
+               'bytes_per_event': round(size, 1), 'warm_rounds': len(warm), 'recorded': recorded,
+               'idle_dollars': dollars['idle'], 'small_dollars': dollars['small']})
     return 0
 
 

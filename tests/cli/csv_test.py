@@ -35,8 +35,8 @@ class Csv(unittest.TestCase):
         self.assertEqual(
             first,
             {
-                'event_time': '2026-07-01 13:00:00.000',
-                'arrival_time': '2026-07-01 13:00:05.000',
+                'event_time': '2026-07-01 13:00:00.000+01:00',
+                'arrival_time': '2026-07-01 13:00:05.000+01:00',
                 'site': 'ams',
                 'device': 'hall/1',
                 't': '-3.50',
@@ -45,10 +45,12 @@ class Csv(unittest.TestCase):
                 'site_2': '',
                 'more': '',
                 'card': '',
+                'device_time': '2026-07-01 13:00:00.000+01:00',
+                'edgelog_clock': 'ok',
             },
         )
-        self.assertEqual(list(second.values()), ['2026-07-01 13:00:06.000'] * 2 + ['', 'lone', '', '', '', 'x', '{"a":[1]}',
-                                                                                   '90071992547409931'])
+        self.assertEqual(list(second.values()), ['2026-07-01 13:00:06.000+01:00'] * 2 + [
+            '', 'lone', '', '', '', 'x', '{"a":[1]}', '90071992547409931', '1970-01-01 01:00:00.005+01:00', 'unset'])
         self.assertEqual(export('rooms', '--max', 1, '--semicolons', separator=';')[0]['t'], '-3,50')
         self.assertEqual([row['offset'] for row in export('rooms', '--last', 1, '--headers')], ['1'])
         self.assertEqual(export('rooms', '--key', 'nobody'), [])
@@ -56,7 +58,13 @@ class Csv(unittest.TestCase):
 
     def test_a_time_before_1970_stays(self):
         world.topic('archive', [{'value': '{}', 'headers': {'edgelog.time': '-34559999750', 'edgelog.clock': 'ok'}}])
-        self.assertRegex(export('archive')[0]['event_time'], r'^1968-11-27 0\d:00:00.250$')
+        self.assertRegex(export('archive')[0]['event_time'], r'^1968-11-27 0\d:00:00.250\+01:00$')
+
+    def test_a_local_time_and_negative_numbers_stay_as_they_were_sent(self):
+        headers = {'edgelog.time': '1709643525000', 'edgelog.clock': 'local'}
+        world.topic('local', [{'value': '{"text":"-3.5","list":[1,-2]}', 'headers': headers}])
+        (row,) = export('local', '--semicolons', separator=';')
+        self.assertEqual((row['device_time'], row['text'], row['list']), ('2024-03-05 12:58:45.000', '-3.5', '[1,-2]'))
 
     def test_no_cell_is_a_formula_whichever_separator_the_spreadsheet_expects(self):
         world.topic('formulas', [{'key': f'{text}/{text}', 'value': json.dumps({'text': text, text: 1})} for text in FORMULAS]

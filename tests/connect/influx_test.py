@@ -139,6 +139,17 @@ http = {{bind-address = "{self.url.removeprefix('http://')}"}}
         self.assertEqual([(point.get('t'), point.get('t_text')) for point in self.query('SELECT * FROM rooms')],
                          [(20, None), (None, 'unavailable'), (22, None)])
 
+    def test_nested_readings_are_fields_and_numbers_keep_their_name(self):
+        self.query('CREATE DATABASE building')
+        self.world.create('rooms')
+        events = [{'t': 'unavailable'}, {'t': 21, 'fields': {'kw': 1.5, 'on': True, 'u': 'x'}}]
+        self.world.produce('rooms', [('a/b', event) for event in events])
+        self.sink('rooms').start()
+        self.world.expect(lambda: len(self.query('SELECT * FROM rooms')), 2)
+        names = ('t', 't_text', 'fields_kw', 'fields_on', 'fields_u')
+        self.assertEqual([[point.get(name) for name in names] for point in self.query('SELECT * FROM rooms')],
+                         [[None, 'unavailable', None, None, None], [21, None, 1.5, True, None]])
+
     def test_a_wrong_url_gives_no_record_up(self):
         self.world.create('doors')
         self.world.produce('doors', [('a/b', {'open': True})])

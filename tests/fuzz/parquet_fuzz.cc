@@ -69,8 +69,8 @@ void fuzz_records(std::string_view lines) {
     lines.remove_prefix(std::min(lines.size(), value.size() + 1));
     maker.add({0, offset, offset * 1'000'000'000, value.substr(0, 5), value}, schema, rows);
   }
-  Eraser({{"01", "t", "badge", "salt", digests_of("salt", "7")}}, Eraser::Reach::all_rows)
-      .erase(schema.columns(), rows);
+  const Request request{"01", "t", "salt", {{"badge", digests_of("salt", "7")}}};
+  Eraser({{request, {.all_rows = true}}}).erase(schema.columns(), rows);
   sort_by_month(rows);
   write_and_compare(schema.columns(), rows);
 }
@@ -89,6 +89,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       static_cast<void>(decode_manifest_list(bytes, true));
       static_cast<void>(decode_metadata(bytes, 2));
       static_cast<void>(decode_request("01", bytes));
+      static_cast<void>(decode_description(bytes));
+      static_cast<void>(parquet::read_columns(bytes));
   }
   return 0;
 }

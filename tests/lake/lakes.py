@@ -75,6 +75,12 @@ class LakeTest(harness.TestCase):
         self.world.wait(reached, f'the state {state}: {reason}', 90)
         return worker.reason('test')
 
+    def lake_command(self, worker: Worker, *words: object, code: int = 0) -> str:
+        """Runs `edgelog lake ...` with the worker's settings, and returns all that it printed."""
+        done = self.edgelog('lake', *words, '--worker-config', worker.file)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
     def edgelog(self, *words: object, stdin: str = '') -> subprocess.CompletedProcess[str]:
         return self.call('edgelog', *words, '--brokers', self.world.brokers, stdin=stdin)
 

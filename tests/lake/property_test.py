@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Random records with changing types and awkward names read back equal, before and after their files are merged.
+"""Random records with changing types and awkward names read back equal, before and after their files are merged, and
+an erasure takes the rows that a reference picks.
 
     property_test.py [--seeds 20] [--first-seed 1] [--spark]
 
@@ -10,6 +11,7 @@ import base64
 import datetime
 import json
 import random
+import re
 import struct
 import sys
 from decimal import Decimal
@@ -90,6 +92,7 @@ NUMBERS = [
 NOT_OBJECTS = [b'', b'21', b'[1,2]', b'"text"', b'{"a":', b'{"a":1}x', b'{"a":"\xff"}', b'\0\xff\xfe', b'{"a":01}', b'[' * 600]
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 NOW_MS = 1_790_000_000_000
+NESTED = '\t(nested)'
 
 
 def random_value(chance, depth=0):
@@ -120,7 +123,8 @@ def random_record(chance, names):
     clock, device_ms = chance.choice(
         [(None, None), ('ok', NOW_MS - 5), ('ok', NOW_MS - 40 * 86_400_000), ('ok', -1), ('unset', 7)]
     )
-    headers = {'edgelog.clock': clock, 'edgelog.time': str(device_ms)} if clock else {}
+    headers = {'edgelog.clock': clock.encode(), 'edgelog.time': b'%d' % device_ms} if clock else {}
+    headers |= chance.choice([{}, {}, {'edgelog.number': b'21', 'trace': b'\xff'}, {'edgelog.late': None, 'é': b''}])
     return {'key': key, 'value': value, 'headers': headers, 'partition': 0, 'timestamp': NOW_MS + chance.randrange(10**6)}
 
 
@@ -141,29 +145,75 @@ def members_of(text):
     return json.loads(text, parse_int=Decimal, parse_float=Decimal, object_pairs_hook=Members)
 
 
+def spellings(cell):
+    return [canonical(cell)] if isinstance(cell, bool | str) else [canonical(Decimal(repr(cell))), canonical(Decimal(cell))]
+
+
+def headers_in(row):
+    headers = {'edgelog.clock': row['edgelog_clock'].encode()} if row['edgelog_clock'] else {}
+    if row['device_time']:
+        headers['edgelog.time'] = b'%d' % ((row['device_time'] - EPOCH) // datetime.timedelta(milliseconds=1))
+    for name, value in json.loads(row['kafka_headers'] or '{}').items():
+        plain = value.encode() if isinstance(value, str) else None
+        headers[name] = base64.b64decode(value['base64']) if isinstance(value, dict) else plain
+    return headers
+
+
+def whole_object(row, docs):
+    prefix = 'As JSON, the field '
+    return Members((doc.removeprefix(prefix), members_of(row[name]))
+                   for name, doc in docs.items() if doc.startswith(prefix) and row[name])
+
+
+def leaves_of(value, path=()):
+    """Each simple value with the names that lead to it. Lists do not count in a path."""
+    if not isinstance(value, list):
+        yield '.'.join(path), value
+        return
+    for item in value:
+        yield from leaves_of(item[1], (*path, item[0])) if isinstance(value, Members) else leaves_of(item, path)
+
+
+def values_at(members, path):
+    return [value for names, value in leaves_of(members) if names == path]
+
+
+def meets(record, field, wanted):
+    """The reference for one --where."""
+    if field == 'site':
+        return (record['key'] or b'').startswith(wanted.encode() + b'/')
+    if record['value'] is None or record['value'] in NOT_OBJECTS:
+        return False
+    number = Decimal(wanted) if re.fullmatch(r'-?(0|[1-9]\d*)(\.\d+)?', wanted) else None
+    values = [value for path, value in leaves_of(members_of(record['value'])) if path.encode().lower() == field.encode().lower()]
+    return any(value == number if isinstance(value, Decimal) else json.dumps(value) == wanted if isinstance(value, bool)
+               else value == wanted for value in values)
+
+
 def members_in(row, docs):
     """The members of the record's object, as far as the row tells them. A number has two exact spellings."""
     found = [(name, [canonical(value)]) for name, value in members_of(row['misfits'] or '{}') if name != 'kafka_key_base64']
     for column, doc in docs.items():
         if (cell := row[column]) is None:
             continue
-        if doc.startswith('As JSON, the field '):
+        if doc.endswith(NESTED):
+            path, whole = doc.removeprefix('The field ').removesuffix(NESTED), whole_object(row, docs)
+            assert any(canonical(value) in spellings(cell) for value in values_at(whole, path)), (column, row)
+        elif doc.startswith('As JSON, the field '):
             found.append((doc.removeprefix('As JSON, the field '), [canonical(members_of(cell))]))
-        elif isinstance(cell, bool | str):
-            found.append((doc.removeprefix('The field '), [canonical(cell)]))
         else:
-            found.append((doc.removeprefix('The field '), [canonical(Decimal(repr(cell))), canonical(Decimal(cell))]))
+            found.append((doc.removeprefix('The field '), spellings(cell)))
     return found
 
 
 class RandomRecords(LakeTest):
     def check_row(self, row, record, docs):
         at = EPOCH + datetime.timedelta(milliseconds=record['timestamp'])
-        trusted = record['headers'].get('edgelog.clock') == 'ok'
+        trusted = record['headers'].get('edgelog.clock') == b'ok'
         happened = EPOCH + datetime.timedelta(milliseconds=int(record['headers']['edgelog.time'])) if trusted else at
         self.assertEqual(
-            (row['event_time'], row['arrival_time'], row['edgelog_clock'], row['kafka_tombstone']),
-            (happened, at, record['headers'].get('edgelog.clock'), record['value'] is None),
+            (row['event_time'], row['arrival_time'], headers_in(row), row['kafka_tombstone']),
+            (happened, at, record['headers'], record['value'] is None),
         )
         key = (
             None
@@ -228,14 +278,41 @@ class RandomRecords(LakeTest):
             self.assertEqual(lake_readers.duckdb_rows(self.place(topic), 'SELECT * FROM {table} ORDER BY kafka_offset'), rows)
             if self.args.spark and seed < self.args.first_seed + 2:
                 self.check_with_spark(topic, rows)
+            self.check_erasures(topic, chance, records, rows)
+
+    def check_erasures(self, topic, chance, records, rows):
+        columns = {name.lower() for name in rows[0]}
+        candidates = sorted({(path, json.dumps(value) if isinstance(value, bool) else str(value))
+                             for record in records if record['value'] and record['value'] not in NOT_OBJECTS
+                             for path, value in leaves_of(members_of(record['value']))
+                             if value in ('21', 'Küche', 'unavailable', 21, Decimal('0.1')) or value is True})
+        # A column may also be named after another field than its own, which the reference does not model.
+        docs = {field['name'].lower(): field.get('doc', '') for field in self.metadata(topic)['schemas'][0]['fields']}
+        candidates = [(path, value) for path, value in candidates if path.strip() == path and path.isprintable() and path
+                      and path.lower() not in ('site', 'device')
+                      and (path.lower() not in columns or docs[path.lower()].lower().endswith(f'field {path.lower()}'))]
+        for more in ([], [('site', 'ams')], []):
+            conditions = [chance.choice(candidates), *more]
+            words = [f'--where={field}={value}' for field, value in conditions]
+            done = self.edgelog('lake', 'erase', topic, *words, '--yes', '--json')
+            self.assertEqual(done.returncode, 0, done.stderr)
+            kept = [row for row in rows if not all(meets(records[row['kafka_offset']], *each) for each in conditions)]
+            self.assertEqual(json.loads(done.stdout)['rows'], len(rows) - len(kept), conditions)
+            rows, found = kept, self.rows(topic)
+            self.assertEqual([present(row) for row in found], [present(row) for row in rows], conditions)
 
     def operations(self, topic):
         return {snapshot['summary']['operation'] for snapshot in self.metadata(topic)['snapshots']}
 
     def check_with_spark(self, topic, rows):
         (answer,) = lake_readers.spark_rows((self.place(topic), 'SELECT * FROM {table} ORDER BY kafka_offset'))
-        plain = [name for name in rows[0] if name not in ('event_time', 'arrival_time', 'raw')]
+        plain = [name for name in rows[0] if name not in ('event_time', 'arrival_time', 'device_time', 'raw')]
         self.assertEqual([[row[name] for name in plain] for row in answer], [[row[name] for name in plain] for row in rows])
+
+
+def present(row):
+    """An erasure drops an empty column whose name has the value."""
+    return {name: cell for name, cell in row.items() if cell is not None}
 
 
 def add_arguments(parser):

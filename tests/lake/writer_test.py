@@ -11,6 +11,7 @@ from lakes import LakeTest, harness, lake_readers, numbered
 
 # isort: split
 import buckets
+import quirky_s3
 
 
 class Copying(LakeTest):
@@ -84,13 +85,13 @@ class Copying(LakeTest):
         worker = self.worker('doors')
         self.send('doors', numbered(range(10)))
         backup = self.folder / 'backup'
-        self.assertEqual(self.edgelog('backup', backup).returncode, 0)
+        self.assertEqual(self.edgelog('backup', backup, '--root', self.folder).returncode, 0)
         self.send('doors', numbered(range(10, 15)))
         self.await_rows('doors', 15)
         worker.process.stop()
         self.world.broker.stop()
         shutil.rmtree(self.world.data / 'broker')
-        restored = self.call('edgelog', 'restore', backup, '--data', self.world.data / 'broker')
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
         self.assertEqual(restored.returncode, 0, restored.stderr)
         self.world.start_broker()
         self.send('doors', numbered(range(100, 120)))
@@ -167,11 +168,11 @@ class Erasing(LakeTest):
             '{"badge":B.0}',
             '{"badge":"B"}',
             '{"Badge":B}',
-            '{"who":{"badge":"B"}}',
+            '{"badge":[["B"]]}',
             '{"badge":[1,B]}',
             '{"badge":B,"badge":1}',
-            'card B denied',
-            '{"who":[{"badge":"\\u0034' + badge[1:] + '"}]}',
+            '{"badge":"B","who":{"floor":1}}',
+            '{"badge":["\\u0034' + badge[1:] + '"]}',
         ]
         for month, value in enumerate(named * 2):
             self.send(
@@ -197,11 +198,12 @@ class Erasing(LakeTest):
         self.assertEqual((refused.returncode != 0, self.total('doors')), (True, 38))
 
         said = self.erase('--where', f'badge={badge}')
-        self.assertIn('Erased 19 rows of doors from the lake test.', said)
+        self.assertIn('Erased 18 rows of doors from the lake test.', said)
         self.assertIn('still in the column note of 1 row', said)
         self.assertIn("passes the topic's retention by 20", said)
-        self.assertEqual(self.values('doors'), list(range(19)))
-        self.assertEqual(json.loads(self.erase('--where', f'badge={badge}', '--anywhere', '--json'))['rows'], 1)
+        self.assertIn('still in the column device of 1 row', said)
+        self.assertEqual(self.total('doors'), 20)
+        self.assertEqual(json.loads(self.erase('--where', f'badge={badge}', '--anywhere', '--json'))['rows'], 2)
         self.assertEqual(self.values('doors'), list(range(18)))
         self.assertNotIn(badge, self.decoded())
         self.assertNotIn(badge, repr(self.world.read('edgelog.connect.erasures')))
@@ -290,18 +292,47 @@ class Buckets(LakeTest):
         sent = 100
 
         def send_until_faults():
-            """Most faults hit the survey's requests, so the writer has to keep committing."""
             nonlocal sent
             self.send('doors', numbered(range(sent, sent + 100)))
             sent += 100
-            return worker.process.tail(1000).count('the events wait in the log') >= 2
+            return min(relay.counts[fault] for fault in relay.faults) >= 8
 
-        self.world.wait(send_until_faults, 'two faults of the writer', 180)
+        self.world.wait(send_until_faults, 'faults of each kind', 180)
         relay.fail_share = 0
         self.world.wait(lambda: (worker.state('test'), worker.metric('lag_records', 'test')) == ('running', 0), 'the end', 180)
         self.assertIn('Erased 1 row', self.edgelog('lake', 'erase', 'doors', '--where', 'n=0', '--yes').stdout)
         place = lake_readers.Bucket('s3://edgelog/lake/topics/doors', store.endpoint, store.access_key, store.secret_key)
         self.assertEqual(sorted(lake_readers.pyiceberg_table(place).scan().to_arrow()['n'].to_pylist()), list(range(1, sent)))
+
+    def test_an_erasure_deletes_every_version_or_fails(self):
+        store = self.enterContext(quirky_s3.QuirkyS3(self.folder, versioned=True, locked=True, scan=20, bare_tags=True,
+                                                     closes=True, fail_every=40))
+        self.world.create('doors')
+        self.send('doors', [*numbered(range(3)), {'key': 'zoe-street/door', 'value': '{"n":3}'}])
+        worker = self.worker('doors', store=store.toml('lake'))
+        self.await_state(worker, 'running', 'lifecycle rule')
+        erase = ['erase', 'doors', '--where', 'site=zoe-street', '--yes']
+        self.assertIn('has not finished', self.lake_command(worker, *erase, '--wait', '1s', '--lake', 'test', code=1))
+        self.await_state(worker, 'stopped', 'object lock')
+        store.locked = False
+        self.lake_command(worker, *erase)
+        with store.lock:
+            holders = [key for key, kept in store.history.items() for one in kept if b'zoe-street' in (one.data or b'')]
+        self.assertEqual(holders, [])
+        self.assertIn('doors: 3 rows', self.lake_command(worker, 'copy', self.folder / 'copy'))
+
+    def test_minio_with_versions(self):
+        store = self.enterContext(buckets.MinIO(self.folder / 's3'))
+        store.keep_versions()
+        self.world.create('doors')
+        self.send('doors', numbered(range(9)))
+        worker = self.worker('doors', store=store.toml('lake'))
+        self.await_state(worker, 'running')
+        self.assertIn('Erased 3 rows', self.lake_command(worker, 'erase', 'doors', '--where', 'site=site1', '--yes'))
+        self.assertEqual(store.old_versions('lake/topics/doors/data/'), [])
+        self.lake_command(worker, 'copy', 's3://edgelog/copy')
+        place = lake_readers.Bucket('s3://edgelog/copy/topics/doors', store.endpoint, store.access_key, store.secret_key)
+        self.assertEqual(lake_readers.pyiceberg_table(place).scan().to_arrow().num_rows, 6)
 
     def test_a_store_that_ignores_conditions_is_refused(self):
         store = self.enterContext(buckets.Garage(self.folder / 's3'))

@@ -14,5 +14,9 @@ edgelog_script(lake.filters.spark LABEL full TIMEOUT 900 ${lake_tools} --spark
   COMMAND ${PYTHON3} tests/lake/filter_test.py ${lake_bin} --spark)
 edgelog_script(lake.writer LABEL e2e ${lake_tools}
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin} -k decodes -k restored -k lost_folder -k spelling -k behind)
+edgelog_script(lake.results LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/results_test.py ${lake_bin})
+edgelog_script(lake.keeping LABEL e2e ${lake_tools}
+  COMMAND ${PYTHON3} tests/lake/keeping_test.py ${lake_bin} -k a_copy -k a_repair -k manuals -k release)
+edgelog_script(lake.keeping.long LABEL full TIMEOUT 900 ${lake_tools} COMMAND ${PYTHON3} tests/lake/keeping_test.py ${lake_bin})
 edgelog_script(lake.writer.long LABEL full TIMEOUT 1800 ${lake_tools} ${PYTHON3} tests/support/buckets.py
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin})

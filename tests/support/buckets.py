@@ -286,7 +286,7 @@ class MinIO(Server):
     def configure(self, ports: list[int]) -> list[object]:
         settings = {'ROOT_USER': ACCESS_KEY, 'ROOT_PASSWORD': SECRET_KEY, 'BROWSER': 'off', 'UPDATE': 'off'}
         return ['env', *(f'MINIO_{name}={value}' for name, value in settings.items()), self.program, 'server', '--quiet',
-                '--address', f'127.0.0.1:{self.port}', self.folder / 'data']
+                '--address', f'127.0.0.1:{self.port}', '--console-address', f'127.0.0.1:{ports[0]}', self.folder / 'data']
 
     def create_bucket(self) -> None:
         harness.wait_until(lambda: self.request('PUT')[0] in (200, 409), 'the bucket', 180, [self.process])

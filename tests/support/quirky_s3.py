@@ -90,7 +90,8 @@ class QuirkyS3(buckets.Endpoint):
 
     def listing(self, query: dict[str, str]) -> Answer:
         after = bytes.fromhex(query.get('continuation-token', '')).decode() or query.get('start-after', '')
-        keys = sorted(key for key, versions in self.history.items() if versions and key.startswith(query['prefix']) and key > after)
+        keys = sorted(key for key, versions in self.history.items()
+                      if versions and key.startswith(query['prefix']) and key > after)
         rows = [element('Contents', Key=key, ETag=f'"{found.tag}"', Size=len(found.data or b''))
                 for key in keys[:self.scan] if (found := self.current(key))]
         if len(keys) > self.scan:
@@ -132,7 +133,8 @@ class QuirkyS3(buckets.Endpoint):
     def read(self, key: str, wanted: str | None) -> Answer:
         if not (found := self.current(key)):
             return refusal(404, 'NoSuchKey')
-        data, headers = found.data or b'', {'ETag': f'"{found.tag}"', 'Last-Modified': email.utils.formatdate(found.at, usegmt=True)}
+        data = found.data or b''
+        headers = {'ETag': f'"{found.tag}"', 'Last-Modified': email.utils.formatdate(found.at, usegmt=True)}
         if not wanted:
             return 200, data, headers
         first, last = (int(bound) for bound in wanted.removeprefix('bytes=').split('-'))

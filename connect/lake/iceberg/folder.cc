@@ -9,8 +9,6 @@
 namespace edgelog::lake {
 namespace {
 
-std::string table_mark(const Metadata& metadata) { return metadata.uuid.substr(0, 8) + "-"; }
-
 std::set<std::string> names_in(const Manifests& manifests) {
   std::set<std::string> names;
   for (const auto& manifest : manifests) {
@@ -20,9 +18,8 @@ std::set<std::string> names_in(const Manifests& manifests) {
   return names;
 }
 
-Error damaged_file(const std::string& url) {
-  return {Code::corrupt,
-          url + " is damaged; put it back from a backup, or move the table away to rebuild it from the log"};
+Error damaged_file(const Folder& folder, const std::string& name) {
+  return {Code::corrupt, folder.url(name) + " is damaged; " + folder.remedy()};
 }
 
 // Leaves out the manifests that `known` has.
@@ -31,14 +28,14 @@ Result<Manifests> read_manifests(const Folder& folder, const Snapshot& snapshot,
   const auto list_bytes = folder.get(snapshot.list);
   if (!list_bytes) return list_bytes.error();
   auto list = decode_manifest_list(*list_bytes, by_month);
-  if (!list) return damaged_file(folder.url(snapshot.list));
+  if (!list) return damaged_file(folder, snapshot.list);
   Manifests manifests;
   for (Manifest& manifest : *list) {
     if (known.contains(manifest.name)) continue;
     const auto bytes = folder.get(manifest.name);
     if (!bytes) return bytes.error();
     auto files = decode_manifest(*bytes, manifest.spec);
-    if (!files || std::ssize(*bytes) != manifest.bytes) return damaged_file(folder.url(manifest.name));
+    if (!files || std::ssize(*bytes) != manifest.bytes) return damaged_file(folder, manifest.name);
     manifest.files = std::move(*files);
     manifests.push_back(std::make_shared<const Manifest>(std::move(manifest)));
   }
@@ -47,16 +44,33 @@ Result<Manifests> read_manifests(const Folder& folder, const Snapshot& snapshot,
 
 }  // namespace
 
+std::string table_mark(const Metadata& metadata) { return metadata.uuid.substr(0, 8) + "-"; }
+
+std::vector<const DataFile*> Contents::files() const {
+  std::vector<const DataFile*> all;
+  for (const auto& manifest : manifests)
+    for (const DataFile& file : manifest->files) all.push_back(&file);
+  return all;
+}
+
+std::set<std::string> Contents::needed() const {
+  std::set<std::string> names = names_in(manifests);
+  if (!list.empty()) names.insert(list);
+  return names;
+}
+
+std::string Folder::remedy() const {
+  if (!prefix.starts_with(topic_prefix(""))) return "delete the folder " + url("") + ", and the table begins again";
+  return fmt::format("put it back from a copy, or run `edgelog lake repair {}`", prefix.substr(prefix.find('/') + 1));
+}
+
 std::string file_stem(const Metadata& metadata, std::int64_t count) {
   return fmt::format("{}{}-{}", table_mark(metadata), metadata.writer, count);
 }
 
 Result<std::string> Folder::get(std::string_view name, std::optional<bucket::Range> range) const {
   auto object = bucket->get(key(name), range, limits);
-  if (object.failed_with(bucket::Kind::missing))
-    return Error{Code::not_found, url(name) +
-                                      " is missing; put it back from a backup, or move the table away to "
-                                      "rebuild it from the log"};
+  if (object.failed_with(bucket::Kind::missing)) return Error{Code::not_found, url(name) + " is missing; " + remedy()};
   if (!object) return object.error();
   return std::move(object->bytes);
 }
@@ -88,16 +102,49 @@ Result<Contents> Folder::read_contents(const Metadata& metadata) const {
   return contents;
 }
 
-Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max) const {
+Result<Folder::Sizes> Folder::list() const {
   const auto objects = bucket::list_all(*bucket, key(""), limits);
   if (!objects) return objects.error();
-  std::set<std::string> live = names_in(contents.manifests);
-  live.insert(contents.list);
+  Sizes sizes;
+  for (const bucket::Info& object : *objects)
+    sizes[object.key.substr(prefix.size() + 1)] = static_cast<std::int64_t>(object.size);
+  return sizes;
+}
+
+Result<std::vector<std::string>> Folder::find_missing(const Contents& contents, const Sizes& listed) const {
+  constexpr std::size_t confirmed_max = 10;
+  Sizes wanted;
+  for (const auto& manifest : contents.manifests) wanted[manifest->name] = manifest->bytes;
+  for (const DataFile* file : contents.files()) wanted[file->name] = file->bytes;
+  std::vector<std::string> missing;
+  for (const std::string& name : contents.needed()) {
+    const auto fits = [&](std::int64_t size) { return !wanted.contains(name) || wanted[name] == size; };
+    if (listed.contains(name) && fits(listed.at(name))) continue;
+    if (missing.size() < confirmed_max) {  // A listing may lag behind the store.
+      const auto info = bucket->head(key(name), limits);
+      if (!info && !info.failed_with(bucket::Kind::missing)) return info.error();
+      if (info && fits(static_cast<std::int64_t>(info->size))) continue;
+    }
+    missing.push_back(name);
+  }
+  return missing;
+}
+
+Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max) const {
+  const auto listed = list();
+  if (!listed) return listed.error();
+  return sweep(metadata, contents, writer_max, *listed);
+}
+
+Status Folder::sweep(const Metadata& metadata, const Contents& contents, std::int64_t writer_max,
+                     const Sizes& listed) const {
+  ASSERT(writer_max <= metadata.writer && "L4: a version says nothing of the files of later writers");
+  const std::set<std::string> needed = contents.needed();
   const std::string mark = table_mark(metadata);
-  for (const bucket::Info& object : *objects) {
-    const std::string name = object.key.substr(prefix.size() + 1), own_name = name.substr(name.rfind('/') + 1);
+  for (const auto& [name, size] : listed) {
+    const std::string own_name = name.substr(name.rfind('/') + 1);
     if (!own_name.starts_with(mark) || text::number_in(own_name.substr(mark.size()), INT64_MAX) > writer_max) continue;
-    if (!live.contains(name) && !contents.retired.contains(name)) TRY(remove(name));
+    if (!needed.contains(name) && !contents.retired.contains(name)) TRY(remove(name));
   }
   return Ok{};
 }

@@ -17,6 +17,8 @@ constexpr std::array<std::string_view, 7> iceberg_types{"boolean", "long",   "do
                                                         "string",  "string", "binary"};
 // A column's description tells analysts, and the next writer, which field it holds.
 constexpr std::string_view field_doc = "The field ", json_field_doc = "As JSON, the field ", json_doc = "JSON";
+// No field with a control character in its name gets a column, so this is no part of a name.
+constexpr std::string_view nested_doc = "\t(nested)";
 constexpr std::int64_t our_format = 1;
 
 std::string column_json(const Column& column, std::size_t index) {
@@ -24,7 +26,8 @@ std::string column_json(const Column& column, std::size_t index) {
   field.integer("id", static_cast<std::int64_t>(index + 1)).text("name", column.name).boolean("required", false);
   field.text("type", iceberg_types[static_cast<std::size_t>(column.type)]);
   if (!column.field.empty())
-    field.text("doc", std::string(column.type == Type::json ? json_field_doc : field_doc) + column.field);
+    field.text("doc", std::string(column.type == Type::json ? json_field_doc : field_doc) + column.field +
+                          std::string(column.nested ? nested_doc : ""));
   else if (column.type == Type::json)
     field.text("doc", json_doc);
   return field.json();
@@ -38,6 +41,8 @@ std::optional<Column> column_in(JsonTree& tree, const JsonTree::Object& field) {
   if (doc == json_doc || doc.starts_with(json_field_doc)) column.type = Type::json;
   for (const std::string_view prefix : {field_doc, json_field_doc})
     if (doc.starts_with(prefix)) column.field = doc.substr(prefix.size());
+  column.nested = column.field.ends_with(nested_doc);
+  if (column.nested) column.field.resize(column.field.size() - nested_doc.size());
   return column;
 }
 
@@ -69,7 +74,11 @@ std::string properties_json(const Metadata& metadata) {
                   fmt::format("[{},{},{},{}]", at.next, at.last, static_cast<std::int64_t>(at.hash), at.epoch));
   for (const auto& [id, outcome] : metadata.progress.erased)
     erased.raw(id, fmt::format("[{},{}]", outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
-  return JsonObject()
+  JsonObject properties;
+  if (const auto retention = metadata.progress.own_retention_ms)
+    properties.text("edgelog.retention-ms", std::to_string(*retention));
+  // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.
+  return properties.text("read.parquet.vectorization.enabled", "false")
       .text("edgelog.format", std::to_string(our_format))
       .text("edgelog.version", std::to_string(metadata.version))
       .text("edgelog.writer", std::to_string(metadata.writer))
@@ -83,6 +92,8 @@ std::string properties_json(const Metadata& metadata) {
 
 bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress& progress) {
   progress.missing_at = WallMillis{tree.integer(properties, "edgelog.missing-at-ms")};
+  if (JsonTree::has(properties, "edgelog.retention-ms"))
+    progress.own_retention_ms = tree.integer(properties, "edgelog.retention-ms");
   for (const auto& [partition, value] : tree.object(tree.text(properties, "edgelog.positions"))) {
     const auto parts = tree.array(value.raw);
     if (parts.size() != 4) return false;

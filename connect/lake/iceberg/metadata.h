@@ -42,6 +42,7 @@ struct Progress {
   std::map<std::int32_t, Position> positions;
   std::map<std::string, Erased> erased;  // By the request's id.
   WallMillis missing_at{};               // When retention was last found to have taken unread records, or 0.
+  std::optional<std::int64_t> own_retention_ms = {};  // Instead of the lake's retention. 0 is unlimited.
   bool operator==(const Progress&) const = default;
 };
 
@@ -92,6 +93,7 @@ inline std::string topic_prefix(std::string_view topic) { return "topics/" + std
 std::string location_of(const bucket::Bucket& bucket, const std::string& prefix);
 // The part of a file's absolute address that is below its table.
 std::string relative_name(std::string_view address);
+inline constexpr std::string_view hint_name = "metadata/version-hint.text";
 inline constexpr std::int64_t versions_kept = 10;
 std::string version_key(const std::string& prefix, std::int64_t version);
 // In rising order.
@@ -104,8 +106,15 @@ struct Version {
   Metadata metadata;
 };
 
+// The names of the tables below "topics/", in the order of their keys.
+Result<std::vector<std::string>> list_tables(bucket::Bucket& bucket, const bucket::Limits& limits = {});
+
 // Nothing if there is no such table. Any thread may call it.
 Result<std::optional<Version>> load_newest(bucket::Bucket& bucket, const std::string& prefix,
                                            const bucket::Limits& limits = {});
+// Brings `known` up to date by the table's hint, which costs no listing unless the hint is of no use. The hint may be
+// a moment behind the newest version. `hint_state` remembers it between calls.
+Status follow_hint(bucket::Bucket& bucket, const std::string& prefix, std::optional<Metadata>& known,
+                   std::string& hint_state, const bucket::Limits& limits);
 
 }  // namespace edgelog::lake

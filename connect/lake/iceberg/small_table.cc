@@ -1,15 +1,23 @@
 #include "connect/lake/iceberg/small_table.h"
 
-#include "connect/lake/iceberg/table.h"
 #include "connect/lake/parquet/writer.h"
 
 namespace edgelog::lake {
 
 Status replace_rows(bucket::Bucket& bucket, const std::string& prefix, const Columns& columns, const Rows& rows,
                     History history, WallMillis now, const bucket::Limits& limits) {
+  return update_rows(
+      {&bucket, prefix, limits}, columns, [&](const Table&) { return Result<Rows>(rows); }, history, now);
+}
+
+Status update_rows(Folder folder, const Columns& columns, const std::function<Result<Rows>(const Table&)>& make,
+                   History history, WallMillis now) {
   constexpr Duration query_max = seconds(900);  // An analyst's clock may be so far behind.
-  auto table = Table::claim({&bucket, prefix, limits}, {columns, false, fresh_uuid(), query_max}, now);
+  auto table = Table::claim(std::move(folder), {columns, false, fresh_uuid(), query_max}, now);
   if (!table) return table.error();
+  const auto made = make(*table);
+  if (!made) return made.error();
+  const Rows& rows = *made;
   Change change{.columns = columns, .ends_history = history == History::ended};
   for (const DataFile* file : table->files()) change.removed.insert(file->name);
   if (rows.count > 0) {

@@ -11,7 +11,6 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr std::string_view hint_name = "metadata/version-hint.text";
 constexpr std::int64_t age_step_max_ms = 2 * 86'400'000;
 
 Error overtaken(const Folder& folder) { return {Code::exists, folder.url("") + " has another writer"}; }
@@ -48,9 +47,7 @@ Status Table::create(const Options& options, WallMillis now) {
   const auto data = folder_.bucket->list(folder_.key("data/"), {}, folder_.limits);
   if (!data) return data.error();
   if (!data->objects.empty())
-    return Error{Code::corrupt, folder_.url("") +
-                                    " has data files but no metadata; put its folder metadata back, or "
-                                    "move the table away to rebuild it from the log"};
+    return Error{Code::corrupt, folder_.url("") + " has data files but no metadata; " + folder_.remedy()};
   metadata_.uuid = options.uuid;
   metadata_.location = location_of(*folder_.bucket, folder_.prefix);
   metadata_.writer = 1;
@@ -73,11 +70,14 @@ Status Table::take_over(WallMillis now) {
   return delete_leftovers();
 }
 
-std::vector<const DataFile*> Table::files() const {
-  std::vector<const DataFile*> files;
-  for (const auto& manifest : contents_.manifests)
-    for (const DataFile& file : manifest->files) files.push_back(&file);
-  return files;
+Table Table::restart(Folder folder, Metadata metadata, std::int64_t version, std::int64_t first_upload) {
+  Table table(std::move(folder), {});
+  table.metadata_ = std::move(metadata);
+  table.metadata_.snapshots.clear();
+  table.metadata_.version = version - 1;
+  table.metadata_.writer = table.restarted_ = version;
+  table.uploads_ = table.committed_uploads_ = first_upload;
+  return table;
 }
 
 std::int64_t Table::age_ms(WallMillis now) const {
@@ -105,6 +105,7 @@ Metadata Table::successor(WallMillis now) const {
 }
 
 Result<DataFile> Table::upload(std::string_view parquet, DataFile file, std::int64_t stored_ms) {
+  ASSERT(is_newest_ && "L3: after an error, a writer claims the table again");
   file.name = fmt::format("data/{}{}-{}.parquet", metadata_.by_month ? month_folder(file.month) + "/" : "",
                           file_stem(metadata_, ++uploads_), (stored_ms + 999) / 1000);
   file.bytes = std::ssize(parquet);
@@ -113,6 +114,7 @@ Result<DataFile> Table::upload(std::string_view parquet, DataFile file, std::int
 }
 
 Status Table::commit(Change change, WallMillis now) {
+  ASSERT(is_newest_ && "L3: after an error, a writer claims the table again");
   Metadata next = successor(now);
   next.location = location_of(*folder_.bucket, folder_.prefix);
   if (change.columns) next.columns = std::move(*change.columns);
@@ -130,8 +132,10 @@ Status Table::commit(Change change, WallMillis now) {
 }
 
 Status Table::publish(Metadata next) {
+  ASSERT(next.version == metadata_.version + 1 && "L1: a version continues the one before it");
+  is_newest_ = false;
   const auto put = folder_.bucket->put(version_key(folder_.prefix, next.version), encode_metadata(next),
-                                       bucket::Condition::if_absent(), folder_.limits);
+                                       folder_.if_rivals(bucket::Condition::if_absent()), folder_.limits);
   if (put.failed_with(bucket::Kind::condition_failed)) {
     if (next.version == 1) TRY(folder_.remove(next.snapshots.back().list));  // The winner's table has another uuid.
     return overtaken(folder_);
@@ -141,8 +145,33 @@ Status Table::publish(Metadata next) {
   return announce();
 }
 
-// Makes sure that the version just written counts (L2), and points the hint at it.
+// False if somebody else has changed the hint.
+Result<bool> Table::move_hint() {
+  const bucket::Condition condition = std::exchange(hint_, {}).value_or(bucket::Condition::if_absent());
+  const auto tag = folder_.bucket->put(folder_.key(hint_name), std::to_string(metadata_.version),
+                                       folder_.if_rivals(condition), folder_.limits);
+  if (tag.failed_with(bucket::Kind::condition_failed) || tag.failed_with(bucket::Kind::missing)) return false;
+  if (!tag) return tag.error();
+  hint_ = bucket::Condition::if_match(*tag);
+  is_newest_ = true;
+  return true;
+}
+
+// Makes sure that the version just written counts (L2), and points the hint at it. A writer moves the hint before it
+// deletes a version. So while the hint is still ours, this number has not expired, and no listing is needed.
 Status Table::announce() {
+  // MinIO would create a missing hint, so the version before has to show that the table is still there.
+  const bool continues =
+      hint_ && folder_.bucket->head(version_key(folder_.prefix, metadata_.version - 1), folder_.limits);
+  const auto moved = continues ? move_hint() : Result<bool>(false);
+  if (!moved) return moved.error();
+  if (!*moved) return announce_after_listing();
+  if (metadata_.version > versions_kept) expired_versions_.push_back(metadata_.version - versions_kept);
+  return Ok{};
+}
+
+Status Table::announce_after_listing() {
+  is_newest_ = false;
   for (int tries = 0; tries < 3; ++tries) {
     if (!hint_) {
       const auto hint = folder_.bucket->head(folder_.key(hint_name), folder_.limits);
@@ -152,12 +181,9 @@ Status Table::announce() {
     const auto versions = list_versions(*folder_.bucket, folder_.prefix, folder_.limits);
     if (!versions) return versions.error();
     TRY(check_is_newest(*versions));
-    const auto tag =
-        folder_.bucket->put(folder_.key(hint_name), std::to_string(metadata_.version), *hint_, folder_.limits);
-    hint_.reset();
-    if (tag.failed_with(bucket::Kind::condition_failed) || tag.failed_with(bucket::Kind::missing)) continue;
-    if (!tag) return tag.error();
-    hint_ = bucket::Condition::if_match(*tag);
+    const auto moved = move_hint();
+    if (!moved) return moved.error();
+    if (!*moved) continue;
     expired_versions_.assign(versions->begin(), std::ranges::upper_bound(*versions, metadata_.version - versions_kept));
     return Ok{};
   }
@@ -168,7 +194,7 @@ Status Table::announce() {
 Status Table::check_is_newest(const std::vector<std::int64_t>& versions) const {
   if (versions.empty()) return overtaken(folder_);
   const std::int64_t own = metadata_.version, newest = versions.back();
-  const bool continues = own == 1 || std::ranges::binary_search(versions, own - 1);
+  const bool continues = own == restarted_ || std::ranges::binary_search(versions, own - 1);
   if (continues) return newest == own ? Status(Ok{}) : overtaken(folder_);
   if (newest == own || newest >= own + versions_kept)
     TRY(folder_.bucket->remove(version_key(folder_.prefix, own), folder_.limits));

@@ -30,11 +30,16 @@ class Table {
   // Commits a version that shuts out every earlier writer, and deletes what those left behind. Here and in commit(),
   // Code::exists means that another writer came between.
   static Result<Table> claim(Folder folder, const Options& options, WallMillis now);
+  // For a copy or a repair: a table without files, whose first commit becomes `version` and adds all of them. The names
+  // of its uploads count on from `first_upload`.
+  static Table restart(Folder folder, Metadata metadata, std::int64_t version, std::int64_t first_upload = 0);
 
   const Folder& folder() const { return folder_; }
   const Metadata& metadata() const { return metadata_; }
   // They are valid until the next commit.
-  std::vector<const DataFile*> files() const;
+  std::vector<const DataFile*> files() const { return contents_.files(); }
+  // What the last sweep found missing. Meanwhile no file is deleted, since a repair may need any of them.
+  const std::vector<std::string>& missing() const { return missing_; }
   // The time that the table has counted. Between two commits it counts at most two days.
   std::int64_t age_ms(WallMillis now) const;
   bool has_only_expired_history(WallMillis now) const;
@@ -53,6 +58,8 @@ class Table {
   Status sweep();
   // Sweeps after it has replaced every kept version with the present one, since those have the names of columns.
   Status purge(WallMillis now);
+  // Deletes every earlier version and whatever only those needed. Only a copy may, as it has no other writer.
+  Status forget_past();
   // Deletes the uploads of a writer that another has replaced, unless they were committed.
   Status withdraw() const;
 
@@ -65,6 +72,8 @@ class Table {
   Status add_manifests(const Metadata& next, Spec spec, std::vector<DataFile> files);
   Status publish(Metadata next);
   Status announce();
+  Status announce_after_listing();
+  Result<bool> move_hint();
   Status check_is_newest(const std::vector<std::int64_t>& versions) const;
   Status delete_leftovers();
 
@@ -74,6 +83,9 @@ class Table {
   Contents contents_;
   std::int64_t uploads_ = 0, committed_uploads_ = 0;
   std::vector<std::int64_t> expired_versions_;
+  std::vector<std::string> missing_;
+  bool is_newest_ = true;                  // False from the attempt to write a version until that is known to count.
+  std::int64_t restarted_ = 1;             // The version that needs no predecessor.
   std::optional<bucket::Condition> hint_;  // What version-hint.text was, before this writer was last seen to be ahead.
 };
 

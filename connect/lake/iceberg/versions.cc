@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "connect/lake/iceberg/metadata.h"
 
 namespace edgelog::lake {
@@ -35,6 +36,24 @@ Result<std::vector<std::int64_t>> list_versions(bucket::Bucket& bucket, const st
   return versions;
 }
 
+Result<std::vector<std::string>> list_tables(bucket::Bucket& bucket, const bucket::Limits& limits) {
+  const std::string start = topic_prefix("");
+  std::vector<std::string> names;
+  for (std::string after;;) {
+    const auto page = bucket.list(start, after, limits);
+    if (!page) return page.error();
+    for (const bucket::Info& object : page->objects) {
+      std::string_view rest = std::string_view(object.key).substr(start.size());
+      const std::string_view name = text::take_until(rest, '/');
+      const bool is_ours = rest.ends_with(".metadata.json") || rest.ends_with(".parquet");
+      if (is_ours && (names.empty() || names.back() != name)) names.emplace_back(name);
+    }
+    if (page->next.empty()) return names;
+    // The character 0 follows the slash, so this passes the other files of the last table.
+    after = names.empty() ? page->next : std::max(page->next, topic_prefix(names.back()) + "0");
+  }
+}
+
 Result<std::optional<Version>> load_newest(bucket::Bucket& bucket, const std::string& prefix,
                                            const bucket::Limits& limits) {
   const auto before = list_versions(bucket, prefix, limits);
@@ -51,6 +70,28 @@ Result<std::optional<Version>> load_newest(bucket::Bucket& bucket, const std::st
   auto metadata = decode_metadata(object->bytes, before->back());
   if (!metadata) return Error{Code::corrupt, fmt::format("{}/{}: {}", bucket.url(), key, metadata.error().what)};
   return std::optional(Version{key, std::move(object->bytes), std::move(*metadata)});
+}
+
+Status follow_hint(bucket::Bucket& bucket, const std::string& prefix, std::optional<Metadata>& known,
+                   std::string& hint_state, const bucket::Limits& limits) {
+  const auto hint = bucket.get(fmt::format("{}/{}", prefix, hint_name), {}, limits);
+  if (!hint && !hint.failed_with(bucket::Kind::missing)) return hint.error();
+  // A table that begins again can reach the same number, but not at the same time.
+  const std::string state =
+      hint ? fmt::format("{} {} {}", hint->bytes, hint->info.etag, hint->info.modified.value()) : "none";
+  if (state == hint_state) return Ok{};
+  const std::int64_t number = hint ? text::number_in<std::int64_t>(hint->bytes) : 0;
+  known.reset();
+  hint_state.clear();
+  if (const auto object = number > 0 ? bucket.get(version_key(prefix, number), {}, limits) : hint; object && number > 0)
+    if (auto metadata = decode_metadata(object->bytes, number)) known = std::move(*metadata);
+  if (!known) {
+    auto newest = load_newest(bucket, prefix, limits);
+    if (!newest) return newest.error();
+    if (std::optional<Version>& version = *newest) known = std::move(version->metadata);
+  }
+  hint_state = state;
+  return Ok{};
 }
 
 }  // namespace edgelog::lake

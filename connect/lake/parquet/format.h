@@ -7,6 +7,10 @@
 namespace edgelog::lake::parquet {
 
 inline constexpr std::string_view magic = "PAR1";
+// The footer's property with a line "ID KIND FIELD" for each column whose name and type do not tell its field. KIND is
+// j for JSON, n for a nested value, and otherwise f. With it, a table that has lost its metadata can be repaired.
+inline constexpr std::string_view fields_property = "edgelog.fields";
+inline constexpr int converted_utf8 = 0, converted_timestamp_micros = 10;
 inline constexpr std::size_t group_rows_max = 131'072;
 
 enum Physical { physical_boolean = 0, physical_int64 = 2, physical_double = 5, physical_bytes = 6 };

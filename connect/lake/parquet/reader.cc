@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <memory>
 
+#include "common/text/numbers.h"
+#include "common/text/strings.h"
 #include "connect/lake/parquet/encodings.h"
 #include "connect/lake/parquet/format.h"
 #include "connect/lake/parquet/thrift.h"
+#include "connect/lake/rows/fixed_columns.h"
 #include "connect/lake/rows/order.h"
 
 namespace edgelog::lake::parquet {
@@ -116,7 +119,56 @@ void take_group_field(Field& field, Group& group) {
              });
 }
 
+Type type_of(std::int64_t physical, std::int64_t converted) {
+  if (physical == physical_bytes) return converted == converted_utf8 ? Type::text : Type::binary;
+  if (physical == physical_int64) return converted == converted_timestamp_micros ? Type::time : Type::integer;
+  return physical == physical_double ? Type::number : Type::boolean;
+}
+
+void apply_fields(std::string_view lines, Columns& columns) {
+  while (!lines.empty()) {
+    std::string_view line = text::take_until(lines, '\n');
+    const std::size_t index = text::number_in<std::size_t>(text::take_until(line, ' ')) - 1;
+    const std::string_view kind = text::take_until(line, ' ');
+    if (index >= columns.size() || columns[index].dropped()) continue;
+    columns[index].field = line;
+    columns[index].nested = kind == "n";
+    if (kind == "j" && columns[index].type == Type::text) columns[index].type = Type::json;
+  }
+}
+
 }  // namespace
+
+Result<Columns> read_columns(std::string_view tail) {
+  constexpr std::size_t columns_max = 1 << 16;
+  const auto size = footer_bytes(tail);
+  if (!size || *size > tail.size()) return damaged("footer");
+  Cursor from(tail.substr(tail.size() - *size, *size - trailer_bytes));
+  Columns columns = fixed_columns();
+  std::int64_t physical = -1, converted = -1;
+  std::string name;
+  const auto take_element_field = [&](Field& field) {
+    if (field.id() == 1) physical = field.integer();
+    if (field.id() == 4) name = field.text();
+    if (field.id() == 6) converted = field.integer();
+    if (field.id() != 9) return;
+    const std::size_t index = static_cast<std::size_t>(field.integer()) - 1;
+    if (!from.expect(index < columns_max) || index < fixed::count) return;
+    columns.resize(std::max(columns.size(), index + 1));
+    const Type type = type_of(physical, converted);
+    columns[index] = {name, type, type == Type::time ? "" : name};
+  };
+  const auto take_property_field = [&](Field& field) {
+    if (field.id() == 1) name = field.text();
+    if (field.id() == 2 && name == fields_property) apply_fields(field.text(), columns);
+  };
+  Field::read_struct(from, [&](Field& field) {
+    if (field.id() == 2) field.each([&] { physical = converted = -1; }, take_element_field);
+    if (field.id() == 5) field.each([] {}, take_property_field);
+  });
+  if (!from.sound()) return damaged("footer");
+  return columns;
+}
 
 Result<std::size_t> footer_bytes(std::string_view tail) {
   if (tail.size() < trailer_bytes || !tail.ends_with(magic)) return damaged("file: its end is missing");

@@ -21,6 +21,8 @@ struct Footer {
 // How many of the file's last bytes read_footer() needs. `tail` is any end of the file of at least eight bytes.
 Result<std::size_t> footer_bytes(std::string_view tail);
 Result<Footer> read_footer(std::string_view tail, const Columns& columns);
+// The columns of a topic's table, as far as this file tells them. Those that it lacks are dropped ones.
+Result<Columns> read_columns(std::string_view tail);
 
 // Appends the group, whose `bytes` the caller has fetched. After an error, `rows` is of no use.
 Status read_group(std::string_view bytes, const Footer& footer, const Group& group, const Columns& columns, Rows& rows,

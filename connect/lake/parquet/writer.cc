@@ -17,7 +17,7 @@ using thrift::Struct;
 std::int64_t as_long(std::size_t size) { return static_cast<std::int64_t>(size); }
 
 Struct schema_element(const Column& column, std::size_t index) {
-  constexpr int optional = 1, converted_utf8 = 0, converted_timestamp_micros = 10;
+  constexpr int optional = 1;
   const bool is_text = column.type == Type::text || column.type == Type::json;
   Struct element;
   element.int32(1, physical_of(column.type)).int32(3, optional).text(4, column.name);
@@ -28,6 +28,20 @@ Struct schema_element(const Column& column, std::size_t index) {
   if (column.type == Type::time)
     element.nested(10, Struct().nested(8, Struct().flag(1).nested(2, Struct().nested(2, {}))));  // UTC, microseconds
   return element;
+}
+
+std::string fields_of(const Columns& columns) {
+  std::string lines;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const Column& column = columns[i];
+    if (column.type != Type::json && (column.field.empty() || column.field == column.name)) continue;
+    lines += std::to_string(i + 1) +
+             (column.type == Type::json ? " j "
+              : column.nested           ? " n "
+                                        : " f ") +
+             column.field + '\n';
+  }
+  return lines;
 }
 
 // The definition levels: for each row, whether it has a cell.
@@ -135,14 +149,16 @@ std::string Writer::finish() {
     schema += schema_element(columns_[index], index).bytes();
     orders += Struct().nested(1, {}).bytes();  // Without an order, readers ignore the statistics.
   }
-  const std::string footer = Struct()
-                                 .int32(1, 1)
-                                 .items(2, thrift::structure, used_.size() + 1, schema)
-                                 .int64(3, as_long(row_count_))
-                                 .items(4, thrift::structure, group_count_, groups_)
-                                 .text(6, "edgelog version 1.0.0 (build lake)")  // Java's reader demands this shape.
-                                 .items(7, thrift::structure, used_.size(), orders)
-                                 .bytes();
+  const std::string footer =
+      Struct()
+          .int32(1, 1)
+          .items(2, thrift::structure, used_.size() + 1, schema)
+          .int64(3, as_long(row_count_))
+          .items(4, thrift::structure, group_count_, groups_)
+          .items(5, thrift::structure, 1, Struct().text(1, fields_property).text(2, fields_of(columns_)).bytes())
+          .text(6, "edgelog version 1.0.0 (build lake)")  // Java's reader demands this shape.
+          .items(7, thrift::structure, used_.size(), orders)
+          .bytes();
   file_ += footer;
   put_little(file_, static_cast<std::uint32_t>(footer.size()));
   file_ += magic;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <set>
 
+#include "common/json/writer.h"
 #include "common/sasl/scram.h"
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -26,6 +27,47 @@ std::string normal_form(std::string_view value, int options) {
                   : std::string(reinterpret_cast<const char*>(mapped), static_cast<std::size_t>(size));
 }
 
+std::string digests_json(const std::vector<Digest>& digests) {
+  std::string json;
+  for (const auto& [length, hash] : digests)
+    json += (json.empty() ? "" : ",") +
+            JsonObject().integer("length", static_cast<std::int64_t>(length)).text("hash", hash).json();
+  return "[" + json + "]";
+}
+
+std::string landmarks_json(const Landmarks& landmarks) {
+  JsonObject json;
+  for (const auto& [partition, landmark] : landmarks)
+    json.array(std::to_string(partition), {std::to_string(landmark.offset), std::to_string(landmark.hash)});
+  return json.json();
+}
+
+std::vector<std::string> all_quoted(std::vector<std::string> texts) {
+  for (std::string& each : texts) each = json::quoted(each);
+  return texts;
+}
+
+// It has no digests if one is malformed.
+Condition condition_in(JsonTree& tree, const JsonTree::Object& object) {
+  Condition condition{std::string(tree.text(object, "field")), {}};
+  for (const json::Value& item : tree.array(tree.text(object, "digests"))) {
+    const auto digest = tree.object(item.raw);
+    const std::int64_t length = tree.integer(digest, "length");
+    if (length < 1) return {};
+    condition.digests.push_back({static_cast<std::size_t>(length), std::string(tree.text(digest, "hash"))});
+  }
+  return condition;
+}
+
+Landmarks landmarks_in(JsonTree& tree, std::string_view json) {
+  Landmarks landmarks;
+  for (const auto& [partition, value] : tree.object(json))
+    if (const auto parts = tree.array(value.raw); parts.size() == 2)
+      landmarks[static_cast<std::int32_t>(tree.integer(partition))] = {
+          tree.integer(parts[0].text), static_cast<std::uint32_t>(tree.integer(parts[1].text))};
+  return landmarks;
+}
+
 }  // namespace
 
 // The first byte occurs in no UTF-8, so the result is never a value as it was typed.
@@ -42,56 +84,68 @@ std::string salted_hash(std::string_view salt, std::string_view value) {
 
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value) {
   std::set spellings{std::string(value), normal_form(value, UTF8PROC_COMPOSE), normal_form(value, UTF8PROC_DECOMPOSE)};
-  if (text::is_json_number(value)) spellings.insert(plain_number(value));
   std::vector<Digest> digests;
   for (const std::string& spelling : spellings) {
     digests.push_back({spelling.size(), salted_hash(salt, spelling)});
     if (const auto folded = caseless(spelling)) digests.push_back({spelling.size(), salted_hash(salt, *folded)});
   }
+  if (!text::is_json_number(value, true)) return digests;
+  // A card such as 0012345678 or 8412E003 is a text that only resembles a number.
+  const bool is_decimal = text::is_json_number(value) && value.find_first_of("eE") == std::string_view::npos;
+  while (value.size() > 1 && value[0] == '0' && text::is_digit(value[1])) value.remove_prefix(1);
+  const std::string number = plain_number(value);
+  digests.push_back({number.size(), salted_hash(salt, (is_decimal ? same_number : similar_number) + number)});
   return digests;
 }
 
 std::string encode(const Request& request) {
-  std::vector<std::string> digests, ends;
-  for (const auto& [length, hash] : request.digests)
-    digests.push_back(JsonObject().integer("length", static_cast<std::int64_t>(length)).text("hash", hash).json());
+  std::vector<std::string> conditions, ends;
+  for (const auto& [field, digests] : request.conditions)
+    conditions.push_back(JsonObject().text("field", field).raw("digests", digests_json(digests)).json());
   for (const std::int64_t end : request.ends) ends.push_back(std::to_string(end));
-  return JsonObject()
-      .integer("version", 1)
-      .text("topic", request.topic)
-      .text("field", request.field)
-      .text("salt", request.salt)
-      .array("digests", digests)
-      .boolean("anywhere", request.anywhere)
-      .array("ends", ends)
-      .json();
+  JsonObject json;
+  json.integer("version", request.version).text("topic", request.topic).text("salt", request.salt);
+  json.boolean("anywhere", request.anywhere).array("ends", ends);
+  json.integer("made_ms", request.made.value()).boolean("repeated", request.repeated);
+  if (request.version == 1)
+    return json.text("field", request.conditions.at(0).field)
+        .raw("digests", digests_json(request.conditions.at(0).digests))
+        .json();
+  json.array("conditions", conditions).raw("first_records", landmarks_json(request.first_records));
+  return json.raw("last_records", landmarks_json(request.last_records)).json();
 }
 
-std::optional<Request> decode_request(std::string_view key, std::string_view value) {
+std::optional<Request> decode_request(std::string_view key, std::string_view value, WallMillis at) {
   JsonTree tree;
   const auto root = tree.object(value);
-  Request request;
-  request.id = key;
-  request.topic = tree.text(root, "topic");
-  request.field = tree.text(root, "field");
-  request.salt = tree.text(root, "salt");
+  const std::int64_t version = tree.integer(root, "version");
+  if ((version != 1 && version != 2) || key.empty() || key.size() > 64 || !text::from_hex(key)) return std::nullopt;
+  Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
+  request.version = static_cast<int>(version);
   request.anywhere = tree.text(root, "anywhere") == "true";
-  for (const json::Value& item : tree.array(tree.text(root, "digests"))) {
-    const auto digest = tree.object(item.raw);
-    const std::int64_t length = tree.integer(digest, "length");
-    if (length < 1) return std::nullopt;
-    request.digests.push_back({static_cast<std::size_t>(length), std::string(tree.text(digest, "hash"))});
-  }
+  request.made = JsonTree::has(root, "made_ms") ? WallMillis{tree.integer(root, "made_ms")} : at;
+  request.repeated = JsonTree::has(root, "repeated") && tree.text(root, "repeated") == "true";
   for (const json::Value& end : tree.array(tree.text(root, "ends"))) request.ends.push_back(tree.integer(end.text));
-  const bool named = !key.empty() && key.size() <= 64 && text::from_hex(key);
-  if (tree.integer(root, "version") != 1 || !tree.sound() || !named) return std::nullopt;
+  if (version == 1) {
+    request.conditions.push_back(condition_in(tree, root));
+  } else {
+    for (const json::Value& item : tree.array(tree.text(root, "conditions")))
+      request.conditions.push_back(condition_in(tree, tree.object(item.raw)));
+    request.first_records = landmarks_in(tree, tree.text(root, "first_records"));
+    request.last_records = landmarks_in(tree, tree.text(root, "last_records"));
+  }
+  const auto is_empty = [](const Condition& condition) { return condition.digests.empty(); };
+  if (!tree.sound() || request.conditions.empty() || std::ranges::any_of(request.conditions, is_empty))
+    return std::nullopt;
   return request;
 }
 
 std::string encode(const Reply& reply) {
-  JsonObject elsewhere;
+  JsonObject elsewhere, json;
   for (const auto& [column, rows] : reply.elsewhere) elsewhere.integer(column, rows);
-  return JsonObject().integer("rows", reply.rows).raw("elsewhere", elsewhere.json()).json();
+  json.integer("rows", reply.rows).raw("elsewhere", elsewhere.json());
+  if (!reply.copies.empty()) json.array("copies", all_quoted(reply.copies));
+  return json.json();
 }
 
 std::optional<Reply> decode_reply(std::string_view value) {
@@ -100,7 +154,29 @@ std::optional<Reply> decode_reply(std::string_view value) {
   Reply reply{tree.integer(root, "rows")};
   for (const auto& [column, rows] : tree.object(tree.text(root, "elsewhere")))
     reply.elsewhere[std::string(column)] = tree.integer(rows.text);
+  if (JsonTree::has(root, "copies"))
+    for (const json::Value& url : tree.array(tree.text(root, "copies"))) reply.copies.emplace_back(url.text);
   return tree.sound() ? std::optional(reply) : std::nullopt;
+}
+
+std::string encode(const Description& description) {
+  JsonObject problems;
+  for (const auto& [table, problem] : description.problems) problems.text(table, problem);
+  return JsonObject()
+      .text("url", description.url)
+      .array("tables", all_quoted(description.tables))
+      .raw("problems", problems.json())
+      .json();
+}
+
+std::optional<Description> decode_description(std::string_view value) {
+  JsonTree tree;
+  const auto root = tree.object(value);
+  Description description{std::string(tree.text(root, "url")), {}};
+  for (const json::Value& table : tree.array(tree.text(root, "tables"))) description.tables.emplace_back(table.text);
+  for (const auto& [table, problem] : tree.object(tree.text(root, "problems")))
+    description.problems[std::string(table)] = problem.text;
+  return tree.sound() ? std::optional(description) : std::nullopt;
 }
 
 }  // namespace edgelog::lake

@@ -1,6 +1,6 @@
 #pragma once
 // What `edgelog lake erase` and the lakes tell each other, in one compacted topic. docs/formats.md has the records.
-// Requests stay there, so a table that is rebuilt from the log obeys them too.
+// Requests stay there and in each lake, so a table that is rebuilt or restored obeys them too.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -8,30 +8,56 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/hash.h"
+#include "common/base/time.h"
+
 namespace edgelog::lake {
 
 inline constexpr const char* erasures_topic = "edgelog.connect.erasures";
 inline constexpr std::string_view group_prefix = "connect-", group_suffix = ".lake";
 
-// The value as it was typed, in a normal form of Unicode, or as plain_number() or caseless() spell it. The length saves
-// hashing most cells.
+// The salted hash of one spelling of a value. The length saves hashing most cells.
 struct Digest {
   std::size_t length = 0;
   std::string hash;
 };
 
+struct Condition {
+  std::string field;
+  std::vector<Digest> digests;
+};
+
+// A record that the topic had when the request was made. A later topic of the same name has another one there.
+struct Landmark {
+  std::int64_t offset = 0;
+  std::uint32_t hash = 0;
+};
+using Landmarks = std::map<std::int32_t, Landmark>;  // By partition.
+
 struct Request {
   std::string id;  // The record's key.
-  std::string topic, field;
+  std::string topic;
   std::string salt;  // The requests of a topic share one, so that a cell is hashed once for all of them.
-  std::vector<Digest> digests;
-  bool anywhere = false;           // The value counts as a word in any column, not only as the whole of `field`.
-  std::vector<std::int64_t> ends;  // By partition. Later records stay: a badge may be given to somebody else.
+  std::vector<Condition> conditions;    // A row must meet all of them.
+  bool anywhere = false;                // A loose match meets a condition too.
+  std::vector<std::int64_t> ends = {};  // By partition. Later records stay: a badge may be given to somebody else.
+  WallMillis made{};
+  Landmarks first_records = {}, last_records = {};
+  bool repeated = false;  // It may be older than some rows of the table.
+  int version = 2;        // Version 1 has one condition, and matches it in the wider way that matcher.h describes.
 };
 
 struct Reply {
   std::int64_t rows = 0;
-  std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they hold the value.
+  std::map<std::string, std::int64_t> elsewhere = {};  // By column, the rows that stay although they match loosely.
+  std::vector<std::string> copies = {};                // The destinations of `edgelog lake copy`.
+};
+
+// What a lake says of itself. It has no rows and no keys, and a reader must not trust it with any.
+struct Description {
+  std::string url;
+  std::vector<std::string> tables;
+  std::map<std::string, std::string> problems = {};  // By table, why it cannot obey a request that waits.
 };
 
 // In `elsewhere`, this stands for the columns whose name has the value.
@@ -40,16 +66,29 @@ inline constexpr const char* column_names = "";
 // The same for values that differ only in case, or in how their accents are encoded. Nothing if it has no letter.
 std::optional<std::string> caseless(std::string_view value);
 std::string salted_hash(std::string_view salt, std::string_view value);
+// Spellings of numbers begin with these bytes, which occur in no UTF-8, so that they never equal a text.
+inline constexpr char same_number = '\xfe', similar_number = '\xfd';
+// Of the value as a text in each normal form of Unicode, without its case, and as a number if it is one.
 std::vector<Digest> digests_of(std::string_view salt, std::string_view value);
 
+// The same for a record wherever it is read. Positions keep all of it, and landmarks its lower half.
+inline std::uint64_t record_hash(std::int64_t at_ms, std::string_view key, std::string_view value) {
+  return fnv1a(value, fnv1a(key, static_cast<std::uint64_t>(at_ms)));
+}
+
+inline constexpr std::string_view description_prefix = "lake/";
 inline std::string reply_key(std::string_view id, std::string_view lake) {
   return std::string(id) + "/" + std::string(lake);
 }
+// Also true for the key of a description.
 inline bool is_reply_key(std::string_view key) { return key.find('/') != std::string_view::npos; }
 
 std::string encode(const Request& request);
 std::string encode(const Reply& reply);
-std::optional<Request> decode_request(std::string_view key, std::string_view value);
+std::string encode(const Description& description);
+// `at` is the record's timestamp, which stands in for the time that version 1 does not state.
+std::optional<Request> decode_request(std::string_view key, std::string_view value, WallMillis at = {});
+std::optional<Description> decode_description(std::string_view value);
 std::optional<Reply> decode_reply(std::string_view value);
 
 }  // namespace edgelog::lake

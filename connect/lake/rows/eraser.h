@@ -1,60 +1,62 @@
 #pragma once
-// Removes the rows that requests to erase name. A request names a row that has the value as the whole of its field: in
-// the field's column, a sibling or `misfits`, and at any depth of nested JSON, also within a string. A record without
-// fields, such as a tombstone, is named if the value is a word of its key or of `raw`. The value as a word elsewhere,
-// in other letter case or in a field's name is counted, and erased by a request for `anywhere`. One thread.
+// Finds and removes the rows that requests name. A row is named if it meets every condition exactly, in the sense of
+// matcher.h. Conditions that are met in a list of objects must be met by the same object. A row that meets them only
+// loosely is counted, and named by a request for `anywhere`. Version 1 also names a record without fields, such as a
+// tombstone, that matches loosely. One thread.
 #include <map>
-#include <set>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
-#include "common/json/reader.h"
-#include "connect/lake/requests/request.h"
-#include "connect/lake/rows/rows.h"
+#include "connect/lake/rows/matcher.h"
 
 namespace edgelog::lake {
 
+// The rows to which a request applies. The others are later events, or those of a later topic.
+struct Reach {
+  bool all_rows = false;
+  std::vector<std::int64_t> ends = {};        // By partition. It has the rows below these offsets,
+  std::optional<WallMillis> arrived_by = {};  // and those that arrived by this time.
+
+  bool has(const Rows& rows, std::size_t row) const;
+};
+
+struct Erasure {
+  Request request;
+  Reach reach;
+};
+
 class Eraser {
  public:
-  enum class Reach : bool { all_rows, below_ends };
-  Eraser(std::vector<Request> requests, Reach reach);
+  enum class Match : unsigned char { none, loose, named };
 
-  // Returns how many rows it removed. `rows` have the fixed columns.
+  explicit Eraser(std::vector<Erasure> erasures);
+
+  // Says of each row how it matches. `rows` have the fixed columns.
+  std::vector<Match> find(const Columns& columns, const Rows& rows);
+  // Returns how many rows it removed.
   std::size_t erase(const Columns& columns, Rows& rows);
   // Whether the column's name has the value of a request.
-  bool names(const Column& column) { return !match_name(column).empty(); }
-  // What erase() has found so far, by the request's id.
+  bool names(const Column& column) { return !matcher_.in_name(column).empty(); }
+  // What both have found so far, by the request's id.
   const std::map<std::string, Reply>& found() const { return found_; }
 
  private:
-  struct Hit {
-    std::size_t request;
-    bool in_field;
-    auto operator<=>(const Hit&) const = default;
+  struct Finding {
+    std::uint32_t row;
+    std::size_t erasure;
+    Matcher::Hit hit;
+    std::size_t column;
+    bool in_name;
   };
-  using Hits = std::set<Hit>;
-  using Holders = std::vector<std::size_t>;
+  void search_column(std::size_t index, const Column& column, const Rows& rows, std::vector<Finding>& findings);
+  void search_keys(const Rows& rows, std::vector<Finding>& findings);
+  void note(Finding finding, const Rows& rows, std::vector<Finding>& findings) const;
+  // `findings` are those of one row and one request.
+  Match match_of(std::span<const Finding> findings, const Rows& rows) const;
 
-  const Holders& requests_for(std::string_view value);
-  void match_whole(std::string_view value, const std::string& path, Hits& hits);
-  void match_text(std::string_view text, const std::string& path, Hits& hits);
-  void match_string(std::string_view text, const std::string& path, int depth, Hits& hits);
-  void match_bytes(std::string_view bytes, const std::string& path, Hits& hits);
-  void match_json(std::string_view json, std::string path, int depth, Hits& hits);
-  void match_key(std::string_view key, Hits& hits);
-  std::string unquoted(std::string_view token);
-  Hits match_name(const Column& column);
-  Hits match_cell(const Column& column, const Cells& cells, std::int64_t value);
-  bool reaches(const Request& request, const Rows& rows, std::size_t row) const;
-
-  std::vector<Request> requests_;
-  Reach reach_;
-  std::vector<std::string> paths_;  // Of each request's field, as ".user.badge." in lower case.
-  std::set<std::size_t> lengths_;
-  std::map<std::string, std::map<std::string, Holders>> by_salt_;  // And then by hash.
-  std::unordered_map<std::string, Holders> hashed_;
-  json::Reader json_;
+  std::vector<Erasure> erasures_;
+  std::vector<std::size_t> erasure_of_term_;
+  Matcher matcher_;
   std::map<std::string, Reply> found_;
 };
 

@@ -5,6 +5,7 @@
 #include "common/json/writer.h"
 #include "common/text/base64.h"
 #include "common/text/numbers.h"
+#include "common/text/readings.h"
 #include "common/text/utf8.h"
 #include "connect/lake/requests/exact_numbers.h"
 #include "connect/lake/rows/fixed_columns.h"
@@ -20,11 +21,30 @@ std::optional<std::int64_t> header_time(std::string_view header) {
   return ms && is_calendar_time(*ms) ? ms : std::nullopt;
 }
 
+// The last header of one name, which is the one that counts.
+struct TimeHeader {
+  std::string_view value;
+  int count = 0;
+
+  void take(const EventHeader& header) {
+    value = header.value.value_or("");
+    ++count;
+  }
+};
+
+std::string header_json(std::optional<std::string_view> value) {
+  if (!value) return "null";
+  return text::is_utf8(*value) ? json::quoted(*value) : R"({"base64":")" + text::base64(as_bytes(*value)) + "\"}";
+}
+
 // Gives a new field its first column. False if it gets none.
 bool introduce(const json::Field& field, Schema& schema) {
   switch (field.value.kind) {
     case json::Kind::boolean: return schema.column_for(field.name, Type::boolean) != 0;
-    case json::Kind::string: return schema.column_for(field.name, Type::text) != 0;
+    case json::Kind::string:
+      if (text::stands_for_no_reading(field.name, field.value.text))
+        return schema.column_for_placeholder(field.name) != 0;
+      return schema.column_for(field.name, Type::text) != 0;
     case json::Kind::nested: return schema.column_for(field.name, Type::json) != 0;
     case json::Kind::number: return exact_double(field.value.text) && schema.column_for(field.name, Type::number) != 0;
     default: return false;
@@ -50,7 +70,9 @@ bool place_value(const json::Field& field, const Schema::Field& known, Schema& s
   switch (field.value.kind) {
     case json::Kind::null: return true;
     case json::Kind::boolean: return set_integer(Type::boolean, written == "true" ? 1 : 0);
-    case json::Kind::string: return set_text(Type::text);
+    case json::Kind::string:
+      if (known.name_is_free && !text::stands_for_no_reading(field.name, written)) schema.settle_as_text(field.name);
+      return set_text(Type::text);
     case json::Kind::nested: return set_text(Type::json);
     case json::Kind::number: break;
   }
@@ -66,7 +88,7 @@ bool place_value(const json::Field& field, const Schema::Field& known, Schema& s
 std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows) {
   misfits_.clear();
   misfit_count_ = 0;
-  add_times(event, rows);
+  add_headers(event, add_times(event, schema, rows), schema, rows);
   if (event.key) add_key(*event.key, rows);
   rows.set_integer(fixed::partition, event.partition);
   rows.set_integer(fixed::offset, event.offset);
@@ -86,20 +108,44 @@ std::size_t RowMaker::add(const Event& event, Schema& schema, Rows& rows) {
   return misfit_count_;
 }
 
-void RowMaker::add_times(const Event& event, Rows& rows) {
-  std::optional<std::int64_t> arrival = header_time(event.taken);
+RowMaker::HeldHeaders RowMaker::add_times(const Event& event, const Schema& schema, Rows& rows) {
+  TimeHeader clock, given, taken;
+  for (const EventHeader& header : event.headers) {
+    if (header.name == "edgelog.clock") clock.take(header);
+    if (header.name == "edgelog.time") given.take(header);
+    if (header.name == "edgelog.taken") taken.take(header);
+  }
+  std::optional<std::int64_t> arrival = header_time(taken.value);
   if (!arrival && event.at_ms != -1) {
     if (is_calendar_time(event.at_ms))
       arrival = event.at_ms;
     else
       add_misfit("kafka_timestamp", std::to_string(event.at_ms));
   }
-  const auto device_time = event.clock == "ok" ? header_time(event.device_time) : std::nullopt;
-  if (const auto time = device_time ? device_time : arrival) rows.set_integer(fixed::event_time, *time * 1000);
+  const auto device_time = header_time(given.value);
+  const bool trusted = clock.value == "ok";
+  if (const auto time = trusted && device_time ? device_time : arrival)
+    rows.set_integer(fixed::event_time, *time * 1000);
   if (arrival) rows.set_integer(fixed::arrival_time, *arrival * 1000);
-  if (event.clock.empty()) return;
-  const bool unreadable = (event.clock == "ok" && !device_time) || !text::is_utf8(event.clock);
-  rows.set_text(fixed::clock, unreadable ? "unreadable" : event.clock);
+  if (device_time) rows.set_integer(schema.device_time_column(), *device_time * 1000);
+  const bool unreadable = (trusted && !device_time) || !text::is_utf8(clock.value);
+  if (!clock.value.empty()) rows.set_text(fixed::clock, unreadable ? "unreadable" : clock.value);
+  return {clock.count == 1 && !clock.value.empty() && !unreadable,
+          given.count == 1 && device_time && text::is_json_number(given.value) && given.value != "-0"};
+}
+
+// edgelog.origin describes the batch in which the record travelled, not the event.
+void RowMaker::add_headers(const Event& event, HeldHeaders held, const Schema& schema, Rows& rows) {
+  headers_.clear();
+  for (const auto& [name, value] : event.headers) {
+    if ((held.clock && name == "edgelog.clock") || (held.device_time && name == "edgelog.time") ||
+        name == "edgelog.origin")
+      continue;
+    headers_ += headers_.empty() ? '{' : ',';
+    json::append_string(headers_, name);
+    headers_.append(":").append(header_json(value));
+  }
+  if (!headers_.empty()) rows.set_text(schema.headers_column(), headers_ += '}');
 }
 
 void RowMaker::add_key(std::string_view key, Rows& rows) {
@@ -130,6 +176,33 @@ void RowMaker::add_fields(Schema& schema, Rows& rows) {
     const bool placed = index ? last_use_[*index] == i && place_value(field, schema.field(*index), schema, rows)
                               : field.value.kind == json::Kind::null;
     if (!placed) add_misfit(field.name, field.value.raw);
+    if (placed && field.value.kind == json::Kind::nested) {
+      path_ = field.name;
+      add_nested(field.value.raw, 1, schema, rows);
+    }
+  }
+}
+
+// A value that gets no column here is no misfit, since the column of its object has it.
+// NOLINTNEXTLINE(misc-no-recursion): `depth` limits it.
+void RowMaker::add_nested(std::string_view json, int depth, Schema& schema, Rows& rows) {
+  constexpr int depth_max = 4;
+  std::vector<json::Field> members;
+  if (depth > depth_max || !json.starts_with('{') || !json_.read(json, members)) return;
+  const std::size_t outer = path_.size();
+  for (const auto& [name, value] : members) {
+    path_.resize(outer);
+    path_.append(".").append(name);
+    if (value.kind == json::Kind::nested) add_nested(value.raw, depth + 1, schema, rows);
+    const auto number = value.kind == json::Kind::number ? exact_double(value.text) : std::nullopt;
+    if (!number && value.kind != json::Kind::boolean) continue;
+    const std::uint32_t column = schema.nested_column_for(path_, number ? Type::number : Type::boolean);
+    if (column == 0) continue;
+    const std::int64_t cell = number ? std::bit_cast<std::int64_t>(*number) : value.text == "true" ? 1 : 0;
+    if (rows.uses(column) && rows.columns[column].rows.back() == rows.count)
+      rows.columns[column].values.back() = cell;
+    else
+      rows.set_integer(column, cell);
   }
 }
 

@@ -73,6 +73,12 @@ std::size_t Cells::first_from(std::size_t row) const {
   return static_cast<std::size_t>(std::lower_bound(rows.begin(), rows.end(), row) - rows.begin());
 }
 
+std::optional<std::int64_t> Cells::at(std::size_t row) const {
+  // Where every row so far has a cell, no search is needed.
+  const std::size_t index = row < rows.size() && rows[row] == row ? row : first_from(row);
+  return index < rows.size() && rows[index] == row ? std::optional(values[index]) : std::nullopt;
+}
+
 std::size_t Rows::bytes() const {
   std::size_t total = 0;
   for (const Cells& column : columns) total += column.rows.size() * 12 + column.texts.bytes();

@@ -22,6 +22,7 @@ struct Column {
   std::string name;
   Type type = Type::text;
   std::string field = {};  // The JSON field that it holds. It is empty for a column that the lake fills itself.
+  bool nested = false;     // `field` is a path with dots, and the column repeats that value of another column's JSON.
   bool dropped() const { return name.empty(); }
   bool operator==(const Column&) const = default;
 };
@@ -60,6 +61,7 @@ struct Cells {
   Dictionary texts;
 
   std::string_view text(std::int64_t value) const { return texts.at(static_cast<std::size_t>(value)); }
+  std::optional<std::int64_t> at(std::size_t row) const;
   // The index of the first cell in `row` or a later row.
   std::size_t first_from(std::size_t row) const;
 };
@@ -74,6 +76,9 @@ struct Rows {
     return columns[column];
   }
   bool uses(std::size_t column) const { return column < columns.size() && !columns[column].rows.empty(); }
+  std::optional<std::int64_t> cell(std::size_t column, std::size_t row) const {
+    return column < columns.size() ? columns[column].at(row) : std::nullopt;
+  }
   // Also for a time or a boolean.
   void set_integer(std::size_t column, std::int64_t value) {
     Cells& to = cells(column);

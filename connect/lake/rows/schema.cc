@@ -56,6 +56,8 @@ bool has_control_character(std::string_view name) {
 
 Schema::Schema(const Columns& columns, const std::map<std::string, Type>& declared) {
   for (const Column& column : columns) append(column);
+  if (device_time_ == 0) device_time_ = add_own("device_time", Type::time);
+  if (headers_ == 0) headers_ = add_own("kafka_headers", Type::json);
   for (const auto& [name, type] : declared) {
     Field& field = entry(name);
     if (field.column(type) != 0 || field.columns == Field{}.columns)
@@ -72,10 +74,35 @@ Schema::Field& Schema::entry(std::string_view name) {
 }
 
 void Schema::append(const Column& column) {
-  if (!column.field.empty())
-    entry(column.field).columns[static_cast<std::size_t>(column.type)] = static_cast<std::uint32_t>(columns_.size());
-  if (!column.dropped()) by_folded_[folded_name(column.name)] = columns_.size();
+  const auto index = static_cast<std::uint32_t>(columns_.size());
   columns_.push_back(column);
+  if (column.dropped()) return;
+  by_folded_[folded_name(column.name)] = index;
+  if (column.field.empty()) {
+    if (index >= fixed::count) (column.type == Type::time ? device_time_ : headers_) = index;
+  } else if (column.nested) {
+    const std::uint32_t path = paths_.add(column.field);
+    nested_.resize(paths_.size());
+    nested_[path].columns[static_cast<std::size_t>(column.type)] = index;
+    ++nested_columns_;
+  } else {
+    Field& field = entry(column.field);
+    field.name_is_free = column.type == Type::text && column.name.size() > column.field.size() &&
+                         free_name(column.field, Type::text).value_or("").size() == column.field.size();
+    field.columns[static_cast<std::size_t>(column.type)] = index;
+    ++field_columns_;
+  }
+}
+
+std::uint32_t Schema::add(const Column& column) {
+  append(column);
+  return static_cast<std::uint32_t>(columns_.size() - 1);
+}
+
+// In a table that began without this column, a field may have the name.
+std::uint32_t Schema::add_own(std::string name, Type type) {
+  while (by_folded_.contains(name)) name.insert(0, "edgelog_");
+  return add({name, type});
 }
 
 std::optional<std::string> Schema::free_name(std::string_view field, Type type) const {
@@ -101,11 +128,29 @@ std::uint32_t Schema::column_for(std::string_view name, Type type) {
     if (declared && *declared != type) column_for(name, *declared);
     if (const std::uint32_t column = fields_[*index].column(type)) return column;
   }
-  if (by_folded_.size() >= fixed::count + field_columns_max) return 0;
-  const auto column_name = free_name(name, type);
-  if (!column_name) return 0;
-  append({*column_name, type, std::string(name)});
-  return static_cast<std::uint32_t>(columns_.size() - 1);
+  const auto column_name = field_columns_ < field_columns_max ? free_name(name, type) : std::nullopt;
+  return column_name ? add({*column_name, type, std::string(name)}) : 0;
+}
+
+std::uint32_t Schema::column_for_placeholder(std::string_view name) {
+  const auto own_name = field_columns_ < field_columns_max ? free_name(name, Type::text) : std::nullopt;
+  if (!own_name) return 0;
+  const std::string sibling = *own_name + std::string(sibling_suffix(Type::text));
+  const bool leaves_name = own_name->size() == name.size() && !by_folded_.contains(folded_name(sibling));
+  return add({leaves_name ? sibling : *own_name, Type::text, std::string(name)});
+}
+
+void Schema::settle_as_text(std::string_view name) {
+  entry(name).name_is_free = false;
+  const auto own_name = field_columns_ < field_columns_max ? free_name(name, Type::text) : std::nullopt;
+  if (own_name) add({*own_name, Type::text, std::string(name)});
+}
+
+std::uint32_t Schema::nested_column_for(std::string_view path, Type type) {
+  if (const auto index = paths_.find(path); index && nested_[*index].column(type) != 0)
+    return nested_[*index].column(type);
+  const auto column_name = nested_columns_ < nested_columns_max ? free_name(path, type) : std::nullopt;
+  return column_name ? add({*column_name, type, std::string(path), true}) : 0;
 }
 
 }  // namespace edgelog::lake

@@ -11,7 +11,7 @@
 
 namespace edgelog::lake {
 
-inline constexpr std::size_t field_columns_max = 500;
+inline constexpr std::size_t field_columns_max = 500, nested_columns_max = 500;
 
 class Schema {
  public:
@@ -19,13 +19,17 @@ class Schema {
   struct Field {
     std::array<std::uint32_t, 7> columns{};
     std::optional<Type> declared;
+    bool name_is_free = false;  // So far it has only a sibling, for texts such as "unavailable".
     std::uint32_t column(Type type) const { return columns[static_cast<std::size_t>(type)]; }
   };
 
   // `columns` begin with the fixed ones. `declared` applies to fields that have no column of another type yet.
+  // The columns for the device's time and for the headers are appended if they are missing.
   Schema(const Columns& columns, const std::map<std::string, Type>& declared);
 
   const Columns& columns() const { return columns_; }
+  std::uint32_t device_time_column() const { return device_time_; }
+  std::uint32_t headers_column() const { return headers_; }
   // The fields whose declared type came too late.
   const std::vector<std::string>& undeclared() const { return undeclared_; }
 
@@ -38,8 +42,16 @@ class Schema {
 
   // Adds a column if it has to. Returns 0 if the table is full, or readers could not use the name.
   std::uint32_t column_for(std::string_view name, Type type);
+  // The same for the text of a new field that stands for no reading. It leaves the field's own name free.
+  std::uint32_t column_for_placeholder(std::string_view name);
+  // Gives the free name to a field that has turned out to hold texts. Its sibling keeps the earlier placeholders.
+  void settle_as_text(std::string_view name);
+  // The column that repeats a nested number or boolean, or 0.
+  std::uint32_t nested_column_for(std::string_view path, Type type);
 
  private:
+  std::uint32_t add(const Column& column);
+  std::uint32_t add_own(std::string name, Type type);
   Field& entry(std::string_view name);
   void append(const Column& column);
   std::optional<std::string> free_name(std::string_view field, Type type) const;
@@ -48,6 +60,10 @@ class Schema {
   Dictionary names_;
   std::vector<Field> fields_;                     // By the index in names_.
   std::map<std::string, std::size_t> by_folded_;  // Readers compare names without regard to case.
+  Dictionary paths_;
+  std::vector<Field> nested_;  // By the index in paths_.
+  std::size_t field_columns_ = 0, nested_columns_ = 0;
+  std::uint32_t device_time_ = 0, headers_ = 0;
   std::vector<std::string> undeclared_;
 };
 

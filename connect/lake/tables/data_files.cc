@@ -1,7 +1,10 @@
 #include "connect/lake/tables/data_files.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "common/base/hash.h"
+#include "connect/lake/parquet/bytes.h"
 #include "connect/lake/parquet/reader.h"
 #include "connect/lake/parquet/writer.h"
 #include "connect/lake/rows/fixed_columns.h"
@@ -55,39 +58,45 @@ struct OpenFile {
   std::string whole;  // Only of a small file.
 };
 
-Error unreadable(const Table& table, const DataFile& file, const std::string& cause) {
-  return {Code::corrupt, table.folder().url(file.name) + ": " + cause +
-                             "; put the file back from a backup, or move the table away to rebuild it from the log"};
+Error unreadable(const Folder& folder, const DataFile& file, const std::string& cause) {
+  return {Code::corrupt, folder.url(file.name) + ": " + cause + "; " + folder.remedy()};
 }
 
-Result<OpenFile> open_file(const Table& table, const DataFile& file) {
+// The end of the file, with all of its footer.
+Result<std::string> read_tail(const Folder& folder, const DataFile& file) {
   const auto size = static_cast<std::uint64_t>(std::max<std::int64_t>(file.bytes, 1));
   const auto tail_of = [&](std::uint64_t bytes) {
-    return table.folder().get(file.name, bucket::Range{size - std::min(bytes, size), std::min(bytes, size)});
+    return folder.get(file.name, bucket::Range{size - std::min(bytes, size), std::min(bytes, size)});
   };
   auto tail = tail_of(first_read_bytes);
+  if (!tail) return tail;
+  const auto needed = parquet::footer_bytes(*tail);
+  if (needed && *needed > tail->size()) return tail_of(*needed);
+  return tail;
+}
+
+Result<OpenFile> open_file(const Folder& folder, const Columns& columns, const DataFile& file,
+                           Result<std::string> tail) {
   if (!tail) return tail.error();
-  if (const auto needed = parquet::footer_bytes(*tail); needed && *needed > tail->size()) tail = tail_of(*needed);
-  if (!tail) return tail.error();
-  auto footer = parquet::read_footer(*tail, table.metadata().columns);
-  if (!footer) return unreadable(table, file, footer.error().what);
+  auto footer = parquet::read_footer(*tail, columns);
+  if (!footer) return unreadable(folder, file, footer.error().what);
   std::uint64_t rows = 0, end = 0;
   for (const parquet::Group& group : footer->groups)
     std::tie(rows, end) = std::pair(rows + group.rows, group.offset + group.bytes);
-  if (std::cmp_not_equal(rows, file.rows) || end > size)
-    return unreadable(table, file, "its manifest describes another file");
-  return OpenFile{std::move(*footer), tail->size() == size ? std::move(*tail) : std::string()};
+  if ((file.rows != 0 && std::cmp_not_equal(rows, file.rows)) || std::cmp_greater(end, file.bytes))
+    return unreadable(folder, file, "its manifest describes another file");
+  return OpenFile{std::move(*footer), std::ssize(*tail) == file.bytes ? std::move(*tail) : std::string()};
 }
 
-Status read_groups(const Table& table, const DataFile& file, const OpenFile& open, Rows& rows,
+Status read_groups(const Folder& folder, const Columns& columns, const DataFile& file, const OpenFile& open, Rows& rows,
                    const std::function<Status()>& each) {
   for (const parquet::Group& group : open.footer.groups) {
     const Result<std::string> bytes = open.whole.empty()
-                                          ? table.folder().get(file.name, bucket::Range{group.offset, group.bytes})
+                                          ? folder.get(file.name, bucket::Range{group.offset, group.bytes})
                                           : open.whole.substr(group.offset, group.bytes);
     if (!bytes) return bytes.error();
-    if (const auto status = parquet::read_group(*bytes, open.footer, group, table.metadata().columns, rows); !status)
-      return unreadable(table, file, status.error().what);
+    if (const auto status = parquet::read_group(*bytes, open.footer, group, columns, rows); !status)
+      return unreadable(folder, file, status.error().what);
     TRY(each());
   }
   return Ok{};
@@ -109,10 +118,46 @@ Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, 
   return files;
 }
 
-Status read_file(const Table& table, const DataFile& file, Rows& rows, const std::function<Status()>& each) {
-  const auto open = open_file(table, file);
+Status read_file(const Folder& folder, const Columns& columns, const DataFile& file, Rows& rows,
+                 const std::function<Status()>& each) {
+  const auto open = open_file(folder, columns, file, read_tail(folder, file));
   if (!open) return open.error();
-  return read_groups(table, file, *open, rows, each);
+  return read_groups(folder, columns, file, *open, rows, each);
+}
+
+Status visit_file(const Folder& folder, const Columns& columns, const DataFile& file,
+                  const std::function<Status(Rows&)>& visit) {
+  Rows rows;
+  return read_file(folder, columns, file, rows, [&] {
+    Rows group = std::exchange(rows, {});
+    return visit(group);
+  });
+}
+
+Status verify_file(const Folder& folder, const Columns& columns, const DataFile& file, const std::string& bytes) {
+  if (std::ssize(bytes) != file.bytes) return unreadable(folder, file, "its manifest states another size");
+  const auto open = open_file(folder, columns, file, bytes);
+  if (!open) return open.error();
+  Rows rows;
+  return read_groups(folder, columns, file, *open, rows, [&]() -> Status {
+    rows = {};
+    return Ok{};
+  });
+}
+
+Result<Columns> read_own_columns(const Folder& folder, const DataFile& file) {
+  const auto tail = read_tail(folder, file);
+  if (!tail) return tail.error();
+  return parquet::read_columns(*tail);
+}
+
+std::uint64_t row_identity(const Rows& rows, std::size_t row) {
+  std::string cells;
+  for (const std::size_t column : {fixed::partition, fixed::offset, fixed::arrival_time})
+    put_little(cells, rows.cell(column, row).value_or(0));
+  for (const std::size_t column : {fixed::site, fixed::device})
+    if (const auto part = rows.cell(column, row)) cells += rows.columns[column].text(*part);
+  return fnv1a(cells);
 }
 
 Status rewrite(Table& table, const Columns& columns, const FileList& files, Eraser* eraser, const GoingOn& going_on,
@@ -120,7 +165,7 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, Eras
   std::vector<OpenFile> opened;
   std::int64_t bytes = 0, stored_ms = 0;
   for (const DataFile* file : files) {
-    auto open = open_file(table, *file);
+    auto open = open_file(table.folder(), table.metadata().columns, *file, read_tail(table.folder(), *file));
     if (!open) return open.error();
     opened.push_back(std::move(*open));
     bytes += file->bytes;
@@ -137,7 +182,8 @@ Status rewrite(Table& table, const Columns& columns, const FileList& files, Eras
     if (rows.bytes() >= sorted_bytes) write_rows();
     return going_on() ? Status(Ok{}) : stopping();
   };
-  for (std::size_t i = 0; i < files.size(); ++i) TRY(read_groups(table, *files[i], opened[i], rows, after_group));
+  for (std::size_t i = 0; i < files.size(); ++i)
+    TRY(read_groups(table.folder(), table.metadata().columns, *files[i], opened[i], rows, after_group));
   write_rows();
   for (const DataFile* file : files) change.removed.insert(file->name);
   if (maker.empty()) return Ok{};

@@ -16,7 +16,18 @@ Result<std::vector<DataFile>> upload_rows(Table& table, const Columns& columns, 
                                           const GoingOn& going_on);
 
 // Appends each row group to `rows` and calls `each`. Code::corrupt or Code::not_found if the file is of no use.
-Status read_file(const Table& table, const DataFile& file, Rows& rows, const std::function<Status()>& each);
+// A file that no manifest describes has 0 as its `rows`.
+Status read_file(const Folder& folder, const Columns& columns, const DataFile& file, Rows& rows,
+                 const std::function<Status()>& each);
+// Calls `visit` with one row group at a time.
+Status visit_file(const Folder& folder, const Columns& columns, const DataFile& file,
+                  const std::function<Status(Rows&)>& visit);
+// Decodes all of a file that the caller has fetched.
+Status verify_file(const Folder& folder, const Columns& columns, const DataFile& file, const std::string& bytes);
+// The columns that the file's own footer names.
+Result<Columns> read_own_columns(const Folder& folder, const DataFile& file);
+// Tells the row of one record from all others, also where a restored or recreated topic repeats offsets.
+std::uint64_t row_identity(const Rows& rows, std::size_t row);
 
 // Adds to `change` that one file with these `columns` replaces `files`, which are of one month. It lacks the rows that
 // `eraser` removes, and there is none if no row is left. Memory holds the new file and a few row groups, so the order

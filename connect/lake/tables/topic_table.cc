@@ -7,7 +7,8 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr std::int64_t store_age_every_ms = 86'400'000, sweep_every_ms = 3'600'000, merge_again_ms = 600'000;
+constexpr std::int64_t store_age_every_ms = 86'400'000, sweep_every_ms = 3'600'000, merge_again_ms = 600'000,
+                       look_for_missing_ms = 30'000;
 
 void add_findings(const Eraser& eraser, Progress& progress) {
   for (const auto& [id, found] : eraser.found()) {
@@ -30,6 +31,19 @@ Columns without(Columns columns, const std::set<std::size_t>& dropped) {
   return columns;
 }
 
+bool lie_between(const Rows& rows, const Progress& before, const Progress& after) {
+  const auto next_in = [](const Progress& progress, std::int64_t partition) {
+    const auto found = progress.positions.find(static_cast<std::int32_t>(partition));
+    return found == progress.positions.end() ? 0 : found->second.next;
+  };
+  for (std::size_t row = 0; row < rows.count; ++row) {
+    const std::int64_t partition = rows.columns[fixed::partition].values[row],
+                       offset = rows.columns[fixed::offset].values[row];
+    if (offset < next_in(before, partition) || offset >= next_in(after, partition)) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<TopicTable>> TopicTable::open(Folder folder, const TableRules& rules, const std::string& uuid,
@@ -47,32 +61,48 @@ TopicTable::TopicTable(Table table, const TableRules& rules, GoingOn going_on)
       rules_(rules),
       going_on_(std::move(going_on)),
       schema_(table_.metadata().columns, rules.declared),
-      pending_(committed()),
-      sweep_at_ms_(table_.metadata().age_ms + sweep_every_ms) {}
+      sweep_at_ms_(table_.metadata().age_ms + (table_.missing().empty() ? sweep_every_ms : look_for_missing_ms)) {
+  discard_pending();
+}
+
+std::string TopicTable::damage() const {
+  const std::vector<std::string>& missing = table_.missing();
+  if (missing.empty()) return damage_;
+  const std::string more = missing.size() > 1 ? ", as are " + std::to_string(missing.size() - 1) + " more files" : "";
+  return table_.folder().url(missing[0]) + " is missing or cut short" + more + ", so queries fail; " +
+         table_.folder().remedy();
+}
 
 void TopicTable::discard_pending() {
   rows_ = {};
   misfits_ = 0;
   pending_ = committed();
+  const auto own = rules_.own_retention ? rules_.own_retention(pending_.own_retention_ms) : std::nullopt;
+  pending_.own_retention_ms = own ? std::optional(to_millis(*own)) : std::nullopt;
   schema_ = Schema(table_.metadata().columns, rules_.declared);
 }
 
 Status TopicTable::commit(WallMillis now) {
-  if (!requests_.empty()) erase_from_pending(Counting::all);
+  ASSERT(lie_between(rows_, committed(), pending_) && "L1: a commit adds just the records between two positions");
+  for (const Erasure& erasure : erasures_)
+    ASSERT(committed().erased.contains(erasure.request.id) && "L5: the files obey a request before rows are added");
+  if (!erasures_.empty()) erase_from_pending(Counting::all);
   auto files = upload_rows(table_, schema_.columns(), std::exchange(rows_, {}), table_.age_ms(now), going_on_);
   if (!files) return files.error();
   misfits_ = 0;
   TRY(table_.commit({.columns = schema_.columns(), .progress = pending_, .added = std::move(*files)}, now));
-  std::erase_if(requests_, [&](const Request& request) { return pending_.erased[request.id].complete; });
+  erasures_.clear();
   return Ok{};
 }
 
-Status TopicTable::obey(std::vector<Request> requests, WallMillis now) {
-  requests_ = requests;
-  std::erase_if(requests, [&](const Request& request) { return committed().erased.contains(request.id); });
-  if (requests.empty()) return Ok{};
+Status TopicTable::obey(std::vector<Erasure> erasures, WallMillis now) {
+  erasures_ = erasures;
+  std::erase_if(erasures, [&](const Erasure& erasure) { return committed().erased.contains(erasure.request.id); });
+  if (erasures.empty()) return Ok{};
   erase_from_pending(Counting::erased_rows);  // A column may be left with no row at all.
-  return erase_from_files(requests, now);
+  // The files may hold rows of a log that was since restored or recreated, whose offsets say nothing.
+  for (auto& [request, reach] : erasures) reach = {!request.repeated, reach.ends, request.made};
+  return erase_from_files(erasures, now);
 }
 
 void TopicTable::drop_columns(const std::set<std::size_t>& indexes) {
@@ -81,7 +111,7 @@ void TopicTable::drop_columns(const std::set<std::size_t>& indexes) {
 
 // The rows that stay are looked at again by each call, so only the last one before their commit counts them.
 void TopicTable::erase_from_pending(Counting counting) {
-  Eraser eraser(requests_, Eraser::Reach::below_ends);
+  Eraser eraser(erasures_);
   eraser.erase(schema_.columns(), rows_);
   if (counting == Counting::all)
     add_findings(eraser, pending_);
@@ -90,19 +120,16 @@ void TopicTable::erase_from_pending(Counting counting) {
   drop_columns(columns_to_drop(eraser, schema_.columns(), table_.metadata().columns.size(), rows_));
 }
 
-// Offsets do not limit this: the files may hold rows of a log that was since restored or recreated.
-Status TopicTable::erase_from_files(const std::vector<Request>& requests, WallMillis now) {
-  Eraser finder(requests, Eraser::Reach::all_rows), eraser(requests, Eraser::Reach::all_rows);
+Status TopicTable::erase_from_files(const std::vector<Erasure>& erasures, WallMillis now) {
+  Eraser finder(erasures), eraser(erasures);
   const Columns& stored = table_.metadata().columns;
   std::set<std::size_t> dropped = columns_to_drop(finder, stored, fixed::count, rows_);
   FileList affected;
   for (const DataFile* file : table_.files()) {
-    Rows rows;
     std::size_t named = 0;
-    TRY(read_file(table_, *file, rows, [&]() -> Status {
+    TRY(visit_file(table_.folder(), stored, *file, [&](Rows& rows) -> Status {
       named += finder.erase(stored, rows);
       std::erase_if(dropped, [&](std::size_t column) { return rows.uses(column); });
-      rows = {};
       return going_on_() ? Status(Ok{}) : stopping();
     }));
     if (named > 0) affected.push_back(file);
@@ -112,7 +139,7 @@ Status TopicTable::erase_from_files(const std::vector<Request>& requests, WallMi
   Change change{.columns = columns, .ends_history = true};
   for (const DataFile* file : affected) TRY(rewrite(table_, columns, {file}, &eraser, going_on_, change));
   for (Progress* progress : {&pending_, &change.progress.emplace(committed())}) {
-    for (const Request& request : requests) progress->erased.try_emplace(request.id);
+    for (const Erasure& erasure : erasures) progress->erased.try_emplace(erasure.request.id);
     add_findings(finder, *progress);
     for (auto& [id, earlier] : progress->erased)
       for (const std::size_t column : dropped) earlier.elsewhere.erase(stored[column].name);
@@ -128,6 +155,7 @@ Status TopicTable::merge(const FileList& files, WallMillis now) {
   if (!merged && (merged.error().code == Code::corrupt || merged.error().code == Code::not_found)) {
     damage_ = merged.error().what;
     damage_ms_ = table_.age_ms(now);
+    sweep_soon();
     return Ok{};
   }
   TRY(merged);
@@ -136,13 +164,13 @@ Status TopicTable::merge(const FileList& files, WallMillis now) {
 }
 
 Result<bool> TopicTable::tidy(WallMillis now) {
-  const Ages ages{table_.age_ms(now), to_millis(rules_.retention)};
+  const Ages ages{table_.age_ms(now), pending_.own_retention_ms.value_or(to_millis(rules_.retention))};
   const FileList files = table_.files();
   Change expiry;
   for (const DataFile* file : past_retention(files, ages)) expiry.removed.insert(file->name);
   // Only a commit stores the age, and retention must go on while no row comes.
   const bool ages_on = ages.retention_ms > 0 && ages.now_ms - table_.metadata().age_ms >= store_age_every_ms;
-  const bool may_merge = damage_.empty() || ages.now_ms - damage_ms_ >= merge_again_ms;
+  const bool may_merge = table_.missing().empty() && (damage_.empty() || ages.now_ms - damage_ms_ >= merge_again_ms);
   if (table_.has_expired_files()) {
     TRY(table_.delete_expired_files());
   } else if (!expiry.removed.empty() || ages_on) {
@@ -152,8 +180,8 @@ Result<bool> TopicTable::tidy(WallMillis now) {
   } else if (table_.has_only_expired_history(now) || table_.is_ahead_of(now)) {
     TRY(table_.commit({}, now));
   } else if (ages.now_ms >= sweep_at_ms_) {
-    sweep_at_ms_ = ages.now_ms + sweep_every_ms;
     TRY(table_.sweep());
+    sweep_at_ms_ = ages.now_ms + (table_.missing().empty() ? sweep_every_ms : look_for_missing_ms);
   } else {
     return false;
   }

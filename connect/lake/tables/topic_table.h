@@ -17,6 +17,8 @@ namespace edgelog::lake {
 struct TableRules {
   std::map<std::string, Type> declared = {};
   Duration history{}, retention{};
+  // Gives the retention that the table has instead, from the one that it has stored.
+  std::function<std::optional<Duration>(std::optional<std::int64_t> stored_ms)> own_retention = {};
 };
 
 class TopicTable {
@@ -33,14 +35,16 @@ class TopicTable {
   Progress& pending() { return pending_; }
   const Rows& waiting_rows() const { return rows_; }
   std::size_t waiting_misfits() const { return misfits_; }
-  bool has_pending() const { return rows_.count > 0 || pending_ != committed(); }
+  bool has_pending() const {
+    return rows_.count > 0 || pending_ != committed() || schema_.columns().size() > table_.metadata().columns.size();
+  }
   void discard_pending();
   Status commit(WallMillis now);
 
-  // Takes all requests for this topic that are not complete, before any commit of a record that is younger than one of
-  // them. When it returns, no file has a row that they name, or an empty column whose name has their value;
-  // commit() leaves such rows and columns out.
-  Status obey(std::vector<Request> requests, WallMillis now);
+  // Call it before each commit, with the requests that are new to the table or reach a waiting row. When it returns, no
+  // file has a row that they name, or an empty column whose name has their value; commit() leaves such rows and columns
+  // out. In the files, a new request reaches every row unless it is a repeated one.
+  Status obey(std::vector<Erasure> erasures, WallMillis now);
 
   // Call it before a request is answered. Afterwards no version or unfinished upload has what was erased.
   Status purge(WallMillis now) { return table_.purge(now); }
@@ -49,12 +53,12 @@ class TopicTable {
   void sweep_soon() { sweep_at_ms_ = 0; }
   // One step of retention, merging, expiry or sweeping. False if there was nothing to do.
   Result<bool> tidy(WallMillis now);
-  // Why a merge failed on a damaged file. New rows are still committed.
-  const std::string& damage() const { return damage_; }
+  // Which file is missing or damaged. New rows are still committed.
+  std::string damage() const;
 
  private:
   TopicTable(Table table, const TableRules& rules, GoingOn going_on);
-  Status erase_from_files(const std::vector<Request>& requests, WallMillis now);
+  Status erase_from_files(const std::vector<Erasure>& erasures, WallMillis now);
   enum class Counting : bool { erased_rows, all };
   void erase_from_pending(Counting counting);
   void drop_columns(const std::set<std::size_t>& indexes);
@@ -68,8 +72,8 @@ class TopicTable {
   Rows rows_;
   std::size_t misfits_ = 0;
   Progress pending_;
-  std::vector<Request> requests_;
-  std::int64_t sweep_at_ms_ = 0;  // By the table's age.
+  std::vector<Erasure> erasures_;  // Of the last obey().
+  std::int64_t sweep_at_ms_ = 0;   // By the table's age.
   std::string damage_;
   std::int64_t damage_ms_ = 0;
 };

@@ -3,19 +3,33 @@
 #include <fmt/format.h>
 
 #include "common/base/log.h"
+#include "connect/lake/tables/records.h"
 
 namespace edgelog::lake {
 
 void Inbox::forget() {
   next_.clear();
-  requests_.clear();
+  in_log_.clear();
   replies_.clear();
+  description_.clear();
+}
+
+Status Inbox::load_stored() {
+  const auto stored = load_requests(store_, limits_);
+  if (!stored) return stored.error();
+  requests_.clear();
+  in_store_.clear();
+  for (const Request& request : *stored) {
+    requests_[request.id] = request;
+    in_store_.insert(request.id);
+  }
+  return Ok{};
 }
 
 Result<bool> Inbox::catch_up() {
   const auto ends = log_.ends(erasures_topic);
   if (!ends && ends.error().code == Code::not_found) {
-    next_.clear();
+    forget();
     return false;
   }
   if (!ends && ends.error().what.find("uthoriz") != std::string::npos)
@@ -30,34 +44,76 @@ Result<bool> Inbox::catch_up() {
   }
   TRY(log_.read(erasures_topic, spans, [&](std::int32_t, const rdkafka::Record& record) { take(record); }));
   for (const auto& [partition, range] : *ends) next_[partition] = range.end;
+  TRY(update_store());
   return !spans.empty();
 }
 
 void Inbox::take(const rdkafka::Record& record) {
   const std::string key(record.key.value_or(""));
-  if (is_reply_key(key))
+  if (key == std::string(description_prefix) + lake_) {
+    description_ = record.value.value_or("");
+  } else if (is_reply_key(key)) {
     replies_.insert(key);
-  else if (!record.value)
+  } else if (!record.value) {
     requests_.erase(key);
-  else if (auto request = decode_request(key, *record.value))
-    requests_[key] = std::move(*request);
-  else
+    in_log_.erase(key);
+  } else if (auto request = decode_request(key, *record.value, WallMillis{record.at_ms})) {
+    requests_.try_emplace(key, std::move(*request));
+    in_log_.insert(key);
+  } else {
     LOG(warning, "{}: offset {} of {} is no request that this release knows; ignoring it", lake_, record.offset,
         erasures_topic);
+  }
 }
 
-Status Inbox::reply(const std::string& id, const Reply& reply) {
-  const std::string key = reply_key(id, lake_);
+// A tombstone in the log withdraws a request.
+Status Inbox::update_store() {
+  for (const auto& [id, request] : requests_) {
+    if (in_store_.contains(id)) continue;
+    TRY(store_request(store_, request, limits_));
+    in_store_.insert(id);
+  }
+  for (auto id = in_store_.begin(); id != in_store_.end();) {
+    if (!requests_.contains(*id)) TRY(store_.remove(request_key(*id), limits_));
+    id = requests_.contains(*id) ? std::next(id) : in_store_.erase(id);
+  }
+  return Ok{};
+}
+
+Status Inbox::send(const std::string& key, const std::string& value) {
   if (!writer_) {
     auto writer = rdkafka::KafkaWriter::open(kafka_);
     if (!writer) return writer.error();
     writer_ = std::move(*writer);
   }
   writer_->look_up(erasures_topic);
-  TRY(writer_->send(erasures_topic, key, encode(reply), {}, nullptr));
-  TRY(writer_->flush());
-  replies_.insert(key);
+  TRY(writer_->send(erasures_topic, key, value, {}, nullptr));
+  return writer_->flush();
+}
+
+Status Inbox::reply(const std::string& id, Reply reply) {
+  auto copies = load_copies(store_, limits_);
+  if (!copies) return copies.error();
+  reply.copies = std::move(*copies);
+  TRY(send(reply_key(id, lake_), encode(reply)));
+  replies_.insert(reply_key(id, lake_));
   LOG(info, "{}: request {} erased {} rows of {}", lake_, id, reply.rows, requests_[id].topic);
+  return Ok{};
+}
+
+// The description goes last, so that whoever has read it has also read the requests.
+Status Inbox::fill_log(const Description& description) {
+  if (next_.empty()) return Ok{};
+  for (const auto& [id, request] : requests_) {
+    if (in_log_.contains(id)) continue;
+    Request again = request;
+    again.repeated = true;
+    TRY(send(id, encode(again)));
+    in_log_.insert(id);
+  }
+  const std::string json = encode(description);
+  if (json != description_) TRY(send(std::string(description_prefix) + lake_, json));
+  description_ = json;
   return Ok{};
 }
 

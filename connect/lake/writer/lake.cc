@@ -7,6 +7,8 @@
 
 #include "common/base/log.h"
 #include "common/bucket/probe.h"
+#include "common/bucket/retrying.h"
+#include "common/bucket/version_watch.h"
 #include "common/io/loop.h"
 #include "connect/lake/writer/topic_copy.h"
 #include "connect/sink/health.h"
@@ -14,7 +16,8 @@
 namespace edgelog::lake {
 namespace {
 
-constexpr Duration lake_turn = milliseconds(200), chores_every = seconds(1), count_every = seconds(5);
+constexpr Duration lake_turn = milliseconds(200), chores_every = seconds(1), count_every = seconds(5),
+                   discover_every = seconds(3600);
 constexpr std::size_t poll_records = 4096, poll_bytes = 4 << 20;
 constexpr std::size_t waiting_bytes_max = 24 << 20;  // Of all tables together.
 
@@ -25,7 +28,7 @@ class Lake {
        const std::atomic<bool>& stop)
       : member_(member),
         reader_(reader),
-        inbox_(settings.name, kafka, log),
+        inbox_(settings.name, kafka, log, bucket, {.stop = &stop}),
         around_{settings,
                 bucket,
                 {.stop = &stop},
@@ -44,11 +47,15 @@ class Lake {
  private:
   bool stopped() const { return *around_.limits.stop; }
   void keep_membership(Duration wait);
+  void look_for_topics();
+  bool may_claim() const { return member_.joined() || has_only_tables_; }
   bool going_on();
   void stand_by();
   void pause(const Error& error);
   bool has_to_begin() const;
   Status check_store();
+  Status discover_tables();
+  void describe();
   Status begin();
   Status hear_requests();
   void read();
@@ -65,6 +72,10 @@ class Lake {
   std::map<std::string, TopicCopy> copies_;
 
   bool leads_ = false, begun_ = false, store_checked_ = false;
+  bool has_no_topic_ = false, has_only_tables_ = false;
+  Instant topics_at_{}, discover_at_{}, describe_at_{};
+  bucket::VersionWatch versions_;
+  std::string misnamed_table_;  // A retention in the settings that applies to no table.
   std::uint64_t member_generation_ = 0, generation_ = 0, outages_ = 0;  // As they were at begin().
   Instant retry_{}, chores_at_{}, count_at_{};
   worker::Backoff backoff_;
@@ -84,8 +95,29 @@ void keep_freed_memory() {
 void Lake::keep_membership(Duration wait) {
   std::vector<rdkafka::Record> none;
   member_.poll(1, 1, wait, none);
-  if (member_.joined())
+  if (has_only_tables_)
+    leads_ = true;
+  else if (member_.joined())
     leads_ = std::ranges::any_of(member_.assigned(), [](const rdkafka::Place& place) { return place.partition == 0; });
+}
+
+// When the last topic is gone, the group chooses nobody. Every worker then looks after the tables, which stay whole
+// with several writers.
+void Lake::look_for_topics() {
+  if (!member_.assigned().empty()) has_no_topic_ = has_only_tables_ = false;
+  if (!member_.assigned().empty() || io::boottime_now() < topics_at_) return;
+  topics_at_ = io::boottime_now() + count_every;
+  const bool had_no_topic = has_no_topic_;
+  has_no_topic_ = std::ranges::all_of(around_.settings.topics, [&](const std::string& topic) {
+    const auto places = member_.partitions(topic);
+    return !places && places.error().code == Code::not_found;
+  });
+  if (has_no_topic_ && !had_no_topic) {
+    const auto tables = list_tables(around_.bucket, around_.limits);
+    has_only_tables_ = tables && !tables->empty();
+    if (!tables) has_no_topic_ = false;  // The store is asked again.
+  }
+  if (!has_no_topic_ && std::exchange(has_only_tables_, false)) leads_ = false;
 }
 
 bool Lake::going_on() {
@@ -95,12 +127,13 @@ bool Lake::going_on() {
 }
 
 Status Lake::step() {
+  look_for_topics();
   keep_membership(leads_ && begun_ ? Duration{} : lake_turn);
   if (leads_ && has_to_begin()) {
     // Without the group's word, claiming a table could shut out the worker that rightly writes it.
     if (begun_) TRY(reader_.read_from({}));
     begun_ = false;
-    if (!member_.joined()) leads_ = false;
+    if (!may_claim()) leads_ = false;
     if (leads_ && io::boottime_now() >= retry_)
       if (const auto status = begin(); !status) pause(status.error());
   }
@@ -149,12 +182,49 @@ bool Lake::has_to_begin() const {
 
 // A folder is created only for a lake that has never written, so that a lost mount is not taken for an empty lake.
 Status Lake::check_store() {
-  const auto committed = member_.committed();
-  if (!committed) return committed.error();
-  if (committed->empty()) TRY(bucket::prepare(around_.settings.store));
+  if (!has_only_tables_) {
+    const auto committed = member_.committed();
+    if (!committed) return committed.error();
+    if (committed->empty()) TRY(bucket::prepare(around_.settings.store));
+  }
   TRY(bucket::require_conditional_writes(around_.bucket, around_.limits));
+  TRY(inbox_.load_stored());
+  TRY(discover_tables());
   store_checked_ = true;
   return Ok{};
+}
+
+Status Lake::discover_tables() {
+  const auto names = list_tables(around_.bucket, around_.limits);
+  if (!names) return names.error();
+  for (const std::string& name : *names) copies_.try_emplace(name, name, around_).first->second.note_stored();
+  misnamed_table_.clear();
+  for (const auto& [name, retention] : around_.settings.table_retentions)
+    if (!copies_.contains(name))
+      misnamed_table_ = fmt::format("the settings give {} a retention, but the lake has no such table", name);
+  discover_at_ = io::boottime_now() + discover_every;
+  return Ok{};
+}
+
+// `edgelog lake erase` learns from it which tables there are, and why one does not answer.
+void Lake::describe() {
+  if (io::boottime_now() < describe_at_) return;
+  Description description{around_.bucket.url(), {}};
+  for (const auto& [name, copy] : copies_)
+    if (copy.has_table()) description.tables.push_back(name);
+  for (const auto& [id, request] : inbox_.requests()) {
+    const auto copy = copies_.find(request.topic);
+    if (copy == copies_.end() || !inbox_.awaits_reply(id)) continue;
+    const std::string cause = copy->second.problem().empty() ? copy->second.needs_person() : copy->second.problem();
+    if (!cause.empty()) description.problems[request.topic] = cause;
+  }
+  const Status written = inbox_.fill_log(description);
+  if (!written)
+    LOG(warning, "{}: cannot write to {}, so `edgelog lake erase` gets no answer: {}", around_.settings.name,
+        erasures_topic, written.error().what);
+  describe_at_ = io::boottime_now() + (!written                       ? seconds(60)
+                                       : description.problems.empty() ? Duration{}
+                                                                      : count_every);
 }
 
 Status Lake::begin() {
@@ -216,6 +286,9 @@ Status Lake::do_chores() {
   if (io::boottime_now() < chores_at_) return Ok{};
   chores_at_ = io::boottime_now() + chores_every;
   TRY(hear_requests());
+  if (io::boottime_now() >= discover_at_) TRY(discover_tables());
+  describe();
+  versions_.check_if_due(around_.bucket, around_.limits);
   backoff_.succeeded();
   health_.look_for(around_.settings.topics);
   show_state();
@@ -260,7 +333,8 @@ void Lake::show_state() {
     if (needs_person.empty()) needs_person = copy.needs_person();
     waiting_rows += static_cast<std::int64_t>(copy.waiting_rows());
   }
-  health_.running(needs_person);
+  const std::string warning = versions_.warning();
+  health_.running(needs_person, warning.empty() ? misnamed_table_ : warning);
   around_.report.lag.set(reader_.lag() + waiting_rows);
 }
 
@@ -280,7 +354,8 @@ Status run_lake(const Settings& settings, const rdkafka::KafkaSettings& kafka, r
   auto log = SideReader::open(kafka, stop);
   if (!log) return log.error();
   keep_freed_memory();
-  Lake lake(settings, kafka, **bucket, member, **reader, *log, report, stop);
+  const auto store = bucket::with_retries(*bucket);
+  Lake lake(settings, kafka, *store, member, **reader, *log, report, stop);
   while (!stop) {
     for (const Status& usable : {member.usable(), (*reader)->usable(), log->usable()}) TRY(usable);
     TRY(lake.step());
@@ -295,15 +370,18 @@ Result<std::string> try_lake(const Settings& settings) {
   if (tried.failed_with(bucket::Kind::missing_bucket) && !bucket::is_s3(settings.store))
     return fmt::format("{} is no lake yet; the first start creates it", (*bucket)->url());
   if (!tried) return tried.error();
+  const auto store = bucket::with_retries(*bucket);
   std::int64_t tables = 0, rows = 0;
   for (const std::string& topic : settings.topics) {
-    const auto newest = load_newest(**bucket, topic_prefix(topic));
+    const auto newest = load_newest(*store, topic_prefix(topic));
     if (!newest) return newest.error();
     if (const std::optional<Version>& version = *newest)
       std::tie(tables, rows) = std::pair(tables + 1, rows + version->metadata.totals().rows);
   }
-  return fmt::format("{} takes conditional writes; {} of {} tables exist, with {} rows", (*bucket)->url(), tables,
-                     settings.topics.size(), rows);
+  return fmt::format(
+      "{} takes conditional writes; {} of {} tables exist, with {} rows{}", store->url(), tables,
+      settings.topics.size(), rows,
+      store->has_shown_versioning() ? ". It keeps old versions, so it needs a lifecycle rule that expires them" : "");
 }
 
 }  // namespace edgelog::lake

@@ -5,7 +5,7 @@
 
 #include "common/rdkafka/client.h"
 #include "common/rdkafka/log.h"
-#include "connect/lake/writer/settings.h"
+#include "connect/lake/settings/settings.h"
 #include "connect/port/report.h"
 
 namespace edgelog::lake {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "common/base/hash.h"
 #include "common/io/loop.h"
 
 namespace edgelog::lake {
@@ -13,7 +12,7 @@ constexpr Duration side_timeout = seconds(30);
 }  // namespace
 
 std::uint64_t hash_of(const rdkafka::Record& record) {
-  return fnv1a(record.value.value_or(""), fnv1a(record.key.value_or(""), static_cast<std::uint64_t>(record.at_ms)));
+  return record_hash(record.at_ms, record.key.value_or(""), record.value.value_or(""));
 }
 
 Result<SideReader> SideReader::open(rdkafka::KafkaSettings kafka, const std::atomic<bool>& stop) {
@@ -68,6 +67,38 @@ Result<std::map<std::int32_t, LogFacts>> SideReader::facts(const std::string& to
     facts[partition].same_record = hash_of(record) == positions.at(partition).hash;
   }));
   return facts;
+}
+
+Result<Reach> SideReader::reach_of(const Request& request) {
+  constexpr std::int64_t markers_max = 100;  // Fences and transaction markers may precede the first record.
+  const auto all_ends = ends(request.topic);
+  if (!all_ends) return all_ends.error();
+  const auto marks = high_watermarks(request.topic);
+  if (!marks) return marks.error();
+  std::map<std::int32_t, LandmarkFacts> facts;
+  Spans firsts, lasts, oldest;
+  for (const auto& [partition, range] : *all_ends) {
+    const auto mark = marks->find({request.topic, partition});
+    facts[partition] = {range.first, mark == marks->end() ? range.end : mark->second};
+    for (const auto& [landmarks, spans] :
+         {std::pair(&request.first_records, &firsts), std::pair(&request.last_records, &lasts)})
+      if (const auto at = landmarks->find(partition);
+          at != landmarks->end() && at->second.offset >= range.first && at->second.offset < range.end)
+        (*spans)[partition] = {at->second.offset, at->second.offset + 1};
+    if (!request.last_records.contains(partition) && range.first < range.end)
+      oldest[partition] = {range.first, std::min(range.end, range.first + markers_max)};
+  }
+  TRY(read(request.topic, firsts, [&](std::int32_t partition, const rdkafka::Record& record) {
+    facts[partition].same_first =
+        static_cast<std::uint32_t>(hash_of(record)) == request.first_records.at(partition).hash;
+  }));
+  TRY(read(request.topic, lasts, [&](std::int32_t partition, const rdkafka::Record& record) {
+    facts[partition].same_last = static_cast<std::uint32_t>(hash_of(record)) == request.last_records.at(partition).hash;
+  }));
+  TRY(read(request.topic, oldest, [&](std::int32_t partition, const rdkafka::Record& record) {
+    if (!facts[partition].oldest) facts[partition].oldest = WallMillis{record.at_ms};
+  }));
+  return reach_in_log(request, facts);
 }
 
 Status SideReader::read_on(const std::string& topic, const Spans& spans) {

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "common/rdkafka/reader.h"
+#include "connect/lake/tables/reach.h"
 #include "connect/lake/tables/resume.h"
 
 namespace edgelog::lake {
@@ -23,6 +24,8 @@ class SideReader {
   Result<std::map<std::int32_t, LogFacts>> facts(const std::string& topic, const TablePositions& positions);
   // The ends of ends() stop at a producer's open transaction. These include it, and the records behind it.
   Result<rdkafka::Positions> high_watermarks(const std::string& topic);
+  // Which records of the topic the request applies to.
+  Result<Reach> reach_of(const Request& request);
 
   // Calls `visit` for the records of each partition from the first offset up to the second.
   using Spans = std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>>;

@@ -11,6 +11,19 @@ namespace {
 // Reading a backlog comes before merging, until so many commits have left their files.
 constexpr std::int64_t backlog_records = 100'000;
 constexpr int untidy_commits_max = 100;
+constexpr std::int64_t caught_up_lag_max = 1000;
+
+// KafkaReader::headers() would copy them, and take a missing value for an empty one.
+void view_headers(const rdkafka::Record& record, std::vector<EventHeader>& views) {
+  views.clear();
+  rd_kafka_headers_t* list = nullptr;
+  if (rd_kafka_message_headers(static_cast<const rd_kafka_message_t*>(record.owner.get()), &list)) return;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  for (std::size_t size = 0; !rd_kafka_header_get_all(list, views.size(), &name, &value, &size);)
+    views.push_back(
+        {name, value ? std::optional(std::string_view(static_cast<const char*>(value), size)) : std::nullopt});
+}
 
 }  // namespace
 
@@ -18,6 +31,10 @@ void TopicCopy::close() {
   table_.reset();
   end_offsets_at_start_.clear();
   open_requests_.clear();
+}
+
+void TopicCopy::note_stored() {
+  if (!std::exchange(is_stored_, true) && !table_) retry_ = {};
 }
 
 void TopicCopy::settle(const Status& status) {
@@ -43,12 +60,11 @@ void TopicCopy::begin() {
   retry_ = never;
   end_offsets_at_start_.clear();
   open_requests_.clear();
+  proved_reaches_.clear();
   requests_unseen_ = catching_up_ = true;
+  if (!around_.settings.lists(topic_)) return settle(open_without_topic());
   const auto ends = around_.log.ends(topic_);
-  if (!ends && ends.error().code == Code::not_found) {
-    problem_.clear();
-    return close();
-  }
+  if (!ends && ends.error().code == Code::not_found) return settle(open_without_topic());
   if (!ends) return settle(ends.error());
   if (!stopped_.empty()) close();  // Somebody may have moved the table away.
   if (table_) table_->sweep_soon();
@@ -56,20 +72,45 @@ void TopicCopy::begin() {
   if (table_) settle(follow_log());
 }
 
+// A table that somebody has moved away must not be created again.
+Status TopicCopy::open_without_topic() {
+  stopped_.clear();
+  problem_.clear();
+  if (!table_ && is_stored_) {
+    const auto objects = around_.bucket.list(topic_prefix(topic_) + "/", {}, around_.limits);
+    if (!objects) return objects.error();
+    is_stored_ = !objects->objects.empty();
+    if (is_stored_) TRY(open());
+    if (is_stored_)
+      LOG(info, "{}: {} gets no more events, but its table still expires and erases rows", around_.settings.name,
+          topic_);
+  }
+  if (table_) table_->discard_pending();
+  return Ok{};
+}
+
 Status TopicCopy::open() {
   const Settings& settings = around_.settings;
+  const auto own_retention = [this](std::optional<std::int64_t> stored_ms) {
+    return around_.settings.own_retention(topic_, stored_ms);
+  };
   auto table = TopicTable::open({&around_.bucket, topic_prefix(topic_), around_.limits},
-                                {settings.columns, settings.history, settings.retention}, fresh_uuid(), io::wall_now(),
-                                around_.going_on);
+                                {settings.columns, settings.history, settings.retention, own_retention}, fresh_uuid(),
+                                io::wall_now(), around_.going_on);
   if (!table) return table.error();
   table_ = std::move(*table);
+  is_stored_ = true;
   for (const std::string& field : table_->schema().undeclared())
     LOG(warning, "{}: columns.{} does not apply to {}, which has a column of another type; columns are never retyped",
         settings.name, field, topic_);
   return Ok{};
 }
 
-std::string TopicCopy::needs_person() const { return !table_ ? "" : stopped_.empty() ? table_->damage() : stopped_; }
+std::string TopicCopy::needs_person() const {
+  if (!table_) return "";
+  if (!stopped_.empty()) return stopped_;
+  return kept_versions_.empty() ? table_->damage() : kept_versions_;
+}
 
 Offsets TopicCopy::offsets() const {
   Offsets offsets;
@@ -79,15 +120,13 @@ Offsets TopicCopy::offsets() const {
 }
 
 void TopicCopy::take(const rdkafka::KafkaReader& reader, std::span<const rdkafka::Record> records) {
-  static const std::string clock_header = "edgelog.clock", time_header = "edgelog.time", taken_header = "edgelog.taken";
   const std::int32_t partition = reader.place(records[0].place).partition;
   if (!end_offsets_at_start_.contains(partition)) return;
   Position& position = table_->pending().positions[partition];
   for (const rdkafka::Record& record : records) {
     if (record.offset < position.next) continue;  // A client may repeat records after a leader has changed.
-    const std::string clock = reader.header(record, clock_header), taken = reader.header(record, taken_header);
-    const std::string time = clock.empty() ? std::string() : reader.header(record, time_header);
-    table_->add({partition, record.offset, record.at_ms, record.key, record.value, clock, time, taken});
+    view_headers(record, headers_);
+    table_->add({partition, record.offset, record.at_ms, record.key, record.value, headers_});
     position.next = record.offset + 1;
   }
   position.last = records.back().offset;
@@ -102,60 +141,36 @@ void TopicCopy::move_to(const rdkafka::Positions& positions) {
   }
 }
 
-bool TopicCopy::has_read(const std::map<std::int32_t, std::int64_t>& ends) const {
+bool TopicCopy::has_read(const EndOffsets& ends) const {
   const TablePositions& positions = table_->pending().positions;
   return std::ranges::all_of(ends, [&](const auto& end) {
     return end.second == 0 || (end_offsets_at_start_.contains(end.first) && positions.at(end.first).next >= end.second);
   });
 }
 
-Status TopicCopy::obey_requests() {
-  if (!std::exchange(requests_unseen_, false)) return Ok{};
-  std::vector<Request> requests;
-  const auto& erased = table_->committed().erased;
-  for (const auto& [id, request] : around_.inbox.requests())
-    if (request.topic == topic_ && !(erased.contains(id) && erased.at(id).complete)) requests.push_back(request);
-  const auto ends = requests.empty() ? rdkafka::Positions() : around_.log.high_watermarks(topic_);
-  if (!ends) return ends.error();
-  open_requests_.clear();
-  for (Request& request : requests) {
-    auto& awaited = open_requests_[request.id];
-    // A request is older than every record that is still to come, even if it was made for a longer topic of this name.
-    for (std::int32_t partition = 0; std::int64_t& end : request.ends) {
-      const auto mark = ends->find({topic_, partition});
-      awaited[partition] = end = mark != ends->end() ? std::min(end, mark->second) : 0;
-      ++partition;
-    }
-  }
-  TRY(table_->obey(std::move(requests), io::wall_now()));
-  return answer_requests();
-}
-
-Status TopicCopy::answer_requests() {
-  std::map<std::string, Reply> replies;
-  for (const auto& [id, erased] : table_->committed().erased)
-    if (erased.complete && around_.inbox.awaits_reply(id)) replies[id] = {erased.rows, erased.elsewhere};
-  if (!replies.empty()) TRY(table_->purge(io::wall_now()));
-  for (const auto& [id, reply] : replies) TRY(around_.inbox.reply(id, reply));
-  return Ok{};
-}
-
 Status TopicCopy::commit() {
   TRY(check_log_is_same());
   TRY(around_.hear_requests());
+  TRY(note_requests());
   TRY(obey_requests());
   for (const auto& [id, ends] : open_requests_) table_->pending().erased[id].complete = has_read(ends);
   const bool completes =
       std::erase_if(open_requests_, [&](const auto& request) { return has_read(request.second); }) > 0;
   const std::size_t rows = waiting_rows(), misfits = table_->waiting_misfits();
   commit_at_ = io::boottime_now() + around_.settings.commit_every;
+  const std::int64_t rows_before = table_->table().metadata().totals().rows;
   TRY(table_->commit(io::wall_now()));
+  if (const auto left_out = rows_before + static_cast<std::int64_t>(rows) - table_->table().metadata().totals().rows;
+      left_out > 0)
+    LOG(info, "{}: {}: requests to erase left out {} of the events that were read", around_.settings.name, topic_,
+        left_out);
   around_.report.records.add(rows);
   around_.report.misfits.add(misfits);
   ++untidy_commits_;
   tidy_at_ = {};
   if (rows > 0) problem_.clear();
-  return completes ? answer_requests() : Ok{};
+  if (completes) answer_at_ = {};
+  return Ok{};
 }
 
 void TopicCopy::commit_early() {
@@ -168,9 +183,15 @@ void TopicCopy::work(std::int64_t lag) {
 }
 
 Status TopicCopy::do_work(std::int64_t lag) {
-  TRY(obey_requests());
+  if (requests_unseen_) {
+    TRY(note_requests());
+    TRY(obey_requests());
+    answer_at_ = {};
+  }
+  if (io::boottime_now() >= answer_at_) TRY(answer_requests());
   const Instant now = io::boottime_now();
-  const bool caught_up = catching_up_ && has_read(end_offsets_at_start_) && lag < backlog_records / 100;
+  // Commit once the initial backlog is read, without waiting for the interval.
+  const bool caught_up = catching_up_ && has_read(end_offsets_at_start_) && lag < caught_up_lag_max;
   const bool awaited =
       std::ranges::any_of(open_requests_, [&](const auto& request) { return has_read(request.second); });
   if (awaited || (table_->has_pending() && (caught_up || now >= commit_at_))) TRY(commit());

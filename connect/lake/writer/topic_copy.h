@@ -1,13 +1,14 @@
 #pragma once
 // Keeps one topic's table in step with the log: where it reads on, when it commits, and which requests it obeys. A
-// fault closes only this table, which is opened again after a pause. One thread.
+// fault closes only this table, which is opened again after a pause. A table whose topic is gone or not listed still
+// obeys requests and its retention. One thread.
 #include <memory>
 #include <string>
 
 #include "common/worker/backoff.h"
+#include "connect/lake/settings/settings.h"
 #include "connect/lake/tables/topic_table.h"
 #include "connect/lake/writer/inbox.h"
-#include "connect/lake/writer/settings.h"
 #include "connect/port/report.h"
 
 namespace edgelog::lake {
@@ -32,6 +33,9 @@ class TopicCopy {
 
   // Forgets what is not committed, opens the table unless it is pausing, and compares its positions with the log.
   void begin();
+  // The store has this table, so it is opened also without its topic.
+  void note_stored();
+  bool has_table() const { return is_stored_; }
   // Lets go of the table, for another worker.
   void close();
   // Whether begin() has to be called again, and the reader be given the new offsets().
@@ -57,14 +61,19 @@ class TopicCopy {
 
  private:
   static constexpr Duration look_again = seconds(10);
+  using EndOffsets = std::map<std::int32_t, std::int64_t>;  // By partition.
 
   Status open();
+  Status open_without_topic();
   Status follow_log();
   void note(std::int32_t partition, const Position& stored, const Resumption& next);
   void decide_on_replaced(const std::vector<std::int32_t>& replaced, const std::map<std::int32_t, LogFacts>& facts);
+  Status note_requests();
+  bool may_reach_waiting_rows(const Request& request, std::int64_t first_arrival_ms) const;
+  Result<Reach> reach_of(const Request& request);
   Status obey_requests();
   Status answer_requests();
-  bool has_read(const std::map<std::int32_t, std::int64_t>& ends) const;
+  bool has_read(const EndOffsets& ends) const;
   Status check_log_is_same();
   Status commit();
   Status do_work(std::int64_t lag);
@@ -73,15 +82,19 @@ class TopicCopy {
   std::string topic_;
   Surroundings& around_;
   std::unique_ptr<TopicTable> table_;
-  std::map<std::int32_t, std::int64_t> end_offsets_at_start_;  // Of the partitions that are being copied, at begin().
-  std::map<std::string, std::map<std::int32_t, std::int64_t>> open_requests_;  // And the ends that each waits for.
-  bool requests_unseen_ = true;
-  bool catching_up_ = false;  // It commits as soon as it has caught up.
+  EndOffsets end_offsets_at_start_;                  // Of the partitions that are being copied, at begin().
+  std::map<std::string, EndOffsets> open_requests_;  // And the ends that each waits for.
+  std::map<std::string, Reach> proved_reaches_;      // By the request's id, since begin().
+  std::vector<EventHeader> headers_;                 // Of the record that take() reads.
+  bool is_stored_ = false, requests_unseen_ = true;
+  bool has_unpurged_erasure_ = false;
+  Instant answer_at_ = never;  // When to try again to delete the old versions that `kept_versions_` names.
+  bool catching_up_ = false;   // It commits as soon as it has caught up.
   int untidy_commits_ = 0;
   Instant commit_at_{}, tidy_at_{};
   Instant retry_ = never, paused_until_{};
   worker::Backoff backoff_;
-  std::string problem_, stopped_;
+  std::string problem_, stopped_, kept_versions_;
 };
 
 }  // namespace edgelog::lake

@@ -62,7 +62,7 @@ void TopicCopy::decide_on_replaced(const std::vector<std::int32_t>& replaced,
     stopped_ = fmt::format(
         "{0}, partition {1}: the log does not have the records that the table has read: was the topic deleted, or is "
         "this another log? To keep the rows and add the topic from its start, set start_over = [\"{2}\"] in [lake.{3}] "
-        "and restart. To begin a new table, move {4} away",
+        "and restart. To begin a new table, move {4} away, out of the lake",
         topic_, fmt::join(replaced, ", "), word, around_.settings.name, table_->table().folder().url(""));
     if (stopped_ != before) LOG(error, "{}: {}", around_.settings.name, stopped_);
     retry_ = io::boottime_now() + std::max(look_again, around_.settings.commit_every);

@@ -1,6 +1,7 @@
 // What a request to erase leaves of a value outside the rows: in names, bounds, old versions and stray files.
 #include <gmock/gmock.h>
 
+#include "connect/lake/tables/reach.h"
 #include "tests/unit/connect/lake/tables/memory_bucket.h"
 
 namespace edgelog::lake {
@@ -14,7 +15,7 @@ class Erasing : public testing::Test {
   // As the writer does it, for a request that covers the records below `end`.
   void erase(const std::string& field, const std::string& value, bool anywhere, std::int64_t end = 1000) {
     const std::string id = std::to_string(10 + requests++);
-    ASSERT(table->obey({{id, "t", field, "salt", digests_of("salt", value), anywhere, {end}}}, new_year));
+    ASSERT(table->obey({erasure_of(id, field, value, anywhere, end)}, new_year));
     table->pending().erased[id].complete = true;
     ASSERT(table->commit(new_year));
     ASSERT(table->purge(new_year));
@@ -94,6 +95,26 @@ TEST_F(Erasing, SweepsAfterAWriterThatWokeAndDied) {
   table->sweep_soon();
   tidy_up(*table, new_year);
   EXPECT_THAT(objects_with("zoe"), IsEmpty());
+}
+
+TEST(Reach, FollowsItsEventsThroughARestoreButNotIntoALaterTopic) {
+  Request request = erasure_of("01", "badge", "7", false, 100).request;
+  request.made = new_year;
+  request.first_records[0] = {0, 1};
+  request.last_records[0] = {99, 2};
+  const auto reach = [&](const LandmarkFacts& log) {
+    const Reach found = reach_in_log(request, {{0, log}});
+    return std::pair(found.ends.empty() ? 0 : found.ends[0], found.arrived_by.has_value());
+  };
+  using Is = std::pair<std::int64_t, bool>;
+  EXPECT_EQ(reach({0, 150, true, true}), Is(100, false)) << "the same topic";
+  EXPECT_EQ(reach({120, 150}), Is(100, false)) << "retention has taken its events";
+  EXPECT_EQ(reach({0, 150, true, false}), Is(0, true)) << "restored, and filled again";
+  EXPECT_EQ(reach({0, 50, true}), Is(0, true)) << "restored";
+  EXPECT_EQ(reach({0, 150, false, false}), Is(0, false)) << "a later topic";
+  request.first_records = request.last_records = {};
+  EXPECT_EQ(reach({0, 150, {}, {}, new_year + seconds(-1)}), Is(100, false)) << "version 1";
+  EXPECT_EQ(reach({0, 150, {}, {}, new_year + seconds(1)}), Is(0, true)) << "version 1 in a later topic";
 }
 
 }  // namespace

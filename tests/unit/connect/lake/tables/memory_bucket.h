@@ -73,6 +73,12 @@ inline std::unique_ptr<TopicTable> open_table(bucket::Bucket& bucket, WallMillis
   return std::move(*table);
 }
 
+// It reaches the records of partition 0 below `end`.
+inline Erasure erasure_of(const std::string& id, const std::string& field, const std::string& value, bool anywhere,
+                          std::int64_t end) {
+  return {{id, "t", "salt", {{field, digests_of("salt", value)}}, anywhere, {end}}, {.ends = {end}}};
+}
+
 // Appends an event to partition 0.
 inline void add_event(TopicTable& table, WallMillis at, std::string_view key, std::string_view value) {
   table.add({0, table.pending().positions[0].next++, at.value(), key, value});

@@ -74,18 +74,43 @@ TEST(LakeColumns, FieldsBeyondTheLimitAreMisfits) {
   EXPECT_EQ(rows[500], R"(misfits={"f500":1})");
 }
 
-TEST(LakeColumns, OnlyATrustedDeviceTimeBecomesTheEventsTime) {
-  const auto times = [](const Event& event) {
+TEST(LakeColumns, KeepEveryTimeAndHeader) {
+  const auto cells = [](std::int64_t at_ms, const std::vector<EventHeader>& headers) {
     Sheet sheet({});
-    sheet.maker.add(event, sheet.schema, sheet.rows);
-    const std::string row = shown(sheet.schema.columns(), sheet.rows, 0)[0];
-    return row.substr(0, row.find("kafka_partition"));
+    sheet.maker.add({0, 0, at_ms, {}, {}, headers}, sheet.schema, sheet.rows);
+    std::string row = shown(sheet.schema.columns(), sheet.rows, 0)[0];
+    const std::string_view places = "kafka_partition=0 kafka_offset=0 kafka_tombstone=1";
+    return row.replace(row.find(places), places.size(), "|");
   };
-  EXPECT_EQ(times({0, 0, 9, {}, {}, "ok", "5"}), "event_time=5000 arrival_time=9000 edgelog_clock=ok ");
-  EXPECT_EQ(times({0, 0, 9, {}, {}, "unset", "5", "7"}), "event_time=7000 arrival_time=7000 edgelog_clock=unset ");
-  EXPECT_EQ(times({0, 0, 9, {}, {}, "ok", "9000000000000000000"}),
-            "event_time=9000 arrival_time=9000 edgelog_clock=unreadable ");
-  EXPECT_EQ(times({0, 0, INT64_MAX, {}, {}}), "");
+  EXPECT_EQ(cells(9, {{"edgelog.clock", "ok"}, {"edgelog.time", "5"}, {"edgelog.origin", "\xff"}}),
+            "event_time=5000 arrival_time=9000 edgelog_clock=ok | device_time=5000");
+  EXPECT_EQ(
+      cells(9, {{"edgelog.clock", "local"}, {"edgelog.time", "5"}, {"edgelog.taken", "7"}}),
+      R"(event_time=7000 arrival_time=7000 edgelog_clock=local | device_time=5000 kafka_headers={"edgelog.taken":"7"})");
+  EXPECT_EQ(
+      cells(9, {{"edgelog.time", "soon"}, {"a", std::nullopt}, {"a", "\xff"}}),
+      R"(event_time=9000 arrival_time=9000 | kafka_headers={"edgelog.time":"soon","a":null,"a":{"base64":"/w=="}})");
+  EXPECT_EQ(cells(INT64_MAX, {}), R"(| misfits={"kafka_timestamp":9223372036854775807})");
+}
+
+TEST(LakeColumns, AnOlderTableKeepsItsFieldsNames) {
+  Columns columns = fixed_columns();
+  columns.push_back({"device_time", Type::text, "device_time"});
+  const Schema schema(columns, {});
+  EXPECT_EQ(schema.columns()[schema.device_time_column()].name, "edgelog_device_time");
+  EXPECT_TRUE(Schema(schema.columns(), {}).columns() == schema.columns());
+}
+
+TEST(LakeColumns, NestedReadingsAreRepeatedInColumns) {
+  const Sheet sheet({R"({"f":{"t":1,"t":2,"on":true,"in":{"x":3},"s":"a","l":[4]},"f_t":5})"});
+  EXPECT_THAT(sheet.fields()[0], testing::EndsWith("} f_t=2 f_on=1 f_in_x=3 f_t_number=5"));
+}
+
+TEST(LakeColumns, ATextThatStandsForNoReadingLeavesTheNameFree) {
+  const Sheet sheet({R"({"t_c":"offline","level":"Unavailable","mode":"unknown"})",
+                     R"({"t_c":1,"level":2,"mode":"eco"})", R"({"level":"high","mode":"unknown"})"});
+  EXPECT_THAT(sheet.fields(), testing::ElementsAre("t_c_text=offline level_text=Unavailable mode_text=unknown",
+                                                   "t_c=1 level=2 mode=eco", "level_text=high mode=unknown"));
 }
 
 TEST(LakeColumns, ADoubleLosesNoDigit) {
@@ -97,17 +122,51 @@ TEST(LakeColumns, ADoubleLosesNoDigit) {
     EXPECT_FALSE(exact_double(lost)) << lost;
 }
 
-Texts left_after(const Texts& values, const std::string& field, const std::string& value, bool anywhere = false) {
+Texts left_by(const Texts& values, const Request& request) {
   Sheet sheet(values);
-  Eraser({{"01", "t", field, "salt", digests_of("salt", value), anywhere}}, Eraser::Reach::all_rows)
-      .erase(sheet.schema.columns(), sheet.rows);
+  Eraser({{request, {.all_rows = true}}}).erase(sheet.schema.columns(), sheet.rows);
   Texts left;
   for (const std::int64_t offset : sheet.rows.cells(fixed::offset).values)
     left.push_back(values[static_cast<std::size_t>(offset)]);
   return left;
 }
 
-TEST(LakeEraser, TakesThePersonsRowsAndNoOthers) {
+// By a request of version 1.
+Texts left_after(const Texts& values, const std::string& field, const std::string& value, bool anywhere = false) {
+  Request request = erasure_of("01", field, value, anywhere, 0).request;
+  request.version = 1;
+  return left_by(values, *decode_request("01", encode(request)));
+}
+
+void expect_exactly(const std::map<std::string, std::string>& conditions, const Texts& named, const Texts& others) {
+  Request request{"01", "t", "salt", {}};
+  for (const auto& [field, value] : conditions) request.conditions.push_back({field, digests_of("salt", value)});
+  Texts all = named;
+  all.insert(all.end(), others.begin(), others.end());
+  EXPECT_EQ(left_by(all, *decode_request("01", encode(request))), others) << conditions.begin()->first;
+}
+
+TEST(LakeEraser, TakesOnlyTheNamedPathAndComparesTextAsText) {
+  expect_exactly({{"person", "7"}},
+                 {R"({"person":7})", R"({"person":"7"})", R"({"Person":7.0})", R"({"person":[1,7]})"},
+                 {R"({"person":{"id":12,"floor":7}})", "21.7", "7", R"({"a":{"person":7}})", R"({"person":"7.0"})",
+                  R"({"person":"07"})"});
+  expect_exactly({{"flat", "2.10"}}, {R"({"flat":"2.10"})", R"({"flat":2.10})"}, {R"({"flat":"2.1"})"});
+  expect_exactly({{"card", "8412E003"}}, {R"({"card":"8412E003"})"}, {R"({"card":"8412000"})", R"({"card":8412000})"});
+  expect_exactly({{"site", "utr"}}, {}, {R"({"visitor":{"site":"utr"}})", R"({"site":"utr"})"});
+  expect_exactly({{"site_text", "utr"}}, {R"({"site":"utr"})"}, {"{}"});
+  expect_exactly({{"who_id", "7"}}, {R"({"who":{"id":7}})", R"({"who":{"id":"7"}})"}, {R"({"who":{"id":8}})"});
+  for (const char* field : {"key", "device"}) expect_exactly({{field, "ams/7"}}, {"{}", "21"}, {});
+}
+
+TEST(LakeEraser, NeedsEveryConditionInTheSameObjectOfAList) {
+  expect_exactly({{"site", "ams"}, {"p", "1"}}, {R"({"p":1})"}, {R"({"p":2})"});
+  expect_exactly({{"site", "utr"}, {"p", "1"}}, {}, {R"({"p":1})"});
+  expect_exactly({{"p.id", "7"}, {"p.floor", "3"}}, {R"({"p":[{"id":1}, {"id":7,"floor":3}]})"},
+                 {R"({"p":[{"id":7,"floor":1},{"id":12,"floor":3}]})"});
+}
+
+TEST(LakeEraser, Version1TakesTheFieldAtAnyDepth) {
   const Texts others{R"({"badge":77})",
                      R"({"badge":0.7})",
                      R"({"door":7})",
@@ -188,6 +247,13 @@ TEST(LakeParquet, ReadsWhatItWrote) {
     ASSERT_TRUE(append_file(file_of(rows), each_type, back)) << seed;
     ASSERT_TRUE(shown(each_type, back, 0) == shown(each_type, rows, 0)) << seed;
   }
+}
+
+TEST(LakeParquet, AFooterTellsTheColumns) {
+  const Sheet sheet({R"({"a.b":"x","site":true,"f":{"t":1}})"});
+  parquet::Writer writer(sheet.schema.columns());
+  writer.add(sheet.rows, {0, 1});
+  EXPECT_TRUE(*parquet::read_columns(writer.finish()) == sheet.schema.columns());
 }
 
 TEST(LakeParquet, NoFlippedBitChangesAValue) {

@@ -27,7 +27,7 @@ struct Scene {
   MemoryBucket store;
   WallMillis now = new_year;
   std::int64_t log_end = 0;  // The event at offset n has the badge n % badges.
-  std::vector<Request> requests;
+  std::vector<Erasure> requests;
   std::vector<std::function<void()>> late_requests;
   bool calm = false, over = false;
   std::int64_t merges = 0;
@@ -130,7 +130,8 @@ class SimulatedWriter : public bucket::Bucket {
 };
 
 bool is_erased(const Scene& scene, const Progress& progress, std::int64_t offset) {
-  return std::ranges::any_of(scene.requests, [&](const Request& request) {
+  return std::ranges::any_of(scene.requests, [&](const Erasure& erasure) {
+    const Request& request = erasure.request;
     return progress.erased.contains(request.id) && offset < request.ends[0] &&
            std::stoll(request.id) % badges == offset % badges;
   });
@@ -217,13 +218,8 @@ void let_things_happen(Scene& scene) {
   if (scene.chance.chance(1, 12)) scene.log_end += scene.chance.between(1, 3);
   if (scene.chance.chance(1, 700)) {
     const std::size_t id = scene.requests.size() * badges + scene.chance.below(badges);
-    scene.requests.push_back({fmt::format("{:04}", id),
-                              "t",
-                              "badge",
-                              "salt",
-                              digests_of("salt", std::to_string(id % badges)),
-                              false,
-                              {scene.log_end}});
+    scene.requests.push_back(
+        erasure_of(fmt::format("{:04}", id), "badge", std::to_string(id % badges), false, scene.log_end));
   }
   if (!scene.late_requests.empty() && scene.chance.chance(1, 150)) {
     scene.late_requests.back()();

@@ -1,4 +1,4 @@
-#include "connect/lake/writer/settings.h"
+#include "connect/lake/settings/settings.h"
 
 #include <algorithm>
 #include <set>
@@ -25,7 +25,22 @@ std::map<std::string, Type> read_column_types(const config::Table& table) {
   return columns;
 }
 
+Duration read_retention(const config::Table& table) {
+  if (table.scalar("retention") == config::Scalar(std::string("unlimited"))) return {};
+  const Duration retention = table.duration("retention", {});
+  if (table.has("retention") && retention < seconds(1))
+    table.refuse("retention", R"(a duration such as "730d", or "unlimited")");
+  return retention;
+}
+
 }  // namespace
+
+bool Settings::lists(const std::string& topic) const { return std::ranges::find(topics, topic) != topics.end(); }
+
+std::optional<Duration> Settings::own_retention(const std::string& table, std::optional<std::int64_t> stored_ms) const {
+  if (const auto own = table_retentions.find(table); own != table_retentions.end()) return own->second;
+  return stored_ms && !lists(table) ? std::optional(milliseconds(*stored_ms)) : std::nullopt;
+}
 
 Settings read_settings(const std::string& name, const config::Table& table) {
   Settings lake;
@@ -43,9 +58,12 @@ Settings read_settings(const std::string& name, const config::Table& table) {
   lake.history = table.duration("history", lake.history);
   if (lake.history < seconds(1) || lake.history > seconds(24 * 3600))
     table.refuse("history", "a duration from 1s to 24h");
-  lake.retention = table.duration("retention", lake.retention);
-  if (table.has("retention") && lake.retention < seconds(1))
-    table.refuse("retention", "a duration such as \"730d\"; without this setting, rows are kept without limit");
+  lake.retention = read_retention(table);
+  for (const auto& [topic, own] : table.named_tables("tables")) {
+    if (!own.has("retention"))
+      own.refuse("", R"(retention = "90d"; a name with a dot needs quotes, as in tables."site.doors")");
+    lake.table_retentions[topic] = read_retention(own);
+  }
   lake.start_over = table.texts("start_over", {});
   return lake;
 }

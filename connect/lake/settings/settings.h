@@ -1,6 +1,7 @@
 #pragma once
 // What a [lake.NAME] table of the settings says.
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,13 @@ struct Settings {
   Duration commit_every = seconds(60);
   Duration history = seconds(30 * 60);  // How long a replaced snapshot and its files stay for running queries.
   Duration retention{};                 // 0 keeps rows without limit.
-  std::vector<std::string> start_over;  // Each word lets one table go on with a recreated topic, once.
+  std::map<std::string, Duration> table_retentions;  // Instead of `retention`.
+  std::vector<std::string> start_over;               // Each word lets one table go on with a recreated topic, once.
+
+  bool lists(const std::string& topic) const;
+  // The retention that a table has instead of the lake's. One that the settings no longer name keeps the one that it
+  // has stored, so that removing a topic never shortens its table's life.
+  std::optional<Duration> own_retention(const std::string& table, std::optional<std::int64_t> stored_ms) const;
 };
 
 // Its consumer group chooses the worker that writes, and shows the lag.

@@ -1,0 +1,270 @@
+// edgelog lake erase.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/lake/files.h"
+#include "cli/lake/lakes.h"
+#include "common/config/quantity.h"
+#include "common/sasl/scram.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
+
+namespace edgelog::cli {
+namespace {
+
+std::string loose_sentence(const std::string& column, std::int64_t rows, bool is_done) {
+  return fmt::format("The value {} in {} of {}; --anywhere erases those too.", is_done ? "is still" : "would stay",
+                     column == lake::column_names ? "a field's name" : "the column " + column, plural(rows, "row"));
+}
+
+class LakeErasure {
+ public:
+  explicit LakeErasure(Call& call) : call_(call) {}
+  Status run();
+
+ private:
+  Status read_flags();
+  Status make_requests(Lakes& lakes);
+  Result<std::shared_ptr<bucket::Bucket>> open_files(Lakes& lakes, const std::string& name) const;
+  const lake::Request& request_of(const Lakes::Awaited& table) const;
+  Result<Matches> show_matches(Lakes& lakes, const Lakes::Awaited& table, std::vector<std::string>& lines) const;
+  std::vector<std::string> preview(Lakes& lakes);
+  Status list_rows(Lakes& lakes) const;
+  Status report(Lakes& lakes) const;
+  std::vector<std::string> other_tables(const Lakes& lakes) const;
+
+  Call& call_;
+  std::vector<std::pair<std::string, std::string>> conditions_;  // Each field and its value.
+  std::vector<std::string> tables_;
+  Duration timeout_{};
+  std::vector<lake::Request> requests_;
+  std::vector<Lakes::Awaited> awaited_;
+  Matches previewed_;
+};
+
+Status LakeErasure::read_flags() {
+  constexpr std::size_t conditions_max = 16;
+  const Error expected{Code::invalid, "expected --where FIELD=VALUE, such as --where badge=4711, up to 16 times"};
+  for (const std::string& where : call_.texts("where")) {
+    const std::size_t equals = where.find('=');
+    if (equals == 0 || equals == std::string::npos || equals + 1 == where.size()) return expected;
+    const std::string& field = conditions_.emplace_back(where.substr(0, equals), where.substr(equals + 1)).first;
+    if (!text::is_utf8(where) || text::trim(field) != field)
+      return Error{Code::invalid, "--where: expected UTF-8 text, and no space around the field's name"};
+  }
+  if (conditions_.empty() || conditions_.size() > conditions_max) return expected;
+  for (const std::string& word : call_.words)
+    for (const std::string& table : text::split(word, ','))
+      if (std::ranges::find(tables_, table) == tables_.end()) tables_.push_back(table);
+  if (tables_.empty()) return Error{Code::invalid, "expected the name of a table"};
+  if (call_.has("csv") && (!call_.has("dry-run") || call_.has("json") || tables_.size() > 1))
+    return Error{Code::invalid, "--csv needs --dry-run and one table, and cannot be combined with --json"};
+  const auto timeout = config::parse_duration(call_.text("wait", "10m"));
+  if (!timeout) return Error{Code::invalid, "--wait: " + timeout.error().what};
+  timeout_ = *timeout;
+  return Ok{};
+}
+
+Status LakeErasure::make_requests(Lakes& lakes) {
+  for (const std::string& table : tables_) {
+    lake::Request request{
+        text::hex(sasl::random_bytes(8)), table, text::hex(sasl::random_bytes(16)), {}, call_.has("anywhere")};
+    for (const auto& [id, earlier] : lakes.topic().requests())
+      if (earlier.topic == table) request.salt = earlier.salt;
+    for (const auto& [field, value] : conditions_)
+      request.conditions.push_back({field, lake::digests_of(request.salt, value)});
+    const std::vector<std::string> names =
+        call_.has("lake") ? text::split(call_.text("lake"), ',') : lakes.with_table(table);
+    if (names.empty())
+      return Error{Code::not_found,
+                   fmt::format("no lake keeps the topic {}, by what the lakes and their consumer groups "
+                               "say. If one has been stopped for long, name it with --lake",
+                               table)};
+    for (const std::string& name : names) awaited_.push_back({request.id, table, name});
+    requests_.push_back(std::move(request));
+  }
+  return Ok{};
+}
+
+// Whoever may write to the topic can forge a description, so it may name a folder to read but never where keys are
+// sent.
+Result<std::shared_ptr<bucket::Bucket>> LakeErasure::open_files(Lakes& lakes, const std::string& name) const {
+  const auto settings = read_lake_settings(call_.text("worker-config", default_connect_settings));
+  if (!settings && call_.has("worker-config")) return settings.error();
+  const auto described = lakes.topic().lakes().find(name);
+  std::string folder = described == lakes.topic().lakes().end() ? "" : described->second.url;
+  const std::vector<lake::Settings> known = settings ? *settings : std::vector<lake::Settings>();
+  for (const lake::Settings& own : known) {
+    if (own.name == name) return open_store(own.store);
+    if (own.store.url == folder) folder.clear();  // That lake is on another server, under the same path.
+  }
+  if (folder.starts_with('/'))
+    if (auto store = open_store({folder}); store && (*store)->list("erasures/")) return store;
+  return Error{Code::not_found,
+               "its files cannot be read from here; run this with sudo on its server, or name its worker's settings "
+               "with --worker-config"};
+}
+
+const lake::Request& LakeErasure::request_of(const Lakes::Awaited& table) const {
+  return *std::ranges::find(requests_, table.id, &lake::Request::id);
+}
+
+Result<Matches> LakeErasure::show_matches(Lakes& lakes, const Lakes::Awaited& table,
+                                          std::vector<std::string>& lines) const {
+  constexpr std::size_t examples_max = 5;
+  const auto store = open_files(lakes, table.lake);
+  if (!store) return store.error();
+  std::vector<std::string> named, loose;
+  auto matches = search_table(**store, request_of(table),
+                              [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
+                                std::vector<std::string>& examples =
+                                    match == lake::Eraser::Match::named ? named : loose;
+                                if (examples.size() < examples_max)
+                                  examples.push_back("  " + row_text(columns, rows, row));
+                                return Status(Ok{});
+                              });
+  if (!matches) return matches;
+  lines.push_back(fmt::format("The lake {} would erase {} of {}{}", table.lake, plural(matches->named, "row"),
+                              table.table, named.empty() ? "." : ", such as:"));
+  lines.insert(lines.end(), named.begin(), named.end());
+  for (const auto& [column, rows] : matches->loose_by_column) lines.push_back(loose_sentence(column, rows, false));
+  lines.insert(lines.end(), loose.begin(), loose.end());
+  return matches;
+}
+
+std::vector<std::string> LakeErasure::preview(Lakes& lakes) {
+  std::vector<std::string> lines;
+  for (const Lakes::Awaited& table : awaited_) {
+    const auto matches = show_matches(lakes, table, lines);
+    if (matches) {
+      previewed_.named += matches->named;
+      previewed_.loose += matches->loose;
+      continue;
+    }
+    lines.push_back(fmt::format("The rows of {} in the lake {} were not counted: {}.", table.table, table.lake,
+                                matches.error().what));
+    if (call_.has("dry-run")) call_.exit_code = 1;
+  }
+  lines.emplace_back("Events that still wait in the log are not counted, and would be left out too.");
+  return lines;
+}
+
+// Every lake has the same events, so the first that can be read serves.
+Status LakeErasure::list_rows(Lakes& lakes) const {
+  auto store = open_files(lakes, awaited_[0].lake);
+  for (std::size_t i = 1; !store && i < awaited_.size(); ++i) store = open_files(lakes, awaited_[i].lake);
+  if (!store) return Error{Code::io, fmt::format("the lake {}: {}", awaited_.back().lake, store.error().what)};
+  csv::Writer out;
+  bool has_header = false;
+  const auto matches = search_table(
+      **store, requests_[0], [&](const auto& columns, const auto& rows, std::size_t row, lake::Eraser::Match match) {
+        if (match != lake::Eraser::Match::named) return Status(Ok{});
+        const bool is_first = !std::exchange(has_header, true);
+        if (is_first) write_column_names(columns, out);
+        write_cells(columns, rows, row, out);
+        std::string lines = (is_first ? csv::byte_order_mark : "") + out.take();
+        lines.pop_back();  // print_line() adds the line feed again.
+        print_line(lines);
+        return Status(Ok{});
+      });
+  if (!matches) return matches.error();
+  TRY(flush_output());
+  tell(fmt::format("{} of {} in {}. --anywhere would add {}.", plural(matches->named, "row"), tables_[0],
+                   (*store)->url(), plural(matches->loose, "row")));
+  return Ok{};
+}
+
+std::vector<std::string> LakeErasure::other_tables(const Lakes& lakes) const {
+  std::vector<std::string> sentences;
+  std::set<std::string> others = lakes.tables();
+  for (const std::string& table : tables_) {
+    others.erase(table);
+    for (const std::string& name : lakes.with_table(table))
+      if (std::ranges::find(awaited_, name, &Lakes::Awaited::lake) == awaited_.end())
+        sentences.push_back(
+            fmt::format("The lake {} also has {}, and was not waited for; it obeys when it runs.", name, table));
+  }
+  if (!others.empty())
+    sentences.push_back(fmt::format("The tables of other topics were not searched: {}.", fmt::join(others, ", ")));
+  const auto names_site = [](const auto& condition) { return text::lower_case(condition.first) == "site"; };
+  if (call_.has("anywhere") || std::ranges::any_of(conditions_, names_site))
+    sentences.emplace_back(
+        "The table edgelog.sites names each site and agent until `edgelog agent forget` removes the agent, and "
+        "edgelog.gaps those that lost events.");
+  return sentences;
+}
+
+Status LakeErasure::report(Lakes& lakes) const {
+  std::vector<std::string> sentences;
+  std::set<std::string> copies;
+  std::int64_t rows = 0, elsewhere = 0, in_log_until_ms = 0;
+  for (const auto& [id, table, name] : awaited_) {
+    const lake::Reply& reply = *lakes.topic().reply(id, name);
+    rows += reply.rows;
+    sentences.push_back(fmt::format("Erased {} of {} from the lake {}.", plural(reply.rows, "row"), table, name));
+    for (const auto& [column, count] : reply.elsewhere) {
+      elsewhere += count;
+      sentences.push_back(loose_sentence(column, count, true));
+    }
+    copies.insert(reply.copies.begin(), reply.copies.end());
+  }
+  std::ranges::move(other_tables(lakes), std::back_inserter(sentences));
+  for (const std::string& url : copies)
+    sentences.push_back(fmt::format("The copy in {} has the rows until `edgelog lake copy` runs again.", url));
+  for (const std::string& table : tables_) {
+    const LogRemains log = remains_in_log(call_.cluster(), table);
+    sentences.push_back(log.sentence);
+    in_log_until_ms =
+        log.until_ms == unknown || in_log_until_ms == unknown ? unknown : std::max(in_log_until_ms, log.until_ms);
+  }
+  std::ranges::move(lakes.other_copies(tables_), std::back_inserter(sentences));
+  sentences.emplace_back(
+      "Backup files and exports keep their copies. Events that arrive from now on are kept, also those of a site that "
+      "was offline.");
+  if (call_.has("json"))
+    return call_.done(fmt::format("{}", fmt::join(sentences, " ")),
+                      {{"rows", rows}, {"elsewhere", elsewhere}, {"in_log_until_ms", in_log_until_ms}});
+  for (const std::string& sentence : sentences) print_line(printable(sentence));
+  return Ok{};
+}
+
+Status LakeErasure::run() {
+  TRY(read_flags());
+  TRY(call_.connect());
+  Lakes lakes(call_.cluster());
+  TRY(lakes.find(timeout_));
+  TRY(make_requests(lakes));
+  if (call_.has("csv")) return list_rows(lakes);
+  if (call_.has("dry-run") || !call_.has("yes")) {
+    const auto lines = preview(lakes);
+    if (call_.has("dry-run") && call_.has("json"))
+      return call_.done(fmt::format("{}", fmt::join(lines, "\n")),
+                        {{"rows", previewed_.named}, {"elsewhere", previewed_.loose}});
+    for (const std::string& line : lines) call_.has("dry-run") ? print_line(printable(line)) : tell(printable(line));
+    if (call_.has("dry-run")) return Ok{};
+  }
+  std::vector<std::string> phrases;
+  for (const auto& [field, value] : conditions_)
+    phrases.push_back(call_.has("anywhere") ? fmt::format("that has the word \"{}\" anywhere", value)
+                                            : fmt::format("whose {} is \"{}\"", field, value));
+  TRY(call_.confirmed(fmt::format("This erases every row of {} {}. That cannot be undone.", joined(tables_),
+                                  fmt::join(phrases, " and "))));
+  TRY(call_.cluster().refresh());  // A topic may have got partitions while the question waited.
+  for (lake::Request& request : requests_) {
+    TRY(mark_events(call_.cluster(), request));
+    request.made = io::wall_now();
+  }
+  TRY(lakes.topic().send(requests_));
+  TRY(lakes.await(awaited_, timeout_));
+  return report(lakes);
+}
+
+}  // namespace
+
+Status lake_erase(Call& call) { return LakeErasure(call).run(); }
+
+}  // namespace edgelog::cli

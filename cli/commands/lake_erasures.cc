@@ -1,0 +1,103 @@
+// edgelog lake erasures.
+#include <fmt/format.h>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/lake/files.h"
+#include "cli/lake/lakes.h"
+#include "cli/model/object.h"
+#include "common/config/quantity.h"
+#include "common/io/files.h"
+#include "common/text/lines.h"
+#include "common/text/strings.h"
+#include "connect/lake/tables/records.h"
+
+namespace edgelog::cli {
+namespace {
+
+// From the folder of a lake or a copy, or from what this command printed with --json.
+Result<std::vector<lake::Request>> read_saved_requests(const std::string& path) {
+  if (io::file_exists(path + "/.edgelog-bucket")) {
+    const auto store = open_store({path});
+    if (!store) return store.error();
+    return lake::load_requests(**store);
+  }
+  const auto bytes = io::read_file(path);
+  if (!bytes) return bytes.error();
+  const auto saved = text::read_whole(*bytes, path);
+  if (!saved) return saved.error();
+  std::vector<lake::Request> requests;
+  json::Reader reader;
+  std::string_view rest = *saved;
+  for (int number = 1; !rest.empty(); ++number) {
+    const std::string_view line = text::take_until(rest, '\n');
+    if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
+    const Object object = Object::parse(reader, line);
+    const auto request = lake::decode_request(object.text("id"), object.value("request").raw);
+    if (!request)
+      return Error{Code::invalid,
+                   fmt::format("{}:{}: expected a line of `edgelog lake erasures --json`", path, number)};
+    requests.push_back(*request);
+  }
+  return requests;
+}
+
+Status repeat_requests(Call& call, Lakes& lakes, Duration timeout) {
+  auto saved = read_saved_requests(call.text("repeat"));
+  if (!saved) return saved.error();
+  std::vector<Lakes::Awaited> awaited;
+  for (lake::Request& request : *saved) {
+    request.repeated = true;
+    for (const std::string& name : lakes.with_table(request.topic))
+      awaited.push_back({request.id, request.topic, name});
+  }
+  std::erase_if(*saved, [&](const lake::Request& request) { return lakes.topic().requests().contains(request.id); });
+  const std::string consequence = fmt::format("This repeats {} to erase that the log has lost. That cannot be undone.",
+                                              plural(std::ssize(*saved), "request"));
+  if (!saved->empty() && !call.has("yes")) TRY(confirm(consequence, "repeat"));
+  TRY(lakes.topic().send(*saved));
+  return lakes.await(awaited, timeout);
+}
+
+Status print_requests(const Call& call, Lakes& lakes) {
+  std::vector<const lake::Request*> requests;
+  for (const auto& [id, request] : lakes.topic().requests()) requests.push_back(&request);
+  std::ranges::stable_sort(requests, {}, &lake::Request::made);
+  std::vector<Cells> table{{"ID", "MADE", "TABLE", "FIELDS", "ROWS", "WAITS FOR"}};
+  for (const lake::Request* request : requests) {
+    std::vector<std::string> fields, waiting;
+    std::int64_t rows = 0;
+    for (const lake::Condition& condition : request->conditions) fields.push_back(condition.field);
+    for (const std::string& name : lakes.with_table(request->topic)) {
+      const lake::Reply* const reply = lakes.topic().reply(request->id, name);
+      reply ? void(rows += reply->rows) : waiting.push_back(name);
+    }
+    table.push_back({request->id, local_time_text(request->made.value()).substr(0, 19), printable(request->topic),
+                     printable(joined(fields)) + (request->anywhere ? " (anywhere)" : ""), count_text(rows),
+                     waiting.empty() ? "-" : printable(joined(waiting))});
+    if (!call.has("json")) continue;
+    TRY(print_json([&](Document& out) {
+      out.put("id", request->id);
+      out.put("table", request->topic);
+      out.put("rows", rows);
+      out.put_texts("waits_for", waiting);
+      out.put_json("request", encode(*request));
+    }));
+  }
+  if (!call.has("json")) print_table(std::move(table));
+  return Ok{};
+}
+
+}  // namespace
+
+Status lake_erasures(Call& call) {
+  const auto timeout = config::parse_duration(call.text("wait", "10m"));
+  if (!timeout) return Error{Code::invalid, "--wait: " + timeout.error().what};
+  TRY(call.connect());
+  Lakes lakes(call.cluster());
+  TRY(lakes.find(*timeout));
+  if (call.has("repeat")) TRY(repeat_requests(call, lakes, *timeout));
+  return print_requests(call, lakes);
+}
+
+}  // namespace edgelog::cli

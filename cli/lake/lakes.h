@@ -1,0 +1,48 @@
+#pragma once
+// Finds the lakes of a cluster, waits for their answers, and names the other copies of a topic's events.
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cli/lake/requests.h"
+
+namespace edgelog::cli {
+
+class Lakes {
+ public:
+  explicit Lakes(Cluster& cluster) : cluster_(cluster), topic_(cluster) {}
+
+  // Reads the consumer groups and the topic of requests, and gives running lakes a moment to describe themselves.
+  Status find(Duration timeout);
+  ErasureTopic& topic() { return topic_; }
+  // The lakes that have a table, and all tables that they have.
+  std::vector<std::string> with_table(const std::string& table) const;
+  std::set<std::string> tables() const;
+
+  struct Awaited {
+    std::string id, table, lake;
+  };
+  // It gives up early if a lake has said for a minute that it cannot obey.
+  Status await(const std::vector<Awaited>& awaited, Duration timeout);
+
+  // A sentence for each place beside the lakes that may hold the events of these topics.
+  std::vector<std::string> other_copies(const std::vector<std::string>& topics) const;
+
+ private:
+  std::string obstacle_of(const Awaited& awaited) const;
+
+  Cluster& cluster_;
+  ErasureTopic topic_;
+  std::vector<Group> groups_;
+  std::string groups_problem_;  // Why some groups may be missing.
+};
+
+// The end of the log's retention for an event of now, if it is known and there is one.
+struct LogRemains {
+  std::string sentence;
+  std::int64_t until_ms = unknown;
+};
+LogRemains remains_in_log(Cluster& cluster, const std::string& name);
+
+}  // namespace edgelog::cli

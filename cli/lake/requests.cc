@@ -1,0 +1,130 @@
+#include "cli/lake/requests.h"
+
+#include <fmt/format.h>
+
+#include "cli/kafka/scan.h"
+#include "cli/kafka/topics.h"
+#include "cli/kafka/writer.h"
+
+namespace edgelog::cli {
+namespace {
+
+// Unlike the committed ends, these lie above the events that wait behind another producer's open transaction.
+Status note_written_ends(Cluster& cluster, lake::Request& request) {
+  const auto found = cluster.topic(request.topic);
+  if (!found) return found.error();
+  std::vector<Topic> topic{*found};
+  add_offsets(cluster, topic);
+  request.ends.clear();
+  for (const Partition& partition : topic[0].partitions) {
+    if (partition.offline()) return Error{Code::timeout, fmt::format("a partition of {} is offline", request.topic)};
+    request.ends.push_back(partition.end);
+  }
+  return Ok{};
+}
+
+// Of the first or the last event in the range.
+Status note_landmark(Cluster& cluster, const std::string& topic, Range range, bool last, lake::Landmarks& landmarks) {
+  Reader reader(cluster);
+  const std::int32_t partition = range.partition.value();
+  while (range.size() > 0 && (last || !landmarks.contains(partition)))
+    TRY(reader.read_some(
+        topic, range,
+        [&](const EventView& event) {
+          landmarks[partition] = {
+              event.offset, static_cast<std::uint32_t>(lake::record_hash(event.time_ms, event.key(), event.value()))};
+          return last;
+        },
+        64 << 10));
+  return Ok{};
+}
+
+// Only the first record that a topic has ever had can tell a later topic: a restore may bring back older ones than
+// today's.
+Status note_landmarks(Cluster& cluster, const std::vector<Range>& ranges, lake::Request& request) {
+  constexpr std::int64_t markers_max = 100;  // Fences and transaction markers lie between the events.
+  for (const auto& [partition, from, to] : ranges) {
+    const std::int64_t end = std::min(to, request.ends.at(static_cast<std::size_t>(partition.value())));
+    if (from == 0)
+      TRY(note_landmark(cluster, request.topic, {partition, 0, std::min(end, markers_max)}, false,
+                        request.first_records));
+    TRY(note_landmark(cluster, request.topic, {partition, std::max(from, end - markers_max), end}, true,
+                      request.last_records));
+  }
+  return Ok{};
+}
+
+}  // namespace
+
+Status ErasureTopic::create() {
+  if (cluster_.topic(lake::erasures_topic)) return Ok{};
+  const auto created = create_topic(cluster_, {lake::erasures_topic, 1, -1, {{"cleanup.policy", "compact"}}});
+  if (!created && created.error().code != Code::exists) return created.error();
+  return cluster_.refresh();
+}
+
+Status ErasureTopic::catch_up() {
+  const auto ranges = ranges_since(cluster_, lake::erasures_topic, at_start);
+  if (!ranges) return ranges.error();
+  const auto take = [this](const EventView& event) {
+    const std::string key(event.key());
+    if (key.starts_with(lake::description_prefix)) {
+      const std::string name = key.substr(lake::description_prefix.size());
+      lakes_.erase(name);
+      if (const auto description = lake::decode_description(event.value())) lakes_[name] = *description;
+    } else if (lake::is_reply_key(key)) {
+      if (const auto answer = lake::decode_reply(event.value())) replies_[key] = *answer;
+    } else {
+      requests_.erase(key);
+      if (const auto request = lake::decode_request(key, event.value(), WallMillis{event.time_ms}))
+        requests_[key] = *request;
+    }
+    return true;
+  };
+  Reader reader(cluster_);
+  Range range = ranges->at(0);
+  for (range.from = std::max(range.from, next_); range.size() > 0; next_ = range.from)
+    TRY(reader.read_some(lake::erasures_topic, range, take));
+  return Ok{};
+}
+
+Status ErasureTopic::send(const std::vector<lake::Request>& requests) {
+  if (requests.empty()) return Ok{};
+  Writer writer(cluster_, lake::erasures_topic);
+  for (const lake::Request& request : requests)
+    TRY(writer.add(PartitionIndex{0}, as_bytes(request.id), as_bytes(encode(request))));
+  return writer.flush();
+}
+
+const lake::Reply* ErasureTopic::reply(const std::string& id, const std::string& lake) const {
+  const auto found = replies_.find(lake::reply_key(id, lake));
+  return found == replies_.end() ? nullptr : &found->second;
+}
+
+Status mark_events(Cluster& cluster, lake::Request& request) {
+  if (const auto topic = cluster.topic(request.topic); !topic && topic.error().code == Code::not_found) return Ok{};
+  TRY(cluster.retrying([&] { return note_written_ends(cluster, request); }));
+  auto ranges = ranges_since(cluster, request.topic, at_start);
+  if (!ranges) return ranges.error();
+  ranges->resize(std::min(ranges->size(), request.ends.size()));
+  // A user who may erase but not read the topic leaves no landmarks, and the lake goes by the records' times.
+  const Status noted = note_landmarks(cluster, *ranges, request);
+  return noted || noted.error().code == Code::io ? Ok{} : noted;
+}
+
+Status repeat_erasures_as(Cluster& cluster, const std::string& old_name, const std::string& new_name) {
+  if (old_name == new_name || !cluster.topic(lake::erasures_topic)) return Ok{};
+  ErasureTopic topic(cluster);
+  TRY(topic.catch_up());
+  std::vector<lake::Request> repeated;
+  for (const auto& [id, request] : topic.requests()) {
+    if (request.topic != old_name) continue;
+    lake::Request& again = repeated.emplace_back(request);
+    again.id = fmt::format("{:016x}", fnv1a(new_name, fnv1a(id)));
+    again.topic = new_name;
+    again.repeated = true;
+  }
+  return topic.send(repeated);
+}
+
+}  // namespace edgelog::cli

@@ -1,0 +1,42 @@
+#pragma once
+// The command's side of the topic edgelog.connect.erasures: requests to erase, and what the lakes answer.
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cli/kafka/cluster.h"
+#include "connect/lake/requests/request.h"
+
+namespace edgelog::cli {
+
+class ErasureTopic {
+ public:
+  explicit ErasureTopic(Cluster& cluster) : cluster_(cluster) {}
+
+  // Creates the topic if it is missing. Running lakes then describe themselves in it, and add the requests they have
+  // stored.
+  Status create();
+  // Reads what has been added since the last call.
+  Status catch_up();
+  Status send(const std::vector<lake::Request>& requests);
+
+  const std::map<std::string, lake::Request>& requests() const { return requests_; }
+  const std::map<std::string, lake::Description>& lakes() const { return lakes_; }
+  const lake::Reply* reply(const std::string& id, const std::string& lake) const;
+
+ private:
+  Cluster& cluster_;
+  std::int64_t next_ = 0;
+  std::map<std::string, lake::Request> requests_;
+  std::map<std::string, lake::Reply> replies_;  // By their keys.
+  std::map<std::string, lake::Description> lakes_;
+};
+
+// Notes in the request where its topic ends now, and records by which a lake can tell that topic from a later one. A
+// topic that does not exist has neither.
+Status mark_events(Cluster& cluster, lake::Request& request);
+
+// Before a deleted topic returns under a new name, this makes its requests to erase apply to that name too.
+Status repeat_erasures_as(Cluster& cluster, const std::string& old_name, const std::string& new_name);
+
+}  // namespace edgelog::cli

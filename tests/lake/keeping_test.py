@@ -1,0 +1,184 @@
+#!/usr/bin/env python3
+"""The lake over the years: copies, repairs, tables without a topic, gaps, and erased people who must not return."""
+
+import csv
+import io
+import json
+import re
+import shutil
+import sys
+
+from lakes import LakeTest, harness, lake_readers, numbered
+
+
+class Keeping(LakeTest):
+    def begin(self, *batches, more=''):
+        """Starts a lake of `doors`, with one commit for each batch."""
+        self.world.create('doors')
+        worker, sent = self.worker('doors', more=more), 0
+        for batch in batches:
+            self.send('doors', batch)
+            self.await_rows('doors', sent := sent + len(batch))
+        return worker
+
+    def numbers_in(self, lake):
+        table = lake_readers.pyiceberg_table(lake_readers.Folder(lake / 'topics/doors'))
+        return sorted(table.scan().to_arrow()['n'].to_pylist())
+
+    def data_files(self):
+        return sorted(self.place('doors').path.rglob('*.parquet'), key=lambda path: [int(n) for n in path.stem.split('-')[1:]])
+
+    def gaps(self):
+        place = lake_readers.Folder(self.lake / 'edgelog/gaps')
+        return lake_readers.pyiceberg_table(place).scan().to_arrow().to_pylist()
+
+    def test_a_copy_follows_erasure_and_merging_but_not_a_loss(self):
+        worker, copy = self.begin(numbered(range(3)), numbered(range(3, 6))), self.folder / 'copy'
+        self.assertIn('6 rows; sent 2 files', self.lake_command(worker, 'copy', copy))
+        self.assertIn('sent 0 files', self.lake_command(worker, 'copy', copy))
+        self.lake_command(worker, 'copy', self.lake / 'inside', code=2)
+        self.assertIn(f'The copy in {copy} has', self.lake_command(worker, 'erase', 'doors', '--where', 'n=4', '--yes'))
+        for n in range(6, 15):
+            self.send('doors', numbered([n]))
+            self.await_rows('doors', n)
+        self.world.wait(lambda: self.total('doors', 'data-files') < 5, 'a merge')
+        self.assertIn('Deleted 1 row by requests', self.lake_command(worker, 'copy', copy))
+        kept = [n for n in range(15) if n != 4]
+        self.assertEqual(self.numbers_in(copy), kept)
+        self.assertEqual(len(list(copy.glob('topics/doors/data/*/*'))), self.total('doors', 'data-files'))
+
+        worker.process.stop()
+        for file in self.data_files():
+            file.unlink()
+        self.assertIn('is missing', self.lake_command(worker, 'copy', copy, code=1))
+        self.assertIn('It loses 14 rows', self.lake_command(worker, 'repair', 'doors', '--yes'))
+        self.assertIn('14 rows that the lake lacks', self.lake_command(worker, 'copy', copy, code=1))
+        self.send('doors', numbered([15]))
+        self.lake = copy
+        self.worker('doors')
+        self.await_rows('doors', 15)
+        self.assertEqual(self.numbers_in(copy), [*kept, 15])
+
+    def test_a_repair_revives_and_doubles_no_row(self):
+        worker = self.begin(numbered(range(3)), numbered(range(3, 6)), numbered(range(6, 9)))
+        self.assertIn('is whole, with 9 rows', self.lake_command(worker, 'repair', 'doors'))
+        before = {file: file.read_bytes() for file in self.data_files()[:2]}
+        self.lake_command(worker, 'erase', 'doors', '--where', 'n=1', '--yes')
+        worker.process.stop()
+        for file in self.data_files()[1:]:  # The third batch, and the first without its erased row.
+            file.write_bytes(file.read_bytes()[:-1])
+        for file, content in before.items():
+            file.write_bytes(content)
+            file.with_name(file.name[:9] + '1-9' + file.name[11:]).write_bytes(content)
+        self.await_state(worker.start(), 'stopped', 'edgelog lake repair doors')
+        self.assertIn('keeps 3 rows and regains 2 rows from other files. It loses 3 rows',
+                      self.lake_command(worker, 'repair', 'doors', '--dry-run'))
+        self.assertNotEqual(self.edgelog('lake', 'repair', 'doors', '--worker-config', worker.file).returncode, 0)
+        self.lake_command(worker, 'repair', 'doors', '--yes')
+        self.send('doors', numbered([9]))
+        self.await_rows('doors', 6)
+        self.await_state(worker, 'running')
+        self.assertEqual(self.values('doors'), [0, 2, 3, 4, 5, 9])
+        worker.process.stop()
+        self.assertEqual([(gap['topic'], gap['reason'], gap['events']) for gap in self.gaps()], [('doors', 'repair', 3)])
+
+        shutil.rmtree(self.place('doors').path / 'metadata')
+        self.assertIn('regains 6 rows', self.lake_command(worker, 'repair', 'doors', '--yes'))
+        self.send('doors', numbered([10]))
+        worker.start()
+        self.await_rows('doors', 7)
+        self.assertEqual(self.values('doors'), [0, 2, 3, 4, 5, 9, 10])
+
+    def test_a_preview_lists_the_rows_and_several_tables_are_erased_without_their_topics(self):
+        for topic in ('doors', 'visits'):
+            self.world.create(topic)
+            self.send(topic, [{'key': f'{site}/door', 'value': json.dumps({'person': person, 'floor': 7})}
+                              for site in ('ams', 'utr') for person in (7, 12)])
+        worker = self.worker('doors', 'visits', more='tables.visits.retention = "400d"')
+        for topic in ('doors', 'visits'):
+            self.await_rows(topic, 4)
+        where = ['--where', 'person=7', '--where', 'site=ams']
+        asked = self.edgelog('lake', 'erase', 'doors', *where)
+        for words in ('would erase 1 row of doors', 'ams/door  person=7 floor=7', 'would stay in the column floor of 1 row'):
+            self.assertIn(words, asked.stderr)
+        listed = self.edgelog('lake', 'erase', 'doors', *where, '--dry-run', '--csv').stdout
+        self.assertEqual([(row['site'], row['person']) for row in csv.DictReader(io.StringIO(listed))], [('ams', '7')])
+        self.assertEqual((self.total('doors'), self.edgelog('lake', 'erasures', '--json').stdout), (4, ''))
+
+        worker.process.stop()
+        self.assertEqual(self.edgelog('topic', 'delete', 'doors', '--yes').returncode, 0)
+        worker = self.worker('doors')
+        said = self.lake_command(worker, 'erase', 'doors', 'visits', *where, '--yes')
+        self.assertEqual(len(re.findall('Erased 1 row of', said)), 2, said)
+        worker.process.stop()
+        self.worker('doors', more='retention = "1s"')
+        self.await_rows('doors', 0)
+        self.assertEqual(self.total('visits'), 3, 'it keeps its own retention')
+
+    def test_a_request_survives_a_restore_and_spares_a_later_topic(self):
+        worker = self.begin(numbered([1, 7]))
+        backup = self.folder / 'backup'
+        self.assertEqual(self.edgelog('backup', backup, '--root', self.folder).returncode, 0)
+        self.send('doors', numbered([7, 2]))
+        self.assertIn('Erased 2 rows', self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes'))
+        (self.folder / 'erasures').write_text(self.edgelog('lake', 'erasures', '--json').stdout)
+        worker.process.stop()
+        self.world.broker.stop()
+        shutil.rmtree(self.world.data / 'broker')
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.world.start_broker()
+        shutil.rmtree(self.place('doors').path)
+        self.send('doors', [{'value': '{"n":7,"next_holder":true}'}])
+        worker.start()
+        self.await_rows('doors', 2)
+        self.assertEqual([(row['n'], row['next_holder']) for row in self.rows('doors')], [(1, None), (7, True)])
+
+        worker.process.stop()
+        shutil.rmtree(self.lake / 'erasures')
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        self.await_rows('doors', 3)
+        repeated = self.edgelog('lake', 'erasures', '--repeat', self.folder / 'erasures', '--yes')
+        self.assertEqual((repeated.returncode, self.values('doors')), (0, [1, 7]), repeated.stderr)
+
+        worker.process.stop()
+        self.assertEqual(self.edgelog('topic', 'delete', 'doors', '--yes').returncode, 0)
+        self.world.create('doors')
+        self.send('doors', numbered([7] * 5, timestamp=1_700_000_000_000))
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        self.await_rows('doors', 5)
+
+    def test_the_manuals_query_names_a_loss(self):
+        import duckdb
+
+        self.world.create('edgelog.gaps', 2)
+        worker = self.begin(numbered([1]))
+        gap = {'reason': 'overflow', 'stream': 'doors', 'count': 4695,
+               'first_ts': 1_793_600_000_000, 'last_ts': 1_793_600_900_000}
+        others = [gap | {'stream': 'lifts'}, gap | {'first_ts': 1_797_000_000_000, 'last_ts': 1_797_000_000_000}]
+        self.send('edgelog.gaps', [{'key': 'ams-1', 'value': json.dumps(each)} for each in (gap, gap, *others)])
+        hint = self.lake / 'edgelog/gaps/metadata/version-hint.text'
+        self.world.wait(lambda: hint.exists() and sum(row['events'] for row in self.gaps()) == 3 * 4695, 'the gaps')
+        worker.process.stop()
+        query = re.search(r'```sql\n(SELECT site, slowest_agent.*?)```', (harness.ROOT / 'docs/lake.md').read_text(), re.S)[1]
+        with duckdb.connect() as session:
+            session.execute(lake_readers.duckdb_preamble())
+            session.execute("SET TimeZone = 'UTC'; ATTACH ':memory:' AS lake; CREATE SCHEMA lake.edgelog")
+            session.execute(f"CREATE TABLE lake.edgelog.gaps AS FROM iceberg_scan('{hint.parents[1]}')")
+            session.execute("CREATE TABLE lake.edgelog.sites AS SELECT 'ams' AS site, '' AS slowest_agent, '' AS waits_for, "
+                            "TIMESTAMPTZ '2027-01-01' AS complete_until, NULL::TIMESTAMPTZ AS complete_since")
+            self.assertEqual([row[1:] for row in session.execute(query).fetchall()], [('ams-1', 'lost: overflow', 9390)])
+
+    def test_the_lake_of_release_0_4_gains_columns_and_is_copied(self):
+        shutil.unpack_archive(harness.ROOT / 'tests/released/203ac82d-lake.tar.gz', self.folder)
+        names = {field['name'] for field in self.metadata('doors')['schemas'][0]['fields']}
+        rows, worker = self.total('doors'), self.worker('doors')
+        self.world.wait(lambda: 'device_time' in json.dumps(self.metadata('doors')), 'the new columns')
+        self.assertEqual(set(self.rows('doors')[0]), names | {'device_time', 'kafka_headers'})
+        self.assertIn(f'doors: {rows} rows', self.lake_command(worker, 'copy', self.folder / 'copy'))
+
+
+if __name__ == '__main__':
+    sys.exit(harness.main())
