@@ -21,6 +21,13 @@ constexpr Duration trial_afterglow = seconds(5);
 
 bool must_wait(Outcome outcome) { return outcome == Outcome::blocked || outcome == Outcome::later; }
 
+// A message that goes to another topic or key is no repeat, even if it has the same identifying fields.
+std::optional<std::uint64_t> identity_key(const Mapped& message) {
+  if (!message.identity || message.count == 0) return std::nullopt;
+  const MappedEvent& event = message.events.front();
+  return *message.identity ^ fnv1a(fmt::format("{} {}", event.stream, event.key));
+}
+
 }  // namespace
 
 Tally& Tally::operator+=(const Tally& more) {
@@ -244,13 +251,9 @@ void Intake::note_clock(const Mapped& message) {
         name_of(trust));
 }
 
-std::optional<std::uint64_t> Intake::identity_key(const Mapped& message) const {
-  return message.identity ? std::optional(*message.identity ^ fnv1a(options_.identity)) : std::nullopt;
-}
-
 bool Intake::was_stored(const Mapped& message) const {
   const auto key = identity_key(message);
-  return key && driver_.core().find_receipt(*key) && !last_events_.is_returning_state(message);
+  return key && driver_.core().knows_identity(options_.identity, *key) && !last_events_.is_returning_state(message);
 }
 
 Outcome Intake::take_events(Translated& message) {

@@ -108,8 +108,6 @@ class Intake {
   void take_all(std::span<Translated> messages);
   Outcome take(Translated& message);
   Outcome take_events(Translated& message);
-  // The key under which the log remembers the message's identity, among the idempotency keys of all inputs.
-  std::optional<std::uint64_t> identity_key(const Mapped& message) const;
   bool was_stored(const Mapped& message) const;
   Outcome take_refused(Translated& message);
   Outcome offer_dead_letter(Translated& message);

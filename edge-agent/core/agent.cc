@@ -158,6 +158,11 @@ void Agent::end_group(Moment moment, const std::optional<Receipt>& receipt, Effe
 
 std::optional<std::uint32_t> Agent::find_receipt(std::uint64_t key) const { return parts_->state.receipts.find(key); }
 
+bool Agent::knows_identity(std::string_view input, std::uint64_t identity) const {
+  const auto found = parts_->state.identities.find(input);
+  return found != parts_->state.identities.end() && found->second.find(identity).has_value();
+}
+
 void Agent::keep_birth(BirthRow row) { parts_->state.journal.add(PutBirth{std::move(row)}); }
 
 bool Agent::is_busy() const {

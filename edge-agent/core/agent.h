@@ -73,6 +73,8 @@ class Agent {
   void end_group(Moment, const std::optional<Receipt>& receipt, Effects&);
   // The content hash of the receipt for `key`, which may not be durable yet.
   std::optional<std::uint32_t> find_receipt(std::uint64_t key) const;
+  // Whether this input has taken a message with this identity, which may not be durable yet.
+  bool knows_identity(std::string_view input, std::uint64_t identity) const;
   // Stores it with the next transaction.
   void keep_birth(BirthRow row);
   // Every message is blocked until a commit has finished.

@@ -4,6 +4,7 @@
 // after its Committed only. So the process may die between any two effects.
 #include <cstdint>
 #include <string>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -54,6 +55,7 @@ struct PutGap {
 struct PutReceipts {
   std::vector<Receipt> receipts;
   std::int64_t end = 0, keep_from = 0;
+  std::optional<std::string> input = {};  // they are the identities of this input's messages, not idempotency keys
 };
 // A node's birth also deletes the births of its devices. A birth without metrics leaves no row.
 struct PutBirth {

@@ -39,9 +39,9 @@ struct Taken {
   bool awaited = false;            // its sender waits until it is durable: many of these are committed at once
   std::vector<TakenEvent> events;
   bool restarts = false;  // a numbered source counts from this number again, whatever it sent before
-  // Identifies the message; it is kept as a receipt with the events. A source that has identities may send late.
+  // Identifies the message; its input keeps it with the events. A source that has identities may send late.
   std::optional<std::uint64_t> identity = {};
-  bool stored_before = false;                 // its identity is among the receipts, so it is a repeat
+  bool stored_before = false;                 // its input knows its identity, so it is a repeat
   std::optional<std::int64_t> previous = {};  // the number that the source sent before, if it skips some by design
 };
 

@@ -82,7 +82,8 @@ void open(State& state, Moment moment, Persisted persisted, bool log_lost) {
   state.journal.add(PutMeta{state.meta});
   state.urgent = true;
   state.sources.open(persisted);
-  state.receipts.open(persisted);
+  state.receipts.open(persisted.requests);
+  for (auto& [input, rows] : persisted.identities) state.identities_of(input).open(rows);
   open_streams(state, persisted);
   open_queues(state, persisted);
   gaps_stream(state);

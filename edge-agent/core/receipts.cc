@@ -5,9 +5,9 @@
 
 namespace edgelog::agent {
 
-void Receipts::open(Persisted& persisted) {
-  end_ = persisted.receipts_end - static_cast<std::int64_t>(persisted.receipts.size());
-  for (; !persisted.receipts.empty(); persisted.receipts.pop_front()) index(persisted.receipts.front());
+void Receipts::open(ReceiptRows& rows) {
+  end_ = rows.end - static_cast<std::int64_t>(rows.receipts.size());
+  for (; !rows.receipts.empty(); rows.receipts.pop_front()) index(rows.receipts.front());
 }
 
 std::optional<std::uint32_t> Receipts::find(std::uint64_t key) const {
@@ -34,8 +34,11 @@ void Receipts::index(Receipt receipt) {
   if (std::ssize(entries_) > capacity_) entries_.pop_front();
 }
 
-void Receipts::collect(std::vector<Op>& ops) {
-  if (!unwritten_.empty()) ops.push_back(PutReceipts{std::exchange(unwritten_, {}), end_, first()});
+void Receipts::collect(std::vector<Op>& ops, std::optional<std::string_view> input) {
+  if (unwritten_.empty()) return;
+  PutReceipts op{std::exchange(unwritten_, {}), end_, first()};
+  if (input) op.input.emplace(*input);
+  ops.push_back(std::move(op));
 }
 
 }  // namespace edgelog::agent

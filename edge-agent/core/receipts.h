@@ -1,9 +1,10 @@
 #pragma once
-// The newest idempotency keys, in 16 bytes each: a queue, and a hash table whose chains run through it from new to old.
-// A chain ends where it leaves the queue, so a key expires without being unlinked.
+// The newest idempotency keys, or the newest identities of one input, in 16 bytes each: a queue, and a hash table whose
+// chains run through it from new to old. A chain ends where it leaves the queue, so a key expires without being unlinked.
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "edge-agent/core/effects.h"
@@ -13,13 +14,13 @@ namespace edgelog::agent {
 class Receipts {
  public:
   explicit Receipts(std::int64_t capacity) : capacity_(capacity) {}
-  void open(Persisted& persisted);  // moves its receipts here
+  void open(ReceiptRows& rows);  // moves them here
 
   // The hash of the content that was stored under `key`.
   std::optional<std::uint32_t> find(std::uint64_t key) const;
   void add(Receipt receipt);
-  // Appends the row operation for everything added since the last call.
-  void collect(std::vector<Op>& ops);
+  // Appends the row operation for everything added since the last call. `input`: whose identities these are.
+  void collect(std::vector<Op>& ops, std::optional<std::string_view> input = {});
 
  private:
   struct Entry {

@@ -3,6 +3,7 @@
 // Payload bytes are the driver's; here an event is (stream, index) with a size and a timestamp.
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -171,6 +172,12 @@ struct Receipt {
   std::uint32_t content = 0;
 };
 
+// The newest receipts of one queue.
+struct ReceiptRows {
+  std::deque<Receipt> receipts;  // oldest first
+  std::int64_t end = 0;          // number of the next receipt
+};
+
 // The metrics that a Sparkplug node or one of its devices has announced. The core only stores them.
 struct BirthRow {
   std::string input, node;
@@ -195,8 +202,8 @@ struct Persisted {
   std::vector<GapRow> gaps;
   std::vector<SourceRow> sources;
   std::vector<RecentRow> recents;
-  std::deque<Receipt> receipts;   // oldest first
-  std::int64_t receipts_end = 0;  // number of the next receipt
+  ReceiptRows requests;                           // idempotency keys
+  std::map<std::string, ReceiptRows> identities;  // by input
   std::vector<BirthRow> births;
   std::vector<Gap> lost;  // of a damaged log: what is known not to be in these rows
 };

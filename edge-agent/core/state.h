@@ -26,12 +26,17 @@ struct State {
   Counts counts;
   Sources sources;
   Receipts receipts{config.receipts_max};
+  // Each input has its own queue, so that a meter's many readings do not push out a door's entries.
+  std::map<std::string, Receipts, std::less<>> identities;
   MetaRow meta;
   std::map<StreamId, std::unique_ptr<Stream>> streams;
   std::map<std::string, StreamId, std::less<>> by_topic;
   std::vector<StreamId> by_priority;  // the greatest first
 
   std::int64_t opening() const { return meta.opening; }
+  Receipts& identities_of(const std::string& input) {
+    return identities.try_emplace(input, config.receipts_max).first->second;
+  }
 
   // Uplink.
   bool connected = false;

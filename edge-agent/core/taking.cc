@@ -103,7 +103,7 @@ void append(State& state, Moment moment, const TakenEvent& event) {
 Taking accept(State& state, Moment moment, const Taken& in, const Sources::Verdict& verdict) {
   if (verdict.judgement == Sources::Judgement::hole) name_hole(state, moment, in, verdict);
   state.sources.take(in, state.config);
-  if (in.identity) state.receipts.add({*in.identity, 0});
+  if (in.identity) state.identities_of(in.source.input).add({*in.identity, 0});
   for (const TakenEvent& event : in.events) append(state, moment, event);
   for (const TakenEvent& event : in.events) {
     Stream& stream = state.stream(event.stream);
@@ -195,6 +195,7 @@ void commit_round(State& state, Instant now, Effects& out) {
   if (state.group || round_due(state) > now) return;  // A10
   std::vector<Op> head;
   state.receipts.collect(head);
+  for (auto& [input, identities] : state.identities) identities.collect(head, input);
   for (auto& [id, stream] : state.streams) {
     if (stream->dirty) head.push_back(PutStream{stream->row});
     stream->dirty = false;

@@ -37,6 +37,20 @@ Status each_intact_row(Database& database, const char* table, const char* column
   }
 }
 
+Status write_identities(Database& database, std::string_view input, const PutReceipts& op, Bytes hashes) {
+  TRY(database.execute("CREATE TABLE IF NOT EXISTS identities (input TEXT, next INTEGER, hashes BLOB, crc INTEGER, "
+                       "PRIMARY KEY (input, next))"));
+  TRY(run_once(database, "DELETE FROM identities WHERE input = ?1 AND next <= ?2", input, op.keep_from));
+  return run_once(database, "INSERT OR REPLACE INTO identities VALUES (?1, ?2, ?3, row_crc(?2, ?3, ?1))", input, op.end, hashes);
+}
+
+// The row's columns are `next` and `hashes`.
+void add_receipts(const Statement& row, ReceiptRows& out) {
+  out.end = row.integer(1);
+  for (Bytes rest = row.blob(2); rest.size() >= receipt_bytes; rest = rest.subspan(receipt_bytes))
+    out.receipts.push_back({load_big<std::uint64_t>(rest.data()), load_big<std::uint32_t>(&rest[receipt_key_bytes])});
+}
+
 }  // namespace
 
 Status write_receipts(Database& database, const PutReceipts& op) {
@@ -45,6 +59,7 @@ Status write_receipts(Database& database, const PutReceipts& op) {
     store_big(&hashes[i * receipt_bytes], op.receipts[i].key);
     store_big(&hashes[i * receipt_bytes + receipt_key_bytes], op.receipts[i].content);
   }
+  if (op.input) return write_identities(database, *op.input, op, Bytes(hashes));
   TRY(database.execute("CREATE TABLE IF NOT EXISTS receipts (next INTEGER PRIMARY KEY, hashes BLOB, crc INTEGER)"));
   TRY(run_once(database, "DELETE FROM receipts WHERE next <= ?1", op.keep_from));
   return run_once(database, "INSERT OR REPLACE INTO receipts VALUES (?1, ?2, row_crc(?1, ?2))", op.end, Bytes(hashes));
@@ -63,12 +78,10 @@ Status write_birth(Database& database, const BirthRow& row) {
 }
 
 Status read_input_tables(Database& database, Persisted& out) {
-  const auto add_receipts = [&](const Statement& row) {
-    out.receipts_end = row.integer(1);
-    for (Bytes rest = row.blob(2); rest.size() >= receipt_bytes; rest = rest.subspan(receipt_bytes))
-      out.receipts.push_back({load_big<std::uint64_t>(rest.data()), load_big<std::uint32_t>(&rest[receipt_key_bytes])});
-  };
-  TRY(each_intact_row(database, "receipts", "next, hashes", add_receipts));
+  const auto add_requests = [&](const Statement& row) { add_receipts(row, out.requests); };
+  const auto add_identities = [&](const Statement& row) { add_receipts(row, out.identities[std::string(row.text(3))]); };
+  TRY(each_intact_row(database, "receipts", "next, hashes", add_requests));
+  TRY(each_intact_row(database, "identities", "next, hashes, input", add_identities));
   return each_intact_row(database, "births", "input, node, device, metrics", [&](const Statement& row) {
     out.births.push_back({std::string(row.text(1)), std::string(row.text(2)), std::string(row.text(3)),
                           std::string(as_text(row.blob(4)))});

@@ -28,7 +28,7 @@ TEST(Receipts, TheNewestKeysSurviveARestartAndOlderOnesExpire) {
   }
   EXPECT_EQ(post_with_key(b, 99 * 99), Tally{.repeated = 1});
   EXPECT_EQ(b.stored().size(), 100u);
-  EXPECT_LE(b.log->store->read_all()->receipts.size(), 27u) << "rows of expired keys are deleted";
+  EXPECT_LE(b.log->store->read_all()->requests.receipts.size(), 27u) << "rows of expired keys are deleted";
 }
 
 TEST(Receipts, ARequestAndItsKeyShareOneTransaction) {
@@ -39,7 +39,7 @@ TEST(Receipts, ARequestAndItsKeyShareOneTransaction) {
   ASSERT_TRUE(b.log->run_one());
   const auto rows = b.log->store->read_all();
   EXPECT_EQ(rows->events.size(), 50u);
-  EXPECT_EQ(rows->receipts.size(), 1u);
+  EXPECT_EQ(rows->requests.receipts.size(), 1u);
 }
 
 TEST(Receipts, ARequestWithoutRoomLeavesNoTrace) {

@@ -56,6 +56,73 @@ TEST(Terminals, ACopyThatDiffersOnlyInHowItWasSentIsARepeat) {
   EXPECT_THAT(terminal.stored(), SizeIs(1));
 }
 
+TEST(Terminals, ABusyInputPushesOutNeitherEntriesNorIdempotencyKeys) {
+  Terminal terminal;
+  Config config;
+  config.agent = "edge-1";
+  config.receipts_max = 100;
+  terminal.open("hikvision", config);
+  const Payload request[] = {{as_bytes(R"({"eventType":"IO"})")}};
+  EXPECT_TRUE(terminal.intake->deliver_request(terminal.topic, request, Receipt{1, 7}));
+  for (int serial = 1; serial <= 100; ++serial) terminal.enter({serial});
+  {
+    Inlet1 inlet;
+    terminal.driver->add_input("meters", inlet);
+    Intake meters({"meters", "site-a", "edge-1"}, std::move(*find_mapping("modbus")), *terminal.driver,
+                  [&](Bytes text, JsonObject& out) { return terminal.parser.parse(text, out); });
+    for (int watts = 0; watts < 300; ++watts) {
+      const auto reading = fmt::format(R"({{"name":"m","timestamp":1699999000,"fields":{{"power_w":{}}}}})", watts);
+      EXPECT_EQ(meters.deliver("modbus", as_bytes(reading), false), Outcome::taken);
+      terminal.driver->settle();
+      if (watts % 10 == 0) terminal.settle();
+    }
+    EXPECT_THAT(terminal.stored(), SizeIs(401));
+    EXPECT_LE(terminal.log->store->read_all()->identities.at("meters").receipts.size(), 110u);
+    terminal.open("hikvision", config);
+  }
+  for (int serial = 1; serial <= 100; ++serial) terminal.enter({serial});
+  EXPECT_THAT(terminal.stored(), IsEmpty());
+  EXPECT_TRUE(terminal.driver->core().find_receipt(1));
+}
+
+TEST(Terminals, ADecisionIsNoRepeatOfTheRequestThatLedToIt) {
+  Terminal terminal("axis");
+  terminal.topic = "axis/B8A4/event/door";
+  for (const char* kind : {"Request/Identifier", "Denied/CredentialNotFound", "Denied/CredentialNotFound/Card"})
+    terminal.post(fmt::format(R"({{"topic":"onvif:AccessControl/{}","timestamp":1699999000000,"message":)"
+                              R"({{"source":{{"AccessPointToken":"a"}},"data":{{"IdentifierType":"pt:Card"}}}}}})",
+                              kind));
+  EXPECT_THAT(terminal.stored(), testing::UnorderedElementsAre(HasSubstr("Request/Identifier"), HasSubstr("denied")));
+}
+
+TEST(Terminals, AnEventWithoutNumberOrPersonIsStoredOnce) {
+  Terminal hikvision, dahua("dahua");
+  for (int copy = 0; copy < 2; ++copy) {
+    hikvision.post(R"({"dateTime":"2023-11-14T22:00:00Z","eventType":"AccessControllerEvent",)"
+                   R"("AccessControllerEvent":{"majorEventType":5,"subEventType":23,"doorNo":1}})");
+    dahua.post(R"({"Code":"BreakIn","Action":"Start","Data":{"UTC":1699999000}})");
+  }
+  EXPECT_THAT(hikvision.stored(), ElementsAre(HasSubstr("exit_button")));
+  EXPECT_THAT(dahua.stored(), ElementsAre(HasSubstr("forced")));
+}
+
+TEST(Terminals, EventsOfOneSecondThatSayDifferentThingsAreNoRepeats) {
+  Terminal hikvision, dahua("dahua");
+  for (const char* status : {"checkIn", "checkOut"})
+    hikvision.post(hikvision_entry(0, fmt::format(R"("attendanceStatus":"{}",)", status)));
+  for (const int code : {16, 32})
+    dahua.post(fmt::format(R"({{"Code":"AccessControl","Data":{{"BlockId":0,"ErrorCode":{},"UTC":1699999000}}}})", code));
+  EXPECT_THAT(hikvision.stored(), SizeIs(2));
+  EXPECT_THAT(dahua.stored(), SizeIs(2));
+}
+
+TEST(Terminals, ANameThatMentionsPasswordsIsNoSecret) {
+  Terminal terminal;
+  terminal.topic = "hikvision/Password office";
+  terminal.enter({1});
+  EXPECT_THAT(terminal.stored(), SizeIs(1));
+}
+
 TEST(Terminals, ALongReplayAfterARestartOfTheAgentAddsNothing) {
   Terminal terminal;
   for (int serial = 1; serial <= 200; ++serial) terminal.enter({serial});
