@@ -402,7 +402,8 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
       .range = message_bytes_range;
   settings
       .add("idempotency_keys_max", config.core.receipts_max,
-           "how many of the newest Idempotency-Key headers are remembered, and how many identities of each input", "16 bytes of memory each: 2 MiB")
+           "how many of the newest Idempotency-Key headers are remembered, and how many identities of each input",
+           "16 bytes of memory each: 2 MiB")
       .range = {1, 1 << 24};
   settings.add("dead_letters", config.dead_letters, "whether what cannot be read goes to edgelog.dead-letters",
                "nothing is dropped in silence; without, it is counted, and a numbered device goes on behind it");

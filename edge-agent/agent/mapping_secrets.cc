@@ -14,8 +14,9 @@ namespace {
 // Words such as `code`, `key` and `pin` are secrets for one maker and harmless for the next, so they are not here.
 constexpr std::array common_secrets{
     // Logins. A topic's level may be a name that somebody chose, such as "Password safe", so it must fit more closely.
-    "*password*:", "*passwd*:", "*password", "*password#", "*password_#", "*_password_*", "*passwd", "*passphrase", "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token",
-    "*accesstoken", "*auth_token", "*authtoken", "*api_key", "*apikey",
+    "*password*:", "*passwd*:", "*password", "*password#", "*password_#", "*_password_*", "*passwd", "*passphrase",
+    "*pwd:", "*secret:", "*secret_key", "*secretkey", "ha1:", "*access_token", "*accesstoken", "*auth_token",
+    "*authtoken", "*api_key", "*apikey",
     // What opens a door or disarms an alarm.
     "*pin_code", "*pincode", "*passcode", "*alarm_code", "*action_code", "*admin_code", "*user_code", "*master_code",
     "pairing_code*", "qrcode*:",

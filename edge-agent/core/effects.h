@@ -3,8 +3,8 @@
 // the log; there is never more than one under way, and whatever depends on its rows being durable is emitted
 // after its Committed only. So the process may die between any two effects.
 #include <cstdint>
-#include <string>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 

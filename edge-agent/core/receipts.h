@@ -1,6 +1,7 @@
 #pragma once
 // The newest idempotency keys, or the newest identities of one input, in 16 bytes each: a queue, and a hash table whose
-// chains run through it from new to old. A chain ends where it leaves the queue, so a key expires without being unlinked.
+// chains run through it from new to old. A chain ends where it leaves the queue, so a key expires without being
+// unlinked.
 #include <cstdint>
 #include <deque>
 #include <optional>

@@ -38,10 +38,12 @@ Status each_intact_row(Database& database, const char* table, const char* column
 }
 
 Status write_identities(Database& database, std::string_view input, const PutReceipts& op, Bytes hashes) {
-  TRY(database.execute("CREATE TABLE IF NOT EXISTS identities (input TEXT, next INTEGER, hashes BLOB, crc INTEGER, "
+  TRY(
+      database.execute("CREATE TABLE IF NOT EXISTS identities (input TEXT, next INTEGER, hashes BLOB, crc INTEGER, "
                        "PRIMARY KEY (input, next))"));
   TRY(run_once(database, "DELETE FROM identities WHERE input = ?1 AND next <= ?2", input, op.keep_from));
-  return run_once(database, "INSERT OR REPLACE INTO identities VALUES (?1, ?2, ?3, row_crc(?2, ?3, ?1))", input, op.end, hashes);
+  return run_once(database, "INSERT OR REPLACE INTO identities VALUES (?1, ?2, ?3, row_crc(?2, ?3, ?1))", input, op.end,
+                  hashes);
 }
 
 // The row's columns are `next` and `hashes`.
@@ -79,7 +81,9 @@ Status write_birth(Database& database, const BirthRow& row) {
 
 Status read_input_tables(Database& database, Persisted& out) {
   const auto add_requests = [&](const Statement& row) { add_receipts(row, out.requests); };
-  const auto add_identities = [&](const Statement& row) { add_receipts(row, out.identities[std::string(row.text(3))]); };
+  const auto add_identities = [&](const Statement& row) {
+    add_receipts(row, out.identities[std::string(row.text(3))]);
+  };
   TRY(each_intact_row(database, "receipts", "next, hashes", add_requests));
   TRY(each_intact_row(database, "identities", "next, hashes, input", add_identities));
   return each_intact_row(database, "births", "input, node, device, metrics", [&](const Statement& row) {

@@ -1,6 +1,7 @@
 #pragma once
 // The tables `receipts`, `identities` and `births`. Each is created with its first row, and older versions ignore them,
-// so the log's format is unchanged. They hold no events: a row with a wrong checksum is skipped, and the log stays in use.
+// so the log's format is unchanged. They hold no events: a row with a wrong checksum is skipped, and the log stays in
+// use.
 #include "edge-agent/adapters/log/log_store.h"
 #include "edge-agent/core/effects.h"
 

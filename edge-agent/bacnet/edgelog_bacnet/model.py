@@ -58,6 +58,8 @@ TOPICS = {
     'alarms': ALARMS,
 }
 OTHER_TOPIC = 'bacnet'
+DIFFERENCE_WORDS = (r'offset|band|diff|delta|hyst|\badj|shift|calib|superheat|subcool|deviat|correct|korrekt|abweich|spreiz|'
+                    r'[eé]cart|\b(db|dt|err|error|rise|drop|span|range|gain|bias|step|approach|setback)\b')
 
 # What people type instead of BACnet's names, in lower case.
 SHORT_UNITS = {'c': 'degrees-celsius', 'celsius': 'degrees-celsius', 'f': 'degrees-fahrenheit',
@@ -97,7 +99,7 @@ def likely_field(name: str, unit: str) -> str:
     is_setting = says(r'set ?p|stpt|\bspt?\b|\bset\b|soll|consigne|limit|\bmin\b|\bmax\b')
     if unit in TEMPERATURES:
         # Many devices give a difference the unit of a temperature, and 2 °F more are not -16.7 °C.
-        if says(r'offset|band|diff|delta|hyst|adjust|shift|calib|\bdb\b|\bdt\b|superheat|subcool') or unit == 'degrees-kelvin':
+        if says(DIFFERENCE_WORDS) or unit == 'degrees-kelvin':
             return PLAIN
         return 'setpoint_c' if is_setting else 'dew_point_c' if says('dew') else 'temperature_c'
     if is_setting or unit == 'no-units':

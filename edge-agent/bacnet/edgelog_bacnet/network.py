@@ -28,6 +28,7 @@ log = logging.getLogger(__name__)
 APDU_BYTES_MAX = 1476
 TIMEOUT_SECONDS, RETRIES = 3, 2  # the timeout is the standard's default
 ANSWERS_MAX = 65_536  # devices that one search remembers
+WITH_CODE_PAGE = b'\x01'  # the character set "IBM/Microsoft DBCS"
 SIOCGIFFLAGS, SIOCGIFADDR, SIOCGIFNETMASK, IFF_UP_AND_BROADCAST = 0x8913, 0x8915, 0x891b, 0x3
 
 
@@ -69,6 +70,8 @@ def shortest_float32(value: float) -> float:
 
 
 def tag_value(tag: Any) -> object:
+    if tag.tag_number == TagNumber.characterString and tag.tag_data[:1] == WITH_CODE_PAGE:  # bacpypes3 misreads these
+        return bytes(tag.tag_data[3:]).decode(f'cp{int.from_bytes(tag.tag_data[1:3])}', errors='replace')
     value = tag.app_to_object()
     if tag.tag_number == TagNumber.real:
         return shortest_float32(float(value))
@@ -86,14 +89,16 @@ def property_value(encoded: Any) -> object:
     return values[0] if len(values) == 1 else values
 
 
-def address_text(source: Any) -> str:
-    def ip_and_port(station: Any) -> str:
-        return f'{socket.inet_ntoa(station.addrAddr[:4])}:{int.from_bytes(station.addrAddr[4:])}'
+def ip_and_port(station: Any) -> tuple[str, int]:
+    return socket.inet_ntoa(station.addrAddr[:4]), int.from_bytes(station.addrAddr[4:])
 
+
+def address_text(source: Any) -> str:
+    ip, port = ip_and_port(source.addrRoute if source.is_remotestation else source)
     if not source.is_remotestation:
-        return ip_and_port(source)
+        return f'{ip}:{port}'
     station = source.addrAddr[0] if len(source.addrAddr) == 1 else f'0x{source.addrAddr.hex()}'
-    return f'{source.addrNet}:{station}@{ip_and_port(source.addrRoute)}'
+    return f'{source.addrNet}:{station}@{ip}:{port}'
 
 
 class Port(Server):  # type: ignore[misc]
@@ -125,7 +130,7 @@ class Port(Server):  # type: ignore[misc]
     async def indication(self, pdu: Any) -> None:
         to = pdu.pduDestination
         targets = ([(address, BACNET_PORT) for address in broadcast_addresses(self.interface)] if to.is_localbroadcast
-                   else [IPv4Address(to).addrTuple])
+                   else [ip_and_port(to)])
         for target in targets:
             with suppress(OSError):  # to the caller, a network that is down is a device that does not answer
                 self.socket.sendto(pdu.pduData, target)

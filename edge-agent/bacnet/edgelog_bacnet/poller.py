@@ -82,6 +82,8 @@ class Poller:
     async def poll(self, whole: bool) -> None:
         was_online = self.is_online()
         state: Fields = {'stream': model.OTHER_TOPIC, 'online': True}
+        if whole:
+            self.reader.try_larger_groups()
         try:
             await self.reach()
             if not was_online:

@@ -15,6 +15,7 @@ GROUP_MAX = 40  # properties in one request
 RESULT_BYTES = 16  # a numeric property in an answer, with its share of the object's header
 TEXT_WEIGHT = 4  # a name takes about as much room as this many numbers
 SMALLEST_APDU = 50
+UNANSWERED = Refused('no-answer')  # by a device that answers other requests
 # With these, some devices refuse a whole request because of one object in it.
 OBJECT_ERRORS = ('unknown-object', 'unknown-property', 'unsupported-object-type', 'invalid-array-index', 'read-access-denied')
 
@@ -31,6 +32,7 @@ class Reader:
         self.device = ObjectId('device', device_id)
         self.address = address
         self.group_size = GROUP_MAX  # 1: the device gets only ReadProperty
+        self.smallest_group = GROUP_MAX + 1  # that the log has named
         self.read_singly: set[ObjectId] = set()  # objects that spoil a group
         self.rests_until = 0.0
         self.turn = asyncio.Lock()
@@ -45,16 +47,26 @@ class Reader:
             self.rests_until = now + max(PAUSE_SECONDS, now - began)
 
     async def read_one(self, wanted: Property) -> object:
-        async with self.paced():
-            return await self.network.read(self.address, wanted)
+        """Returns the value, or Refused. Raises NoAnswer or OtherDevice."""
+        try:
+            async with self.paced():
+                return await self.network.read(self.address, wanted)
+        except NoAnswer:
+            await self.greet()  # a device that answers this has only ignored a request that it could not serve
+            return UNANSWERED
 
     async def greet(self) -> None:
         """Makes sure that the right device is there. Raises NoAnswer or OtherDevice."""
-        apdu_bytes = await self.read_one(Property(self.device, 'max-apdu-length-accepted'))
+        async with self.paced():
+            apdu_bytes = await self.network.read(self.address, Property(self.device, 'max-apdu-length-accepted'))
         if apdu_bytes == Refused('unknown-object'):
             raise OtherDevice
         if isinstance(apdu_bytes, int):
             self.group_size = min(self.group_size, max(apdu_bytes, SMALLEST_APDU) // RESULT_BYTES)
+
+    def try_larger_groups(self) -> None:
+        """A busy moment or a lost packet must not slow a device down for good. Call greet() afterwards."""
+        self.group_size = min(2 * self.group_size, GROUP_MAX)
 
     async def read(self, wanted: Sequence[Property], weight: int = 1) -> dict[Property, object]:
         """Returns a value or Refused for each property. Raises NoAnswer or OtherDevice."""
@@ -73,19 +85,21 @@ class Reader:
             async with self.paced():
                 answer = await self.network.read_multiple(self.address, group)
         except NoAnswer:
-            await self.greet()  # a device that answers this has only ignored a request that it could not serve
-            answer = Refused('no answer')
+            await self.greet()
+            answer = UNANSWERED
         if not isinstance(answer, Refused):
             return answer
         if answer.reason in OBJECT_ERRORS:
             values = {one: await self.read_one(one) for one in group}
             self.read_singly |= {one.object for one, value in values.items() if isinstance(value, Refused)}
             return values
-        if weight > 1 and answer.reason not in ('unrecognized-service', 'no answer'):
+        if weight > 1 and answer.reason not in ('unrecognized-service', UNANSWERED.reason):
             return await self.read(group, weight * 2)  # long names say nothing about the room for numbers
         self.group_size = 1 if answer.reason == 'unrecognized-service' else max(len(group) * weight // 2, 1)
-        log.info('device %d refuses ReadPropertyMultiple of %d properties (%s); asking for %d at a time',
-                 self.device.instance, len(group), answer.reason, self.group_size)
+        if self.group_size < self.smallest_group:
+            self.smallest_group = self.group_size
+            log.info('device %d refuses ReadPropertyMultiple of %d properties (%s); asking for %d at a time',
+                     self.device.instance, len(group), answer.reason, max(self.group_size // weight, 1))
         return await self.read(group, weight)
 
     async def refresh(self, samples: dict[ObjectId, Sample], whole: bool) -> None:
@@ -108,3 +122,7 @@ class Reader:
         for wanted in states:
             text = details[wanted]
             samples[wanted.object].state_text = text if isinstance(text, str) else ''
+        # Without its flags or its unit, a value might be that of a broken sensor, or in another unit than we believe.
+        for wanted, answer in (values | {one: details[one] for one in units}).items():
+            if answer == UNANSWERED:
+                samples[wanted.object].value = UNANSWERED

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""edgelog-bacnet without a network: the file of points, units and faults, devices that refuse groups, and the outbox."""
+"""edgelog-bacnet without a building: the file of points, units and faults, devices that refuse groups, and the outbox."""
 import asyncio
 import gzip
 import json
+import socket
 import sys
 import unittest
 from pathlib import Path
@@ -20,7 +21,7 @@ try:
 except kafka.Unavailable as why:
     harness.skip(f'no BACnet stacks: {why}')
 
-from edgelog_bacnet import model, outbox, reader  # noqa: E402
+from edgelog_bacnet import discover, model, network, outbox, reader  # noqa: E402
 from edgelog_bacnet.network import NoAnswer, shortest_float32  # noqa: E402
 from edgelog_bacnet.points import BadFile, Device, ObjectId, Point, as_csv, read_points  # noqa: E402
 from edgelog_bacnet.poller import Poller  # noqa: E402
@@ -73,6 +74,11 @@ class Readings(unittest.TestCase):
             self.assertEqual(self.reading(2, unit, name), {'value': 2, 'unit': unit})
         self.assertEqual(self.reading(2, 'percent', field='temperature_c'), {'fault': 'wrong-unit: percent'})
 
+    def test_the_many_names_of_a_difference_are_not_converted(self):
+        for name in ('Temp Error', 'SetptAdj', 'DAT_Rise', 'Throttling Range', 'Night Setback', 'Regelabweichung'):
+            self.assertEqual(model.likely_field(name, 'degrees-fahrenheit'), 'value', name)
+        self.assertEqual(model.likely_field('Orangery Temp', 'degrees-fahrenheit'), 'temperature_c')
+
     def test_the_unit_of_the_device_counts_unless_it_has_none_or_is_overruled(self):
         def celsius(of_device, **more):
             point = Point('Temp', INPUT, 'temperature_c', unit='degrees-fahrenheit', **more)
@@ -95,8 +101,13 @@ class Controller:
 
     def __init__(self, refusal=lambda _group: None):
         self.refusal, self.refused, self.id, self.value, self.unit = refusal, 0, 1, 68.0, 64
+        self.ignores = lambda _wanted: False
 
     async def read(self, _address, wanted):
+        if self.ignores(wanted):
+            raise NoAnswer
+        if wanted.name == 'object-list':
+            return ObjectId('analog-input', wanted.position) if wanted.position else 2
         if wanted.object.instance == 99 or (wanted.object.type == 'device' and wanted.object.instance != self.id):
             return Refused('unknown-object')
         return {'present-value': self.value, 'units': self.unit, 'status-flags': [0] * 4}.get(wanted.name, 480)
@@ -137,6 +148,56 @@ class Polling(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(await self.poll(poller), [20] * 30 + ['unknown-object', 'online'])
             controller.refused = 0
             self.assertEqual((await self.poll(poller), controller.refused), ([], 0))
+
+    async def test_a_request_that_a_device_ignores_costs_only_that_point(self):
+        for name in ('present-value', 'status-flags', 'units'):
+            controller = Controller()
+            poller = self.poller(controller, [1, 2])
+            controller.ignores = network.Property(INPUT, name).__eq__
+            self.assertEqual(await self.poll(poller), ['no-answer', 20, 'online'])
+            controller.ignores = lambda _wanted: False
+            self.assertEqual(await self.poll(poller), [20])
+            controller.ignores = lambda _wanted: True
+            await poller.poll(whole=False)
+            self.assertEqual([(one['point'], one['online']) for one in messages(poller.outbox)], [('online', False)])
+
+    async def test_a_device_that_ignores_the_request_for_its_whole_list_is_listed(self):
+        controller = Controller()
+        controller.ignores = lambda wanted: wanted.name == 'object-list' and wanted.position is None
+        self.assertEqual(await discover.list_objects(reader.Reader(controller, 1, 'a')), [INPUT, ObjectId('analog-input', 2)])
+
+    async def test_groups_grow_again_after_a_busy_moment(self):
+        controller = Controller(lambda _: Refused('out-of-resources'))
+        poller = self.poller(controller)
+        await self.poll(poller)
+        self.assertEqual(poller.reader.group_size, 1)
+        controller.refusal = lambda _: None
+        for _ in range(6):
+            await self.poll(poller, whole=True)
+        self.assertEqual(poller.reader.group_size, 480 // reader.RESULT_BYTES)
+
+    async def test_a_device_on_another_port_is_read_with_its_code_page(self):
+        loop, device = asyncio.get_running_loop(), self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+        device.bind(('127.0.0.1', 0))
+        device.setblocking(False)
+        name = b'\x01' + (932).to_bytes(2) + '室温'.encode('cp932')
+
+        def answer():
+            request, sender = device.recvfrom(2048)
+            routed = request[5] & 0x20
+            apdu = request[11:] if routed else request[6:]
+            npdu = (b'\x01\x08' + request[6:10] if routed else b'\x01\x00') + b'\x30' + apdu[2:]
+            npdu += b'\x3e\x75\x07' + name + b'\x3f'
+            device.sendto(b'\x81\x0a' + (len(npdu) + 4).to_bytes(2) + npdu, sender)
+
+        loop.add_reader(device, answer)
+        self.addCleanup(loop.remove_reader, device)
+        with mock.patch.object(network, 'BACNET_PORT', 0):
+            client = network.Network('')
+        self.addCleanup(client.port.socket.close)
+        for router in ('', '2001:5@'):
+            address = f'{router}127.0.0.1:{device.getsockname()[1]}'
+            self.assertEqual(await client.read(address, network.Property(INPUT, 'object-name')), '室温')
 
     async def test_only_changes_are_sent_until_a_full_reading(self):
         controller = Controller()

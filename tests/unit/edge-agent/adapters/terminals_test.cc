@@ -111,7 +111,8 @@ TEST(Terminals, EventsOfOneSecondThatSayDifferentThingsAreNoRepeats) {
   for (const char* status : {"checkIn", "checkOut"})
     hikvision.post(hikvision_entry(0, fmt::format(R"("attendanceStatus":"{}",)", status)));
   for (const int code : {16, 32})
-    dahua.post(fmt::format(R"({{"Code":"AccessControl","Data":{{"BlockId":0,"ErrorCode":{},"UTC":1699999000}}}})", code));
+    dahua.post(
+        fmt::format(R"({{"Code":"AccessControl","Data":{{"BlockId":0,"ErrorCode":{},"UTC":1699999000}}}})", code));
   EXPECT_THAT(hikvision.stored(), SizeIs(2));
   EXPECT_THAT(dahua.stored(), SizeIs(2));
 }
