@@ -75,6 +75,11 @@ void name_what_is_left(Plan& plan, const Findings& bucket) {
       if (!name.starts_with("__")) plan.left_in_bucket.push_back(events_from(name, history, history.tier.start));
     }
   }
+  // With --generation, the chosen timeline may have been taken over since. Its heir's folders have not been read.
+  for (const FoundGeneration& other : bucket.generations)
+    if (other.backup && bucket.timeline.backup && !bucket.timeline.backup->generation.descends_from(other.name) &&
+        plan.metadata.generation.descends_from(other.name))
+      plan.left_in_bucket.push_back({"generation " + other.name, -1});
   if (!bucket.timeline.damage.empty())
     plan.notes.push_back(fmt::format(
         "The newest copy of the metadata is damaged ({}). Topics, users and rights are older: repeat later changes.",

@@ -22,7 +22,7 @@ struct Choices {
 // Some events of one partition, or of one topic.
 struct Events {
   std::string name;
-  std::int64_t count = 0;
+  std::int64_t count = 0;      // -1: unknown
   std::int64_t since_ms = -1;  // when the oldest arrived; -1: unknown
 };
 

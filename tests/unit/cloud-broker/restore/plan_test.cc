@@ -133,6 +133,13 @@ TEST_F(RestorePlan, UsersAreThoseOfTheBucketUnlessTheFilesMomentIsWanted) {
   EXPECT_TRUE(!earlier.contains(added) && earlier.contains(removed));
 }
 
+TEST_F(RestorePlan, AnEarlierTimelineNamesTheHeirThatItLeavesBehind) {
+  bucket_has(0, 10);
+  bucket.timeline.listing.successors = {"heir"};
+  bucket.generations = {bucket.timeline, {"heir", tier::Backup{}}};
+  EXPECT_EQ(make_plan({nullptr, &bucket}, {}, "new").left_in_bucket.at(0).name, "generation heir");
+}
+
 TEST_F(RestorePlan, WithoutTheBucketItNamesTheHistoryAsLost) {
   file_has(0, 600, 1000);
   EXPECT_EQ(make_plan({&file}, {}, "new").lost, std::vector<std::string>{"doors-0: offsets 0 to 599"});
