@@ -92,12 +92,17 @@ constexpr Rule warning_rules[] = {
 
 using Findings = std::vector<Finding>;
 
-// A reason is its own cause, apart from its numbers, which count attempts, bytes or seconds.
+// The cause is the first words of the reason. Numbers, quotations and brackets differ from one attempt to the next.
 Finding finding_by_reason(std::string kind, std::string subject, std::string reason, std::int64_t since_ms = unknown) {
-  constexpr std::size_t cause_bytes_max = 120;
-  std::string cause = reason;
-  std::erase_if(cause, [](char c) { return c != ' ' && (c < 'A' || c > 'z'); });
-  cause.resize(std::min(cause.size(), cause_bytes_max));
+  constexpr std::size_t cause_bytes_max = 80;
+  std::string cause;
+  std::string_view rest = std::string_view(reason).substr(0, reason.find_first_of("(\""));
+  while (!rest.empty() && cause.size() < cause_bytes_max) {
+    const std::string_view word = text::take_until(rest, ' ');
+    const bool is_address = word.find("://") != std::string_view::npos;
+    if (is_address || word.find_first_of("0123456789") == std::string_view::npos)
+      cause.append(cause.empty() ? "" : " ").append(word.substr(0, cause_bytes_max));
+  }
   return {std::move(kind), std::move(subject), std::move(reason), since_ms, std::move(cause)};
 }
 

@@ -6,7 +6,7 @@ import * as series from './series.js';
 import { ago, commands, duration, facts, h, link, status, word } from './ui.js';
 import { chartable, fieldOf, shown } from './values.js';
 
-const valuesMax = 6;
+const valuesMax = 6, alarmFields = ['smoke', 'gas', 'carbon_monoxide', 'water_leak', 'tamper'];
 const states = { ok: ['ok', 'OK'], learning: ['ok', 'Learning'], site_away: ['ok', 'Site away'], site_silent: ['warning', 'Site silent'], silent: ['warning', 'Silent'], offline: ['warning', 'Offline'] };
 const meanings = {
   learning: 'Its rhythm is known after a day and ten events. Until then it may be quiet for at least a day.',
@@ -27,7 +27,8 @@ const ordered = (d) => d.values.toSorted((a, b) => isMinor(a) - isMinor(b));
 
 function reading(d, v) {
   const title = v.name.slice(0, -v.field.length).replaceAll('/', ' ') + fieldOf(v.field).title;
-  const parts = [h('span', { class: 'muted' }, title), ' ', shown(v.field, v.value, v.text).slice(0, 60)];
+  const text = shown(v.field, v.value, v.text).slice(0, 60), alarming = v.value === true && alarmFields.includes(v.field);
+  const parts = [h('span', { class: 'muted' }, title), ' ', alarming ? status('critical', text) : text];
   return h('li', {}, chartable(v.value) ? link('devices', d.key, parts, { tab: 'chart', field: v.name }) : parts);
 }
 

@@ -63,7 +63,10 @@ void Ledger::adopt_earlier_records(const Found& found, const SiteFacts& facts) {
 // A site that is away for three minutes out of four must be reported, so a short return takes back only its own length.
 void Ledger::weigh_suspects(const Found& found, const Observation& observation, Now now) {
   const std::int64_t passed_ms = now.steady_ms - updated_ms_.value_or(now.steady_ms);
+  // A subject whose reason keeps changing is broken all the same, so a cause takes over from one that has just gone.
+  std::map<std::string, Suspect> gone;
   for (auto& [key, suspect] : suspects_) {
+    if (suspect.found && !found.contains(key)) gone.try_emplace(key_without_cause(suspect.finding), suspect);
     const auto again = found.find(key);
     const bool was_found = std::exchange(suspect.found, again != found.end());
     if (suspect.found) suspect.finding = *again->second;
@@ -78,6 +81,11 @@ void Ledger::weigh_suspects(const Found& found, const Observation& observation, 
     if ((notice && notice->open) || suspects_.size() + journal_.notices().size() >= Journal::notices_max) continue;
     if (!suspects_.contains(key))
       suspects_.emplace(key, Suspect{*finding, finding->since_ms > 0 ? finding->since_ms : now.wall_ms, 0, true});
+    const auto before = gone.find(key_without_cause(*finding));
+    if (Suspect& suspect = suspects_.at(key); before != gone.end() && before->second.weight_ms >= suspect.weight_ms) {
+      suspect.weight_ms = std::min(before->second.weight_ms + passed_ms, 2 * wait_ms_);
+      suspect.since_ms = std::min(suspect.since_ms, before->second.since_ms);
+    }
   }
 }
 

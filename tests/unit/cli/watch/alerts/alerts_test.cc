@@ -123,6 +123,16 @@ TEST(Alerts, EachCauseIsToldAndResolvedByItself) {
   EXPECT_EQ(office.messages[2].news.resolved.at(0).cause, "input meters");
 }
 
+TEST(Alerts, AConnectorWhoseReasonKeepsChangingIsReported) {
+  Office office;
+  office.watch(6 * minute, [](std::int64_t passed) {
+    return Snapshot{
+        .connectors = {
+            {.name = "sink", .state = "failed", .reason = passed / minute % 2 == 0 ? "refused" : "timed out"}}};
+  });
+  EXPECT_EQ(office.titles(), Titles{"1 connector not running: sink"});
+}
+
 TEST(Alerts, AnOutageThatEndedUnseenIsToldWithItsTimesLabelsAndLink) {
   Agent away = agent_in(offline);
   away.labels = std::make_shared<fleet::Labels>(fleet::Labels{{"address", "Dam 1"}});
