@@ -53,20 +53,56 @@ struct StoredEpoch {
   std::int32_t epoch = 0;
   void store(const Value& value) { epoch = value.epoch; }
   Value load() const { return {epoch}; }
-  static void describe(auto& v, auto& m) { v.field(m.epoch); }
+  static void describe(auto& v, auto& m) {
+    v.field(m.epoch);
+    v.tags();
+  }
 };
 template <>
 struct Stored<GroupEpoch> : StoredEpoch<GroupEpoch, 3> {};
 template <>
 struct Stored<TargetEpoch> : StoredEpoch<TargetEpoch, 6> {};
 
+struct StoredProtocol {
+  std::string name;
+  Bytes metadata;  // a view of the record or of its bytes
+  static void describe(auto& v, auto& m) {
+    v.field(m.name);
+    v.field(m.metadata);
+    v.tags();
+  }
+};
+
+struct StoredClassicClient {
+  std::int32_t session_timeout_ms = 0;
+  std::vector<StoredProtocol> protocols;
+  static void describe(auto& v, auto& m) {
+    v.field(m.session_timeout_ms);
+    v.field(m.protocols);
+    v.tags();
+  }
+};
+
 template <>
 struct Stored<Subscription> {
   static constexpr wire::Version key = 5;
   static constexpr bool of_member = true;
   Subscription value;
-  void store(const Subscription& from) { value = from; }
-  Subscription load() const { return value; }
+  std::optional<StoredClassicClient> classic;
+  void store(const Subscription& from) {
+    value = from;
+    if (!from.classic) return;
+    classic = {from.classic->session_timeout_ms, {}};
+    for (const Protocol& each : from.classic->protocols) classic->protocols.push_back({each.name, each.metadata});
+  }
+  Subscription load() const {
+    Subscription loaded = value;
+    if (!classic || classic->protocols.empty()) return loaded;
+    loaded.classic = {classic->session_timeout_ms, {}};
+    for (const StoredProtocol& each : classic->protocols)
+      loaded.classic->protocols.push_back({each.name, Buffer(each.metadata.begin(), each.metadata.end())});
+    return loaded;
+  }
   static void describe(auto& v, auto& m) {
     constexpr wire::Nullable or_null = wire::nullable(wire::always);
     v.field(m.value.instance_id, wire::always, or_null);
@@ -77,6 +113,7 @@ struct Stored<Subscription> {
     v.field(m.value.pattern, wire::always, or_null);
     v.field(m.value.rebalance_timeout_ms);
     v.field(m.value.assignor, wire::always, or_null);
+    v.tags(wire::tag(0, wire::always, m.classic));
   }
 };
 
@@ -93,7 +130,10 @@ struct Stored<Target> {
     for (const auto& [partition, epoch] : loaded_grants(topics, 0)) target.partitions.insert(partition);
     return target;
   }
-  static void describe(auto& v, auto& m) { v.field(m.topics); }
+  static void describe(auto& v, auto& m) {
+    v.field(m.topics);
+    v.tags();
+  }
 };
 
 template <>
@@ -116,6 +156,7 @@ struct Stored<Ownership> {
     v.field(m.revokes);
     v.field(m.assigned);
     v.field(m.revoking);
+    v.tags();
   }
 };
 
@@ -134,7 +175,6 @@ EncodedRecord encode_part(const ConsumerRecord<Value>& record) {
   wire::Encoder value(out.value.emplace(), 0, true);
   value.field(stored_value_version);
   value.field(stored);
-  value.tags();
   return out;
 }
 
@@ -152,7 +192,6 @@ std::optional<Record> decode_part(Bytes key_bytes, std::optional<Bytes> value_by
   wire::Decoder value(*value_bytes, 0, true);
   value.field(version);
   value.field(stored);
-  value.tags();
   why = "value of a consumer group of an unknown version, or malformed";
   if (!value.ok() || value.left() > 0 || version != stored_value_version) return std::nullopt;
   record.value = stored.load();

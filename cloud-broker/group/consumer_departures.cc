@@ -63,6 +63,11 @@ std::vector<ErrorCode> Coordinator::remove_consumers(At at, const Group& group, 
   return errors;
 }
 
+Duration Coordinator::session_timeout_of(const Subscription& subscription) const {
+  if (subscription.classic) return milliseconds(subscription.classic->session_timeout_ms);
+  return settings_.consumer_session_timeout;
+}
+
 // G7: one timer serves all members, and a heartbeat only moves a deadline.
 void Coordinator::watch_consumers(Group& group, Instant when) {
   if (when >= group.consumers.timer_at) return;
@@ -77,14 +82,16 @@ void Coordinator::expire_consumers(At at, Group& group, Effects& effects) {
   std::set<std::string> expired;
   Instant next = never;
   for (const auto& [id, session] : consumers.sessions) {
-    const bool revokes = !consumers.members.at(id).ownership.revoking.empty();
-    const Instant due = std::min(session.expires_at, revokes ? session.revoke_by : never);
+    const Consumer& member = consumers.members.at(id);
+    const bool owes = member.subscription.classic || !member.ownership.revoking.empty();
+    const Instant due = std::min(session.expires_at, owes ? session.respond_by : never);
     if (due <= at.now) expired.insert(id);
     next = std::min(next, due > at.now ? due : at.now + eviction_retry_pause);
   }
   consumers.timer_at = never;
   watch_consumers(group, next);
   evict_consumers(at, group, expired, effects);
+  finish_conversion(at, group, effects);
 }
 
 void Coordinator::resume_consumers(At at, Group& group) {
@@ -93,9 +100,10 @@ void Coordinator::resume_consumers(At at, Group& group) {
   for (const auto& [id, member] : consumers.members) {
     restored = restored || member.ownership.epoch == joining_epoch;  // see fenced()
     ConsumerSession& session = consumers.sessions[id];
-    session.expires_at = at.now + settings_.consumer_session_timeout;
+    session.expires_at = at.now + session_timeout_of(member.subscription);
     watch_consumers(group, session.expires_at);
   }
+  if (group.is<Stable>() && !group.leader) watch_consumers(group, at.now);  // for finish_conversion()
   if (restored && consumers.epoch < INT32_MAX / 2) consumers.epoch += restore_epoch_leap;
 }
 
@@ -110,6 +118,7 @@ ErrorCode Coordinator::check_fetch(const std::string& id, const std::optional<st
   if (group == nullptr || (member_id.value_or("").empty() && epoch < 0)) return ErrorCode::none;
   const auto* const member = group->find(member_id.value_or(""));
   if (member == nullptr) return ErrorCode::unknown_member_id;
+  if (member->second.subscription.classic) return ErrorCode::none;  // as in a classic group
   return member->second.ownership.epoch == epoch ? ErrorCode::none : ErrorCode::stale_member_epoch;
 }
 

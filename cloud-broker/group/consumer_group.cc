@@ -28,6 +28,9 @@ std::size_t subscription_bytes(const std::string& member_id, const Subscription&
                     subscription.pattern.size() + subscription.instance_id.value_or("").size() +
                     subscription.rack.value_or("").size();
   for (const std::string& topic : subscription.topics) sum += sizeof(std::string) + topic.size();
+  if (subscription.classic)
+    for (const Protocol& each : subscription.classic->protocols)
+      sum += sizeof each + each.name.size() + each.metadata.size();
   return sum;
 }
 
@@ -136,6 +139,24 @@ std::optional<Ownership> ConsumerGroup::reconcile(const Ownership& now, const Pa
   return next;
 }
 
+ErrorCode ConsumerGroup::check_classic_member(const Who& who) const {
+  const auto* member = find(who.member_id);
+  if (who.instance_id && (member == nullptr || member->second.subscription.instance_id != who.instance_id))
+    return find_instance(*who.instance_id) != nullptr ? ErrorCode::fenced_instance_id : ErrorCode::unknown_member_id;
+  return member != nullptr && member->second.subscription.classic ? ErrorCode::none : ErrorCode::unknown_member_id;
+}
+
+const Protocol* ConsumerGroup::common_protocol(const std::vector<Protocol>& protocols,
+                                               const Members::value_type* except) const {
+  const auto found = std::ranges::find_if(protocols, [&](const Protocol& wanted) {
+    return std::ranges::all_of(members, [&](const auto& each) {
+      const auto& classic = each.second.subscription.classic;
+      return &each == except || !classic || classic->find(wanted.name) != nullptr;
+    });
+  });
+  return found == protocols.end() ? nullptr : &*found;
+}
+
 // KIP-1251: a commit that crosses a heartbeat has an old epoch, which is harmless for partitions that have not moved.
 ErrorCode ConsumerGroup::check_commit(const CommitRequest& request) const {
   const Who& who = request.who;
@@ -143,8 +164,10 @@ ErrorCode ConsumerGroup::check_commit(const CommitRequest& request) const {
   if (who.generation < 0 && members.empty()) return ErrorCode::none;
   if (in_transaction && who.generation < 0 && who.member_id.empty() && !who.instance_id) return ErrorCode::none;
   const auto* const member = find(who.member_id);
-  if (member == nullptr) return ErrorCode::unknown_member_id;
-  if (!request.knows_member_epoch) return ErrorCode::unsupported_version;
+  // A replaced classic member that is told UNKNOWN_MEMBER_ID would join again, and so replace its successor.
+  if (member == nullptr) return check_classic_member(who);
+  const bool guest = member->second.subscription.classic.has_value();
+  if (!request.knows_member_epoch && !guest) return ErrorCode::unsupported_version;
   const Ownership& ownership = member->second.ownership;
   const auto still_owned = [&](const CommitPartition& each) {
     return granted_by(ownership, {each.offset.topic_id, each.partition}, who.generation);
@@ -152,7 +175,9 @@ ErrorCode ConsumerGroup::check_commit(const CommitRequest& request) const {
   if ((who.generation == ownership.epoch && ownership.epoch != joining_epoch) ||
       (who.generation < ownership.epoch && std::ranges::all_of(request.partitions, still_owned)))
     return ErrorCode::none;
-  return in_transaction ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
+  if (guest && !in_transaction && who.generation > ownership.epoch && ownership.epoch != joining_epoch)
+    return ErrorCode::rebalance_in_progress;  // a generation that an earlier coordinator began and never stored
+  return in_transaction || guest ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
 }
 
 }  // namespace edgelog::broker::group

@@ -21,8 +21,8 @@ struct Consumer {
 // What a coordinator knows of a member besides the log.
 struct ConsumerSession {
   Instant expires_at = never;
-  Instant revoke_by = never;
-  std::optional<Reader> reader;  // unknown after a failover, until its next heartbeat
+  Instant respond_by = never;         // for giving up partitions, and for the join or the sync that a guest owes
+  std::optional<Reader> reader = {};  // unknown after a failover, until its next heartbeat
 };
 
 // What the limits of memory count for one subscription, and for each partition of a group.
@@ -66,6 +66,10 @@ struct ConsumerGroup {
   // The next step from `now` towards `target`, for a member that has just sent `request`. Nothing: it stays as it is.
   std::optional<Ownership> reconcile(const Ownership& now, const Partitions& target, std::int32_t epoch_of_target,
                                      const ConsumerRequest& request) const;
+  // Whether this is a guest, and not one whose instance id another member has taken.
+  ErrorCode check_classic_member(const Who& who) const;
+  // The first of `protocols` that all guests other than `except` support. Null: there is none.
+  const Protocol* common_protocol(const std::vector<Protocol>& protocols, const Members::value_type* except) const;
   // Whether the member may commit these offsets, whose topic ids are filled in.
   ErrorCode check_commit(const CommitRequest& request) const;
 

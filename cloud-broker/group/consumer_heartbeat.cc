@@ -39,6 +39,11 @@ bool epoch_is_valid(const Ownership& ownership, const ConsumerRequest& request) 
   });
 }
 
+// A static member of the classic protocol never says that it leaves.
+bool may_be_replaced(const Consumer& member) {
+  return member.ownership.epoch <= joining_epoch || member.subscription.classic;
+}
+
 // Sets `known` to the member itself, or to the static member whose place it takes.
 std::optional<ConsumerResponse> identify(const ConsumerGroup& group, const ConsumerRequest& request, Known& known) {
   known = group.find(request.member_id);
@@ -47,13 +52,14 @@ std::optional<ConsumerResponse> identify(const ConsumerGroup& group, const Consu
     const Known holder = group.find_instance(*request.instance_id);
     if (holder != nullptr && !joins)
       return ConsumerResponse{ErrorCode::fenced_instance_id, "Another member has this instance id now."};
-    if (holder != nullptr && (holder->second.ownership.epoch > joining_epoch || known != nullptr))
+    if (holder != nullptr && (!may_be_replaced(holder->second) || known != nullptr))
       return ConsumerResponse{ErrorCode::unreleased_instance_id,
                               "Another member has this instance id, until it leaves or its session ends."};
     if (holder != nullptr || !joins) known = holder;
   }
   if (joins) return std::nullopt;
-  if (known == nullptr) return ConsumerResponse{ErrorCode::unknown_member_id, "The group has no such member."};
+  if (known == nullptr || known->second.subscription.classic)
+    return ConsumerResponse{ErrorCode::unknown_member_id, "The group has no such member."};
   if (request.epoch < joining_epoch || epoch_is_valid(known->second.ownership, request)) return std::nullopt;
   return ConsumerResponse{ErrorCode::fenced_member_epoch,
                           fmt::format("The member's epoch is {}, not {}. It must drop its partitions and join again.",
@@ -113,8 +119,8 @@ ConsumerResponse Coordinator::consumer_heartbeat(At at, ConsumerRequest request,
   // Kafka says GROUP_ID_NOT_FOUND, which ends a consumer. With this one it joins again.
   if (group == nullptr && !joins) return {ErrorCode::unknown_member_id, "There is no such group."};
   if (group == nullptr) return {ErrorCode::coordinator_not_available, "The coordinator has too many groups."};
-  if (joins && group->has_classic_members()) {  // G13
-    if (!group->members.empty() && group->protocol_type != consumer_protocol_type)
+  if (joins && !group->members.empty()) {  // G13
+    if (group->protocol_type != consumer_protocol_type)
       return {ErrorCode::group_id_not_found, "The members of this group are no consumers."};
     return {ErrorCode::coordinator_load_in_progress, "This member joins when those of the classic protocol have left."};
   }
@@ -124,22 +130,31 @@ ConsumerResponse Coordinator::consumer_heartbeat(At at, ConsumerRequest request,
   if (request.epoch < joining_epoch) return consumer_leaves(at, *group, request, effects);
 
   const Subscription subscription = subscription_after(known, request);
-  const Applicant applicant{request.member_id, subscription, request.reader, known};
-  const auto targets = retarget(*group, applicant, directory);
-  if (!room_for(*group, applicant, targets ? targets->partitions : 0)) {
-    forget_if_unused(*group);
+  return serve_consumer(at, *group, request, {request.member_id, subscription, request.reader, known}, directory,
+                        effects);
+}
+
+ConsumerResponse Coordinator::serve_consumer(At at, Group& group, const ConsumerRequest& request,
+                                             const Applicant& applicant, TopicDirectory& directory, Effects& effects) {
+  const auto targets = retarget(group, applicant, directory);
+  if (!room_for(group, applicant, targets ? targets->partitions : 0)) {
+    forget_if_unused(group);
     return {ErrorCode::group_max_size_reached, "The group has too many members, patterns or partitions."};
   }
-  if (group->consumers.members.empty()) effects.records.emplace_back(without_members(at, *group, group->last_epoch()));
-  record_member(*group, applicant, effects);
-  const std::int32_t epoch = targets ? record_targets(*group, applicant, *targets, effects) : group->consumers.epoch;
+  if (group.consumers.members.empty()) effects.records.emplace_back(without_members(at, group, group.last_epoch()));
+  record_member(group, applicant, effects);
+  const std::int32_t epoch = targets ? record_targets(group, applicant, *targets, effects) : group.consumers.epoch;
 
   static const Consumer newcomer;
-  const Consumer& before = known != nullptr ? known->second : newcomer;
+  const Consumer& before = applicant.before != nullptr ? applicant.before->second : newcomer;
+  // The successor of a static member inherits its partitions, but not its epoch.
+  std::optional<Ownership> inherited;
+  if (applicant.before != nullptr && applicant.before->first != applicant.id)
+    inherited = {joining_epoch, joining_epoch, before.ownership.assigned, before.ownership.revoking};
   const bool moved = targets && targets->changed.contains(applicant.id);
-  return advance_consumer(at, *group, request,
-                          {before.ownership, moved ? targets->changed.at(applicant.id) : before.target, epoch,
-                           milliseconds(subscription.rebalance_timeout_ms)},
+  return advance_consumer(at, group, request,
+                          {inherited ? *inherited : before.ownership,
+                           moved ? targets->changed.at(applicant.id) : before.target, epoch, applicant.subscription},
                           effects);
 }
 
@@ -210,12 +225,12 @@ ConsumerResponse Coordinator::advance_consumer(At at, Group& group, const Consum
 
   ConsumerSession& session = group.consumers.sessions[request.member_id];
   session.reader = request.reader;
-  session.expires_at = at.now + settings_.consumer_session_timeout;
+  session.expires_at = at.now + session_timeout_of(course.subscription);
   if (ownership.revoking.empty())
-    session.revoke_by = never;
-  else if (next || session.revoke_by == never)
-    session.revoke_by = at.now + course.rebalance_timeout;
-  watch_consumers(group, std::min(session.expires_at, session.revoke_by));
+    session.respond_by = never;
+  else if (next || session.respond_by == never)
+    session.respond_by = at.now + milliseconds(course.subscription.rebalance_timeout_ms);
+  watch_consumers(group, std::min(session.expires_at, session.respond_by));
 
   // Nobody reads a partition from its release until its next owner asks, so that one asks often.
   const bool awaits = ownership.revoking.empty() && ownership.assigned.size() < course.to.size();

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/bytes.h"
 #include "common/base/ids.h"
 
 namespace edgelog::broker::group {
@@ -35,13 +36,34 @@ struct TargetEpoch {
   bool operator==(const TargetEpoch&) const = default;
 };
 
+// An assignor that a classic member supports, with its subscription.
+struct Protocol {
+  std::string name;
+  Buffer metadata;
+  bool operator==(const Protocol&) const = default;
+};
+
+// What a member of the classic protocol said in its last JoinGroup.
+struct ClassicClient {
+  std::int32_t session_timeout_ms = 0;
+  std::vector<Protocol> protocols;  // at least one, most preferred first
+  bool operator==(const ClassicClient&) const = default;
+
+  const Protocol* find(const std::string& name) const {
+    for (const Protocol& each : protocols)
+      if (each.name == name) return &each;
+    return nullptr;
+  }
+};
+
 struct Subscription {
-  std::optional<std::string> instance_id, rack;
-  std::string client_id, client_host;
-  std::vector<std::string> topics;  // sorted
-  std::string pattern;              // empty: none
+  std::optional<std::string> instance_id = {}, rack = {};
+  std::string client_id = {}, client_host = {};
+  std::vector<std::string> topics = {};  // sorted
+  std::string pattern = {};              // empty: none
   std::int32_t rebalance_timeout_ms = -1;
-  std::optional<std::string> assignor;
+  std::optional<std::string> assignor = {};
+  std::optional<ClassicClient> classic = {};  // set for a guest: a member that speaks the classic protocol
   bool operator==(const Subscription&) const = default;
 };
 

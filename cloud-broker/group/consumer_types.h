@@ -3,18 +3,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cloud-broker/group/types.h"
 
 namespace edgelog::broker::group {
-
-// Whose rights decide which topics a pattern matches.
-struct Reader {
-  std::string principal, address;
-  bool superuser = false;
-  auto operator<=>(const Reader&) const = default;
-};
 
 // The cluster's topics, as the driver knows them during one step.
 class TopicDirectory {
@@ -22,6 +16,7 @@ class TopicDirectory {
   struct Entry {
     Uuid id;
     std::int32_t partitions = 0;
+    std::string_view name;
   };
   using Names = std::shared_ptr<const std::vector<std::string>>;
 
@@ -30,6 +25,7 @@ class TopicDirectory {
   virtual std::uint64_t version() const = 0;
   virtual std::optional<Entry> find(const std::string& name) const = 0;
   virtual std::optional<Entry> find(const Uuid& id) const = 0;
+  virtual bool may_describe(const std::string& name, const Reader& reader) const = 0;
   // The topics that match a valid pattern in full, and that `reader` may describe.
   virtual Names match(const std::string& pattern, const Reader& reader) = 0;
 };

@@ -25,8 +25,8 @@ class Coordinator {
 
   // Answered in this or a later step, once, with this token. A token whose connection is gone is
   // answered all the same; the caller then drops the answer.
-  void join(At at, Token token, const JoinRequest& request, Effects& effects);
-  void sync(At at, Token token, const SyncRequest& request, Effects& effects);
+  void join(At at, Token token, const JoinRequest& request, TopicDirectory& directory, Effects& effects);
+  void sync(At at, Token token, const SyncRequest& request, const TopicDirectory& directory, Effects& effects);
 
   ErrorCode heartbeat(At at, const std::string& group, const Who& who);
   // One error per member, in order.
@@ -34,8 +34,14 @@ class Coordinator {
                                Effects& effects);
 
   // The request has passed refuse_malformed(), and its pattern is valid. In this and in join(),
-  // COORDINATOR_LOAD_IN_PROGRESS means that members of the other protocol are still in the group (G13).
+  // COORDINATOR_LOAD_IN_PROGRESS means that it has to wait until the members of the other protocol have left (G13).
   ConsumerResponse consumer_heartbeat(At at, ConsumerRequest request, TopicDirectory& directory, Effects& effects);
+  // Whether a new consumer, of the classic protocol or the other, would meet members that this group cannot hold with
+  // it unless the cluster allows mixing.
+  bool would_mix(const std::string& id, bool classic) const;
+  // A step before the join of a member of the consumer protocol: turns the group's classic members into guests. It does
+  // nothing if there are none, or if one of them needs its own assignor.
+  void convert_to_consumers(At at, const std::string& id, const TopicDirectory& directory, Effects& effects);
   // Null unless the group is of the consumer protocol. Valid until the next step.
   const ConsumerGroup* consumer_group(const std::string& id) const;
   // Of an OffsetFetch, which may name a member of the consumer protocol.
@@ -89,6 +95,7 @@ class Coordinator {
   bool room_for(const Group& group, std::size_t bytes, std::size_t replaced);
   bool room_for(const Group& group, const JoinRequest& request, const Member* replaced);
   void join_new(At at, Group& group, Token token, const JoinRequest& request, Effects& effects);
+  std::string give_out_id(At at, Group& group, const JoinRequest& request);
   void join_known(At at, Group& group, Token token, const JoinRequest& request, Effects& effects);
   void join_static(At at, Group& group, Token token, const JoinRequest& request, Effects& effects);
   void add_member(At at, Group& group, Token token, const JoinRequest& request, const std::string& id,
@@ -120,8 +127,10 @@ class Coordinator {
     const Ownership& from;
     const Partitions& to;
     std::int32_t epoch;
-    Duration rebalance_timeout;
+    const Subscription& subscription;
   };
+  ConsumerResponse serve_consumer(At at, Group& group, const ConsumerRequest& request, const Applicant& applicant,
+                                  TopicDirectory& directory, Effects& effects);
   static std::optional<Targets> retarget(Group& group, const Applicant& applicant, TopicDirectory& directory);
   bool room_for(const Group& group, const Applicant& applicant, std::size_t partitions);
   static void record_member(const Group& group, const Applicant& applicant, Effects& effects);
@@ -137,9 +146,23 @@ class Coordinator {
   static std::vector<ErrorCode> remove_consumers(At at, const Group& group, const std::vector<LeaveMember>& members,
                                                  Effects& effects);
   ConsumerResponse consumer_leaves(At at, Group& group, const ConsumerRequest& request, Effects& effects) const;
+  Duration session_timeout_of(const Subscription& subscription) const;
   void watch_consumers(Group& group, Instant when);
   void expire_consumers(At at, Group& group, Effects& effects);
   void resume_consumers(At at, Group& group);
+
+  // classic_guests.cc
+  JoinResponse join_guest(At at, Group& group, const JoinRequest& request, TopicDirectory& directory, Effects& effects);
+  static JoinResponse guest_generation(const std::string& id, std::int32_t epoch, const Protocol& protocol);
+  void await_guest(At at, Group& group, const std::string& id, const Subscription& subscription);
+  SyncResponse sync_guest(At at, Group& group, const SyncRequest& request, const TopicDirectory& directory,
+                          Effects& effects);
+  ErrorCode heartbeat_of_guest(At at, Group& group, const Who& who);
+
+  // conversion.cc
+  void hand_over(At at, Group& group, Member& member, std::int32_t epoch, Effects& effects);
+  void convert_to_classic(At at, Group& group, const TopicDirectory& directory, Effects& effects);
+  void finish_conversion(At at, Group& group, Effects& effects);
 
   // offsets.cc
   ErrorCode check_commit(At at, Group* group, const CommitRequest& request);

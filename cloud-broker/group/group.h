@@ -29,13 +29,14 @@ struct Member {
   std::vector<Protocol> protocols;
   Buffer assignment;
 
-  std::uint64_t order = 0;       // of arrival: the oldest becomes leader
-  bool is_new = false;           // has not completed a join yet
-  std::optional<Token> joining;  // its JoinGroup that waits for the rebalance
-  std::optional<Token> syncing;  // its SyncGroup that waits for the leader's
-  bool must_sync = false;        // was told to sync in this generation and has not
-  Instant expires_at = never;    // session, or the join time-out of a new member
-  Timers::Handle timer;          // looks not after that, and waits again if it is early
+  std::uint64_t order = 0;             // of arrival: the oldest becomes leader
+  std::int32_t joined_generation = 0;  // the last whose rebalance it took part in, as far as this coordinator knows
+  bool is_new = false;                 // has not completed a join yet
+  std::optional<Token> joining;        // its JoinGroup that waits for the rebalance
+  std::optional<Token> syncing;        // its SyncGroup that waits for the leader's
+  bool must_sync = false;              // was told to sync in this generation and has not
+  Instant expires_at = never;          // session, or the join time-out of a new member
+  Timers::Handle timer;                // looks not after that, and waits again if it is early
 
   const Buffer* metadata_for(const std::string& protocol) const;
   std::size_t metadata_bytes() const { return group::metadata_bytes(client_id, client_host, instance_id, protocols); }
@@ -68,7 +69,7 @@ struct Group {
   Offsets offsets;
   std::uint64_t next_order = 0;
   Timers::Handle phase_timer;  // ends the wait for joins or for syncs; another state sets another or none
-  ConsumerGroup consumers;     // G13: while it has members, the classic state above is Empty
+  ConsumerGroup consumers;  // while it has members, the classic state above is Empty and classic members are its guests
 
   bool has_classic_members() const { return size() > 0 || !is<Empty>(); }
   bool is_empty() const { return is<Empty>() && consumers.members.empty(); }

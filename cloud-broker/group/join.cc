@@ -26,7 +26,7 @@ void take_over(Member& member, const JoinRequest& request) {
 
 }  // namespace
 
-void Coordinator::join(At at, Token token, const JoinRequest& request, Effects& effects) {
+void Coordinator::join(At at, Token token, const JoinRequest& request, TopicDirectory& directory, Effects& effects) {
   const std::string& id = request.who.member_id;
   if (request.session_timeout < settings_.session_timeout_min ||
       request.session_timeout > settings_.session_timeout_max) {
@@ -38,11 +38,8 @@ void Coordinator::join(At at, Token token, const JoinRequest& request, Effects& 
     group = find_or_create(request.group);
     if (group == nullptr) return refuse(effects, token, id, ErrorCode::coordinator_not_available);
   }
-  if (!group->consumers.members.empty()) {  // G13
-    const bool consumer = request.protocol_type == consumer_protocol_type;
-    return refuse(effects, token, id,
-                  consumer ? ErrorCode::coordinator_load_in_progress : ErrorCode::inconsistent_group_protocol);
-  }
+  if (!group->consumers.members.empty())
+    return effects.answers.push_back({token, join_guest(at, *group, request, directory, effects)});
   const bool refused = !group->supports(request.protocol_type, request.protocols);
   if (refused) {
     refuse(effects, token, id, ErrorCode::inconsistent_group_protocol);
@@ -80,15 +77,16 @@ void Coordinator::join_new(At at, Group& group, Token token, const JoinRequest& 
   if (group.size() >= settings_.members_max || !room_for(group, request, nullptr)) {
     return refuse(effects, token, {}, ErrorCode::group_max_size_reached);
   }
-  const std::string id = fresh_member_id(instance ? *instance : request.client_id);
-  if (!instance && request.knows_member_id_required) {
-    // KIP-394: the id is given first, so that a client that repeats its join is not two members.
-    const Instant until = at.now + request.session_timeout;
-    const auto given = group.pending.try_emplace(id).first;
-    timers_.set(given->second, until, Timers::Pending{&group, &given->first});
-    return refuse(effects, token, id, ErrorCode::member_id_required);
-  }
-  add_member(at, group, token, request, id, effects);
+  if (!instance && request.knows_member_id_required)
+    return refuse(effects, token, give_out_id(at, group, request), ErrorCode::member_id_required);
+  add_member(at, group, token, request, fresh_member_id(instance ? *instance : request.client_id), effects);
+}
+
+// KIP-394: the id is given first, so that a client that repeats its join is not two members.
+std::string Coordinator::give_out_id(At at, Group& group, const JoinRequest& request) {
+  const auto given = group.pending.try_emplace(fresh_member_id(request.client_id)).first;
+  timers_.set(given->second, at.now + request.session_timeout, Timers::Pending{&group, &given->first});
+  return given->first;
 }
 
 void Coordinator::join_known(At at, Group& group, Token token, const JoinRequest& request, Effects& effects) {

@@ -18,10 +18,13 @@ ErrorCode Coordinator::check_member(const Group& group, const Who& who) const {
   return group.members.contains(who.member_id) ? ErrorCode::none : ErrorCode::unknown_member_id;
 }
 
-void Coordinator::sync(At at, Token token, const SyncRequest& request, Effects& effects) {
+void Coordinator::sync(At at, Token token, const SyncRequest& request, const TopicDirectory& directory,
+                       Effects& effects) {
   const auto answer = [&](ErrorCode error) { effects.answers.push_back({token, SyncResponse{error, {}, {}, {}}}); };
   Group* group = find(request.group);
   if (group == nullptr) return answer(ErrorCode::unknown_member_id);
+  if (!group->consumers.members.empty())
+    return effects.answers.push_back({token, sync_guest(at, *group, request, directory, effects)});
   if (const ErrorCode error = check_member(*group, request.who); error != ErrorCode::none) return answer(error);
   if (const ErrorCode error = group->check_generation(request.who.generation); error != ErrorCode::none)
     return answer(error);
@@ -72,6 +75,7 @@ bool Coordinator::room_for_shares(const Group& group, const SyncRequest& request
 ErrorCode Coordinator::heartbeat(At at, const std::string& id, const Who& who) {
   Group* group = find(id);
   if (group == nullptr) return ErrorCode::unknown_member_id;
+  if (!group->consumers.members.empty()) return heartbeat_of_guest(at, *group, who);
   if (const ErrorCode error = check_member(*group, who); error != ErrorCode::none) return error;
   if (const ErrorCode error = group->check_generation(who.generation); error != ErrorCode::none) return error;
   if (group->is<Empty>()) return ErrorCode::unknown_member_id;

@@ -91,6 +91,7 @@ void Coordinator::next_generation(At at, Group& group, Effects& effects) {
     member.assignment.clear();
     if (!member.joining) continue;  // static, and away
     member.is_new = false;
+    member.joined_generation = group.generation;
     member.must_sync = true;
     const Token token = *std::exchange(member.joining, {});
     touch(at, group, member);

@@ -50,10 +50,11 @@ struct At {
 
 using Token = Strong<struct TokenTag, std::uint64_t>;  // a caller who is answered later
 
-struct Protocol {
-  std::string name;
-  Buffer metadata;
-  bool operator==(const Protocol&) const = default;
+// Whose rights decide which topics a member gets.
+struct Reader {
+  std::string principal, address;
+  bool superuser = false;
+  auto operator<=>(const Reader&) const = default;
 };
 
 // Who says it is a member: JoinGroup, SyncGroup, Heartbeat, OffsetCommit all carry this.
@@ -72,6 +73,8 @@ struct JoinRequest {
   Duration session_timeout, rebalance_timeout;
   bool knows_member_id_required = true;  // JoinGroup v4+ (KIP-394)
   bool knows_skip_assignment = false;    // JoinGroup v9+ (KIP-814)
+  bool may_mix = false;                  // the cluster allows both protocols in one group
+  Reader reader = {};
 };
 
 struct JoinMember {
@@ -146,8 +149,7 @@ struct Answer {
 
 // What one step asks for. The caller appends `records` and hands each to replay() before the next step,
 // and holds everything that this step answers until they are committed. Where the log refuses them, it
-// replays the GroupRecords all the same (members ahead of the log rejoin after a restart, which is
-// harmless) but no OffsetRecord, and answers with an error.
+// answers with an error and replays nothing, except a lone GroupRecord that says that the group is empty.
 struct Effects {
   std::vector<Record> records;
   std::vector<Answer> answers;

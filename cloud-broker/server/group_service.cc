@@ -195,21 +195,21 @@ ErrorCode GroupService::refusal(const std::string& group) const {
   return host_.refusal(number_of(group));
 }
 
-void GroupService::join(At at, const group::JoinRequest& request, JoinDone done) {
+void GroupService::join(At at, const group::JoinRequest& request, group::TopicDirectory& topics, JoinDone done) {
   const group::Token token{next_token_++};
   waiting_.emplace(token, Waiting{number_of(request.group), std::move(done)});
   Shard& shard = shard_of(request.group);
   group::Effects effects;
-  shard.coordinator->join(at, token, request, effects);
+  shard.coordinator->join(at, token, request, topics, effects);
   carry_out(at, shard, std::move(effects), [](ErrorCode) {});
 }
 
-void GroupService::sync(At at, const group::SyncRequest& request, SyncDone done) {
+void GroupService::sync(At at, const group::SyncRequest& request, const group::TopicDirectory& topics, SyncDone done) {
   const group::Token token{next_token_++};
   waiting_.emplace(token, Waiting{number_of(request.group), std::move(done)});
   Shard& shard = shard_of(request.group);
   group::Effects effects;
-  shard.coordinator->sync(at, token, request, effects);
+  shard.coordinator->sync(at, token, request, topics, effects);
   carry_out(at, shard, std::move(effects), [](ErrorCode) {});
 }
 
@@ -225,10 +225,11 @@ void GroupService::carry_out(At at, Shard& shard, group::Effects effects, std::f
   add_topic_ids(effects);
   if (!effects.records.empty()) error = append(at, shard, effects, commit_at);
   for (const group::Record& record : effects.records) {
-    // What could not be written is not so: no offset, no group is gone, and no share, which the leader then hands in
-    // again. But that nobody is in a group any more is seen by all of them.
+    // A step that the log refused has not happened. The exception is that the last member of a classic group has left,
+    // which is one record alone. Beside other records, it hands the members over to the consumer protocol.
     const auto* const about = std::get_if<group::GroupRecord>(&record);
-    const bool empties = about != nullptr && about->value && about->value->members.empty();
+    const bool empties =
+        effects.records.size() == 1 && about != nullptr && about->value && about->value->members.empty();
     if (error == ErrorCode::none || empties) shard.coordinator->replay(record, effects.producer);
   }
   auto answers = std::make_shared<std::vector<group::Answer>>(std::move(effects.answers));

@@ -49,8 +49,8 @@ class GroupService {
 
   using JoinDone = std::function<void(const group::JoinResponse&)>;
   using SyncDone = std::function<void(const group::SyncResponse&)>;
-  void join(group::At at, const group::JoinRequest& request, JoinDone done);
-  void sync(group::At at, const group::SyncRequest& request, SyncDone done);
+  void join(group::At at, const group::JoinRequest& request, group::TopicDirectory& topics, JoinDone done);
+  void sync(group::At at, const group::SyncRequest& request, const group::TopicDirectory& topics, SyncDone done);
   wire::ErrorCode heartbeat(group::At at, const std::string& group, const group::Who& who);
 
   // A step of the group's coordinator that may write records: `step` fills effects and gives the answer,

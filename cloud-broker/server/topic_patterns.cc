@@ -27,7 +27,7 @@ RE2::Options pattern_options() {
 
 std::optional<group::TopicDirectory::Entry> directory_entry(const Topic* topic) {
   if (topic == nullptr) return std::nullopt;
-  return group::TopicDirectory::Entry{topic->id, topic->partitions};
+  return group::TopicDirectory::Entry{topic->id, topic->partitions, topic->name};
 }
 
 }  // namespace
@@ -58,6 +58,12 @@ std::optional<ClusterTopics::Entry> ClusterTopics::find(const Uuid& id) const {
   return directory_entry(world_.controller.find(id));
 }
 
+bool ClusterTopics::may_describe(const std::string& name, const group::Reader& reader) const {
+  return reader.superuser ||
+         world_.access->rights().acls().allows({reader.principal, reader.address}, access::Operation::describe,
+                                               access::Resource::topic, name);
+}
+
 ClusterTopics::Names ClusterTopics::match(const std::string& pattern, const group::Reader& reader) {
   if (cached_version_ != version() || cached_bytes_ > pattern_cache_bytes_max) {
     cache_.clear();
@@ -83,11 +89,9 @@ ClusterTopics::Names ClusterTopics::matching(const std::string& pattern) {
 
 // Readers who see everything share one list, by which the assignor knows that they have the same topics.
 ClusterTopics::Names ClusterTopics::visible_to(const group::Reader& reader, const Names& all) {
-  const access::Acls& acls = world_.access->rights().acls();
   std::vector<std::string> names;
-  std::ranges::copy_if(*all, std::back_inserter(names), [&](const std::string& name) {
-    return acls.allows({reader.principal, reader.address}, access::Operation::describe, access::Resource::topic, name);
-  });
+  std::ranges::copy_if(*all, std::back_inserter(names),
+                       [&](const std::string& name) { return may_describe(name, reader); });
   cached_bytes_ += reader.principal.size() + cached_name_bytes;
   if (names.size() == all->size()) return all;
   cached_bytes_ += names.size() * cached_name_bytes;

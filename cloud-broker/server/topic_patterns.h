@@ -19,6 +19,7 @@ class ClusterTopics final : public group::TopicDirectory {
   std::uint64_t version() const override;
   std::optional<Entry> find(const std::string& name) const override;
   std::optional<Entry> find(const Uuid& id) const override;
+  bool may_describe(const std::string& name, const group::Reader& reader) const override;
   Names match(const std::string& pattern, const group::Reader& reader) override;
 
  private:

@@ -9,9 +9,6 @@ JOIN, LEAVE, PAUSE = 0, -1, -2
 OURS |= {
     # GROUP_ID_NOT_FOUND ends a consumer that has outlived its group. With UNKNOWN_MEMBER_ID it joins again.
     ('consumer_refusals', 'unknown group'): 25,
-    # Kafka mixes both protocols in one group. Here a member of the other protocol waits until the group is empty.
-    ('consumer_migration', 'consumer meets classic member'): 14,
-    ('consumer_migration', 'classic member meets consumer'): 14,
 }
 
 

@@ -84,13 +84,15 @@ class Restore(harness.TestCase):
             self.assertEqual(client.call('ConsumerGroupHeartbeat', 1, epoch=now, **member)['error'], 0)
 
 
-class Upgrade(harness.TestCase):
+class UpgradeCase(harness.TestCase):
     def switch(self, index, programs):
         process = self.brokers.processes[index]
         process.stop()
         process.command[0] = str(programs / 'edgelog-broker')
         return process.start()
 
+
+class Upgrade(UpgradeCase):
     def join(self, port):
         try:
             with Connection(port) as client:
@@ -121,5 +123,50 @@ class Upgrade(harness.TestCase):
         self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')
 
 
+class Mixing(UpgradeCase):
+    def member(self, protocol):
+        return self.start(protocol, 'env', f'PYTHONPATH={packages.confluent_kafka()}', f'GROUP_PROTOCOL={protocol}',
+                          sys.executable, harness.ROOT / 'tests/compat/clients/member.py', 'read', self.bootstrap, 'doors')
+
+    def edgelog(self, *words):
+        return self.call('edgelog', *words, '--brokers', self.bootstrap, '--timeout', '60s').stdout
+
+    def await_readers(self, protocols, members):
+        def reading():
+            group = json.loads(self.edgelog('group', 'describe', 'doors', '--json') or '{"member_list": []}')
+            return {each['protocol']: each['member'] for each in group['member_list'] if each['partitions']}
+        return harness.until(lambda: (ids := reading()).keys() == protocols and all(each.running() for each in members) and ids,
+                             f'members of {protocols} have partitions')
+
+    def test_a_group_of_0_4_mixes_once_the_last_broker_is_upgraded(self):
+        released = self.args.old_0_4 or build_release('203ac82d') or self.skipTest('needs 0.4 in git, or --old-0-4')
+        self.brokers = Brokers(released, self.folder, self.folder / 'logs', BASE_PORT)
+        self.bootstrap = ','.join(f'127.0.0.1:{BASE_PORT + index}' for index in range(3))
+        self.addCleanup(self.brokers.stop)
+        self.brokers.start()
+        self.edgelog('topic', 'create', 'doors', '--partitions', 2)
+        members = [self.member('consumer')]
+        stored = self.await_readers({'consumer'}, members)
+        members.append(self.member('classic'))
+        for index in (0, 1):
+            self.switch(index, self.bin)
+            self.brokers.await_ready(index)
+        self.brokers.processes[2].stop()  # so that an upgraded broker coordinates the group
+        harness.wait_until(lambda: any('waits with group.protocol=classic' in readiness(admin)
+                                       for admin in self.brokers.admins()[:2]), '/readyz names who waits', 120, members)
+        self.assertEqual(self.await_readers({'consumer'}, members), stored)
+
+        self.switch(2, self.bin)
+        self.assertEqual(self.await_readers({'consumer', 'classic'}, members)['consumer'], stored['consumer'])
+        meta = self.brokers.directory(2) / 'meta'
+        harness.wait_until(lambda: 'mixed-groups' in meta.read_text(), 'the feature is stored', 60)
+        self.assertNotEqual(self.switch(2, released).child.wait(60), 0, 'the released version opened the data')
+
+
+def add_arguments(parser):
+    parser.add_argument('--old', type=Path, help='the programs of 0.3; built if absent')
+    parser.add_argument('--old-0-4', type=Path, help='the programs of 0.4; built if absent')
+
+
 if __name__ == '__main__':
-    sys.exit(harness.main(lambda parser: parser.add_argument('--old', type=Path, help='the released programs; built if absent')))
+    sys.exit(harness.main(add_arguments))

@@ -28,11 +28,11 @@ from procs import Trouble, has_librdkafka, programs, raise_when_stopped, say  # 
 RELEASE, BASE_PORT, RATE = '096dc84', 22_800, 500
 
 
-def build_release() -> Path | None:
-    tree = ROOT / 'build' / 'released' / RELEASE
+def build_release(commit: str = RELEASE) -> Path | None:
+    tree = ROOT / 'build' / 'released' / commit
     bin_dir = tree / 'build' / 'release' / 'bin'
     if not (bin_dir / 'edgelog-broker').exists():
-        archive = subprocess.run(['git', '-C', ROOT, 'archive', RELEASE], capture_output=True, check=False)
+        archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
         if archive.returncode:
             return None
         tree.mkdir(parents=True, exist_ok=True)

@@ -25,7 +25,7 @@ void show_partition(const World& world, const group::TopicPartition& partition, 
 }
 
 void show_consumers(const World& world, const group::ConsumerGroup& group, Consumers::Group& out) {
-  constexpr std::int8_t consumer_member_type = 1;
+  constexpr std::int8_t classic_member_type = 0, consumer_member_type = 1;
   out.group_state = group.state_name();
   out.group_epoch = group.epoch;
   out.assignment_epoch = group.target_epoch;
@@ -43,7 +43,7 @@ void show_consumers(const World& world, const group::ConsumerGroup& group, Consu
              said.pattern,
              {},
              {},
-             consumer_member_type};
+             said.classic ? classic_member_type : consumer_member_type};
     group::Grants owned = member.ownership.assigned;
     owned.insert(member.ownership.revoking.begin(), member.ownership.revoking.end());
     for (const auto& [partition, granted] : owned) show_partition(world, partition, shown.assignment);

@@ -1,7 +1,7 @@
 // ConsumerGroupHeartbeat (68), versions 0-1, answered once what it tells is durable. cloud-broker/group has the rules.
 // In version 0 the coordinator may choose the member's id. The first join of a cluster enables the feature.
 // Refuses: 30, 29, 42, 112, 128, 25, 110, 111, 82, 81, 69 (the members are no consumers), 35 (a broker is too old), 15,
-// 16, and 14, also while members of the classic protocol are in the group.
+// 16, and 14, also while it cannot join members of the classic protocol.
 #include "common/wire/consumer_group_heartbeat.h"
 
 #include "cloud-broker/server/client_limits.h"
@@ -26,7 +26,7 @@ group::ConsumerRequest consumer_request(const Context& context, const wire::Cons
                              .assignor = request.server_assignor,
                              .client_id = context.client_id,
                              .client_host = caller.host,
-                             .reader = {caller.principal, std::string(caller.address()), caller.superuser}};
+                             .reader = reader_of(caller)};
   if (request.rebalance_timeout_ms.value() >= 0) out.rebalance_timeout_ms = request.rebalance_timeout_ms.value();
   if (!request.topic_partitions) return out;
   group::Partitions& owned = out.owned.emplace();
@@ -77,7 +77,7 @@ void handle_consumer_group_heartbeat(World& world, const Context& context,
     const wire::ErrorCode error =
         joins ? world.limits->refuse_group(context, heartbeat.group) : world.groups.refusal(heartbeat.group);
     if (error != wire::ErrorCode::none) return answer({error});
-    world.consumers->heartbeat(context.at, heartbeat, answer);
+    world.consumers->heartbeat(context, heartbeat, answer);
   });
 }
 

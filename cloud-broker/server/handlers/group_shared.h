@@ -11,6 +11,10 @@ inline group::Who who(std::string member_id, std::optional<std::string> instance
   return {std::move(member_id), std::move(instance_id), generation};
 }
 
+inline group::Reader reader_of(const Caller& caller) {
+  return {caller.principal, std::string(caller.address()), caller.superuser};
+}
+
 // Before anything else of a member's request.
 inline wire::ErrorCode check_group(const std::string& group) {
   return group.empty() ? wire::ErrorCode::invalid_group_id : wire::ErrorCode::none;

@@ -1,8 +1,9 @@
 // JoinGroup (11), versions 0-9: answered when the rebalance is complete. cloud-broker/group has the rules.
 // Version 0 has no rebalance time-out: the session's counts. Below 4 a new member gets its id at once, from 4
 // on with MEMBER_ID_REQUIRED(79) first.
-// Refuses: 30, 24, 26, 25, 23, 81, 82, 15 (no coordinator now), 14 (also while members of the consumer protocol are in
-// the group).
+// In a group of the consumer protocol it is answered at once. From another broker it asks for the feature that allows
+// this. Refuses: 30, 24, 26, 25, 23, 81, 82, 15 (no coordinator now), 14 (also while it cannot join members of the
+// consumer protocol).
 #include "common/wire/join_group.h"
 
 #include "cloud-broker/server/client_limits.h"
@@ -32,6 +33,7 @@ group::JoinRequest to_core(const Context& context, const wire::JoinGroupRequest&
       has_rebalance_timeout ? milliseconds(request.rebalance_timeout_ms.value()) : join.session_timeout;
   join.knows_member_id_required = context.version >= 4;
   join.knows_skip_assignment = context.version >= 9;
+  join.reader = reader_of(*context.caller);
   return join;
 }
 
@@ -60,17 +62,17 @@ void handle_join_group(World& world, const Context& context, const wire::JoinGro
     answer(world, context, refused);
   };
   if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) return refuse(error);
+  if (Forwarding::is_forwarded(context.connection)) {
+    world.consumers->enable_mixing(context.at.wall);
+    return refuse(ErrorCode::not_coordinator);
+  }
   world.groups.when_ready(context.at, [&](bool ready) {
     if (!ready) return refuse(ErrorCode::coordinator_not_available);
     if (const ErrorCode error = world.limits->refuse_group(context, request.group_id); error != ErrorCode::none)
       return refuse(error);
-    world.groups.join(
-        context.at, to_core(context, request),
-        [&world, kept = without_frame(context), group = request.group_id](const group::JoinResponse& joined) {
-          if (joined.error != ErrorCode::coordinator_load_in_progress) return answer(world, kept, joined);
-          world.consumers->keep_waiting(kept.at.now, {group, kept.client_id + kept.caller->host, "classic"},
-                                        [&world, kept, joined] { answer(world, kept, joined); });
-        });
+    world.consumers->join(
+        context, to_core(context, request),
+        [&world, kept = without_frame(context)](const group::JoinResponse& joined) { answer(world, kept, joined); });
   });
 }
 

@@ -3,6 +3,7 @@
 // than a group may hold: the generation stays, and the leader may hand in less).
 #include "common/wire/sync_group.h"
 
+#include "cloud-broker/server/consumer_service.h"
 #include "cloud-broker/server/handlers/group_shared.h"
 #include "cloud-broker/server/handlers/handlers.h"
 
@@ -41,7 +42,7 @@ void handle_sync_group(World& world, const Context& context, const wire::SyncGro
   for (const auto& each : request.assignments) {
     sync.assignments[each.member_id] = Buffer(each.assignment.begin(), each.assignment.end());
   }
-  world.groups.sync(context.at, sync, [&world, kept = without_frame(context)](const group::SyncResponse& synced) {
+  world.consumers->sync(context.at, sync, [&world, kept = without_frame(context)](const group::SyncResponse& synced) {
     answer(world, kept, synced);
   });
 }

@@ -1,85 +1,9 @@
 // Groups of the consumer protocol. tests/compat compares the everyday answers with Apache Kafka's; this has what needs
 // time, a restart or a log that refuses.
-#include "tests/unit/cloud-broker/group/harness.h"
+#include "tests/unit/cloud-broker/group/consumers_harness.h"
 
 namespace edgelog::broker::group {
 namespace {
-
-// A pattern is a prefix here.
-class FakeTopics final : public TopicDirectory {
- public:
-  void add(const std::string& name, std::int32_t partitions) {
-    all_[name] = {Uuid{static_cast<std::byte>(++version_)}, partitions};
-  }
-  std::uint64_t version() const override { return version_; }
-  std::optional<Entry> find(const std::string& name) const override {
-    return all_.contains(name) ? std::optional(all_.at(name)) : std::nullopt;
-  }
-  std::optional<Entry> find(const Uuid& id) const override {
-    for (const auto& [name, entry] : all_)
-      if (entry.id == id) return entry;
-    return std::nullopt;
-  }
-  Names match(const std::string& pattern, const Reader&) override {
-    auto names = std::make_shared<std::vector<std::string>>();
-    for (const auto& [name, entry] : all_)
-      if (name.starts_with(pattern)) names->push_back(name);
-    return names;
-  }
-
- private:
-  std::map<std::string, Entry> all_;
-  std::uint64_t version_ = 0;
-};
-
-class Consumers : public Harness {
- protected:
-  void SetUp() override {
-    Harness::SetUp();
-    topics.add("t", 4);
-  }
-  // A client, as its next request.
-  static ConsumerRequest consumer(const std::string& id) {
-    return {.group = group, .member_id = id, .rebalance_timeout_ms = 20'000, .topics = {{"t"}}, .owned = Partitions{}};
-  }
-  ConsumerResponse send(const ConsumerRequest& request, bool log_takes_it = true) {
-    Effects effects;
-    ConsumerResponse response = coordinator->consumer_heartbeat(at, request, topics, effects);
-    if (log_takes_it) take(effects);
-    return response;
-  }
-  // Does as it is told, and returns how many partitions it then has.
-  std::size_t follow(ConsumerRequest& client) {
-    const ConsumerResponse response = send(client);
-    EXPECT_EQ(response.error, ErrorCode::none) << response.message;
-    client.epoch = response.epoch;
-    if (response.assignment) client.owned = response.assignment;
-    return client.owned->size();
-  }
-  void settle_both() {
-    for (int round = 0; round < 3; ++round) {
-      follow(one);
-      follow(two);
-    }
-  }
-  void leave_group(ConsumerRequest client) {
-    client.epoch = leaving_epoch;
-    EXPECT_EQ(send(client).error, ErrorCode::none);
-  }
-  const ConsumerGroup& consumers() const { return *coordinator->consumer_group(group); }
-  // Keeps the last record of each key, and no tombstone.
-  void compact() {
-    std::set<Buffer> seen;
-    std::vector<Record> kept;
-    for (auto each = log.rbegin(); each != log.rend(); ++each)
-      if (const EncodedRecord stored = encode(*each); seen.insert(stored.key).second && stored.value)
-        kept.insert(kept.begin(), *each);
-    log = std::move(kept);
-  }
-
-  FakeTopics topics;
-  ConsumerRequest one = consumer("one"), two = consumer("two");
-};
 
 TEST_F(Consumers, APartitionMovesOnlyAfterItsOwnerReportsItGoneAndTheNextOwnerAsksOften) {
   EXPECT_EQ(follow(one), 4U);
@@ -222,7 +146,7 @@ TEST_F(Consumers, OffsetsStayWhileTheirTopicIsReadAndExpireAWeekAfterTheLastMemb
   EXPECT_EQ(coordinator->groups(), 0U);
 }
 
-TEST_F(Consumers, EachProtocolWaitsForTheOtherAndTheOffsetsSurviveBothChanges) {
+TEST_F(Consumers, WithoutMixingEachProtocolWaitsForTheOtherAndTheOffsetsSurviveBothChanges) {
   const std::string old = settle_one();
   commit({old, {}, 1}, 5);
   EXPECT_EQ(send(one).error, ErrorCode::coordinator_load_in_progress);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cloud-broker/group/coordinator.h"
+#include "tests/unit/cloud-broker/group/fake_topics.h"
 
 namespace edgelog::broker::group {
 
@@ -66,7 +67,7 @@ class Harness : public ::testing::Test {
   Token join(const JoinRequest& wanted) {
     const Token token{next_token++};
     Effects effects;
-    coordinator->join(at, token, wanted, effects);
+    coordinator->join(at, token, wanted, topics, effects);
     take(effects);
     return token;
   }
@@ -84,7 +85,7 @@ class Harness : public ::testing::Test {
     const Token token{next_token++};
     SyncRequest wanted{group, {id, std::move(instance), generation}, {}, {}, std::move(assignments)};
     Effects effects;
-    coordinator->sync(at, token, wanted, effects);
+    coordinator->sync(at, token, wanted, topics, effects);
     take(effects);
     return token;
   }
@@ -160,6 +161,7 @@ class Harness : public ::testing::Test {
   }
 
   Settings settings;
+  FakeTopics topics;
   std::unique_ptr<Coordinator> coordinator;
   At at{Instant{1'000'000'000}, WallMillis{1'700'000'000'000}};
   std::vector<Record> log;

@@ -41,9 +41,9 @@ TEST_F(MembershipTest, SyncRefusesByState) {
 TEST_F(MembershipTest, SyncWithAnotherProtocolIsInconsistent) {
   const std::string id = settle_one();
   Effects effects;
-  coordinator->sync(at, Token{900}, {group, {id, {}, 1}, "connect", "range", {}}, effects);
-  coordinator->sync(at, Token{901}, {group, {id, {}, 1}, "consumer", "sticky", {}}, effects);
-  coordinator->sync(at, Token{902}, {group, {id, {}, 1}, "consumer", "range", {}}, effects);
+  coordinator->sync(at, Token{900}, {group, {id, {}, 1}, "connect", "range", {}}, topics, effects);
+  coordinator->sync(at, Token{901}, {group, {id, {}, 1}, "consumer", "sticky", {}}, topics, effects);
+  coordinator->sync(at, Token{902}, {group, {id, {}, 1}, "consumer", "range", {}}, topics, effects);
   take(effects);
   EXPECT_EQ(synced(Token{900}).error, ErrorCode::inconsistent_group_protocol);
   EXPECT_EQ(synced(Token{901}).error, ErrorCode::inconsistent_group_protocol);

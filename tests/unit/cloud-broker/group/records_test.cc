@@ -55,6 +55,10 @@ TEST(GroupRecords, AConsumerGroupIsWrittenAsKafkaWritesIt) {
   expect(ConsumerRecord<GroupEpoch>{"g", "", {{5}}}, "0003 0001 67", "0000 00000005 00");
   expect(ConsumerRecord<Subscription>{"g", "m", {{"i", std::nullopt, "c", "/h", {"t"}, "", 60'000, "range"}}},
          "0005 0001 67 0001 6d", "0000 0269 00 0263 032f68 02 0274 01 0000ea60 0672616e6765 00");
+  const ClassicClient guest{45'000, {{"r", from_hex("ab")}}};
+  expect(ConsumerRecord<Subscription>{"g", "m", {{{}, {}, "c", "/h", {"t"}, "", 60'000, {}, guest}}},
+         "0005 0001 67 0001 6d",
+         "0000 00 00 0263 032f68 02 0274 01 0000ea60 00 01 00 0c 01 0000afc8 02 0272 02ab 00 00");
   expect(ConsumerRecord<TargetEpoch>{"g", "", {{5}}}, "0006 0001 67", "0000 00000005 00");
   expect(ConsumerRecord<Target>{"g", "m", {{{partition}}}}, "0007 0001 67 0001 6d", "0000" + topic + "00 00");
   expect(ConsumerRecord<Ownership>{"g", "m", {{5, 4, {}, {{partition, 3}}}}}, "0008 0001 67 0001 6d",

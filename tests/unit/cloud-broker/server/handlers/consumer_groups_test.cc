@@ -87,7 +87,7 @@ TEST_F(ConsumerGroups, AnAssignmentIsToldOnceItIsDurableAndOutlivesTheBroker) {
   EXPECT_EQ(described().group_state, "Empty");
 }
 
-TEST_F(ConsumerGroups, AMemberOfTheOtherProtocolIsToldToWaitOnlyAfterAPause) {
+TEST_F(ConsumerGroups, AMemberThatCannotBeMixedIsToldToWaitOnlyAfterAPause) {
   Beat member = joining("one", "t");
   follow(member);
   wire::JoinGroupRequest join;
@@ -100,6 +100,27 @@ TEST_F(ConsumerGroups, AMemberOfTheOtherProtocolIsToldToWaitOnlyAfterAPause) {
   EXPECT_FALSE(answered(ticket));
   later(seconds(1));
   EXPECT_EQ(response<wire::JoinGroupResponse>(ticket, 5).error_code, ErrorCode::coordinator_load_in_progress);
+  EXPECT_NE(shard->notes().at(0).find("waits with group.protocol=classic"), std::string::npos);
+}
+
+TEST_F(ConsumerGroups, MixingIsEnabledWhenTheProtocolsFirstMeetInOneGroup) {
+  const auto mixes = [this] { return shard->store().identity().features.contains(wire::mixed_groups_feature); };
+  create_topic("t");
+  const std::string_view subscription("\0\0\0\0\0\1\0\1t\0\0\0\0", 13);
+  wire::JoinGroupRequest join{
+      "others", wire::Millis{10'000}, wire::Millis{10'000}, "", {}, "consumer", {{"range", as_bytes(subscription)}},
+      {}};
+  Beat member = joining("one", "t");
+  follow(member);
+  EXPECT_EQ(ask<wire::JoinGroupResponse>(join, 3).error_code, ErrorCode::none);
+  EXPECT_FALSE(mixes());
+  join.group_id = "readers";
+  EXPECT_EQ(ask<wire::JoinGroupResponse>(join, 3).error_code, ErrorCode::none);
+  EXPECT_TRUE(mixes());
+  restart();
+  const auto members = described().members;
+  ASSERT_EQ(members.size(), 2U);
+  EXPECT_EQ(members[0].member_type + members[1].member_type, 1);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "cloud-broker/server/group_service.h"
 #include "cloud-broker/server/metadata_log.h"
 #include "tests/support/store_world.h"
+#include "tests/unit/cloud-broker/group/fake_topics.h"
 
 namespace edgelog::broker {
 namespace {
@@ -139,7 +140,8 @@ TEST_F(Coordinators, AMemberThatWaitsIsSentToTheNextCoordinator) {
   join.rebalance_timeout = seconds(30);
   join.knows_member_id_required = false;
   std::optional<ErrorCode> told;
-  made->join(at(), join, [&](const group::JoinResponse& response) { told = response.error; });
+  group::FakeTopics topics;
+  made->join(at(), join, topics, [&](const group::JoinResponse& response) { told = response.error; });
   committed();
   EXPECT_FALSE(told);
   lead({});
