@@ -26,6 +26,7 @@ class Call {
 
   // With a topic, the cluster knows only that one, and it exists.
   Status connect(const std::string& topic = "");
+  bool bulk = false;  // A command that moves users' events sets this before it connects; see ClusterOptions.
   // As connect(), but with --timeout it waits that long for brokers that are starting.
   Status await_cluster();
   Cluster& cluster() { return *cluster_; }

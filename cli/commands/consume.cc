@@ -213,6 +213,7 @@ void Consumption::tell_of_open_transactions() {
 
 Status Consumption::run() {
   TRY(read_flags());
+  call_.bulk = true;
   TRY(call_.connect(search_.topic));
   const auto ranges = ranges_since(call_.cluster(), search_.topic, from_ms_, partition_);
   if (!ranges) return ranges.error();

@@ -1,6 +1,8 @@
 // edgelog group.
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
 #include "cli/kafka/topics.h"
@@ -10,6 +12,14 @@ namespace {
 
 std::string group_state_text(const Group& group) {
   return group.state == "empty" ? "No consumers" : label(group.state);
+}
+
+std::string protocol_text(const Group& group) {
+  const auto classic = std::ranges::count(group.members, true, &Member::classic);
+  if (classic == 0)
+    return fmt::format("Its members use group.protocol=consumer, with the assignor {}.", group.assignor);
+  return fmt::format("Members by group.protocol: {} consumer, {} classic. The assignor {} serves all of them.",
+                     std::ssize(group.members) - classic, classic, group.assignor);
 }
 
 Status require_stopped(const Group& group) {
@@ -85,11 +95,11 @@ Status group_describe(Call& call) {
   print_line(printable(fmt::format("{}: {}; lag {}, {}", group.name, group_state_text(group),
                                    plural(group.lag, "event"), duration_text(group.lag_ms))));
   if (group.expired > 0) print_line(fmt::format("Retention deleted {}.", plural(group.expired, "unread event")));
-  if (group.type == "consumer")
-    print_line(
-        printable(fmt::format("Its members use group.protocol=consumer, with the assignor {}.", group.assignor)));
+  if (group.type == "consumer") print_line(printable(protocol_text(group)));
   std::map<std::string, std::string> members;
-  for (const Member& member : group.members) members[member.id] = member.client + " on " + member.host;
+  for (const Member& member : group.members)
+    members[member.id] =
+        member.client + " on " + member.host + (group.type == "consumer" && member.classic ? " (classic)" : "");
   const auto reader_of = [&](const Position& position) {
     if (position.next_member.empty()) return members[position.member];
     return fmt::format("{}, moving to {}", position.member.empty() ? "none" : members[position.member],

@@ -78,6 +78,7 @@ Status store_input(const LineFormat& format, Writer& writer) {
 
 Status produce(Call& call) {
   const std::string& topic = call.words[0];
+  call.bulk = true;
   TRY(call.connect(topic));
   LineFormat format;
   format.partitions = static_cast<std::int32_t>(call.cluster().topic(topic)->partitions.size());

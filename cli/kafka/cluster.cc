@@ -2,8 +2,11 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <set>
 
+#include "common/base/client_names.h"
+#include "common/base/log.h"
 #include "common/client/metadata.h"
 #include "common/text/host.h"
 #include "common/wire/metadata.h"
@@ -41,8 +44,10 @@ Status check(wire::ErrorCode code, std::string_view subject, const std::optional
 
 Cluster::Cluster(ClusterOptions options)
     : options_(std::move(options)),
-      link_options_{
-          .connect_timeout = options_.timeout, .pause_max = milliseconds(100), .login = options_.security.login},
+      link_options_{.client_id = std::string(options_.bulk ? "edgelog" : monitor_client_id),
+                    .connect_timeout = options_.timeout,
+                    .pause_max = milliseconds(100),
+                    .login = options_.security.login},
       answering_(options_.bootstrap.at(0)) {}
 
 Result<wire::Version> Cluster::exchange(NodeId node, client::Call call) {
@@ -58,7 +63,7 @@ Result<wire::Version> Cluster::exchange(NodeId node, client::Call call) {
   std::optional<wire::ErrorCode> outcome;
   wire::Version version = 0;
   const char* api = call.api->name;
-  call.deadline = timer_.now() + options_.timeout;
+  call.deadline = std::max(timer_.now(), link->held_until()) + options_.timeout;
   call.done = [&](wire::ErrorCode error, wire::Version used, Bytes body) {
     outcome = error;
     version = used;
@@ -76,6 +81,23 @@ Result<wire::Version> Cluster::exchange(NodeId node, client::Call call) {
   const Error error{Code::timeout, fmt::format("broker {}: {}", address_text(address), reason)};
   failed_.emplace(address, error);
   return error;
+}
+
+// KIP-219: the broker does not read the connection for that long.
+void Cluster::obey_quota(NodeId node, wire::Millis wait) {
+  if (wait.value() <= 0) return;
+  const Address& address = node == any_node ? answering_ : brokers_.at(node);
+  links_.at(address)->hold(wait);
+  throttled_ms_ += wait.value();
+  if (timer_.now() < warn_again_at_) return;
+  warn_again_at_ = timer_.now() + seconds(60);
+  const std::string text = fmt::format(
+      "broker {} throttles this client (id {}) because it is over a quota; waiting {:.1f} s. `edgelog quota list` "
+      "shows "
+      "the quotas",
+      address_text(address), link_options_.client_id, wait.value() / 1000.0);
+  if (options_.warn) return options_.warn(text);
+  LOG(warning, "{}", text);
 }
 
 Status Cluster::ask_metadata(const Address& address) {
@@ -129,9 +151,11 @@ NodeId Cluster::leader(std::string_view topic, PartitionIndex partition) const {
 }
 
 Status Cluster::retrying(const std::function<Status()>& attempt) {
+  const std::int64_t throttled_before_ms = throttled_ms_;
   Status status = attempt();
   const Instant deadline = timer_.now() + options_.timeout;
-  while (!status && status.error().code == Code::timeout && timer_.now() < deadline) {
+  while (!status && status.error().code == Code::timeout &&
+         timer_.now() < deadline + milliseconds(throttled_ms_ - throttled_before_ms)) {
     pause(milliseconds(200));
     status = refresh();
     if (status) status = attempt();

@@ -23,6 +23,8 @@ struct ClusterOptions {
   std::vector<Address> bootstrap;
   Duration timeout = seconds(10);  // of one request, and of retrying()
   io::KafkaSecurity security;
+  bool bulk = false;  // It moves users' events, so default quotas apply. They spare what only monitors the cluster.
+  std::function<void(const std::string&)> warn = {};  // Says that a quota slows this client. Empty: the log does.
 };
 
 // Fails unless `code` is none. `message` is the broker's own.
@@ -49,7 +51,8 @@ class Cluster final : private client::LinkOwner {
   template <class Response, class Request>
   Result<Response> ask(NodeId node, const Request& request, wire::Version version_max = INT16_MAX);
 
-  // Repeats `attempt`, with fresh metadata, while its error may pass and the timeout has not.
+  // Repeats `attempt`, with fresh metadata, while its error may pass and the timeout has not. The time for which a
+  // quota makes this client wait counts for neither this timeout nor that of a request.
   Status retrying(const std::function<Status()>& attempt);
   void pause(Duration time);
   wire::Millis timeout_ms() const { return wire::Millis{static_cast<std::int32_t>(to_millis(options_.timeout))}; }
@@ -60,6 +63,7 @@ class Cluster final : private client::LinkOwner {
   void link_lost(client::BrokerLink& link, const std::string& reason) override { reasons_[link.address()] = reason; }
 
   Result<wire::Version> exchange(NodeId node, client::Call call);
+  void obey_quota(NodeId node, wire::Millis wait);
   Status ask_metadata(const Address& address);
 
   const ClusterOptions options_;
@@ -71,6 +75,8 @@ class Cluster final : private client::LinkOwner {
   std::map<Address, std::string> reasons_;  // why each link was last lost
   std::map<Address, Error> failed_;
   Buffer response_;
+  std::int64_t throttled_ms_ = 0;  // in all
+  Instant warn_again_at_{};
 
   Address answering_;
   std::string only_, id_;
@@ -92,6 +98,7 @@ Result<Response> Cluster::ask(NodeId node, const Request& request, wire::Version
   Response response;
   if (!wire::decode(response_, *version, response))
     return Error{Code::corrupt, std::string("the broker sent a malformed response to ") + Request::api.name};
+  if constexpr (requires { response.throttle_time_ms; }) obey_quota(node, response.throttle_time_ms);
   return response;
 }
 

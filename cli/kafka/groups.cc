@@ -55,6 +55,7 @@ std::string address_of(const std::string& client_host) {
 void take_consumer(const wire::ConsumerGroupDescribeResponse::Member& told, Group& group, Positions& positions) {
   Member& member = group.members.emplace_back();
   member = {told.member_id, told.client_id, address_of(told.client_host)};
+  member.classic = told.member_type == 0;
   for (const auto& topic : told.target_assignment.topic_partitions)
     for (const PartitionIndex partition : topic.partitions)
       positions[{topic.topic_name, partition}].next_member = member.id;
@@ -248,6 +249,7 @@ void LagMeter::measure(std::vector<Group>& groups, std::vector<Topic>& topics, s
   }
   known_earlier_ = std::exchange(known_, {});
   fetches_left_ = 1000;
+  counts_left_ = 100;
   for (const auto& [lag, position] : by_lag)
     find_next_event(*position, find_named(topics, position->topic)->id, now_ms);
   for (Group& group : groups)
@@ -265,16 +267,34 @@ LagMeter::Next& LagMeter::remembered(const Position& position, const Uuid& topic
 }
 
 // Moves `range.from` to the first event, or as far as it can read.
-std::optional<std::int64_t> LagMeter::first_time(Reader& reader, const std::string& topic, Range& range) {
+std::optional<std::int64_t> LagMeter::first_time(Reader& reader, const std::string& topic, Range& range,
+                                                 bool& from_agent) {
   std::optional<std::int64_t> time_ms;
   const Reader::Visit stop = [&](const EventView& event) {
     time_ms = event.time_ms;
+    from_agent = event.from_agent;
     return false;
   };
   while (!time_ms && range.size() > 0 && fetches_left_-- > 0)
     if (!reader.read_some(topic, range, stop, 4096)) break;
   if (time_ms) --range.from;
   return time_ms;
+}
+
+// Behind an agent's event, the offsets that hold no event are fences. Only a small lag is read for them, since they
+// make no difference to a large one.
+std::int64_t LagMeter::count_fences(const Position& position, Next& next) {
+  constexpr std::int64_t counted_lag_max = 1000, fetch_bytes = 32 << 10;
+  Range rest{position.partition, std::max(next.counted_to, next.offset + 1), position.end};
+  while (position.lag <= counted_lag_max && rest.size() > 0 && counts_left_-- > 0) {
+    const std::int64_t from = rest.from;
+    std::int64_t events = 0;
+    const Reader::Visit count = [&](const EventView&) { return ++events > 0; };
+    if (!uncommitted_.read_some(position.topic, rest, count, fetch_bytes)) break;
+    next.fences += rest.from - from - events;
+    next.counted_to = rest.from;
+  }
+  return std::min(next.fences, position.lag - 1);
 }
 
 // Many consumers never commit past a final marker or aborted record. Those are no lag, and no loss when they expire.
@@ -285,13 +305,15 @@ void LagMeter::find_next_event(Position& position, const Uuid& topic_id, std::in
   position.expired = std::max<std::int64_t>(0, kept_from - remembered(position, topic_id, position.committed).offset);
   Next& next = remembered(position, topic_id, position.expired > 0 ? kept_from : position.committed);
   Range unread{position.partition, next.offset, position.end};
-  if (!next.time_ms) next.time_ms = first_time(reader_, position.topic, unread);
+  if (!next.time_ms) next.time_ms = first_time(reader_, position.topic, unread, next.from_agent);
   next.offset = unread.from;
   position.lag = unread.size();
   if (position.lag == 0) return;
+  if (next.from_agent) position.lag -= count_fences(position, next);
+  bool from_agent = false;
   // An open transaction holds the group up. Its time is not remembered, because it may still be aborted.
   const std::int64_t time_ms =
-      (next.time_ms ? next.time_ms : first_time(uncommitted_, position.topic, unread)).value_or(unknown);
+      (next.time_ms ? next.time_ms : first_time(uncommitted_, position.topic, unread, from_agent)).value_or(unknown);
   position.lag_ms = time_ms < 0 ? unknown : std::max<std::int64_t>(0, now_ms - time_ms);
 }
 

@@ -28,14 +28,17 @@ class LagMeter {
   struct Next {
     std::int64_t offset = 0;
     std::optional<std::int64_t> time_ms;
+    bool from_agent = false;
+    std::int64_t fences = 0, counted_to = 0;  // between that event and `counted_to`
   };
   Next& remembered(const Position& position, const Uuid& topic_id, std::int64_t from);
-  std::optional<std::int64_t> first_time(Reader& reader, const std::string& topic, Range& range);
+  std::optional<std::int64_t> first_time(Reader& reader, const std::string& topic, Range& range, bool& from_agent);
+  std::int64_t count_fences(const Position& position, Next& next);
   void find_next_event(Position& position, const Uuid& topic_id, std::int64_t now_ms);
 
   Reader reader_, uncommitted_;
   std::map<std::tuple<std::string, Uuid, PartitionIndex, std::int64_t>, Next> known_, known_earlier_;
-  int fetches_left_ = 0;
+  int fetches_left_ = 0, counts_left_ = 0;
 };
 
 }  // namespace edgelog::cli

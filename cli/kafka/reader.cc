@@ -29,7 +29,7 @@ Result<Fetched> fetch(Cluster& cluster, const std::string& topic, const Range& r
   if (!response) return response.error();
   TRY(check(response->error_code, topic));
   if (response->topics.empty() || response->topics[0].partitions.empty())
-    return Error{Code::timeout, topic + ": the broker throttles this client"};
+    return Error{Code::timeout, topic + ": the broker throttles this client; `edgelog quota list` shows the quotas"};
   return std::move(response->topics[0].partitions[0]);
 }
 

@@ -216,6 +216,7 @@ void describe_fully(Document& out, const Group& group) {
     out.put("client", member.client);
     out.put("host", member.host);
     out.put("partitions", member.partitions);
+    out.put("protocol", member.classic ? "classic" : "consumer");
   });
   out.put_rows("partition_list", group.positions, [&](const Position& position) {
     out.put("topic", position.topic);

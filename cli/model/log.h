@@ -94,6 +94,7 @@ struct TopicSetting {
 struct Member {
   std::string id, client, host;
   std::int64_t partitions = 0;
+  bool classic = true;  // its group.protocol; a group of the other protocol can have members of both
 };
 
 // A group's place in one partition.

@@ -194,7 +194,21 @@ std::map<ProducerId, Producers::Position> Producers::handed_out() const {
   return all;
 }
 
+Offset Producers::start_of_agents_run(ProducerEpoch epoch, Offset end) const {
+  if (last_run_.epoch == epoch && last_run_.end == end) return last_run_.start;
+  std::vector<std::int64_t> offsets;
+  for (std::uint32_t i = 0; i < size_; ++i)
+    if (at(i).epoch == epoch.value() && is_agent_producer_id(ProducerId{at(i).id}))
+      offsets.push_back(at(i).last_offset);
+  std::ranges::sort(offsets);
+  std::int64_t start = end.value();
+  while (std::ranges::binary_search(offsets, start - 1)) --start;
+  last_run_ = {epoch, Offset{start}, end};
+  return last_run_.start;
+}
+
 void Producers::take_over(const Producers& page, Offset end) {
+  last_run_ = {};
   transactions_.take_over(page.transactions_, end);
   for (std::uint32_t i = 0; i < page.size_; ++i) {
     Entry theirs = page.at(i);

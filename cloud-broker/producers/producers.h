@@ -72,6 +72,10 @@ class Producers {
   // Whether the batch that ends at `last` is its last one, or would be recognised if it came again.
   bool recalls(ProducerId id, Offset last) const;
 
+  // The first of the offsets directly below `end` at which agents' ids wrote their last batches with this epoch; `end`
+  // if there is none. Nothing may be written below `end` any more, since the answer is remembered.
+  Offset start_of_agents_run(ProducerEpoch epoch, Offset end) const;
+
   // Those of `page` that are not known here, or not as far. What they did from `end` on is left out: it follows.
   void take_over(const Producers& page, Offset end);
 
@@ -96,6 +100,11 @@ class Producers {
   std::vector<std::uint32_t> slots_;  // number + 1 of an entry, 0: empty; a power of two of them
   std::size_t size_ = 0;
   Transactions transactions_;
+  struct Run {
+    ProducerEpoch epoch{-1};
+    Offset start{-1}, end{-1};
+  };
+  mutable Run last_run_;
 };
 
 }  // namespace edgelog::broker

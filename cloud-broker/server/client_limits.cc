@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cloud-broker/server/access_log.h"
+#include "common/base/client_names.h"
 
 namespace edgelog::broker {
 
@@ -28,7 +29,7 @@ std::string holder_text(const Holder& holder) {
 
 // On `listen` everybody may do everything, so there the `edgelog` command is taken for the administrator.
 bool ClientLimits::administers(const Caller& caller, std::string_view client_id) const {
-  if (caller.listener.empty()) return client_id == command_client_id;
+  if (caller.listener.empty()) return client_id == command_client_id || client_id == monitor_client_id;
   return caller.superuser ||
          world_.access->rights().acls().allows({caller.principal, caller.address()}, access::Operation::alter,
                                                access::Resource::cluster, access::cluster_name);

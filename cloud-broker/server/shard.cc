@@ -14,6 +14,7 @@
 #include "cloud-broker/server/throttles.h"
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/server/transactions/transaction_service.h"
+#include "cloud-broker/server/unserved_requests.h"
 #include "common/base/assert.h"
 #include "common/base/log.h"
 #include "common/wire/alter_configs.h"
@@ -147,6 +148,7 @@ struct Shard::State {
   BrokerMetrics metrics;
   Audit audit{metrics};
   Throttles throttles{at, metrics, ports.pause};
+  UnservedRequests unserved;
   CommitWaits waits;
   Controller controller;
   NewLeaders new_leaders{ports.clients, controller, ports.cluster};
@@ -363,6 +365,7 @@ void Shard::serve(At at, ConnectionId connection, Ticket ticket, std::shared_ptr
   if (status == wire::HeaderStatus::unknown_api || route == state.routes.end() ||
       (status == wire::HeaderStatus::unknown_version && !versions)) {
     state.metrics.unsupported.add();
+    if (const auto line = state.unserved.report(at.now, *context.caller, frame)) LOG(warning, "{}", *line);
     return refuse(context, "API or version that is not served");
   }
   context.api = route->api;

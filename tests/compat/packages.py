@@ -18,6 +18,8 @@ import kafka
 
 KAFKAJS = 'kafkajs@2.2.4'
 FRANZ_GO = 'github.com/twmb/franz-go@v1.22.3'
+KAFKA_GO = 'github.com/segmentio/kafka-go@v0.4.51'
+OLD_KAFKA_PYTHON, SIX = 'kafka-python==2.0.2', 'six==1.17.0'
 CONFLUENT_KAFKA = 'confluent-kafka==2.16.2'
 TELEGRAF = 'github.com/influxdata/telegraf/cmd/telegraf@v1.32.3'
 ARTEMIS = '2.57.0'
@@ -73,6 +75,18 @@ def franz_go():
         run('franz-go', 'go', 'build', '-o', 'franz', 'franz.go', cwd=folder)
         run('franz-go', 'go', 'test', '-c', '-o', 'kgo.test', f'{module}/pkg/kgo', cwd=folder)
     return made(f'{FRANZ_GO}-{zlib.crc32(source.read_bytes()):08x}', build)
+
+
+def kafka_go():
+    """The program of clients/kafka_go.go."""
+    source = Path(__file__).parent / 'clients/kafka_go.go'
+
+    def build(folder):
+        folder.mkdir()
+        (folder / 'go.mod').write_text(f'module compat\n\ngo 1.23\n\nrequire {KAFKA_GO.replace("@", " ")}\n')
+        shutil.copy(source, folder)
+        run('kafka-go', 'go', 'build', '-mod=mod', '-o', 'kafka_go', source.name, cwd=folder)
+    return made(f'{KAFKA_GO}-{zlib.crc32(source.read_bytes()):08x}', build) / 'kafka_go'
 
 
 def kafka_streams():
@@ -132,9 +146,15 @@ def confluent_kafka():
     return from_pypi(CONFLUENT_KAFKA)
 
 
+def old_kafka_python():
+    """A PYTHONPATH with the kafka-python of Debian 12. Debian's own package would hide kafka.py from many tests."""
+    return f'{from_pypi(OLD_KAFKA_PYTHON)}:{from_pypi(SIX)}'
+
+
 if __name__ == '__main__':
     try:
-        for get in (kafkajs, franz_go, confluent_kafka, kafka.jars, kafka_streams, artemis, bacnet_stacks, modbus_tools):
+        for get in (kafkajs, franz_go, kafka_go, confluent_kafka, old_kafka_python, kafka.jars, kafka_streams, artemis,
+                    bacnet_stacks, modbus_tools):
             if sys.argv[1:2] in ([], [get.__name__]):
                 print(get(), flush=True)
     except kafka.Unavailable as why:

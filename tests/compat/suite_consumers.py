@@ -1,5 +1,5 @@
 """Clients that we did not write, with group.protocol=consumer (KIP-848): they read every record and copy exactly once
-while brokers are killed, and a rolling deployment from the classic protocol and back keeps their position."""
+while brokers are killed, and they share their group with classic members during a rolling deployment, there and back."""
 import json
 import signal
 import subprocess
@@ -121,18 +121,19 @@ class Consumers(Commands):
         self.begin()
         readers = [self.reader(client, self.topic, 'classic')]
         self.write_and_await(readers)
+        self.await_group(lag=0)
         for protocol in ('consumer', 'classic'):
             old = readers[-1]
             readers.append(self.reader(client, self.topic, protocol))
-            said = f'waits with group.protocol={protocol}'
-            self.until(lambda said=said: any(self.topic in line and said in line for broker in self.target.brokers.processes
-                                             for line in broker.tail(200).splitlines()), f'the log line "{said}"')
+            group = self.await_group(state='stable', members=2, type='consumer')
+            self.assertEqual({each['protocol'] for each in group['member_list'] if each['partitions']}, {'classic', 'consumer'})
+            self.assertIn('Members by group.protocol: 1 consumer, 1 classic', self.edgelog('group', 'describe', self.topic).stdout)
             self.write_and_await(readers)
             self.await_group(lag=0)
             old.reader.terminate()
             old.may_end_with = (old.reader.wait(60),)
             self.write_and_await(readers)
-            self.await_group(state='stable', members=1, type=protocol)
+            self.await_group(state='stable', members=1, type=protocol, lag=0)
         self.assertEqual(self.read_by(readers), self.written, 'each record once')
 
     def copy_under_kills(self, client):

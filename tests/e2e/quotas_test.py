@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Quotas, the fair share of sites, and the limits of connections and groups, with the real programs."""
 import json
+import os
 import socket
 import sys
 from pathlib import Path
@@ -53,6 +54,23 @@ class Quotas(Brokers):
         self.running[1].kill()
         self.edgelog('quota', 'remove', '--client', 'greedy', '--read-only')
         self.assertEqual(self.listed(), [{**quota, 'consumer_byte_rate': None}])
+
+    def test_a_default_quota_spares_the_overviews_and_the_others_are_told(self):
+        self.prepare(1)
+        self.launch(1)
+        self.await_ready(1)
+        self.edgelog('topic', 'create', 'doors', '--partitions', 1)
+        self.edgelog('produce', 'doors', stdin=os.urandom(100_000).hex() + '\n')
+        self.edgelog('group', 'seek', 'billing', '--topic', 'doors', '--to', 'start', '--yes')
+        self.edgelog('quota', 'set', '--user', '*', '--read', '100', '--write', '100')
+        for words in (['status'], ['group', 'list'], ['group', 'describe', 'billing']):
+            done = self.call('edgelog', *words, '--brokers', self.bootstrap)
+            self.assertIn('Brokers' if words == ['status'] else 'billing', done.stdout)
+            self.assertNotIn('throttles', done.stderr)
+        self.assertEqual(self.throttled('Fetch'), 0)
+        told = 'throttles this client (id edgelog) because it is over a quota'
+        self.assertIn(told, self.edgelog('consume', 'doors', '--values'))
+        self.assertIn(told, self.edgelog('produce', 'doors', stdin=os.urandom(1000).hex() + '\n'))
 
     def test_a_restore_brings_back_the_quotas_of_the_backup(self):
         self.prepare(1)

@@ -39,7 +39,8 @@ struct Gathered {
   Response response;
   std::vector<Buffer> buffers;  // in the order of the response's partitions
   std::size_t bytes = 0, left = 0;
-  bool urgent = false;  // an error, a divergence, or history, which does not grow: answer now
+  std::size_t filler_bytes = 0;  // not among `bytes`; see ConsumerRead
+  bool urgent = false;           // an error, a divergence, or history, which does not grow: answer now
 };
 
 const Topic* find_topic(const World& world, const Context& context, const Request::Topic& topic) {
@@ -89,6 +90,13 @@ tier::ColdRead read_records(World& world, Partition& partition, tier::ColdFetch 
   return read;
 }
 
+ConsumerRead read_for_client(World& world, const Context& context, Partition& partition, const tier::ColdFetch& fetch,
+                             bool committed_only) {
+  const auto read = [&](const tier::ColdFetch& part) { return read_records(world, partition, part, committed_only); };
+  if (sees_fences(context.client_id)) return {read(fetch)};
+  return read_without_fences(partition, fetch, context.version, read, world.compressor);
+}
+
 Answer fetch_one(World& world, const Context& context, const Request& request, const Topic* topic,
                  const Request::Topic::Partition& wanted, Gathered& gathered, Buffer& into) {
   Answer answer;
@@ -112,20 +120,19 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
       gathered.urgent = true;
     } else if (world.cluster.leading(partition->id()) == Leading::yes) {
       // A leader that was just elected has nothing to show: the client may know more than it does.
-      auto [read, ranges] =
-          read_records(world, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0}, committed_only);
+      auto [records, filler_bytes] = read_for_client(
+          world, context, *partition, {wanted.fetch_offset, limit, bytes_max, gathered.bytes == 0}, committed_only);
+      auto& [read, ranges] = records;
       answer.error_code = static_cast<ErrorCode>(read.error);
       into = std::move(read.batches);
       for (const AbortedRange& range : ranges) aborted.push_back({range.producer, range.first});
       if (!into.empty() && is_in_bucket(*partition, wanted.fetch_offset)) gathered.urgent = true;
-      const std::size_t last_fence = sees_fences(context.client_id) ? 0 : hide_fences(into, world.compressor);
-      // Some clients ask for a fence at the end again, so it must not end their wait.
-      if (read.next >= limit) uncounted = last_fence;
+      uncounted = filler_bytes;
     }
     if (answer.error_code == ErrorCode::none) {
       answer.high_watermark = partition->committed();
       answer.last_stable_offset = partition->last_stable();
-      answer.log_start_offset = partition->log_start();
+      answer.log_start_offset = visible_start(*partition, context.client_id);
       if (committed_only) answer.aborted_transactions = std::move(aborted);
     }
   }
@@ -136,6 +143,7 @@ Answer fetch_one(World& world, const Context& context, const Request& request, c
   }
   answer.records = Bytes(into);
   gathered.bytes += into.size() - uncounted;
+  gathered.filler_bytes += uncounted;
   gathered.left -= std::min(gathered.left, into.size());
   return answer;
 }
@@ -166,7 +174,8 @@ Gathered gather(World& world, const Context& context, const Request& request) {
 void send(World& world, const Context& context, Gathered gathered) {
   world.metrics.fetched_bytes.add(gathered.bytes);
   if (const auto account = account_of(world, context, access::Traffic::fetch))
-    gathered.response.throttle_time_ms = world.throttles->charge(*account, context.connection, gathered.bytes);
+    gathered.response.throttle_time_ms =
+        world.throttles->charge(*account, context.connection, gathered.bytes + gathered.filler_bytes);
   world.replies.send(context, gathered.response, std::move(gathered.buffers));
 }
 

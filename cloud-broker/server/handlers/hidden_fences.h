@@ -1,19 +1,33 @@
 #pragma once
 // Keeps agents' fences (docs/delivery.md) from consumers. A fence is a record without key and value, on which an
-// ordinary loop fails. The log keeps it as it is, and gateways read it; only Fetch responses for others change.
+// ordinary loop fails. The log keeps it as it is, and gateways read it; only the responses for others change.
+// Decision 0171 says why each kind of client gets what it does.
+#include <functional>
 #include <string_view>
 
-#include "common/base/bytes.h"
+#include "cloud-broker/partition/partition.h"
+#include "cloud-broker/tier/drivers/cold_reads.h"
 #include "common/record/compress.h"
+#include "common/wire/codec.h"
 
 namespace edgelog::broker {
 
 // Gateways of every release send this client id. They must see fences to answer an agent's look.
 inline bool sees_fences(std::string_view client_id) { return client_id == "edgelog-gateway"; }
 
-// Removes each fence from `batches` that another batch follows. A fence at the end becomes a control batch, which
-// clients pass without delivering it; if it were left out, they would ask for its offset again and again.
-// Returns the size of that control batch, or 0.
-std::size_t hide_fences(Buffer& batches, record::Compressor& compressor);
+// The log start as this client is told it. For consumers it lies before the fences that were deleted last, because one
+// that stopped in front of those has missed nothing.
+Offset visible_start(const Partition& partition, std::string_view client_id);
+
+struct ConsumerRead {
+  tier::ColdRead records;
+  std::size_t filler_bytes = 0;  // These only carry the client past a fence at the end, and must not end its wait.
+};
+
+// Reads through `read` and removes the fences. If the last batch was a fence, something stands in for it, so that the
+// client's position passes it. `version` is that of the Fetch request.
+ConsumerRead read_without_fences(Partition& partition, tier::ColdFetch fetch, wire::Version version,
+                                 const std::function<tier::ColdRead(const tier::ColdFetch&)>& read,
+                                 record::Compressor& compressor);
 
 }  // namespace edgelog::broker

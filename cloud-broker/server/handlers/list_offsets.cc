@@ -1,10 +1,10 @@
 // ListOffsets (2), versions 1-10. Timestamps: -1 the committed end (read_committed: the last stable offset),
-// -2 the log's start, -3 the record with the largest timestamp, -4 the first record on the leader's disk, -5 the last
-// one in the bucket, else the first record not older, looked for inside of compressed batches too; none is offset -1
-// and no error. The request waits for what a search needs from the bucket, and gets 56 if that takes too long.
-// Our own two timestamps (common/wire/backup.h) give the leader epoch, and where the log went back to since an epoch.
-// Refuses per partition: 29, 3, 6, 74, 75, 78 (a leader that was just elected), 56, 35 (a mark that the request's
-// version does not have), and 42, once, for one that is named twice.
+// -2 the log's start (hidden_fences.h), -3 the record with the largest timestamp, -4 the first record on the leader's
+// disk, -5 the last one in the bucket, else the first record not older, looked for inside of compressed batches too;
+// none is offset -1 and no error. The request waits for what a search needs from the bucket, and gets 56 if that takes
+// too long. Our own two timestamps (common/wire/backup.h) give the leader epoch, and where the log went back to since
+// an epoch. Refuses per partition: 29, 3, 6, 74, 75, 78 (a leader that was just elected), 56, 35 (a mark that the
+// request's version does not have), and 42, once, for one that is named twice.
 #include "common/wire/list_offsets.h"
 
 #include <map>
@@ -13,6 +13,7 @@
 
 #include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/server/handlers/handlers.h"
+#include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "cloud-broker/server/tiering/tier_service.h"
 #include "cloud-broker/tier/drivers/cold_reads.h"
@@ -122,6 +123,7 @@ Answer answer_one(World& world, const Context& context, const std::string& topic
       answer.offset = restore_fact(world, *partition, wanted.timestamp);
     else
       look_up(world, *partition, wanted.timestamp, limit, answer, searching);
+    if (wanted.timestamp == Mark::earliest) answer.offset = visible_start(*partition, context.client_id);
   }
   return answer;
 }

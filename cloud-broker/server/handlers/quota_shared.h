@@ -6,18 +6,24 @@
 #include "cloud-broker/server/access_log.h"
 #include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/throttles.h"
+#include "common/base/client_names.h"
 #include "common/uplink/names.h"
 #include "common/wire/alter_client_quotas.h"
 
 namespace edgelog::broker {
 
-// A gateway carries all sites and limits each of them itself, so a default quota does not apply to it.
-inline bool is_gateway(const World& world, const Context& context) {
+// Default quotas spare gateways, which carry all sites and limit each of them, and the operator's monitoring. Anybody
+// can send their client ids, so the login must also have rights that only such a program gets.
+inline bool spared_by_default_quotas(const World& world, const Context& context) {
+  using access::Operation, access::Resource;
   const Caller& caller = *context.caller;
-  return sees_fences(context.client_id) &&
-         (caller.superuser ||
-          world.access->rights().acls().allows({caller.principal, caller.address()}, access::Operation::write,
-                                               access::Resource::topic, uplink::fleet_topic));
+  const auto may = [&](Operation operation, Resource resource, std::string_view name) {
+    return caller.superuser ||
+           world.access->rights().acls().allows({caller.principal, caller.address()}, operation, resource, name);
+  };
+  if (sees_fences(context.client_id)) return may(Operation::write, Resource::topic, uplink::fleet_topic);
+  return context.client_id == monitor_client_id && may(Operation::describe, Resource::cluster, access::cluster_name) &&
+         may(Operation::read, Resource::topic, uplink::fleet_topic);
 }
 
 // Nothing if no quota applies to the request.
@@ -26,8 +32,8 @@ inline std::optional<Throttles::Account> account_of(const World& world, const Co
   const access::Quotas& quotas = world.access->rights().quotas();
   if (quotas.all().empty()) return std::nullopt;
   const std::string_view principal = context.caller->principal;
-  auto quota =
-      quotas.find(traffic, principal.substr(principal.find(':') + 1), context.client_id, is_gateway(world, context));
+  auto quota = quotas.find(traffic, principal.substr(principal.find(':') + 1), context.client_id,
+                           spared_by_default_quotas(world, context));
   if (!quota) return std::nullopt;
   return Throttles::Account{traffic, std::move(*quota)};
 }

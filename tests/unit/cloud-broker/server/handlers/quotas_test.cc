@@ -120,6 +120,21 @@ TEST_F(Quota, ADefaultGivesEachClientItsOwnRateAndSparesOnlyARealGateway) {
   EXPECT_TRUE(is_throttled("edgelog-gateway"));
 }
 
+TEST_F(Quota, ADefaultSparesMonitoringOnlyWithItsRightsAndANamedQuotaNever) {
+  const auto slowed = [this](const std::string& client_id) { return read(client_id).throttle_time_ms.value() > 0; };
+  set({{"user", std::nullopt}}, fetch_rate, 100);
+  EXPECT_TRUE(slowed("edgelog"));
+  EXPECT_FALSE(slowed("edgelog-monitor"));
+  grant(Operation::read, Resource::topic, "*");
+  connect("plaintext");
+  EXPECT_TRUE(slowed("edgelog-monitor"));
+  grant(Operation::describe, Resource::cluster, "kafka-cluster");
+  EXPECT_FALSE(slowed("edgelog-monitor"));
+  EXPECT_TRUE(slowed("report"));
+  set({{"client-id", "edgelog-monitor"}}, fetch_rate, 100);
+  EXPECT_TRUE(slowed("edgelog-monitor"));
+}
+
 TEST_F(Quota, ItOutlivesARestartAndARemovalForgivesTheDebt) {
   set({{"client-id", "greedy"}}, produce_rate, 100);
   restart();
