@@ -44,6 +44,7 @@ class Granting {
   void streams();
   void console();
   void watch();
+  void registry();
   void reader();
   void writer();
   void admin();
@@ -132,6 +133,12 @@ void Granting::watch() {
   allow({read}, Resource::group, {watch_group});
 }
 
+// A schema registry tries to create its topic at every start, and goes on only when it is told that the topic exists.
+void Granting::registry() {
+  allow({read, write, create, describe_configs}, Resource::topic, given("topics", {"_schemas"}));
+  allow({read}, Resource::group, given("groups", {"schema-registry", "karapace-*"}));
+}
+
 void Granting::reader() {
   allow({read}, Resource::topic, required("topics"));
   allow({read}, Resource::group, given("groups", {user_ + "*"}));
@@ -150,10 +157,10 @@ void Granting::admin() {
 
 Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
-      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},       {"source", &Granting::source},
-      {"streams", &Granting::streams}, {"console", &Granting::console}, {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin},     {"watch", &Granting::watch},
-      {"lake", &Granting::lake}};
+      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},        {"source", &Granting::source},
+      {"streams", &Granting::streams}, {"console", &Granting::console},  {"reader", &Granting::reader},
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},      {"watch", &Granting::watch},
+      {"lake", &Granting::lake},       {"registry", &Granting::registry}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();

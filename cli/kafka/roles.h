@@ -31,7 +31,8 @@ using Rights = std::set<Right>;
 std::string resource_text(Resource resource);
 std::string operation_text(Operation operation);
 
-inline constexpr std::string_view role_names = "gateway|sink|source|lake|streams|console|watch|reader|writer|admin";
+inline constexpr std::string_view role_names =
+    "gateway|sink|source|lake|streams|console|watch|registry|reader|writer|admin";
 
 // The lists hold names, "PREFIX*" or "*". An empty one means the role's default.
 struct Grant {
