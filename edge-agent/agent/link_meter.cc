@@ -6,7 +6,7 @@ namespace edgelog::agent {
 namespace {
 
 constexpr std::int64_t message_overhead_bytes = 130;  // MQTT's topic and header, TLS, TCP and IP
-constexpr std::int64_t small_message_bytes = 1200;
+constexpr std::int64_t tiny_message_bytes = 520, small_message_bytes = 1200;
 constexpr std::int64_t piece_bytes_min = 256;
 // With less than both, jitter would decide the rate.
 constexpr std::int64_t measurable_bytes = 16 << 10;
@@ -19,6 +19,9 @@ constexpr Duration sample_horizon = seconds(6), path_jitter = milliseconds(200);
 std::int64_t rate_of(std::int64_t bytes, Duration time) {
   return std::clamp<std::int64_t>(bytes * 1'000'000 / std::max<std::int64_t>(time.value() / 1000, 1), 1, link_rate_max);
 }
+
+// A much longer round trip means another link, such as a modem that has fallen back to 2G.
+bool is_jump(Duration round_trip, Duration took) { return took.value() > 2 * round_trip.value() + path_jitter.value(); }
 
 }  // namespace
 
@@ -47,8 +50,12 @@ void LinkMeter::confirmed(Instant now, std::uint64_t ticket) {
   forget(ticket);
   const Duration took = std::max(now - flight.sent, microseconds(1));
   const std::int64_t proven = rate_of(flight.ahead + flight.bytes, took);
-  const bool shows_round_trip =
-      round_trip_ == Duration{0} || (flight.ahead == 0 && flight.bytes <= small_message_bytes);
+  // A larger message spends much of its time on its own bytes, so it counts only if those cannot explain the delay.
+  const Duration transfer = microseconds(flight.bytes * 1'000'000 / std::max<std::int64_t>(rate_, 1));
+  const bool is_telling =
+      flight.bytes <= tiny_message_bytes ||
+      (flight.bytes <= small_message_bytes && is_jump(round_trip_, Duration{took.value() - transfer.value()}));
+  const bool shows_round_trip = round_trip_ == Duration{0} || (flight.ahead == 0 && is_telling);
   round_trip_ = std::min(round_trip_, took);
   if (shows_round_trip) note_round_trip(took);
   if (!shows_round_trip)
@@ -58,9 +65,8 @@ void LinkMeter::confirmed(Instant now, std::uint64_t ticket) {
   confirmed_at_ = now;
 }
 
-// A much longer round trip means another link, such as a modem that has fallen back to 2G.
 void LinkMeter::note_round_trip(Duration took) {
-  if (round_trip_ > Duration{0} && took.value() <= 2 * round_trip_.value() + path_jitter.value()) {
+  if (round_trip_ > Duration{0} && !is_jump(round_trip_, took)) {
     round_trip_ = Duration{(3 * round_trip_.value() + took.value()) / 4};
     return;
   }
