@@ -5,6 +5,7 @@ import difflib
 import io
 import ipaddress
 import re
+import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -119,6 +120,7 @@ def decoded(data: bytes) -> str:
 
 
 def cleaned(cell: str) -> str:
+    cell = unicodedata.normalize('NFC', cell)  # a name that looks the same must stay the same key
     cell = ' '.join(re.sub('[\0\x1a\u200b\ufeff]', '', cell).split())
     if found := re.fullmatch('="(.*)"', cell):
         return found[1]

@@ -35,6 +35,7 @@ DEVICES = [Device('Büro', 1001, '10.0.0.5:47808', [Point('Temp', INPUT, 'temper
 class Files(unittest.TestCase):
     def test_a_file_reads_the_same_however_it_was_saved(self):
         for data in (FILE.encode(), FILE.encode('utf-8-sig'), FILE.replace(',', '\t').encode('utf-16'),
+                     FILE.replace('ü', 'u\u0308').encode(),
                      ('sep=;\nEast wing;;\n\n' + FILE.replace(',', ' ; ') + ';;;\nchecked in May\n').encode('cp1252'),
                      FILE.replace('\n', '\r').replace('device_id', 'Device ID').replace('1001', '"1,001"').encode(),
                      FILE.replace('1001', '1001.0').replace(':47808', '').replace('analog-input:1', 'AI 1').encode()):
