@@ -63,7 +63,7 @@ void handle_consumer_group_describe(World& world, const Context& context,
     out.group_id = request.group_ids[i];
     out.error_code = check_group(out.group_id);
     if (out.error_code == wire::ErrorCode::none)
-      out.error_code = world.groups.ready() ? world.groups.refusal(out.group_id) : wire::ErrorCode::group_id_not_found;
+      out.error_code = has_no_groups(world) ? wire::ErrorCode::group_id_not_found : world.groups.refusal(out.group_id);
     if (out.error_code != wire::ErrorCode::none) continue;
     const auto look = [&](const group::Coordinator& coordinator) {
       const group::ConsumerGroup* const group = coordinator.consumer_group(out.group_id);

@@ -17,7 +17,7 @@ void handle_delete_groups(World& world, const Context& context, const wire::Dele
   for (std::size_t i = 0; i < request.groups.size(); ++i) {
     auto& out = collected->response.results[i];
     out.group_id = request.groups[i];
-    if (!world.groups.ready()) {
+    if (has_no_groups(world)) {
       out.error_code = ErrorCode::group_id_not_found;
       continue;
     }

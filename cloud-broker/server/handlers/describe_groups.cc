@@ -47,7 +47,7 @@ void handle_describe_groups(World& world, const Context& context, const wire::De
   for (std::size_t i = 0; i < request.groups.size(); ++i) {
     Response::Group& out = collected->response.groups[i];
     out.group_id = request.groups[i];
-    if (!world.groups.ready()) {
+    if (has_no_groups(world)) {
       out.group_state = "Dead";
       continue;
     }

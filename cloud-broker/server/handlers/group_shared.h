@@ -20,6 +20,12 @@ inline wire::ErrorCode check_group(const std::string& group) {
   return group.empty() ? wire::ErrorCode::invalid_group_id : wire::ErrorCode::none;
 }
 
+// Only a single broker can tell this from the absence of `__consumer_offsets`. In a cluster, one that has just started
+// may not know the topic yet, and its refusal() sends the client to look for the coordinator.
+inline bool has_no_groups(const World& world) {
+  return !world.groups.ready() && world.settings.controller.nodes.empty();
+}
+
 inline Context without_frame(const Context& context) {
   Context kept = context;
   kept.frame = {};

@@ -13,7 +13,7 @@ void handle_heartbeat(World& world, const Context& context, const wire::Heartbea
   wire::HeartbeatResponse response;
   response.error_code = check_group(request.group_id);
   if (response.error_code == ErrorCode::none)
-    response.error_code = world.groups.ready() ? world.groups.refusal(request.group_id) : ErrorCode::unknown_member_id;
+    response.error_code = has_no_groups(world) ? ErrorCode::unknown_member_id : world.groups.refusal(request.group_id);
   if (response.error_code == ErrorCode::none) {
     response.error_code = world.groups.heartbeat(
         context.at, request.group_id, who(request.member_id, request.group_instance_id, request.generation_id));

@@ -34,7 +34,7 @@ void handle_leave_group(World& world, const Context& context, const wire::LeaveG
   if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) {
     return answer(world, context, members, error, {});
   }
-  if (!world.groups.ready()) {
+  if (has_no_groups(world)) {
     return answer(world, context, members, ErrorCode::none, Errors(members.size(), ErrorCode::unknown_member_id));
   }
   if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none)

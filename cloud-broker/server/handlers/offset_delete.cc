@@ -24,7 +24,7 @@ void handle_offset_delete(World& world, const Context& context, const wire::Offs
   if (const ErrorCode error = check_group(request.group_id); error != ErrorCode::none) {
     return refuse(world, context, error);
   }
-  if (!world.groups.ready()) return refuse(world, context, ErrorCode::group_id_not_found);
+  if (has_no_groups(world)) return refuse(world, context, ErrorCode::group_id_not_found);
   if (const ErrorCode error = world.groups.refusal(request.group_id); error != ErrorCode::none)
     return refuse(world, context, error);
   const auto response = std::make_shared<Response>();

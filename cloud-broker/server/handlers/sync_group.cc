@@ -26,7 +26,7 @@ void answer(World& world, const Context& context, const group::SyncResponse& syn
 
 void handle_sync_group(World& world, const Context& context, const wire::SyncGroupRequest& request) {
   ErrorCode error = check_group(request.group_id);
-  if (error == ErrorCode::none && !world.groups.ready()) error = ErrorCode::unknown_member_id;
+  if (error == ErrorCode::none && has_no_groups(world)) error = ErrorCode::unknown_member_id;
   if (error == ErrorCode::none) error = world.groups.refusal(request.group_id);
   if (error != ErrorCode::none) return answer(world, context, {error, {}, {}, {}});
   group::SyncRequest sync;
