@@ -9,17 +9,7 @@ namespace edgelog::cli {
 std::string document(const Members& members) {
   Document out;
   members(out);
-  return std::move(out.text_) + '}';
-}
-
-void Document::separate() {
-  if (text_.back() != '{' && text_.back() != '[') text_ += ',';
-}
-
-void Document::put_json(std::string_view name, std::string_view json) {
-  separate();
-  json::append_string(text_, name);
-  text_.append(":").append(json);
+  return out.object_.json();
 }
 
 void Document::put(std::string_view name, std::string_view text) { put_json(name, json::quoted(text)); }
@@ -33,12 +23,10 @@ void Document::put_rate(std::string_view name, double rate) {
 }
 
 void Document::put_texts(std::string_view name, const std::vector<std::string>& texts) {
-  put_json(name, "[");
-  for (const std::string& text : texts) {
-    separate();
-    json::append_string(text_, text);
-  }
-  text_ += ']';
+  std::vector<std::string> items;
+  items.reserve(texts.size());
+  for (const std::string& text : texts) items.push_back(json::quoted(text));
+  object_.array(name, items);
 }
 
 }  // namespace edgelog::cli

@@ -5,7 +5,10 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
+
+#include "common/json/builder.h"
 
 namespace edgelog::cli {
 
@@ -21,23 +24,14 @@ class Document {
   void put(std::string_view name, std::same_as<bool> auto flag) { put_json(name, flag ? "true" : "false"); }
   void put_rate(std::string_view name, double rate);
   void put_texts(std::string_view name, const std::vector<std::string>& texts);
-  void put_json(std::string_view name, std::string_view json);
+  void put_json(std::string_view name, std::string_view json) { object_.raw(name, json); }
 
-  void put_object(std::string_view name, auto members) {
-    put_json(name, "{");
-    members();
-    text_ += '}';
-  }
+  void put_object(std::string_view name, auto members) { put_json(name, nested(members)); }
   // An array with one object for each row.
   void put_rows(std::string_view name, const auto& rows, auto members) {
-    put_json(name, "[");
-    for (const auto& row : rows) {
-      separate();
-      text_ += '{';
-      members(row);
-      text_ += '}';
-    }
-    text_ += ']';
+    std::vector<std::string> items;
+    for (const auto& row : rows) items.push_back(nested([&] { members(row); }));
+    object_.array(name, items);
   }
   void put_rows(std::string_view name, const auto& rows) {
     put_rows(name, rows, [this](const auto& row) { describe(*this, row); });
@@ -45,9 +39,15 @@ class Document {
 
  private:
   friend std::string document(const Members& members);
-  void separate();
 
-  std::string text_ = "{";
+  // Returns what `members` puts into this document, as an object of its own.
+  std::string nested(auto members) {
+    json::Builder outer = std::exchange(object_, {});
+    members();
+    return std::exchange(object_, std::move(outer)).json();
+  }
+
+  json::Builder object_;
 };
 
 }  // namespace edgelog::cli

@@ -20,14 +20,14 @@ std::string bundle_json(const Bundle& bundle) {
 
 std::string_view loss_member(bool allow_loss) { return allow_loss ? R"(,"allow_loss":true)" : ""; }
 
-Bundle bundle_in(const JsonFields& document) {
-  const JsonFields fields = document.object("bundle");
+Bundle bundle_in(const json::Object& document) {
+  const json::Object fields = document.object("bundle");
   return {fields.text("name"), fields.text("settings"), fields.object("files").texts(),
           fields.object("values").texts()};
 }
 
-std::optional<JsonFields> document_of_kind(std::string_view kind, std::string_view json) {
-  auto fields = JsonFields::parse(json);
+std::optional<json::Object> document_of_kind(std::string_view kind, std::string_view json) {
+  auto fields = json::Object::parse(json);
   return fields && fields->integer("v") == 1 && fields->text("kind") == kind ? fields : std::nullopt;
 }
 

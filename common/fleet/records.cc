@@ -32,9 +32,9 @@ void append_remarks(std::string& out, std::string_view name, const std::vector<R
   out += ']';
 }
 
-std::vector<Remark> remarks_in(const JsonFields& report, std::string_view name) {
+std::vector<Remark> remarks_in(const json::Object& report, std::string_view name) {
   std::vector<Remark> remarks;
-  for (const JsonFields& one : report.objects(name)) remarks.push_back({one.text("subject"), one.text("text")});
+  for (const json::Object& one : report.objects(name)) remarks.push_back({one.text("subject"), one.text("text")});
   return remarks;
 }
 
@@ -45,7 +45,7 @@ void append_status(std::string& out, std::string_view name, const OrderStatus& s
   out += status.reason.empty() ? "}" : fmt::format(R"(,"reason":{}}})", short_sentence(status.reason));
 }
 
-OrderStatus status_in(const JsonFields& fields) {
+OrderStatus status_in(const json::Object& fields) {
   const auto* const state = std::ranges::find(state_names, fields.text("state"));
   return {fields.integer("serial"),
           fields.text("bundle"),
@@ -82,7 +82,7 @@ std::string encode(const Report& report) {
 }
 
 std::optional<Report> decode_report(std::string_view json) {
-  const auto fields = json.size() <= report_bytes_max ? JsonFields::parse(json) : std::nullopt;
+  const auto fields = json.size() <= report_bytes_max ? json::Object::parse(json) : std::nullopt;
   if (!fields || fields->text("run").empty()) return std::nullopt;
   return Report{fields->text("version"),
                 fields->text("site"),
@@ -101,7 +101,7 @@ std::string encode_report_record(std::string_view report_json, std::int64_t rece
 }
 
 std::optional<ReportRecord> decode_report_record(std::string_view value) {
-  const auto fields = JsonFields::parse(value);
+  const auto fields = json::Object::parse(value);
   if (!fields || fields->integer("v") != 1) return std::nullopt;
   auto report = decode_report(fields->nested("report"));
   if (!report) return std::nullopt;
@@ -112,7 +112,7 @@ std::optional<ReportRecord> decode_report_record(std::string_view value) {
 std::string encode_labels(const Labels& labels) { return fmt::format(R"({{"v":1,"labels":{}}})", json_object(labels)); }
 
 std::optional<Labels> decode_labels(std::string_view value) {
-  const auto fields = JsonFields::parse(value);
+  const auto fields = json::Object::parse(value);
   if (!fields || fields->integer("v") != 1) return std::nullopt;
   return fields->object("labels").texts();
 }

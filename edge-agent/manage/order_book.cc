@@ -32,7 +32,7 @@ Result<OrderBook::Entry> OrderBook::read(const std::string& name, const std::str
   const auto file = files_.read(name);
   TRY(file);
   std::string_view rest = *file;
-  const auto head = fleet::JsonFields::parse(text::take_until(rest, '\n'));
+  const auto head = json::Object::parse(text::take_until(rest, '\n'));
   auto order = fleet::decode_order(enrol::unverified_document(rest));
   if (!head || head->integer("v") != 1 || !order || head->text("hash") != fleet::short_hash(rest))
     return Error{Code::corrupt, fmt::format("the file orders/{} is damaged", name)};

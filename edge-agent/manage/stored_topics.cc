@@ -61,7 +61,7 @@ std::string filter_feeding(const TopicRule& rule, const EventRule& event, const 
 StoredTopics StoredTopics::decode(std::string_view text) {
   StoredTopics topics;
   while (!text.empty())
-    if (const auto line = fleet::JsonFields::parse(text::take_until(text, '\n')); line && !line->text("topic").empty())
+    if (const auto line = json::Object::parse(text::take_until(text, '\n')); line && !line->text("topic").empty())
       topics.add(line->text("input"), line->text("topic"));
   return topics;
 }

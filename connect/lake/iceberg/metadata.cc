@@ -22,7 +22,7 @@ constexpr std::string_view nested_doc = "\t(nested)";
 constexpr std::int64_t our_format = 1;
 
 std::string column_json(const Column& column, std::size_t index) {
-  JsonObject field;
+  json::Builder field;
   field.integer("id", static_cast<std::int64_t>(index + 1)).text("name", column.name).boolean("required", false);
   field.text("type", iceberg_types[static_cast<std::size_t>(column.type)]);
   if (!column.field.empty())
@@ -37,7 +37,7 @@ std::optional<Column> column_in(JsonTree& tree, const JsonTree::Object& field) {
   const auto* const type = std::ranges::find(iceberg_types, tree.text(field, "type"));
   if (type == iceberg_types.end()) return std::nullopt;
   Column column{std::string(tree.text(field, "name")), static_cast<Type>(type - iceberg_types.begin())};
-  const std::string_view doc = JsonTree::has(field, "doc") ? tree.text(field, "doc") : "";
+  const std::string_view doc = field.has("doc") ? tree.text(field, "doc") : "";
   if (doc == json_doc || doc.starts_with(json_field_doc)) column.type = Type::json;
   for (const std::string_view prefix : {field_doc, json_field_doc})
     if (doc.starts_with(prefix)) column.field = doc.substr(prefix.size());
@@ -64,17 +64,17 @@ bool read_columns(JsonTree& tree, const JsonTree::Object& root, Columns& columns
 }
 
 std::string spec_json(Spec spec) {
-  return JsonObject().integer("spec-id", spec_id(spec)).raw("fields", partition_fields_json(spec)).json();
+  return json::Builder().integer("spec-id", spec_id(spec)).raw("fields", partition_fields_json(spec)).json();
 }
 
 std::string properties_json(const Metadata& metadata) {
-  JsonObject positions, erased;
+  json::Builder positions, erased;
   for (const auto& [partition, at] : metadata.progress.positions)
     positions.raw(std::to_string(partition),
                   fmt::format("[{},{},{},{}]", at.next, at.last, static_cast<std::int64_t>(at.hash), at.epoch));
   for (const auto& [id, outcome] : metadata.progress.erased)
     erased.raw(id, fmt::format("[{},{}]", outcome.complete, encode(Reply{outcome.rows, outcome.elsewhere})));
-  JsonObject properties;
+  json::Builder properties;
   if (const auto retention = metadata.progress.own_retention_ms)
     properties.text("edgelog.retention-ms", std::to_string(*retention));
   // Before Iceberg 1.10, Spark's vectorized reader does not know the encoding DELTA_BINARY_PACKED of our times.
@@ -92,7 +92,7 @@ std::string properties_json(const Metadata& metadata) {
 
 bool read_progress(JsonTree& tree, const JsonTree::Object& properties, Progress& progress) {
   progress.missing_at = WallMillis{tree.integer(properties, "edgelog.missing-at-ms")};
-  if (JsonTree::has(properties, "edgelog.retention-ms"))
+  if (properties.has("edgelog.retention-ms"))
     progress.own_retention_ms = tree.integer(properties, "edgelog.retention-ms");
   for (const auto& [partition, value] : tree.object(tree.text(properties, "edgelog.positions"))) {
     const auto parts = tree.array(value.raw);
@@ -120,7 +120,7 @@ std::int64_t stamp_of(const Metadata& metadata, const Snapshot& snapshot) {
 }
 
 std::string snapshot_json(const Metadata& metadata, const Snapshot& snapshot) {
-  JsonObject summary, json;
+  json::Builder summary, json;
   summary.text("operation", snapshot.operation).text("edgelog.age-ms", std::to_string(snapshot.age_ms));
   summary.text("total-data-files", std::to_string(snapshot.totals.files));
   summary.text("total-records", std::to_string(snapshot.totals.rows));
@@ -153,7 +153,7 @@ std::string schema_json(const Columns& columns) {
   std::vector<std::string> fields;
   for (std::size_t i = 0; i < columns.size(); ++i)
     if (!columns[i].dropped()) fields.push_back(column_json(columns[i], i));
-  return JsonObject().text("type", "struct").integer("schema-id", schema_id(columns)).array("fields", fields).json();
+  return json::Builder().text("type", "struct").integer("schema-id", schema_id(columns)).array("fields", fields).json();
 }
 
 std::string_view partition_fields_json(Spec spec) {
@@ -169,7 +169,7 @@ std::string encode_metadata(const Metadata& metadata) {
         fmt::format(R"({{"snapshot-id":{},"timestamp-ms":{}}})", snapshot.sequence, stamp_of(metadata, snapshot)));
   }
   const std::int64_t current = metadata.snapshots.back().sequence;
-  JsonObject json;
+  json::Builder json;
   json.integer("format-version", 2).text("table-uuid", metadata.uuid).text("location", metadata.location);
   json.integer("last-sequence-number", current).integer("last-updated-ms", metadata.updated.value());
   json.integer("last-column-id", std::ssize(metadata.columns)).array("schemas", {schema_json(metadata.columns)});

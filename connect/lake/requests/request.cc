@@ -31,12 +31,12 @@ std::string digests_json(const std::vector<Digest>& digests) {
   std::string json;
   for (const auto& [length, hash] : digests)
     json += (json.empty() ? "" : ",") +
-            JsonObject().integer("length", static_cast<std::int64_t>(length)).text("hash", hash).json();
+            json::Builder().integer("length", static_cast<std::int64_t>(length)).text("hash", hash).json();
   return "[" + json + "]";
 }
 
 std::string landmarks_json(const Landmarks& landmarks) {
-  JsonObject json;
+  json::Builder json;
   for (const auto& [partition, landmark] : landmarks)
     json.array(std::to_string(partition), {std::to_string(landmark.offset), std::to_string(landmark.hash)});
   return json.json();
@@ -101,9 +101,9 @@ std::vector<Digest> digests_of(std::string_view salt, std::string_view value) {
 std::string encode(const Request& request) {
   std::vector<std::string> conditions, ends;
   for (const auto& [field, digests] : request.conditions)
-    conditions.push_back(JsonObject().text("field", field).raw("digests", digests_json(digests)).json());
+    conditions.push_back(json::Builder().text("field", field).raw("digests", digests_json(digests)).json());
   for (const std::int64_t end : request.ends) ends.push_back(std::to_string(end));
-  JsonObject json;
+  json::Builder json;
   json.integer("version", request.version).text("topic", request.topic).text("salt", request.salt);
   json.boolean("anywhere", request.anywhere).array("ends", ends);
   json.integer("made_ms", request.made.value()).boolean("repeated", request.repeated);
@@ -123,8 +123,8 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
   Request request{std::string(key), std::string(tree.text(root, "topic")), std::string(tree.text(root, "salt")), {}};
   request.version = static_cast<int>(version);
   request.anywhere = tree.text(root, "anywhere") == "true";
-  request.made = JsonTree::has(root, "made_ms") ? WallMillis{tree.integer(root, "made_ms")} : at;
-  request.repeated = JsonTree::has(root, "repeated") && tree.text(root, "repeated") == "true";
+  request.made = root.has("made_ms") ? WallMillis{tree.integer(root, "made_ms")} : at;
+  request.repeated = root.has("repeated") && tree.text(root, "repeated") == "true";
   for (const json::Value& end : tree.array(tree.text(root, "ends"))) request.ends.push_back(tree.integer(end.text));
   if (version == 1) {
     request.conditions.push_back(condition_in(tree, root));
@@ -141,7 +141,7 @@ std::optional<Request> decode_request(std::string_view key, std::string_view val
 }
 
 std::string encode(const Reply& reply) {
-  JsonObject elsewhere, json;
+  json::Builder elsewhere, json;
   for (const auto& [column, rows] : reply.elsewhere) elsewhere.integer(column, rows);
   json.integer("rows", reply.rows).raw("elsewhere", elsewhere.json());
   if (!reply.copies.empty()) json.array("copies", all_quoted(reply.copies));
@@ -154,15 +154,15 @@ std::optional<Reply> decode_reply(std::string_view value) {
   Reply reply{tree.integer(root, "rows")};
   for (const auto& [column, rows] : tree.object(tree.text(root, "elsewhere")))
     reply.elsewhere[std::string(column)] = tree.integer(rows.text);
-  if (JsonTree::has(root, "copies"))
+  if (root.has("copies"))
     for (const json::Value& url : tree.array(tree.text(root, "copies"))) reply.copies.emplace_back(url.text);
   return tree.sound() ? std::optional(reply) : std::nullopt;
 }
 
 std::string encode(const Description& description) {
-  JsonObject problems;
+  json::Builder problems;
   for (const auto& [table, problem] : description.problems) problems.text(table, problem);
-  return JsonObject()
+  return json::Builder()
       .text("url", description.url)
       .array("tables", all_quoted(description.tables))
       .raw("problems", problems.json())
