@@ -26,8 +26,8 @@ std::vector<Flag> list_flags(std::string_view filters, std::string_view figures)
 }
 
 std::vector<Flag> agent_list_flags() {
-  std::vector<Flag> flags =
-      list_flags("all|attention|offline|backlog|lost|clock", "name|urgency|seen|backlog|bytes|oldest|rate|eta|lost");
+  std::vector<Flag> flags = list_flags("all|attention|alarms|offline|backlog|lost|clock",
+                                       "name|urgency|devices|seen|backlog|bytes|oldest|rate|eta|lost");
   flags.push_back({"label", "NAME=VALUE", "only those with this label from sites.csv; may be repeated"});
   return flags;
 }

@@ -31,7 +31,7 @@ BUILDING = {
     'devices/rotterdam-hq%2Fgarage-door': r'Person\s+Direction[^]*denied',
     'topics/doors?key=rotterdam-hq/&period=dates': r'First day[^]*staff-1',
     'agents?label=region=west': r'utrecht\s+Region west\s+Muted\s+Trouble\s+input site: <img',
-    'agents/utrecht': r'Trouble · History of alerts · Muted until .*\s+input site: <img',
+    'agents/utrecht': r'Trouble\s+· History of alerts · Muted until .*\s+input site: <img',
     'agents?text=coolsingel': r'^(?![^]*utrecht)[^]*rotterdam-hq\s+Coolsingel 40[^]*2 alarms\s+1 silent',
     'alerts': r'Water leak\s+Over\s+rotterdam-hq[^]*Trouble at 1 agent|Trouble at 1 agent[^]*Water leak\s+Over',
     'alerts?site=rotterdam-hq&show=open': r'^(?![^]*Water leak)[^]*Smoke\s+Alarm',

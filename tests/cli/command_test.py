@@ -36,7 +36,7 @@ class Arguments(unittest.TestCase):
     def test_mistakes_name_their_remedy(self):
         for line, code, text in (
                 ('topics', 2, 'try topic list'), ('topic describe', 2, 'expects TOPIC'), ('status --follow', 2, 'no flag'),
-                ('consume x --from yesterday', 2, 'expected an age'), ('agent list --show x', 2, 'attention, offline'),
+                ('consume x --from yesterday', 2, 'expected an age'), ('agent list --show x', 2, 'attention, alarms, offline'),
                 ('topic create a/b', 2, 'letters'), ('topic create x --retention 7', 2, '90d'),
                 ('topic create x --replicas 9', 1, 'REPLICATION'), ('topic create x no.such=1', 1, 'no.such'),
                 ('consume absent', 1, 'no topic'), ('produce absent', 1, 'no topic'), ('group describe absent', 1, 'no group'),
