@@ -6,7 +6,7 @@ edgelog_library(cloud-broker/tier DEPENDS cloud-broker_controller cloud-broker_l
 edgelog_library(cloud-broker/tier/drivers DEPENDS cloud-broker_tier cloud-broker_partition)
 edgelog_library(cloud-broker/group DEPENDS common_wire common_record)
 edgelog_library(cloud-broker/transaction DEPENDS common_wire)
-edgelog_library(cloud-broker/access DEPENDS common_sasl common_wire)
+edgelog_library(cloud-broker/access DEPENDS common_audit common_sasl common_wire)
 edgelog_library(cloud-broker/server SUBFOLDERS tiering transactions DEPENDS cloud-broker_tier_drivers cloud-broker_access cloud-broker_transaction cloud-broker_partition cloud-broker_controller cloud-broker_group ${RE2_LIBRARY})
 edgelog_library(cloud-broker/server/handlers DEPENDS cloud-broker_server common_uplink)
 edgelog_library(cloud-broker/cluster DEPENDS cloud-broker_server common_raft common_client OpenSSL::Crypto)

@@ -21,7 +21,7 @@ CORE_WORDS = [
     (re.compile(r'\b(co_await|co_return|co_yield|thread_local)\b'), 'a core is a plain object'),
 ]
 FLOATS = re.compile(r'\b(float|double)\b')
-IO = re.compile(r'^(common/(bucket|io|http|net|mqtt/io)|[\w-]+/adapters|common/base/log\.cc|tests|examples)')
+IO = re.compile(r'^(common/(audit/recorder|bucket|io|http|net|mqtt/io)|[\w-]+/adapters|common/base/log\.cc|tests|examples)')
 EVERYWHERE = [
     ('throw', re.compile(r'\bthrow\b'), lambda p: p.startswith(('tests/', 'examples/')),
      'nothing of ours throws: Result for the world, ASSERT for beliefs'),

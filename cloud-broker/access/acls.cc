@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include "common/audit/entry.h"
+
 namespace edgelog::broker::access {
 
 namespace {
@@ -82,13 +84,18 @@ void Acls::visit_covering(std::string_view principal, Resource resource, std::st
   }
 }
 
-// A1
+// A1, A9
 bool Acls::allows(const Who& who, Operation operation, Resource resource, std::string_view name) const {
+  const bool by_name_only = resource == Resource::topic && audit::is_trail(name) &&
+                            !allows(who, Operation::alter, Resource::cluster, cluster_name);
   bool allowed = false, denied = false;
   for (const std::string_view principal : {who.principal, any_user}) {
     visit_covering(principal, resource, name, [&](const Acl& acl) {
-      if (covers_operation(acl, operation) && covers_host(acl, who.host))
-        (acl.permission == Permission::allow ? allowed : denied) = true;
+      if (!covers_operation(acl, operation) || !covers_host(acl, who.host)) return;
+      if (acl.permission != Permission::allow)
+        denied = true;
+      else if (!by_name_only || (acl.pattern == Pattern::literal && acl.name == name && principal != any_user))
+        allowed = true;
     });
   }
   return allowed && !denied;

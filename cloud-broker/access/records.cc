@@ -6,7 +6,7 @@ namespace edgelog::broker::access {
 
 namespace {
 
-constexpr std::uint8_t record_version = 1, credential_kind = 4, acl_kind = 5, quota_kind = 9;
+constexpr std::uint8_t record_version = 1, credential_kind = 4, acl_kind = 5, quota_kind = 9, erasure_kind = 20;
 
 struct CredentialKey {
   static constexpr wire::Api api{0, "CredentialKey", 1, 1};
@@ -71,6 +71,17 @@ struct QuotaValue {
   }
 };
 
+struct ErasureKey {
+  static constexpr wire::Api api{0, "ErasureKey", 1, 1};
+  std::uint8_t version = record_version, kind = erasure_kind;
+  std::string entry;
+  static void describe(auto& v, auto& m) {
+    v.field(m.version);
+    v.field(m.kind);
+    v.field(m.entry);
+  }
+};
+
 template <class Message>
 Buffer encoded(const Message& message) {
   Buffer out;
@@ -116,6 +127,8 @@ std::optional<Record> decode_quota(Bytes key, std::optional<Bytes> value) {
 }  // namespace
 
 EncodedRecord encode(const Record& record) {
+  if (const auto* const erasure = std::get_if<ErasureRecord>(&record))
+    return {encoded(ErasureKey{.entry = erasure->entry}), Buffer(1, std::byte{record_version})};
   if (const auto* const quota = std::get_if<QuotaRecord>(&record)) {
     const auto& rate = quota->bytes_per_second;
     return {encoded(QuotaKey{.entity = quota->entity, .traffic = quota->traffic}),
@@ -131,17 +144,21 @@ EncodedRecord encode(const Record& record) {
 }
 
 bool is_record(Bytes key) {
-  return key.size() >= 2 &&
-         (key[1] == std::byte{credential_kind} || key[1] == std::byte{acl_kind} || key[1] == std::byte{quota_kind});
+  return key.size() >= 2 && (key[1] == std::byte{credential_kind} || key[1] == std::byte{acl_kind} ||
+                             key[1] == std::byte{quota_kind} || key[1] == std::byte{erasure_kind});
 }
 
 std::optional<Record> decode(Bytes key, std::optional<Bytes> value) {
   if (!is_record(key)) return std::nullopt;
+  if (ErasureKey stored; key[1] == std::byte{erasure_kind})
+    return decoded(key, stored) ? std::optional<Record>(ErasureRecord{stored.entry}) : std::nullopt;
   if (key[1] == std::byte{quota_kind}) return decode_quota(key, value);
   return key[1] == std::byte{acl_kind} ? decode_acl(key, value) : decode_credential(key, value);
 }
 
 std::string to_text(const Record& record) {
+  if (const auto* const erasure = std::get_if<ErasureRecord>(&record))
+    return "changes the audit trail: " + erasure->entry;
   if (const auto* const quota = std::get_if<QuotaRecord>(&record)) {
     const std::string which = fmt::format("the {} of {}", key_of(quota->traffic), to_text(quota->entity));
     return quota->bytes_per_second ? fmt::format("sets {} to {}", which, *quota->bytes_per_second) : "removes " + which;

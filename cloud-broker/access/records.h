@@ -1,5 +1,5 @@
 #pragma once
-// Users, ACLs and quotas as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4, 5 and 9.
+// Users, ACLs and quotas as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4, 5, 9 and 20.
 #include <optional>
 #include <string>
 #include <variant>
@@ -23,7 +23,13 @@ struct AclRecord {
   bool operator==(const AclRecord&) const = default;
 };
 
-using Record = std::variant<CredentialRecord, AclRecord, QuotaRecord>;
+// An entry of the audit trail about a deletion or a change of the trail itself, which could not keep it.
+struct ErasureRecord {
+  std::string entry;  // as audit::encode() writes it
+  bool operator==(const ErasureRecord&) const = default;
+};
+
+using Record = std::variant<CredentialRecord, AclRecord, QuotaRecord, ErasureRecord>;
 
 struct EncodedRecord {
   Buffer key;

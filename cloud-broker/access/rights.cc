@@ -152,6 +152,11 @@ Decision<wire::AlterUserScramCredentialsResponse> Rights::decide(const wire::Alt
 }
 
 void Rights::apply(const Record& record) {
+  if (const auto* const erasure = std::get_if<ErasureRecord>(&record)) {
+    constexpr std::size_t erasures_max = 100;
+    if (erasures_.size() == erasures_max) erasures_.pop_front();
+    return erasures_.push_back(erasure->entry);
+  }
   if (const auto* const quota = std::get_if<QuotaRecord>(&record)) return quotas_.apply(*quota);
   if (const auto* const rule = std::get_if<AclRecord>(&record))
     return rule->exists ? acls_.add(rule->acl) : acls_.remove(rule->acl);

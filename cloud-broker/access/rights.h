@@ -1,6 +1,7 @@
 #pragma once
 // The users, ACLs and quotas of a cluster, and the decisions that change them. A decision gives records and an answer
 // and changes nothing; apply() does, once a record is committed. Shard thread only.
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
@@ -44,12 +45,15 @@ class Rights {
   const Acls& acls() const { return acls_; }
   const Quotas& quotas() const { return quotas_; }
   const std::map<std::string, Credentials>& users() const { return users_; }
+  // Returns the entries of the latest ErasureRecords, oldest first.
+  const std::deque<std::string>& erasures() const { return erasures_; }
   const sasl::Verifier* find(const std::string& user, sasl::Scram scram) const;
 
  private:
   Limits limits_;
   Acls acls_;
   Quotas quotas_;
+  std::deque<std::string> erasures_;
   std::map<std::string, Credentials> users_;
 };
 

@@ -38,6 +38,7 @@ Status ShardLoop::recover(port::Disk& disk, BrokerSettings settings, const Store
   ShardPorts ports{disk, clients_, [this] { turn_soon(); }, std::move(fatal), cluster};
   ports.bucket = bucket_;
   ports.offload = std::bind_front(&ShardLoop::offload, this);
+  ports.audit_spool = &audit_file_.emplace(settings.data_directory, ports.offload);
   ports.pause = [this](ConnectionId connection, bool paused) {
     server_.pause(connection, paused);
     turn_soon();  // which sets the alarm for the end of the pause

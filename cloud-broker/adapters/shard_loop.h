@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 
+#include "cloud-broker/adapters/audit_file.h"
 #include "cloud-broker/adapters/listeners.h"
 #include "cloud-broker/adapters/timed_clients.h"
 #include "cloud-broker/server/shard.h"
@@ -61,6 +62,7 @@ class ShardLoop final : public Service {
   io::TcpServer server_;
   TimedClients clients_;
   tier::Bucket* bucket_ = nullptr;
+  std::optional<AuditFile> audit_file_;
   std::unique_ptr<Shard> shard_;
   io::Alarm alarm_, stopping_;
   Instant alarm_at_ = never, stop_by_ = never;
@@ -69,7 +71,7 @@ class ShardLoop final : public Service {
   std::function<WallMillis(Instant, WallMillis)> clock_guard_;
   std::function<void(Status)> stopped_;
   std::size_t offloaded_ = 0;
-  std::optional<io::SyncPool> worker_;  // checks PLAIN passwords; started for the first
+  std::optional<io::SyncPool> worker_;  // checks PLAIN passwords and flushes the audit file; started on first use
 };
 
 }  // namespace edgelog::broker

@@ -404,15 +404,18 @@ void Cluster::schedule() {
 }
 
 void Cluster::forward(const Caller& caller, Bytes frame, Answer answer) {
-  const NodeId controller = leader(state_->metadata_id).node;
+  forward_to(leader(state_->metadata_id).node, caller, frame, std::move(answer));
+}
+
+void Cluster::forward_to(NodeId node, const Caller& caller, Bytes frame, Answer answer) {
   const auto& peers = state_->peers.all();
-  const auto found = peers.find(controller);
+  const auto found = peers.find(node);
   if (found == peers.end() || !found->second.requests->ready()) return answer(std::nullopt);
   found->second.requests->call<ForwardRequest, ForwardResponse>(
       ForwardRequest::of(caller, frame), ports_.timer.now() + forward_timeout,
-      [answer](const ForwardResponse* response) {
-        if (response == nullptr || !response->answered) return answer(std::nullopt);
-        answer(Buffer(response->frame.begin(), response->frame.end()));
+      [done = std::move(answer)](const ForwardResponse* response) {
+        if (response == nullptr || !response->answered) return done(std::nullopt);
+        done(Buffer(response->frame.begin(), response->frame.end()));
       });
 }
 

@@ -40,6 +40,7 @@ class Cluster final : public Replication, public Service {
   bool start_committed(const PartitionId& partition, Offset start) const override;
   void end_of_turn() override;
   void forward(const Caller& caller, Bytes frame, Answer answer) override;
+  void forward_to(NodeId node, const Caller& caller, Bytes frame, Answer answer) override;
   void send(NodeId to, const TransactionMail& mail) override;
   void report_upload(const PartitionId& partition, const Tier& next) override;
   void report_continuity(const std::string& generation) override;

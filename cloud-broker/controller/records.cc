@@ -19,7 +19,8 @@ enum class Kind : std::uint8_t {
   broker = 6,
   tier = 7,
   quota = 9,
-  generation = 10
+  generation = 10,
+  erasure = 20
 };
 constexpr std::uint8_t format_version = 1;
 constexpr std::uint8_t replicated_version = 2;  // of a topic whose partitions name their replicas
@@ -205,7 +206,8 @@ bool is_tier_record(Bytes key) { return key.size() >= 2 && static_cast<Kind>(key
 
 std::optional<MetadataRecord> decode_metadata(Bytes key, std::optional<Bytes> value) {
   const Kind kind = key.size() >= 2 ? static_cast<Kind>(key[1]) : Kind{};
-  if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota) return AccessRecord{};
+  if (kind == Kind::credential || kind == Kind::acl || kind == Kind::quota || kind == Kind::erasure)
+    return AccessRecord{};
   if (is_aside_key(key)) {
     auto aside = decode_aside(key, value);
     return aside ? std::optional<MetadataRecord>(std::move(*aside)) : std::nullopt;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "common/wire/features.h"
 
 namespace edgelog::broker {
@@ -14,7 +15,8 @@ void AccessLog::write(const Context& context, const std::vector<access::Record>&
                       std::function<void(ErrorCode)> done) {
   if (records.empty()) return done(ErrorCode::none);
   Partition& metadata = world_.metadata.partition();
-  const bool allowed = enabled() || std::holds_alternative<access::QuotaRecord>(records.front());
+  const bool allowed = enabled() || std::holds_alternative<access::QuotaRecord>(records.front()) ||
+                       std::holds_alternative<access::ErasureRecord>(records.front());
   if (!allowed || world_.cluster.leading(metadata.id()) != Leading::yes) return done(ErrorCode::not_controller);
   std::vector<LogRecord> batch;
   for (const access::Record& record : records) {
@@ -25,6 +27,7 @@ void AccessLog::write(const Context& context, const std::vector<access::Record>&
   if (result.error != 0) return done(static_cast<ErrorCode>(result.error));
   // Now, because it may take effect even if this broker never learns that it was committed.
   for (const access::Record& record : records) world_.audit.changed(context.at.now, *context.caller, record);
+  world_.trail->note_changes(context, records);
   uncommitted_ += records.size();
   world_.waits.when(metadata, result.commit_at,
                     [this, count = records.size(), done = std::move(done)](CommitResult outcome) {

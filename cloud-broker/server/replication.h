@@ -58,6 +58,8 @@ class Replication : public ClusterView {
   virtual void end_of_turn() = 0;  // before the store's
   // Has the controller answer a client's request.
   virtual void forward(const Caller& caller, Bytes frame, Answer answer) = 0;
+  // Has that broker answer a request.
+  virtual void forward_to(NodeId node, const Caller& caller, Bytes frame, Answer answer) = 0;
   // Lost if that broker is unreachable.
   virtual void send(NodeId to, const TransactionMail& mail) = 0;
   // Asks the controller to commit a manifest. Lost if there is none, or it is unreachable.

@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/consumer_service.h"
 #include "cloud-broker/server/new_leaders.h"
@@ -91,6 +92,7 @@ struct Shard::State {
     world->throttles = &throttles;
     world->limits = &limits.emplace(*world);
     world->access = &access.emplace(*world, log, ports.cluster, changes);
+    world->trail = &trail.emplace(*world, ports.cluster, ports.audit_spool, at);
     world->consumers = &consumers.emplace(*world, ports.cluster);
     world->removals = &removals.emplace(*world, ports.cluster);
     sessions.emplace(*world, ports.clients, ports.offload);
@@ -167,6 +169,7 @@ struct Shard::State {
   std::optional<LoneBroker> lone;
   std::optional<World> world;
   std::optional<AccessLog> access;
+  std::optional<AuditTrail> trail;
   std::optional<Removals> removals;
   std::optional<ConsumerService> consumers;
   std::optional<ClientLimits> limits;
@@ -415,6 +418,7 @@ void Shard::end_of_turn(At at) {
   if (state.transactions->end_of_turn(at)) state.ports.turn_soon();
   state.access->end_of_turn(at);
   if (const auto& failure = state.access->failure()) return state.ports.fatal(*failure);
+  state.trail->end_of_turn(at);
   state.tier->end_of_turn(at);
   state.stable_offsets->end_of_turn(at.now);
   state.elections.end_of_turn(at.now);
@@ -451,8 +455,8 @@ Instant Shard::deadline() const {
                    state.produces.deadline(), state.fetches.deadline(), state.forwarding.deadline(),
                    state.elections.deadline(), state.deletions.deadline(), state.transactions->deadline(),
                    state.tier->deadline(), state.stable_offsets->deadline(), state.sessions->deadline(),
-                   state.new_leaders.deadline(), state.throttles.deadline(), state.limits->deadline(),
-                   state.held.empty() ? never : state.held_until});
+                   state.new_leaders.deadline(), state.trail->deadline(), state.throttles.deadline(),
+                   state.limits->deadline(), state.held.empty() ? never : state.held_until});
 }
 
 void Shard::bound_to(std::uint16_t port, const std::string& listener) {
@@ -467,6 +471,7 @@ void Shard::leave(std::function<void()> done) {
 }
 void Shard::drain() {
   state_->transactions->stop();
+  state_->trail->stop();
   for (const State::Held& each : std::exchange(state_->held, {})) state_->forwarding.close(each.connection);
   state_->fetches.answer_all();
 }
@@ -474,6 +479,7 @@ bool Shard::idle() const { return state_->waits.waiting() == 0; }
 void Shard::close(std::function<void(Status)> done) {
   state_->transactions->stop();
   state_->access->stop();
+  state_->trail->stop();
   state_->tier->stop();
   state_->metadata->stop();
   if (state_->ports.cluster != nullptr) state_->ports.cluster->stop();

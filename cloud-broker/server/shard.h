@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "cloud-broker/server/audit_spool.h"
 #include "cloud-broker/server/world.h"
 #include "cloud-broker/tier/bucket.h"
 
@@ -25,7 +26,8 @@ struct ShardPorts {
   std::function<bool(std::function<void()> work, std::function<void()> done)> offload = {};
   // Stops or resumes the reading of a connection; it serves no request before it returns. None: all are always read.
   std::function<void(ConnectionId, bool paused)> pause = {};
-  tier::Bucket* bucket = nullptr;  // none: no topic can be tiered
+  tier::Bucket* bucket = nullptr;     // none: no topic can be tiered
+  AuditSpool* audit_spool = nullptr;  // Without one, entries of the audit trail wait in memory only.
 };
 
 class Shard {

@@ -19,6 +19,7 @@
 namespace edgelog::broker {
 
 class AccessLog;
+class AuditTrail;
 class ClientLimits;
 class ConsumerService;
 class Removals;
@@ -56,6 +57,7 @@ struct World {
   // Set before the first request; they refer to this World.
   TransactionService* transactions = nullptr;
   AccessLog* access = nullptr;
+  AuditTrail* trail = nullptr;
   Removals* removals = nullptr;
   ConsumerService* consumers = nullptr;
   TierService* tier = nullptr;

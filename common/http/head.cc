@@ -45,7 +45,7 @@ Status add_header(std::string_view line, Request::Fields& headers) {
   const std::string_view value = line.substr(std::min(line.find_first_not_of(head_space, colon + 1), line.size()));
   if (value.empty()) return Ok{};
   const auto& [name, first] = *headers.emplace(text::lower_case(line.substr(0, colon)), value).first;
-  if (first != value && (name == "content-length" || name == "transfer-encoding"))
+  if (first != value && (name == "content-length" || name == "transfer-encoding" || name == "x-forwarded-user"))
     return Error{Code::invalid, "the request has two different values of " + name};
   return Ok{};
 }

@@ -21,6 +21,11 @@ inline constexpr std::string_view tier_problem_state = "edgelog.state.tier.troub
 // ID TOPIC CAUSE EVENTS SINCE_MS DELETED_MS UNTIL_MS, where UNTIL_MS is 0 while it is being erased. A last line `more`
 // says that the list was cut. With `.TOPIC` appended to this name, it has only that topic's lines.
 inline constexpr std::string_view deleted_state = "edgelog.state.deleted";
+// Why entries are missing from the audit trail; empty if none are.
+inline constexpr std::string_view audit_problem_state = "edgelog.state.audit";
+inline constexpr std::string_view open_port_state = "edgelog.state.open";  // true if the broker has `listen`
+// The latest deletions and changes of edgelog.audit, an entry to a line. This one needs Read on that topic instead.
+inline constexpr std::string_view audit_erasures_state = "edgelog.state.audit.erasures";
 
 // Set with IncrementalAlterConfigs, one in a request, on the broker resource without a name.
 inline constexpr std::string_view action_prefix = "edgelog.action.";

@@ -8,7 +8,9 @@ namespace {
 
 void note_access(Inventory& inventory, const broker::ReplayedRecord& stored) {
   const auto record = broker::access::decode(stored.key, stored.value);
-  if (!record || std::holds_alternative<broker::access::QuotaRecord>(*record)) return;
+  if (!record || std::holds_alternative<broker::access::QuotaRecord>(*record) ||
+      std::holds_alternative<broker::access::ErasureRecord>(*record))
+    return;
   const auto* const password = std::get_if<broker::access::CredentialRecord>(&*record);
   std::string user = password ? password->user : std::get<broker::access::AclRecord>(*record).acl.principal;
   if (!password && user.starts_with("User:")) user.erase(0, std::string_view("User:").size());

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
 #include "common/wire/alter_configs.h"
@@ -46,12 +47,11 @@ void alter_each(World& world, const Context& context, const Request& request, co
     MetadataDecision decision = decide_altered<Request>(wanted, twice, decide);
     if (request.validate_only) decision.record.reset();
     collected->expect();
-    world.metadata.perform(std::move(decision), context.at.wall,
-                           [collected, i](wire::ErrorCode error, std::string why) {
-                             collected->response.topics[i].error_code = error;
-                             collected->response.topics[i].error_message = text_or_null(std::move(why));
-                             collected->arrive();
-                           });
+    world.trail->perform(context, std::move(decision), [collected, i](wire::ErrorCode error, std::string why) {
+      collected->response.topics[i].error_code = error;
+      collected->response.topics[i].error_message = text_or_null(std::move(why));
+      collected->arrive();
+    });
   }
   collected->arrive();
 }

@@ -7,6 +7,7 @@
 
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -61,7 +62,7 @@ void handle_alter_partition_reassignments(World& world, const Context& context, 
     MetadataDecision decision;
     if (next && *next != *topic) decision.record = TopicRecord{wanted.name, std::move(next)};
     collected->expect();
-    world.metadata.perform(std::move(decision), context.at.wall, [collected](ErrorCode error, const std::string&) {
+    world.trail->perform(context, std::move(decision), [collected](ErrorCode error, const std::string&) {
       // Whether it is so is for the next controller to say.
       if (error != ErrorCode::none) collected->response.error_code = ErrorCode::not_controller;
       collected->arrive();

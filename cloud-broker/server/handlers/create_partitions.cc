@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -49,7 +50,7 @@ void handle_create_partitions(World& world, const Context& context, const wire::
     MetadataDecision decision = decide(world, topic, times > 1);
     if (request.validate_only) decision.record.reset();
     collected->expect();
-    world.metadata.perform(std::move(decision), context.at.wall, [collected, i](ErrorCode error, std::string why) {
+    world.trail->perform(context, std::move(decision), [collected, i](ErrorCode error, std::string why) {
       collected->response.results[i].error_code = error;
       collected->response.results[i].error_message = text_or_null(std::move(why));
       collected->arrive();

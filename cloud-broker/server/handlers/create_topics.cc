@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -100,14 +101,13 @@ void handle_create_topics(World& world, const Context& context, const wire::Crea
     if (decision.error == ErrorCode::none) made = std::get<TopicRecord>(*decision.record).value;
     if (request.validate_only) decision.record.reset();
     collected->expect();
-    world.metadata.perform(std::move(decision), context.at.wall,
-                           [collected, i, made](ErrorCode error, std::string why) {
-                             Response::Topic& answer = collected->response.topics[i];
-                             answer.error_code = error;
-                             answer.error_message = text_or_null(std::move(why));
-                             if (error == ErrorCode::none) fill(answer, *made);
-                             collected->arrive();
-                           });
+    world.trail->perform(context, std::move(decision), [collected, i, made](ErrorCode error, std::string why) {
+      Response::Topic& answer = collected->response.topics[i];
+      answer.error_code = error;
+      answer.error_message = text_or_null(std::move(why));
+      if (error == ErrorCode::none) fill(answer, *made);
+      collected->arrive();
+    });
   }
   collected->arrive();
 }

@@ -1,12 +1,13 @@
 // DeleteRecords (21), versions 0-2: moves a partition's start up to `offset` (-1: the last stable offset) and
 // answers the start that then holds once a majority has it on disk. Below the start: nothing to do.
-// Refuses per partition: 29, 3, 6, 17 (internal), 44 (only compacted), 1 (beyond that offset), 56. After timeout_ms,
-// but not before wait_min: 7, and the records may be deleted all the same.
+// Refuses per partition: 29, 3, 6, 17 (internal), 44 (only compacted, or the audit trail), 1 (beyond that offset), 56.
+// After timeout_ms, but not before wait_min: 7, and the records may be deleted all the same.
 #include "common/wire/delete_records.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
 
@@ -21,6 +22,7 @@ constexpr Duration wait_min = seconds(5);  // as for Produce: disks take their t
 ErrorCode delete_one(World& world, const std::string& topic, const wire::DeleteRecordsRequest::Topic::Partition& wanted,
                      Offset& low_watermark) {
   if (world.controller.is_internal(topic)) return ErrorCode::invalid_topic;
+  if (topic == audit::topic) return ErrorCode::policy_violation;
   Partition* partition = world.find(topic, wanted.partition_index);
   if (partition == nullptr) return absent(world, topic, wanted.partition_index);
   if (!partition->damage().empty()) return ErrorCode::kafka_storage_error;
@@ -49,6 +51,9 @@ void handle_delete_records(World& world, const Context& context, const wire::Del
       answer.low_watermark = Offset{-1};
       answer.error_code = delete_one(world, topic.name, wanted, answer.low_watermark);
       if (answer.error_code != ErrorCode::none) continue;
+      world.trail->note(
+          context, "delete-records", topic.name,
+          fmt::format("partition {}, before offset {}", wanted.partition_index.value(), answer.low_watermark.value()));
       held.awaited.push_back({world.find(topic.name, wanted.partition_index)->id(), answer.low_watermark,
                               held.response.topics.size() - 1, out.partitions.size() - 1});
     }

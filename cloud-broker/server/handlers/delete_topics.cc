@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -63,7 +64,7 @@ void handle_delete_topics(World& world, const Context& context, const wire::Dele
     out.topic_id = each.id;
     MetadataDecision decision = decide(world, each, times > 1, out);
     collected->expect();
-    world.metadata.perform(std::move(decision), context.at.wall, [collected, i](ErrorCode error, std::string why) {
+    world.trail->perform(context, std::move(decision), [collected, i](ErrorCode error, std::string why) {
       collected->response.topics[i].error_code = error;
       collected->response.topics[i].error_message = text_or_null(std::move(why));
       collected->arrive();

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/hidden_fences.h"
 #include "cloud-broker/server/handlers/quota_shared.h"
@@ -164,9 +165,11 @@ Gathered gather(World& world, const Context& context, const Request& request) {
     topic.topic = asked.topic;
     topic.topic_id = asked.topic_id;
     const Topic* known = find_topic(world, context, asked);
+    const std::size_t bytes_before = gathered.bytes;
     for (const auto& wanted : asked.partitions) {
       topic.partitions.push_back(fetch_one(world, context, request, known, wanted, gathered, *buffer++));
     }
+    if (gathered.bytes > bytes_before) world.trail->note_read(context, *known);
   }
   return gathered;
 }

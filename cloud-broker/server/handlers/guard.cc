@@ -1,5 +1,7 @@
 #include "cloud-broker/server/handlers/guard.h"
 
+#include "cloud-broker/server/audit_trail.h"
+
 namespace edgelog::broker::rules {
 
 // A stranger has no principal, and is not one of `User:*`.
@@ -32,6 +34,7 @@ bool Guard::demands(Operation operation, Resource resource, std::string_view nam
 
 void Guard::deny(Operation operation, Resource resource, std::string_view name) {
   if (std::exchange(reported_, true)) return;
+  if (operation == Operation::write && name == audit::topic) world_.trail->note_refused_writer(context_);
   world_.audit.denied(context_.at.now, *context_.caller, {context_.api->name, operation, resource, name});
 }
 

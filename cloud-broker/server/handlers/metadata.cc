@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -100,12 +101,12 @@ void create_missing(World& world, std::vector<Wanted>& wanted, const std::shared
       continue;
     }
     collected->expect();
-    world.metadata.perform(world.controller.create({*each.name, -1, -1, {}}, world.metadata.fresh_id()),
-                           context.at.wall, [&each, collected](ErrorCode error, const std::string&) {
-                             if (error != ErrorCode::topic_already_exists) each.refused = error;
-                             if (error != ErrorCode::none) each.answer.reset();
-                             collected->arrive();
-                           });
+    world.trail->perform(context, world.controller.create({*each.name, -1, -1, {}}, world.metadata.fresh_id()),
+                         [&each, collected](ErrorCode error, const std::string&) {
+                           if (error != ErrorCode::topic_already_exists) each.refused = error;
+                           if (error != ErrorCode::none) each.answer.reset();
+                           collected->arrive();
+                         });
   }
 }
 

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <utility>
 
+#include "cloud-broker/server/audit_trail.h"
 #include "cloud-broker/server/client_limits.h"
 #include "cloud-broker/server/handlers/collect.h"
 #include "cloud-broker/server/handlers/shared.h"
@@ -83,6 +84,9 @@ void act_on_deleted(World& world, const Context& context, const wire::Incrementa
   const std::vector<std::string> words = text::split(action.value.value_or(""), purges ? ',' : ' ');
   if (purges) return world.tier->purge(words, std::move(done));
   if (words.size() != 2) return done(ErrorCode::invalid_config, "Expected an id and a topic's name.");
+  if (world.tier->deleted_text(audit::topic, context.at.wall).find('\n' + words[0] + ' ') != std::string::npos &&
+      !audit::is_trail(words[1]))
+    return done(ErrorCode::policy_violation, "The audit trail needs a name such as edgelog.audit.old, which wildcard rights do not reach.");
   world.tier->undelete(words[0], words[1], std::move(done));
 }
 
@@ -120,6 +124,9 @@ std::optional<std::string> operator_state(World& world, std::string_view name, W
   if (name == wire::tier_problem_state) return world.tier->problem_text();
   if (name.starts_with(wire::deleted_state))
     return world.tier->deleted_text(name.substr(std::min(name.size(), wire::deleted_state.size() + 1)), wall);
+  if (name == wire::audit_problem_state) return world.trail->problem();
+  if (name == wire::audit_erasures_state) return world.trail->erasures();
+  if (name == wire::open_port_state) return world.settings.advertised_port != 0 ? "true" : "false";
   if (name != wire::disk_seconds_state) return std::nullopt;
   const auto left = world.store.time_until_full(wall);
   return std::to_string(left ? to_millis(*left) / 1000 : -1);
@@ -134,7 +141,12 @@ bool take_operator_action(World& world, const Context& context, const wire::Incr
     return false;
   const auto collected = collect<wire::IncrementalAlterConfigsResponse>(world, context);
   collected->response.topics.emplace_back().resource_type = broker_type;
-  perform_action(world, context, request, [collected](ErrorCode error, std::string why) {
+  const auto& action = wanted.configs.front();
+  const bool only_asks = request.validate_only || (action.name == wire::take_over_action && (action.value == wire::take_over_claims || action.value == wire::take_over_preview));
+  const std::string detail = only_asks ? "" : action.name + "=" + action.value.value_or("");
+  perform_action(world, context, request, [&world, collected, detail](ErrorCode error, std::string why) {
+    if (error == ErrorCode::none && !detail.empty())
+      world.trail->note(collected->context(), "change-cluster", "", detail);
     collected->response.topics.front().error_code = error;
     collected->response.topics.front().error_message = text_or_null(std::move(why));
     collected->arrive();

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "cloud-broker/server/audit_outbox.h"
 #include "cloud-broker/server/handlers/handlers.h"
 #include "cloud-broker/server/handlers/lz4_frame.h"
 #include "cloud-broker/server/handlers/quota_shared.h"
@@ -129,6 +130,14 @@ AppendResult append(World& world, const Context& context, Partition& partition, 
   return partition.append(batch, Appender::client, context.at.wall);
 }
 
+AppendResult append_to_trail(World& world, const Context& context, Partition& partition, Bytes batch,
+                             std::string& why) {
+  auto stamped = stamp_audit_batch(world, batch, *context.caller, context.at.wall);
+  if (stamped) return partition.append(*stamped, Appender::client, context.at.wall);
+  why = stamped.error().what;
+  return {code(ErrorCode::invalid_record)};
+}
+
 // As in Kafka, min.insync.replicas counts for no more than there are replicas. Every write needs a majority anyway.
 bool lacks_replicas(const World& world, const Partition& partition) {
   const auto epochs = partition.epochs();
@@ -202,7 +211,9 @@ Answer produce_one(World& world, const Context& context, const std::string& topi
     if (refusal.judged) answer.log_start_offset = partition->log_start();
   }
   if (refusal.error == ErrorCode::none) {
-    const AppendResult result = append(world, context, *partition, checked);
+    const AppendResult result = topic == audit::topic
+                                    ? append_to_trail(world, context, *partition, checked.batch, refusal.why)
+                                    : append(world, context, *partition, checked);
     refusal.error = static_cast<ErrorCode>(result.error);
     if (result.error == 0) {
       answer.base_offset = result.base_offset;

@@ -32,6 +32,7 @@ inline std::optional<Throttles::Account> account_of(const World& world, const Co
   const access::Quotas& quotas = world.access->rights().quotas();
   if (quotas.all().empty()) return std::nullopt;
   const std::string_view principal = context.caller->principal;
+  if (Forwarding::is_forwarded(context.connection)) return std::nullopt;  // a broker's entries of the audit trail
   auto quota = quotas.find(traffic, principal.substr(principal.find(':') + 1), context.client_id,
                            spared_by_default_quotas(world, context));
   if (!quota) return std::nullopt;

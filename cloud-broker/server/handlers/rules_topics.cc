@@ -1,6 +1,7 @@
 // The rules of the APIs that list, create, delete and configure topics.
 #include "cloud-broker/server/handlers/rules.h"
 #include "cloud-broker/server/handlers/rules_shared.h"
+#include "common/audit/entry.h"
 #include "common/wire/alter_configs.h"
 #include "common/wire/create_partitions.h"
 #include "common/wire/create_topics.h"
@@ -18,7 +19,7 @@ using ListedTopic = wire::MetadataResponse::Topic;
 using DeletedTopic = wire::DeleteTopicsResponse::Topic;
 
 bool demands_creation(Guard& guard, const std::string& topic) {
-  return guard.permit().allows(Operation::create, Resource::cluster) ||
+  return (topic != audit::topic && guard.permit().allows(Operation::create, Resource::cluster)) ||
          guard.demands(Operation::create, Resource::topic, topic);
 }
 
@@ -44,7 +45,7 @@ std::optional<DeletedTopic> deletion_denial(Guard& guard, const std::optional<st
   const Topic* const known = name ? guard.world().controller.find(*name) : guard.world().controller.find(id);
   if (!name && known == nullptr) return std::nullopt;
   const std::string& topic = name ? *name : known->name;
-  if (guard.permit().allows(Operation::remove, Resource::cluster)) return std::nullopt;
+  if (topic != audit::topic && guard.permit().allows(Operation::remove, Resource::cluster)) return std::nullopt;
   const bool visible = guard.permit().allows(Operation::describe, Resource::topic, topic);
   if (visible && known == nullptr)
     return DeletedTopic{name, id, ErrorCode::unknown_topic_or_partition, "This server does not host this topic."};
@@ -149,6 +150,12 @@ bool admit(Guard& guard, wire::DescribeConfigsRequest& request) {
            std::ranges::all_of(*keys, [](const std::string& key) { return key.starts_with(wire::state_prefix); });
   };
   return guard.filter(request.resources, &wire::DescribeConfigsResponse::results, [&](const auto& wanted) {
+    const auto& keys = wanted.configuration_keys;
+    if (keys && std::ranges::count(*keys, wire::audit_erasures_state) > 0) {
+      if (!guard.permit().allows(Operation::read, Resource::topic, audit::topic))
+        return config_denial<wire::DescribeConfigsResponse::Resource>(guard, Operation::alter)(wanted);
+      if (keys->size() == 1) return std::optional<wire::DescribeConfigsResponse::Resource>();
+    }
     const Operation needed = asks_for_states(wanted) ? Operation::describe : Operation::describe_configs;
     return config_denial<wire::DescribeConfigsResponse::Resource>(guard, needed)(wanted);
   });
