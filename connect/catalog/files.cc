@@ -82,7 +82,7 @@ http::Answer s3_error(int status, std::string_view code, std::string_view messag
 }
 
 http::Answer serve_file(const http::Request& request, const Tokens& tokens, bucket::Bucket& store,
-                        const bucket::Limits& limits, WallMillis now) {
+                        const bucket::Limits& limits, WallMillis now, Reads& reads) {
   const bucket::Request wire{request.method,
                              request.raw_path + (request.raw_query.empty() ? "" : "?" + request.raw_query),
                              {request.headers.begin(), request.headers.end()}};
@@ -102,6 +102,8 @@ http::Answer serve_file(const http::Request& request, const Tokens& tokens, buck
 
   const auto file = store.head(key, limits);
   if (!file) return failure_of_store(file.error());
+  if (!reads.note(request, grant->token_name, grant->table, "reads files of"))
+    return s3_error(503, "SlowDown", "This token has opened too many tables in a minute. Try again.");
   auto [answer, range] = answer_for_range(request, *file);
   if (range.length == 0) return answer;
   if (served != location && request.method == "GET" && key.starts_with(grant->table.prefix() + "/metadata/")) {

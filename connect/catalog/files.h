@@ -5,6 +5,7 @@
 
 #include "common/bucket/bucket.h"
 #include "common/http/message.h"
+#include "connect/catalog/reads.h"
 #include "connect/catalog/tokens.h"
 
 namespace edgelog::catalog {
@@ -16,7 +17,7 @@ std::string replace_all(std::string text, std::string_view from, std::string_vie
 
 // `store` must outlive the sending of the answer.
 http::Answer serve_file(const http::Request& request, const Tokens& tokens, bucket::Bucket& store,
-                        const bucket::Limits& limits, WallMillis now);
+                        const bucket::Limits& limits, WallMillis now, Reads& reads);
 http::Answer s3_error(int status, std::string_view code, std::string_view message);
 
 }  // namespace edgelog::catalog

@@ -102,7 +102,7 @@ http::Answer rest_error(int status, std::string_view type, std::string_view mess
 }
 
 http::Answer serve_rest(const http::Request& request, const Tokens& tokens, bucket::Bucket& store,
-                        const bucket::Limits& limits, const Settings& settings) {
+                        const bucket::Limits& limits, const Settings& settings, Reads& reads) {
   std::string_view secret = request.header("authorization");
   const Token* const token =
       text::lower_case(text::take_until(secret, ' ')) == "bearer" ? tokens.find(secret) : nullptr;
@@ -117,7 +117,12 @@ http::Answer serve_rest(const http::Request& request, const Tokens& tokens, buck
     return json_answer(request.parameter("parent").empty() ? R"({"namespaces":[["edgelog"],["topics"]]})"
                                                            : R"({"namespaces":[]})");
   const RestCall call{request, *token, store, limits, settings};
-  if (path.size() == 4) return call.load_table(table_named(path[1], path[3]));
+  if (path.size() == 4) {
+    const TableName table = table_named(path[1], path[3]);
+    http::Answer answer = call.load_table(table);
+    if (answer.status != 200 || reads.note(request, token->name, table, "opens")) return answer;
+    return rest_error(503, "SlowDownException", "This token has opened too many tables in a minute. Try again.");
+  }
   if (path[1] != topics_space && path[1] != sites_table.space)
     return rest_error(404, "NoSuchNamespaceException", "The namespaces are topics and edgelog.");
   if (path.size() == 3) return call.list_tables(path[1]);

@@ -11,6 +11,7 @@
 // the bucket, so it answers while the log is down, and on every worker.
 #include "common/bucket/bucket.h"
 #include "common/http/message.h"
+#include "connect/catalog/reads.h"
 #include "connect/catalog/settings.h"
 #include "connect/catalog/tokens.h"
 
@@ -18,7 +19,7 @@ namespace edgelog::catalog {
 
 // `request.rest` is the path behind /v1/.
 http::Answer serve_rest(const http::Request& request, const Tokens& tokens, bucket::Bucket& store,
-                        const bucket::Limits& limits, const Settings& settings);
+                        const bucket::Limits& limits, const Settings& settings, Reads& reads);
 http::Answer rest_error(int status, std::string_view type, std::string_view message);
 
 }  // namespace edgelog::catalog

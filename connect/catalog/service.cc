@@ -32,8 +32,8 @@ http::Answer refuse_change(const http::Request&) {
 
 }  // namespace
 
-Status serve(const Settings& settings, const bucket::Settings& store, connect::Report& report,
-             const std::atomic<bool>& stop) {
+Status serve(const Settings& settings, const bucket::Settings& store, const rdkafka::KafkaSettings& kafka,
+             connect::Report& report, const std::atomic<bool>& stop) {
   const auto opened = bucket::open(store);
   if (!opened) return opened.error();
   const bucket::Limits limits{seconds(30), &stop};
@@ -45,13 +45,14 @@ Status serve(const Settings& settings, const bucket::Settings& store, connect::R
   };
   reload_tokens();
 
+  Reads reads(kafka);
   http::Server server(server_options(settings));
   server.get("/v1/*", [&](const http::Request& request) {
-    return serve_rest(request, *tokens.load(), **opened, limits, settings);
+    return serve_rest(request, *tokens.load(), **opened, limits, settings, reads);
   });
   if (settings.serves_files)
     server.get("/*", [&](const http::Request& request) {
-      return serve_file(request, *tokens.load(), **opened, limits, io::wall_now());
+      return serve_file(request, *tokens.load(), **opened, limits, io::wall_now(), reads);
     });
   for (const char* method : {"POST", "PUT", "DELETE"}) server.route(method, "/*", refuse_change);
   TRY(server.start(settings.listen.host, settings.listen.port));

@@ -3,14 +3,15 @@
 #include <atomic>
 
 #include "common/bucket/open.h"
+#include "common/rdkafka/client.h"
 #include "connect/catalog/settings.h"
 #include "connect/port/report.h"
 
 namespace edgelog::catalog {
 
 // Serves until `stop` is set. The tokens file is read again each second, and while it is unreadable nobody is admitted.
-Status serve(const Settings& settings, const bucket::Settings& store, connect::Report& report,
-             const std::atomic<bool>& stop);
+Status serve(const Settings& settings, const bucket::Settings& store, const rdkafka::KafkaSettings& kafka,
+             connect::Report& report, const std::atomic<bool>& stop);
 
 // Tries the tokens, the certificate and the authority's file, without taking the catalog's port.
 Status check(const Settings& settings);

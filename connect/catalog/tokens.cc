@@ -32,6 +32,16 @@ std::string id_of_token(const Token& token) {
   return bucket::sha256_hex("id\n" + token.secret).substr(0, token_id_size);
 }
 
+// Takes the word name=NAME out of the topics. A token without one is named after the hash in its S3 keys.
+std::string take_name(Token& token) {
+  constexpr std::string_view mark = "name=";
+  const auto word = std::ranges::find_if(token.topics, [&](const std::string& one) { return one.starts_with(mark); });
+  if (word == token.topics.end()) return "token-" + id_of_token(token).substr(0, 8);
+  std::string name = word->substr(mark.size());
+  token.topics.erase(word);
+  return name;
+}
+
 }  // namespace
 
 bool TableName::is_valid() const {
@@ -67,6 +77,9 @@ Result<Tokens> Tokens::parse(std::string_view text) {
     };
     if (token.secret.size() < token_size_min || !consists_of_name_characters(token.secret, "~+/="))
       return refusal("a token of at least 16 letters or digits, such as `openssl rand -hex 16` prints");
+    token.name = take_name(token);
+    if (token.name.empty() || !consists_of_name_characters(token.name, "@"))
+      return refusal("letters or digits after name=");
     if (!std::ranges::all_of(token.topics, is_topic_pattern)) return refusal("topics or PREFIX* after the token");
     if (all.find(token.secret)) return refusal("each token on one line only");
     all.tokens_.push_back(std::move(token));
@@ -100,7 +113,8 @@ std::optional<Tokens::Grant> Tokens::grant_of(std::string_view access_key) const
   const std::string space(text::take_until(name, '/'));
   const TableName table{space, std::string(name)};
   for (const Token& token : tokens_)
-    if (access_key.starts_with(id_of_token(token)) && token.may_read(table)) return Grant{table, token.keys_for(table)};
+    if (access_key.starts_with(id_of_token(token)) && token.may_read(table))
+      return Grant{table, token.keys_for(table), token.name};
   return std::nullopt;
 }
 

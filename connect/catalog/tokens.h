@@ -3,6 +3,7 @@
 //
 //   3f9c0d1e5b7a42c8a6d4                    # every table
 //   b81e77c2090d4f35be10  climate site-*    # only these
+//   77d04be1c9a35f62e808  name=analytics    # the audit trail calls it by this name
 //
 // Readers fetch a table's files with S3 keys. Those are derived from the token and the table, so they open nothing
 // else, need no storage, and end with their token.
@@ -30,6 +31,7 @@ inline const TableName sites_table{"edgelog", "sites"}, gaps_table{"edgelog", "g
 struct Token {
   std::string secret;
   std::vector<std::string> topics;  // Names or PREFIX*. Empty means all.
+  std::string name = {};            // for the audit trail
 
   // Every token may read the tables of sites and gaps.
   bool may_read(const TableName& table) const;
@@ -47,6 +49,7 @@ class Tokens {
   struct Grant {
     TableName table;
     bucket::Credentials keys;
+    std::string token_name;
   };
   // The table and the secret of an access key, if a token that may still read this table gave it out.
   std::optional<Grant> grant_of(std::string_view access_key) const;
