@@ -1,7 +1,7 @@
 edgelog_library(cli/model DEPENDS common_csv common_fleet common_json common_record common_text common_uplink PkgConfig::UTF8PROC)
 edgelog_library(cli/devices HOT DEPENDS cli_model)
 edgelog_library(cli/watch/alerts DEPENDS cli_devices)
-edgelog_library(cli/kafka DEPENDS cli_devices common_client common_config common_http common_net)
+edgelog_library(cli/kafka DEPENDS common_audit cli_devices common_client common_config common_http common_net)
 edgelog_library(cli/adapters DEPENDS cli_kafka)
 edgelog_library(cli/backup DEPENDS cli_kafka cloud-broker_restore_drivers common_enrol)
 edgelog_library(cli/fleet DEPENDS cli_adapters common_csv common_enrol common_fleet edge-agent_agent edge-agent_mappings)

@@ -5,6 +5,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -77,6 +78,17 @@ Status create_secret_file(const std::string& path, std::string_view secret) {
   }
   ::close(file);
   return status;
+}
+
+std::optional<int> continue_in_child() {
+  const pid_t child = ::fork();
+  if (child == 0) return std::nullopt;
+  int status = 0;
+  if (child < 0 || ::waitpid(child, &status, 0) < 0) {
+    std::perror("edgelog: run a child process");
+    return 1;
+  }
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
 }
 
 Error hand_over(std::string_view program, std::vector<std::string> arguments) {

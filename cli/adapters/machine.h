@@ -1,5 +1,6 @@
 #pragma once
 // Files and programs of the machine on which the command runs.
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,9 @@ Status create_secret_file(const std::string& path, std::string_view secret);
 // If this process is root and a systemd service runs as another user, it becomes that user, with the user's groups.
 // Returns the user's name, or nothing if the process stays what it is.
 Result<std::string> become_user_of(std::string_view service);
+
+// Forks, before any thread has started. The child returns nothing, and the parent waits and returns its exit code.
+std::optional<int> continue_in_child();
 
 // Replaces this process by another program of the installation, or else of PATH.
 // Returns only if that fails: Code::not_found if it is not installed.

@@ -4,6 +4,7 @@
 #include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/recorded.h"
 #include "common/config/flags.h"
 #include "common/config/quantity.h"
 
@@ -79,16 +80,22 @@ Status check_arguments(const Command& command, const Call& call) {
   return Ok{};
 }
 
-Error run_program(const Command& command, std::vector<std::string> arguments) {
+Status run_program(const Command& command, std::vector<std::string> arguments, Call& call) {
+  if (const auto code = is_recorded_program(command, arguments) ? continue_in_child() : std::nullopt) {
+    if (*code == 0) record_program(command, arguments);
+    call.exit_code = *code;
+    return Ok{};
+  }
   arguments.insert(arguments.begin(), command.program.begin() + 1, command.program.end());
   Error error = hand_over(command.program[0], std::move(arguments));
   if (error.code != Code::not_found) return error;
-  return {Code::not_found, fmt::format("{} needs the package edgelog-server ({})", command.name, error.what)};
+  return Error{Code::not_found, fmt::format("{} needs the package edgelog-server ({})", command.name, error.what)};
 }
 
 Status dispatch(int argc, const char* const* argv, Call& call) {
   std::vector<std::string> typed(argv + 1, argv + argc);
-  if (const Command* first = take_command(typed); first && !first->run) return run_program(*first, std::move(typed));
+  if (const Command* first = take_command(typed); first && !first->run)
+    return run_program(*first, std::move(typed), call);
   const auto parsed = parse_arguments(argc, argv, call);
   if (!parsed) return parsed.error();
   if (parsed->version) return call.done("edgelog " EDGELOG_VERSION);
@@ -101,7 +108,7 @@ Status dispatch(int argc, const char* const* argv, Call& call) {
   if (!command->run)
     return Error{Code::invalid, fmt::format("flags go after the words: edgelog {} --help", command->name)};
   TRY(check_arguments(*command, call));
-  TRY(command->run(call));
+  TRY(run_recorded(*command, call));
   return flush_output();
 }
 

@@ -65,6 +65,7 @@ Status user_describe(Call& call);
 Status user_add(Call& call);
 Status user_password(Call& call);
 Status user_remove(Call& call);
+Status audit_command(Call& call);
 Status quota_list(Call& call);
 Status quota_set(Call& call);
 Status quota_remove(Call& call);

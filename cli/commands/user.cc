@@ -6,6 +6,8 @@
 #include "cli/adapters/machine.h"
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
+#include "cli/kafka/brokers.h"
+#include "cli/kafka/trail.h"
 #include "cli/kafka/users.h"
 #include "common/config/quantity.h"
 
@@ -95,7 +97,80 @@ Result<Rights> wanted_rights(const Call& call) {
   if (call.has("no-password") && call.has("password-file"))
     return Error{Code::invalid, "expected --password-file or --no-password, not both"};
   return rights_of({name, listed_values(call, "role"), listed_values(call, "topics"), listed_values(call, "outputs"),
-                    listed_values(call, "groups"), listed_values(call, "transactional-ids")});
+                    listed_values(call, "groups"), listed_values(call, "transactional-ids"),
+                    listed_values(call, "sites")});
+}
+
+Rights rights_after(const UserChange& change) {
+  Rights after = without(change.before.rights, change.removed);
+  after.insert(change.added.begin(), change.added.end());
+  return after;
+}
+
+// Deny rules are the operator's and stay, except the one that came with the role viewer.
+UserChange planned_change(const User& before, const Rights& wanted, bool replace) {
+  UserChange change{.before = before, .added = without(wanted, before.rights)};
+  if (replace) change.removed = without(before.rights, wanted);
+  const bool was_viewer = scope_of(before.rights).has_value();
+  std::erase_if(change.removed,
+                [&](const Right& right) { return !right.allowed && !(was_viewer && right == deny_all_topics); });
+  return change;
+}
+
+// Kafka's rights cannot tell sites apart, so a viewer must have no way around the console.
+Status check_viewer(Cluster& cluster, const std::string& name, const Rights& rights) {
+  if (name == "*" || name == "ANONYMOUS") return Error{Code::invalid, "a viewer is one person: give it a name"};
+  if (allows_more_than_a_scope(rights))
+    return Error{Code::invalid, fmt::format("the role viewer combines with no other role or right, because those reach "
+                                            "all sites. Use two users, or give {} one role with --replace",
+                                            name)};
+  for (const auto& [node, address] : cluster.brokers())
+    if (has_open_port(cluster, node))
+      return Error{Code::io, fmt::format("broker {} also has the open port `listen`, where a viewer could read "
+                                         "everything; remove that setting first",
+                                         node.value())};
+  return Ok{};
+}
+
+// On Apache Kafka, only Deny rules keep a user's wildcards away from the audit trail.
+Status add_trail_denials(Cluster& cluster, const std::string& name, UserChange& change) {
+  if (name == "*" || !cluster.topic(audit::topic)) return Ok{};
+  const auto is_protected = brokers_protect_trail(cluster);
+  if (!is_protected) return is_protected.error();
+  if (*is_protected) return Ok{};
+  const Rights denials = trail_denials(rights_after(change));
+  change.added.merge(without(denials, change.before.rights));
+  for (const Right& right : without(change.before.rights, denials))
+    if (is_trail_denial(right)) change.removed.insert(right);
+  return Ok{};
+}
+
+Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
+  const std::string& name = call.words[0];
+  Cluster& cluster = call.cluster();
+  auto before = read_user(cluster, name);
+  if (!before) return before.error();
+  const Rights after = rights_after(planned_change(*before, wanted, call.has("replace")));
+  if (scope_of(after)) TRY(check_viewer(cluster, name, after));
+  if ((scope_of(wanted) || is_auditor(wanted)) && !cluster.topic(audit::topic)) {
+    TRY(enable_trail(cluster));
+    tell("edgelog: the audit trail is enabled now");
+    before = read_user(cluster, name);
+    if (!before) return before.error();
+  }
+  UserChange change = planned_change(*before, wanted, call.has("replace"));
+  TRY(add_trail_denials(cluster, name, change));
+  return change;
+}
+
+// Empty unless the user is a viewer.
+std::string scope_text(const Rights& rights) {
+  const auto scope = scope_of(rights);
+  if (!scope) return {};
+  const auto listed = [](const Scope::Words& words) {
+    return words.empty() ? "none" : joined({words.begin(), words.end()});
+  };
+  return fmt::format("sites {}; topics {}", listed(scope->sites), listed(scope->topics));
 }
 
 void warn_of_scram(const std::string& name) {
@@ -121,7 +196,8 @@ Status user_list(Call& call) {
       table.push_back({name});
     else
       table.push_back({name, user.mechanisms.empty() ? "no" : "yes",
-                       joined(patterns_with(user, Resource::topic, Operation::read)),
+                       scope_of(user.rights) ? "in the console: " + scope_text(user.rights)
+                                             : joined(patterns_with(user, Resource::topic, Operation::read)),
                        joined(patterns_with(user, Resource::topic, Operation::write)),
                        joined(patterns_with(user, Resource::group, Operation::read))});
   }
@@ -135,6 +211,8 @@ Status user_describe(Call& call) {
   if (call.has("json")) return print_user_json(call.words[0], *user);
   print_line(printable(fmt::format("{}: {} password, {}", call.words[0], user->mechanisms.empty() ? "no" : "has a",
                                    plural(std::ssize(user->rights), "ACL"))));
+  if (const std::string scope = scope_text(user->rights); !scope.empty())
+    print_line(printable("The console shows it " + scope));
   std::map<Cells, std::vector<std::string>> operations;
   for (const Right& right : user->rights)
     operations[{resource_text(right.resource), right.pattern(), right.host, right.allowed ? "allow" : "deny"}]
@@ -150,21 +228,22 @@ Status user_add(Call& call) {
   const auto wanted = wanted_rights(call);
   if (!wanted) return wanted.error();
   TRY(call.await_cluster());
-  const auto before = read_user(call.cluster(), name);
-  if (!before) return before.error();
-  UserChange change{.before = *before, .added = without(*wanted, before->rights)};
-  if (call.has("replace")) change.removed = without(before->rights, *wanted);
-  std::erase_if(change.removed, [](const Right& right) { return !right.allowed; });
+  auto prepared = prepare_change(call, *wanted);
+  if (!prepared) return prepared.error();
+  UserChange& change = *prepared;
+  const std::string scope = scope_text(rights_after(change));
 
-  const bool sets_password = call.has("password-file") || (before->mechanisms.empty() && !call.has("no-password"));
+  const bool sets_password =
+      call.has("password-file") || (change.before.mechanisms.empty() && !call.has("no-password"));
   const Result<std::string> password = sets_password ? choose_password(call) : std::string();
   if (!password) return password.error();
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
   if (sets_password) warn_of_scram(name);
   TRY(print_outcome(call,
-                    fmt::format("{} user {}: {} added, {} removed", *before == User{} ? "Created" : "Updated", name,
-                                plural(std::ssize(change.added), "right"), change.removed.size()),
+                    fmt::format("{} user {}: {} added, {} removed{}", change.before == User{} ? "Created" : "Updated",
+                                name, plural(std::ssize(change.added), "right"), change.removed.size(),
+                                scope.empty() ? "" : ". The console shows it " + scope),
                     *password));
   return await_user(call.cluster(), name, [&](const User& now) {
     return without(*wanted, now.rights).empty() && without(change.removed, now.rights) == change.removed &&

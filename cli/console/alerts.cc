@@ -1,6 +1,6 @@
 #include "cli/console/alerts.h"
 
-#include "cli/console/api.h"
+#include "cli/console/visit.h"
 #include "cli/model/alert_log.h"
 
 namespace edgelog::cli {

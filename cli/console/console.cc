@@ -3,11 +3,12 @@
 #include <malloc.h>
 
 #include "cli/console/api.h"
-#include "cli/console/lake.h"
 #include "cli/kafka/options.h"
+#include "cli/kafka/trail.h"
 #include "cli/model/format.h"
 #include "common/base/log.h"
 #include "common/config/settings.h"
+#include "common/sasl/scram.h"
 #include "common/text/host.h"
 
 namespace edgelog::cli {
@@ -22,10 +23,11 @@ struct ConsoleConfig {
   ClusterSettings cluster{.timeout = seconds(5)};
   std::vector<std::string> brokers, workers;
   std::string listen = "127.0.0.1:8090", name, token_file, events_token_file, lake_token_file, lake_token;
+  std::string proxy_secret_file;
   WatchOptions watch;
   http::ServerOptions server{.purpose = "console", .threads = 16};
   Address address;
-  Access access;
+  AccessSettings access;
 };
 
 void add_settings(config::Settings& s, ConsoleConfig& c) {
@@ -33,7 +35,8 @@ void add_settings(config::Settings& s, ConsoleConfig& c) {
         "as for the other commands");
   s.add("kafka_config", c.cluster.kafka_config, "a TOML file whose [kafka] table has TLS and login for the brokers",
         "programs can share one");
-  s.add("listen", c.listen, "host:port of the page, the API and /metrics; beyond loopback it needs TLS and a token",
+  s.add("listen", c.listen,
+        "host:port of the page, the API and /metrics; beyond loopback it needs TLS, and logins or a token",
         "loopback: safe by default");
   s.add("name", c.name, "shown at the top of the page, such as \"production\"", "one installation needs none");
   s.add("workers", c.workers, "admin host:port of each edgelog-connect and edgelog-streams",
@@ -41,8 +44,15 @@ void add_settings(config::Settings& s, ConsoleConfig& c) {
   s.add("certificate_file", c.server.certificate_file, "certificate chain for HTTPS (PEM); read again when it changes",
         "loopback needs none");
   s.add("key_file", c.server.key_file, "the certificate's key (PEM)", "loopback needs none");
+  s.add("logins", c.access.logins,
+        "admit nobody without a personal login or a token, and show no events that the audit trail has not recorded",
+        "it needs a SASL login in kafka_config; `edgelog setup` turns it on");
+  s.add(
+      "proxy_secret_file", c.proxy_secret_file,
+      "file with the password that a single sign-on proxy sends by HTTP Basic, beside the user's name; implies logins",
+      "without it, no header names a user");
   s.add("token_file", c.token_file, "file with the token for state and metrics",
-        "without tokens, local users see everything");
+        "without tokens and logins, local users see everything");
   s.add("events_token_file", c.events_token_file, "file with the token that may also read events",
         "events can identify people");
   s.add("lake_token_file", c.lake_token_file,
@@ -75,16 +85,22 @@ Status resolve_access(ConsoleConfig& c) {
   TRY(read_token(c.token_file, c.access.state_token));
   TRY(read_token(c.events_token_file, c.access.events_token));
   TRY(read_token(c.lake_token_file, c.lake_token));
+  TRY(read_token(c.proxy_secret_file, c.access.proxy_secret));
+  if (const std::string& secret = c.access.proxy_secret; !secret.empty()) {
+    if (secret.find(':') != std::string::npos || secret == c.access.state_token || secret == c.access.events_token)
+      return Error{Code::invalid, "proxy_secret_file: expected a secret that has no colon and differs from the tokens"};
+    c.access.logins = true;
+  }
   const bool tokens = !c.token_file.empty() || !c.events_token_file.empty(), tls = !c.server.certificate_file.empty();
   if (tokens && c.access.state_token == c.access.events_token)
     return Error{Code::invalid,
                  "token_file and events_token_file: expected different tokens; for one, give only the second"};
   if (tls == c.server.key_file.empty())
     return Error{Code::invalid, "expected both certificate_file and key_file, or neither"};
-  if (text::is_loopback(c.address.host) || (tls && tokens)) return Ok{};
+  if (text::is_loopback(c.address.host) || (tls && !c.access.is_open())) return Ok{};
   return Error{Code::invalid,
                fmt::format("listen: other machines can reach {}, so the console needs --certificate-file, "
-                           "--key-file and --token-file; or keep it on loopback and use ssh -L",
+                           "--key-file and --token-file or --logins; or keep it on loopback and use ssh -L",
                            c.listen)};
 }
 
@@ -94,6 +110,8 @@ Status resolve_addresses(ConsoleConfig& c) {
   if (!cluster) return cluster.error();
   const auto workers = parse_addresses("workers", joined(c.workers));
   if (!workers) return workers.error();
+  if (c.access.logins && !cluster->security.login)
+    return Error{Code::invalid, "logins: passwords are checked by the brokers, so kafka_config needs a SASL login"};
   c.watch.cluster = *cluster;
   c.watch.workers = *workers;
   return Ok{};
@@ -105,16 +123,21 @@ int serve(ConsoleConfig& c) {
   loop.on_stop_signal([&loop] { loop.stop(); });
   for (const std::string& warning : c.watch.cluster.security.warnings) LOG(warning, "{}", warning);
   const Watcher watcher(c.watch);
-  Api api(watcher, c.access, c.name);
-  const LakePage lake{watcher, c.access, c.name, c.lake_token};
+  Cluster trail(c.watch.cluster);
+  audit::Recorder recorder("console",
+                           [&trail](const std::vector<std::string>& records) { return write_trail(trail, records); });
+  Access access(c.access, c.watch.cluster, recorder);
+  ConsoleState state{watcher, access, c.name, c.lake_token, sasl::random_bytes(32)};
+  Api api(state, recorder);
   c.server.headers = {
       {"Content-Security-Policy", content_policy}, {"Cache-Control", "no-store"}, {"Referrer-Policy", "no-referrer"}};
   http::Server server(c.server);
   server.assets(web_assets());
   http::serve_health(server, watcher.readiness());
-  server.get("/metrics", [&api](const http::Request& request) { return api.metrics(request); });
-  server.get("/api/v1/lake", [&lake](const http::Request& request) { return lake.answer(request); });
-  server.get("/api/v1/*", [&api](const http::Request& request) { return api.answer(request); });
+  for (const char* path : {"/metrics", "/api/v1/*"})
+    server.get(path, [&api](const http::Request& request) { return api.answer(request); });
+  server.post("/api/v1/login", [&access](const http::Request& request) { return access.log_in(request); });
+  server.post("/api/v1/logout", [&access](const http::Request& request) { return access.log_out(request); });
   if (const Status started = server.start(c.address.host, c.address.port); !started) {
     LOG(error, "{}", started.error().what);
     return started.error().code == Code::invalid ? config::exit_bad_config : 1;

@@ -1,5 +1,5 @@
 #pragma once
-// edgelog console: the page, its API and the metrics. It only reads.
+// edgelog console: the page, its API and the metrics. It writes nothing but the audit trail.
 #include <span>
 
 #include "common/http/server.h"

@@ -1,7 +1,7 @@
 // The parts of the API that list devices. They need the right to read events: a device's name may be a person's.
 #include <fmt/core.h>
 
-#include "cli/console/api.h"
+#include "cli/console/routes.h"
 #include "cli/devices/device_sheet.h"
 #include "cli/kafka/readings.h"
 #include "cli/model/format.h"
@@ -9,10 +9,15 @@
 namespace edgelog::cli {
 namespace {
 
-DeviceQuery device_query(const http::Request& request, std::int64_t rows_max) {
-  const auto given = [&](std::string_view name) { return std::string(request.parameter(name)); };
-  return {
-      {given("show"), given("text"), given("sort")}, given("site"), static_cast<std::size_t>(rows_max), given("key")};
+Result<DevicePage> page_of_devices(Visit& visit, std::int64_t begin, std::int64_t end) {
+  const auto given = [&](std::string_view name) { return std::string(visit.request.parameter(name)); };
+  const DeviceQuery query{{given("show"), given("text"), given("sort")},
+                          given("site"),
+                          static_cast<std::size_t>(end),
+                          given("key"),
+                          visit.senders()};
+  visit.note_site(query.key.empty() ? query.site : query.key);
+  return visit.console.devices.page(visit.snapshot.sites, query, static_cast<std::size_t>(begin));
 }
 
 std::string list_problem(const DevicePage& page, const Snapshot& snapshot) {
@@ -21,22 +26,27 @@ std::string list_problem(const DevicePage& page, const Snapshot& snapshot) {
                      duration_text(snapshot.at_ms - snapshot.watch.written_ms));
 }
 
-}  // namespace
-
-Status Api::fetch_values(std::vector<DeviceRow>& rows, Duration time_max) {
+Status fetch_values(Visit& visit, std::vector<DeviceRow>& rows, Duration time_max) {
+  if (rows.empty()) return Ok{};
   const Instant deadline = io::boottime_now() + time_max;
-  return rows.empty() ? Ok{} : with_cluster("", [&](Cluster& log) { return fetch_readings(log, rows, deadline); });
+  Status status = visit.with_cluster("", [&](Cluster& log) { return fetch_readings(log, rows, deadline); });
+  for (const DeviceRow& row : rows)
+    for (const Reading& reading : row.readings) visit.topics_read.insert(reading.topic);
+  visit.entry.fields = "latest values";
+  return status;
 }
 
-Status Api::write_devices(Document& out, const http::Request& request, const Snapshot& snapshot) {
+}  // namespace
+
+Status write_devices(Document& out, Visit& visit) {
+  const http::Request& request = visit.request;
+  const Snapshot& snapshot = visit.snapshot;
   std::int64_t begin = 0, limit = 100;
   TRY(read_parameter(request, "cursor", begin, Registry::devices_max));
   TRY(read_parameter(request, "limit", limit, 500));
-  auto page = devices_.page(snapshot.sites, device_query(request, begin + limit), static_cast<std::size_t>(begin));
+  auto page = page_of_devices(visit, begin, begin + limit);
   if (!page) return page.error();
-  Status fetched = Ok{};
-  if (!request.parameter("values").empty())
-    fetched = snapshot.log_error.empty() ? fetch_values(page->rows, seconds(2)) : Error{Code::io, snapshot.log_error};
+  const Status fetched = request.parameter("values").empty() ? Ok{} : fetch_values(visit, page->rows, seconds(2));
   out.put("watched", snapshot.watch.written_ms >= 0);
   out.put("trouble", list_problem(*page, snapshot));
   out.put("values_error", fetched ? "" : fetched.error().what);
@@ -49,17 +59,18 @@ Status Api::write_devices(Document& out, const http::Request& request, const Sna
   return Ok{};
 }
 
-Status Api::write_device_sheet(Document& out, const http::Request& request, const Snapshot& snapshot) {
+Status write_device_sheet(Document& out, Visit& visit) {
   constexpr std::int64_t rows_max = Registry::site_devices_max;
-  auto page = devices_.page(snapshot.sites, device_query(request, rows_max), 0);
+  auto page = page_of_devices(visit, 0, rows_max);
   if (!page) return page.error();
-  if (const std::string problem = list_problem(*page, snapshot); !problem.empty()) return Error{Code::io, problem};
+  if (const std::string problem = list_problem(*page, visit.snapshot); !problem.empty())
+    return Error{Code::io, problem};
   if (page->matching > rows_max)
     return Error{Code::invalid, fmt::format("A download holds at most {} devices. Narrow the list, or run: edgelog "
                                             "device list --csv",
                                             count_text(rows_max))};
-  TRY(fetch_values(page->rows, seconds(20)));
-  DeviceSheet sheet(time_writer(request), separator_of(request));
+  TRY(fetch_values(visit, page->rows, seconds(20)));
+  DeviceSheet sheet(time_writer(visit.request), separator_of(visit.request));
   for (const DeviceRow& row : page->rows) sheet.add(row);
   std::string text;
   sheet.write([&text](std::string_view line) { text += line; });

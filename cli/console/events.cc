@@ -2,7 +2,7 @@
 // each partition.
 #include <charconv>
 
-#include "cli/console/api.h"
+#include "cli/console/routes.h"
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
 #include "cli/model/event_sheet.h"
@@ -18,18 +18,21 @@ constexpr int cursor_base = 36;                 // short enough for a thousand p
 
 using RangeSide = std::int64_t Range::*;
 
-std::string cursor_of(const std::vector<Range>& ranges, RangeSide side) {
+std::string cursor_of(const Visit& visit, const std::vector<Range>& ranges, RangeSide side) {
   std::string cursor;
   for (const Range& range : ranges) {
     char digits[16];
     if (!cursor.empty()) cursor += '.';
     cursor.append(digits, std::to_chars(digits, std::end(digits), range.*side, cursor_base).ptr);
   }
-  return cursor;
+  return visit.seal_cursor(std::move(cursor));
 }
 
 // Only narrows the ranges.
-Status apply_cursor(std::string_view cursor, std::vector<Range>& ranges, RangeSide side) {
+Status apply_cursor(const Visit& visit, std::string_view parameter, std::vector<Range>& ranges, RangeSide side) {
+  const auto opened = visit.open_cursor(parameter);
+  if (!opened) return opened.error();
+  std::string_view cursor = *opened;
   for (auto range = ranges.begin(); range != ranges.end() && !cursor.empty(); ++range) {
     const std::string_view digits = text::take_until(cursor, '.');
     std::int64_t offset = unknown;
@@ -47,15 +50,20 @@ std::int64_t total_size(const std::vector<Range>& ranges) {
   return sum;
 }
 
-void put_progress(Document& out, std::int64_t before, const std::vector<Range>& remaining, RangeSide side) {
-  out.put("scanned", before - total_size(remaining));
-  out.put("remaining", total_size(remaining));
-  out.put("next", total_size(remaining) > 0 ? cursor_of(remaining, side) : "");
+// These figures count the events of all sites, so a viewer learns only whether anything remains.
+void put_progress(Document& out, const Visit& visit, std::int64_t before, const std::vector<Range>& remaining,
+                  RangeSide side) {
+  const std::int64_t left = total_size(remaining);
+  out.put("scanned", visit.is_viewer() ? 0 : before - left);
+  out.put("remaining", visit.is_viewer() ? std::min<std::int64_t>(left, 1) : left);
+  out.put("next", left > 0 ? cursor_of(visit, remaining, side) : "");
 }
 
-// Reads the parameters that both paths have.
-Result<std::vector<Range>> select_events(const http::Request& request, Cluster& cluster, const std::string& topic,
-                                         Filter& filter) {
+// Reads the parameters that all three paths have.
+Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Filter& filter) {
+  const http::Request& request = visit.request;
+  if (visit.is_viewer() && !(request.parameter("partition").empty() && request.parameter("from_offset").empty()))
+    return Error{Code::invalid, "Partitions and offsets concern all sites. Search by time instead."};
   filter.key = request.parameter("key");
   filter.whole_key = filter.whole_key || !request.parameter("whole_key").empty();
   filter.text = SearchText(request.parameter("text"));
@@ -64,10 +72,14 @@ Result<std::vector<Range>> select_events(const http::Request& request, Cluster& 
   TRY(read_parameter(request, "to_ms", filter.to_ms, INT64_MAX));
   TRY(read_parameter(request, "partition", partition, INT32_MAX));
   TRY(read_parameter(request, "from_offset", offset, INT64_MAX));
-  auto ranges = ranges_since(cluster, topic, std::max(filter.from_ms, at_start), partition);
+  visit.note_site(filter.key);
+  visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
+  visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
+  visit.entry.fields = "all";
+  auto ranges = ranges_since(cluster, visit.name, std::max(filter.from_ms, at_start), partition);
   if (!ranges) return ranges;
   for (Range& range : *ranges) range.from = std::max(range.from, offset);
-  TRY(apply_cursor(request.parameter("after"), *ranges, &Range::from));
+  TRY(apply_cursor(visit, "after", *ranges, &Range::from));
   return ranges;
 }
 
@@ -89,34 +101,37 @@ Result<std::vector<Event>> search_step(Scan& scan, std::int64_t limit) {
 
 }  // namespace
 
-Status write_messages(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic) {
+Status write_messages(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
   const bool newest_first = request.parameter("order") == "newest" ||
                             (request.parameter("from_ms").empty() && request.parameter("from_offset").empty());
   const RangeSide moving = newest_first ? &Range::to : &Range::from;
   std::int64_t limit = 50;
   TRY(read_parameter(request, "limit", limit, 200));
-  Search search{topic, {}, newest_first, 16 << 10};
-  auto ranges = select_events(request, cluster, topic, search.filter);
+  Search search{visit.name, {}, newest_first, 16 << 10};
+  auto ranges = select_events(visit, cluster, search.filter);
   if (!ranges) return ranges.error();
-  out.put("end", cursor_of(*ranges, &Range::to));
-  TRY(apply_cursor(request.parameter("cursor"), *ranges, moving));
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  TRY(apply_cursor(visit, "cursor", *ranges, moving));
   Scan scan(cluster, std::move(search), *ranges);
-  const auto found = search_step(scan, limit);
+  auto found = search_step(scan, limit);
   if (!found) return found.error();
+  for (Event& event : *found) visit.hide_place(event);
   out.put_rows("messages", *found);
-  put_progress(out, total_size(*ranges), scan.remaining(), moving);
+  put_progress(out, visit, total_size(*ranges), scan.remaining(), moving);
   return Ok{};
 }
 
 // The header must not change between two steps. So each step is told the columns that are known, and returns them with
 // those that it has found; if they have grown, the caller starts again.
-Status write_sheet(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic) {
-  Search search{topic};
-  auto ranges = select_events(request, cluster, topic, search.filter);
+Status write_sheet(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
+  Search search{visit.name};
+  auto ranges = select_events(visit, cluster, search.filter);
   if (!ranges) return ranges.error();
-  TRY(apply_cursor(request.parameter("until"), *ranges, &Range::to));
-  out.put("end", cursor_of(*ranges, &Range::to));
-  TRY(apply_cursor(request.parameter("cursor"), *ranges, &Range::from));
+  TRY(apply_cursor(visit, "until", *ranges, &Range::to));
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
   Scan scan(cluster, std::move(search), *ranges);
   const auto found = search_step(scan, INT32_MAX);
   if (!found) return found.error();
@@ -134,17 +149,18 @@ Status write_sheet(Document& out, const http::Request& request, Cluster& cluster
             for (const std::string& name : sheet.fields()) columns.put(name, 0);
           }));
   out.put("other", sheet.has_other());
-  put_progress(out, total_size(*ranges), scan.remaining(), &Range::from);
+  put_progress(out, visit, total_size(*ranges), scan.remaining(), &Range::from);
   return Ok{};
 }
 
-Status write_series(Document& out, const http::Request& request, Cluster& cluster, const std::string& topic) {
+Status write_series(Document& out, Visit& visit, Cluster& cluster) {
+  const http::Request& request = visit.request;
   std::int64_t step_ms = 1;
   TRY(read_parameter(request, "step_ms", step_ms, INT64_MAX / 2));
   Filter filter{.whole_key = true};
-  auto ranges = select_events(request, cluster, topic, filter);
+  auto ranges = select_events(visit, cluster, filter);
   if (!ranges) return ranges.error();
-  TRY(apply_cursor(request.parameter("cursor"), *ranges, &Range::from));
+  TRY(apply_cursor(visit, "cursor", *ranges, &Range::from));
 
   Series series(std::string(request.parameter("field")), std::max<std::int64_t>(1, step_ms));
   const Reader::Visit add = [&](const EventView& event) {
@@ -156,10 +172,11 @@ Status write_series(Document& out, const http::Request& request, Cluster& cluste
   const Instant deadline = io::boottime_now() + step_time;
   for (Range& range : *ranges)
     while (range.size() > 0 && io::boottime_now() < deadline)
-      TRY(cluster.retrying([&] { return reader.read_some(topic, range, add); }));
+      TRY(cluster.retrying([&] { return reader.read_some(visit.name, range, add); }));
+  visit.entry.fields = std::ranges::count(series.fields(), series.field()) > 0 ? series.field() : "";
   describe(out, series);
-  out.put("end", cursor_of(*ranges, &Range::to));
-  put_progress(out, before, *ranges, &Range::from);
+  out.put("end", cursor_of(visit, *ranges, &Range::to));
+  put_progress(out, visit, before, *ranges, &Range::from);
   return Ok{};
 }
 

@@ -1,10 +1,9 @@
-#include "cli/console/lake.h"
-
+// GET /api/v1/lake.
 #include <fmt/ranges.h>
 
 #include <set>
 
-#include "cli/model/document.h"
+#include "cli/console/routes.h"
 #include "cli/model/object.h"
 #include "common/http/client.h"
 #include "common/text/strings.h"
@@ -44,14 +43,15 @@ std::vector<std::string> analyst_commands(json::Reader& reader, const Object& la
 
 }  // namespace
 
-http::Answer LakePage::answer(const http::Request& request) const {
+Result<http::Answer> answer_lake(Visit& visit) {
   constexpr std::size_t lakes_max = 100;
-  if (auto refusal = access.refusal(request, Right::state)) return std::move(*refusal);
-  const bool shows_token = !token.empty() && !access.refusal(request, Right::events);
+  const std::string& token = visit.console.lake_token;
+  const bool shows_token = !token.empty() && visit.visitor.sees_events;
+  if (shows_token) visit.entry.detail = ", with the catalog's token";
   std::set<std::string> names;
   std::vector<std::string> lakes;
   json::Reader reader;
-  for (const Address& worker : watcher.options().workers) {
+  for (const Address& worker : visit.console.watcher.options().workers) {
     const auto body = http::fetch(worker.host, worker.port, "/lakes", seconds(2));
     if (!body) continue;  // Only edgelog-connect has this page. Silent workers are named below.
     for (const json::Value& json : Object::parse(reader, *body).array("lakes", lakes_max)) {
@@ -64,17 +64,13 @@ http::Answer LakePage::answer(const http::Request& request) const {
       }));
     }
   }
-  return {.body = document([&](Document& out) {
-            const auto snapshot = watcher.snapshot();
-            out.put("console", console_name);
-            out.put("now_ms", io::wall_now().value());
-            out.put("updated_ms", io::wall_now().value());
-            out.put("log_error", snapshot->log_error);
-            out.put_texts("unreadable", {});
-            out.put_texts("silent_workers", snapshot->silent_workers);
-            out.put("shows_token", shows_token);
-            out.put_json("lakes", fmt::format("[{}]", fmt::join(lakes, ",")));
-          })};
+  return http::Answer{.body = document([&](Document& out) {
+                        describe_console(out, visit, io::wall_now().value());
+                        out.put_texts("unreadable", {});
+                        out.put_texts("silent_workers", visit.snapshot.silent_workers);
+                        out.put("shows_token", shows_token);
+                        out.put_json("lakes", fmt::format("[{}]", fmt::join(lakes, ",")));
+                      })};
 }
 
 }  // namespace edgelog::cli

@@ -3,7 +3,7 @@
 
 #include <cctype>
 
-#include "cli/console/api.h"
+#include "cli/console/visit.h"
 
 namespace edgelog::cli {
 

@@ -1,5 +1,7 @@
 #pragma once
 // Filters, sorts and describes devices, for `edgelog device list` and the console.
+#include <set>
+
 #include "cli/devices/registry.h"
 #include "cli/model/document.h"
 #include "cli/model/listing.h"
@@ -40,6 +42,8 @@ struct DeviceQuery {
   std::string site;  // empty: all
   std::size_t rows_max = SIZE_MAX;
   std::string key = {};  // empty: all
+  // For a viewer: leaves out the sites that the snapshot lacks, and the devices of which another agent has told.
+  const std::set<std::int64_t>* senders = nullptr;
 };
 
 // Valid while the registry does not change.

@@ -39,6 +39,7 @@ struct Device {
   std::int64_t heard_ms = 0;    // of its last event, by the site's clock
   std::int64_t written_ms = 0;  // of its row: by the site's clock in `watch`, by the wall clock in a mirror
   Rhythm rhythm;
+  std::uint32_t sender = 0;  // sender_of() its last event; 0 if no agent's producer id is known
   std::int8_t battery_percent = unknown, battery_flag = unknown;
   std::uint16_t name_bytes = 0;  // see device_name_bytes()
   bool silent : 1 = false;

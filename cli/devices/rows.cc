@@ -55,6 +55,7 @@ std::string device_row(const Registry& registry, std::string_view site_name, con
     if (device.battery_percent >= 0) out.put("battery_percent", device.battery_percent);
     if (device.battery_flag >= 0) out.put("battery_low", device.battery_flag > 0);
     if (device.name_bytes > 0) out.put("name_bytes", device.name_bytes);
+    if (device.sender > 0) out.put("sender", device.sender);
     if (device.offline) out.put("offline", true);
     if (device.only_online) out.put("only_online", true);
     if (device.may_sleep) out.put("may_sleep", true);
@@ -121,6 +122,7 @@ Device* read_device_row(Registry& registry, json::Reader& reader, const EventVie
   device->battery_percent = static_cast<std::int8_t>(std::min<std::int64_t>(told.count("battery_percent"), 100));
   device->name_bytes =
       static_cast<std::uint16_t>(std::clamp<std::int64_t>(told.count("name_bytes"), 0, std::ssize(device->name)));
+  device->sender = text::number_in<std::uint32_t>(told.value("sender").raw);
   device->offline = told.is_true("offline");
   device->only_online = told.is_true("only_online");
   device->may_sleep = told.is_true("may_sleep");

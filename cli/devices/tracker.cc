@@ -6,6 +6,7 @@
 
 #include "cli/devices/rows.h"
 #include "cli/devices/whole_device.h"
+#include "cli/model/scope.h"
 #include "common/base/hash.h"
 #include "common/text/numbers.h"
 
@@ -130,7 +131,8 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   if (!device) return;
 
   const auto state = [&] {
-    return std::tuple(device->latest.empty(), bool{device->silent}, bool{device->offline}, device->low_battery());
+    return std::tuple(device->latest.empty(), bool{device->silent}, bool{device->offline}, device->low_battery(),
+                      device->sender);
   };
   const auto before = state();
   // Partitions are read in turn, so this event may be older than one of another topic.
@@ -141,6 +143,7 @@ void Tracker::add(const EventView& event, std::uint32_t source) {
   if (newest) device->last_ms = event.time_ms;
   device->heard_ms = site->clock_ms;
   device->silent = false;
+  device->sender = is_agent_producer_id(event.producer) ? static_cast<std::uint32_t>(sender_of(event.producer)) : 0;
   // Its rows must show at once that a device which was called offline has spoken again.
   const bool news = state() != before || (site->written.silent_devices > 0 && revives(*site, *device));
   mark(*site, *device, news ? Change::state : Change::figures);

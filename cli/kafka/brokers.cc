@@ -121,6 +121,11 @@ Result<ActionAnswer> ask_action(Cluster& cluster, std::string_view name, const s
   return answer;
 }
 
+bool has_open_port(Cluster& cluster, NodeId node) {
+  const auto state = broker_state(cluster, node, wire::open_port_state);
+  return state && *state == "true";
+}
+
 Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics) {
   Status status = Ok{};
   std::map<NodeId, std::string> members;
@@ -140,6 +145,7 @@ Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector
       if (Topic* const topic = find_named(topics, name)) add_known(topic->overdue, state_number(events));
     add_tier_sizes(states->find(wire::tier_state)->second, topics);
     node.bucket_problem = text::split(states->find(wire::tier_problem_state)->second, '\n');
+    if (const auto problem = broker_state(cluster, node.id, wire::audit_problem_state)) node.audit_problem = *problem;
     if (members.empty() || node.id == cluster.controller())
       members = parse_memberships(states->find(wire::brokers_state)->second);
   }

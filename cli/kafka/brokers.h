@@ -4,6 +4,9 @@
 
 namespace edgelog::cli {
 
+// Returns whether the broker says that it has the port `listen`, on which everybody may do everything.
+bool has_open_port(Cluster& cluster, NodeId node);
+
 // After add_sizes(): adds each broker's membership and disk forecast, members that do not answer, and what is overdue
 // in each topic. Fails if a broker does not tell them; what the others told is there all the same.
 Status add_broker_states(Cluster& cluster, std::vector<Node>& nodes, std::vector<Topic>& topics);

@@ -25,6 +25,8 @@ struct ClusterOptions {
   io::KafkaSecurity security;
   bool bulk = false;  // It moves users' events, so default quotas apply. They spare what only monitors the cluster.
   std::function<void(const std::string&)> warn = {};  // Says that a quota slows this client. Empty: the log does.
+  // If it is set, every Reader skips the batches for which it returns false.
+  std::function<bool(const std::string& topic, ProducerId producer)> shows = {};
 };
 
 // Fails unless `code` is none. `message` is the broker's own.
@@ -37,6 +39,7 @@ class Cluster final : private client::LinkOwner {
   // Asks for brokers, topics and leaders. With `only`, for that one topic from now on.
   Status refresh();
   Status refresh(std::string only);
+  const ClusterOptions& options() const { return options_; }
   const std::string& id() const { return id_; }
   const std::map<NodeId, Address>& brokers() const { return brokers_; }
   // By name; without offsets, sizes and settings. Valid until the next refresh() or retrying().

@@ -83,6 +83,11 @@ std::vector<Address> workers_in_use(std::vector<Address> workers, const std::str
   return workers;
 }
 
+bool names_a_log(const ClusterSettings& settings) {
+  const auto file = find_login_file(settings);
+  return !file || !file->empty() || !or_environment(settings.brokers, "EDGELOG_BROKERS").empty();
+}
+
 std::string connection_advice(const ClusterSettings& settings) {
   const auto found = find_login_file(settings);
   const std::string file = found ? *found : "";

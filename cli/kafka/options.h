@@ -15,6 +15,8 @@ struct ClusterSettings {
 Result<ClusterOptions> cluster_options(const ClusterSettings& settings);
 // The file from which cluster_options() takes TLS and the login; empty if there is none.
 Result<std::string> login_file(const ClusterSettings& settings);
+// Returns whether a flag, the environment or setup says where the log is.
+bool names_a_log(const ClusterSettings& settings);
 // For a broker that cannot be reached: where its address and the login came from, and where to look next.
 std::string connection_advice(const ClusterSettings& settings);
 

@@ -81,7 +81,9 @@ Status Reader::read_some(const std::string& topic, Range& range, const Visit& vi
     const auto header = record::parse_header(*batch);
     if (!header || header->magic != record::magic_v2 || header->crc != record::compute_crc(*batch))
       return Error{Code::corrupt, place() + ": the batch has a wrong checksum, or a format before Kafka 0.11"};
-    const Result<bool> more = aborted.hides(*header) ? true : read_batch(*batch, *header, range, visit);
+    const auto& shows = cluster_.options().shows;
+    const bool hidden = aborted.hides(*header) || (shows && !shows(topic, header->producer_id));
+    const Result<bool> more = hidden ? true : read_batch(*batch, *header, range, visit);
     if (!more) return Error{Code::corrupt, place() + ": " + more.error().what};
     if (!*more) return Ok{};
     range.from = std::clamp(header->next_offset().value(), range.from, range.to);

@@ -7,6 +7,9 @@
 #include <map>
 
 #include "cli/model/watched.h"
+#include "common/audit/entry.h"
+#include "common/text/strings.h"
+#include "common/text/utf8.h"
 #include "common/uplink/names.h"
 
 namespace edgelog::cli {
@@ -16,6 +19,30 @@ using Patterns = std::vector<std::string>;
 
 constexpr const char* connect_dead_letters = "edgelog.connect.dead-letters";
 
+// A scope is stored as rights to describe transactional ids that nobody uses (docs/decisions/0180).
+constexpr std::string_view site_scope_prefix = "edgelog.view.sites:", topic_scope_prefix = "edgelog.view.topics:";
+
+bool is_scope_right(const Right& right) {
+  return right.resource == Resource::transactional_id && right.allowed && right.operation == Operation::describe &&
+         (right.name.starts_with(site_scope_prefix) || right.name.starts_with(topic_scope_prefix));
+}
+
+// Returns the word as a Scope holds it, or nothing if it can match no agent.
+std::optional<std::string> site_word(std::string_view given) {
+  const bool is_label = given.find('=') != std::string_view::npos;
+  const std::string name = text::lower_case(text::trim(text::take_until(given, '=')));
+  const std::string value(text::trim(given));
+  if (is_label) return name.empty() || value.empty() ? std::nullopt : std::optional(name + '=' + value);
+  std::string example = name;
+  std::ranges::replace(example, '*', 'x');
+  return uplink::valid_agent_id(example) ? std::optional(name) : std::nullopt;
+}
+
+bool allows_on_trail(const Rights& rights, Operation operation) {
+  return rights.contains({Resource::topic, audit::topic, false, operation}) ||
+         rights.contains({Resource::topic, audit::topic, false, Operation::all});
+}
+
 // Collects rights, and notes which of the grant's lists the roles have used.
 class Granting {
  public:
@@ -24,7 +51,8 @@ class Granting {
         lists_{{"topics", grant.topics},
                {"outputs", grant.outputs},
                {"groups", grant.groups},
-               {"transactional-ids", grant.transactional_ids}} {}
+               {"transactional-ids", grant.transactional_ids},
+               {"sites", grant.sites}} {}
 
   Status add_role(const std::string& role);
   Result<Rights> finish() const;
@@ -35,6 +63,7 @@ class Granting {
   Patterns given(const std::string& flag, const Patterns& otherwise = {});
   Patterns required(const std::string& flag);
   void allow(std::initializer_list<Operation> operations, Resource resource, const Patterns& patterns);
+  Status check_pattern(const std::string& flag, const std::string& pattern) const;
   void allow_on_cluster(Operation operation) { allow({operation}, Resource::cluster, {"kafka-cluster"}); }
 
   void gateway();
@@ -42,11 +71,14 @@ class Granting {
   void source();
   void lake();
   void streams();
+  void observer();
   void console();
   void watch();
   void registry();
   void reader();
   void writer();
+  void viewer();
+  void auditor();
   void admin();
 
   const std::string user_;
@@ -107,6 +139,7 @@ void Granting::lake() {
   allow({read}, Resource::topic,
         {std::string(uplink::fleet_topic), std::string(fleet::sites_topic), std::string(uplink::gaps_topic)});
   allow({read, write}, Resource::topic, {"edgelog.connect.erasures"});
+  allow({write}, Resource::topic, {audit::topic});
   allow({read}, Resource::group, given("groups", {"connect-*"}));
   allow({describe}, Resource::group, {"edgelog-connect"});
 }
@@ -119,7 +152,7 @@ void Granting::streams() {
   allow({write}, Resource::transactional_id, given("transactional-ids", {"edgelog-streams*"}));
 }
 
-void Granting::console() {
+void Granting::observer() {
   allow({describe, describe_configs}, Resource::topic, {"*"});
   allow({read}, Resource::topic, {"edgelog.*"});
   allow({read}, Resource::topic, given("topics"));
@@ -127,8 +160,13 @@ void Granting::console() {
   allow_on_cluster(describe);
 }
 
+void Granting::console() {
+  observer();
+  allow({write, describe_configs}, Resource::topic, {audit::topic});
+}
+
 void Granting::watch() {
-  console();
+  observer();
   for (const char* own : {alerts_topic, devices_topic, watch_topic}) allow({write, create}, Resource::topic, {own});
   allow({read}, Resource::group, {watch_group});
 }
@@ -149,6 +187,17 @@ void Granting::writer() {
   allow({write}, Resource::transactional_id, given("transactional-ids"));
 }
 
+void Granting::viewer() {
+  const auto add_to_scope = [this](std::string_view prefix, const std::string& word) {
+    rights_.insert({Resource::transactional_id, std::string(prefix) + word, false, describe});
+  };
+  for (const std::string& site : required("sites")) add_to_scope(site_scope_prefix, site_word(site).value_or(""));
+  for (const std::string& topic : given("topics")) add_to_scope(topic_scope_prefix, topic);
+  rights_.insert(deny_all_topics);
+}
+
+void Granting::auditor() { allow({read, describe_configs}, Resource::topic, {audit::topic}); }
+
 void Granting::admin() {
   for (const Resource resource : {Resource::topic, Resource::group, Resource::transactional_id})
     allow({all}, resource, {"*"});
@@ -157,10 +206,11 @@ void Granting::admin() {
 
 Status Granting::add_role(const std::string& role) {
   const std::map<std::string, void (Granting::*)()> roles{
-      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},        {"source", &Granting::source},
-      {"streams", &Granting::streams}, {"console", &Granting::console},  {"reader", &Granting::reader},
-      {"writer", &Granting::writer},   {"admin", &Granting::admin},      {"watch", &Granting::watch},
-      {"lake", &Granting::lake},       {"registry", &Granting::registry}};
+      {"gateway", &Granting::gateway}, {"sink", &Granting::sink},         {"source", &Granting::source},
+      {"streams", &Granting::streams}, {"console", &Granting::console},   {"reader", &Granting::reader},
+      {"writer", &Granting::writer},   {"admin", &Granting::admin},       {"watch", &Granting::watch},
+      {"lake", &Granting::lake},       {"registry", &Granting::registry}, {"viewer", &Granting::viewer},
+      {"auditor", &Granting::auditor}};
   if (!roles.contains(role))
     return Error{Code::invalid, fmt::format("--role: expected {}, got \"{}\"", role_names, role)};
   (this->*roles.at(role))();
@@ -168,13 +218,25 @@ Status Granting::add_role(const std::string& role) {
   return Error{Code::invalid, fmt::format("role {} needs --{}: names, PREFIX* or '*' for all", role, missing_)};
 }
 
+Status Granting::check_pattern(const std::string& flag, const std::string& pattern) const {
+  const auto refuse = [&](const char* expected) {
+    return Error{Code::invalid, fmt::format("--{}: expected {}, got \"{}\"", flag, expected, pattern)};
+  };
+  if (flag == "sites")
+    return site_word(pattern) ? Status(Ok{}) : refuse("an agent's name, a pattern with *, or LABEL=VALUE");
+  if (pattern.empty() || pattern.find('*') < pattern.size() - 1 || pattern.find(' ') != std::string::npos)
+    return refuse("a name, PREFIX* or *");
+  if (pattern == audit::topic) return refuse("another topic, since only --role auditor reaches the audit trail");
+  if (rights_.contains(deny_all_topics) && (pattern.starts_with("edgelog.") || pattern.starts_with("__")))
+    return refuse("topics of events, since a viewer sees no internal topic");
+  return Ok{};
+}
+
 Result<Rights> Granting::finish() const {
   for (const auto& [flag, patterns] : lists_) {
     if (!patterns.empty() && !used_.contains(flag))
       return Error{Code::invalid, fmt::format("--{} has no effect with this role", flag)};
-    for (const std::string& pattern : patterns)
-      if (pattern.empty() || pattern.find('*') < pattern.size() - 1 || pattern.find(' ') != std::string::npos)
-        return Error{Code::invalid, fmt::format("--{}: expected a name, PREFIX* or *, got \"{}\"", flag, pattern)};
+    for (const std::string& pattern : patterns) TRY(check_pattern(flag, pattern));
   }
   return rights_;
 }
@@ -206,6 +268,69 @@ Result<Rights> rights_of(const Grant& grant) {
   Granting granting(grant);
   for (const std::string& role : grant.roles) TRY(granting.add_role(role));
   return granting.finish();
+}
+
+std::optional<Scope> scope_of(const Rights& rights) {
+  std::optional<Scope> scope;
+  for (const Right& right : rights) {
+    if (!is_scope_right(right)) continue;
+    if (!scope) scope.emplace();
+    Scope::Words& words = right.name.starts_with(site_scope_prefix) ? scope->sites : scope->topics;
+    words.insert(right.name.substr(right.name.find(':') + 1));
+  }
+  return scope;
+}
+
+bool allows_more_than_a_scope(const Rights& rights) {
+  return std::ranges::any_of(rights, [](const Right& right) { return right.allowed && !is_scope_right(right); });
+}
+
+bool is_administrator(const Rights& rights) {
+  bool allowed = false;
+  for (const Right& right : rights) {
+    if (right.resource != Resource::cluster ||
+        (right.operation != Operation::all && right.operation != Operation::alter))
+      continue;
+    if (!right.allowed) return false;
+    allowed = allowed || (right.host == "*" && right.name == "kafka-cluster");
+  }
+  return allowed;
+}
+
+bool is_auditor(const Rights& rights) { return allows_on_trail(rights, Operation::read); }
+
+Rights missing_trail_rights(const Rights& rights) {
+  const auto has = [&](const char* topic, bool prefixed, Operation operation) {
+    return rights.contains({Resource::topic, topic, prefixed, operation});
+  };
+  const bool is_console = has("edgelog.", true, Operation::read) && !has(alerts_topic, false, Operation::write) &&
+                          rights.contains({Resource::cluster, "kafka-cluster", false, Operation::describe});
+  const bool is_lake =
+      has("edgelog.connect.erasures", false, Operation::write) && has("edgelog.fleet", false, Operation::read);
+  Rights missing;
+  if (is_console || is_lake) missing.insert({Resource::topic, audit::topic, false, Operation::write});
+  if (is_console) missing.insert({Resource::topic, audit::topic, false, Operation::describe_configs});
+  std::erase_if(missing, [&](const Right& right) { return rights.contains(right); });
+  return missing;
+}
+
+Rights trail_denials(const Rights& rights) {
+  const auto reaches_trail = [](const Right& right) {
+    return right.resource == Resource::topic && right.allowed &&
+           (right.prefixed ? std::string_view(audit::topic).starts_with(right.name) : right.name == "*");
+  };
+  if (is_administrator(rights) || std::ranges::none_of(rights, reaches_trail)) return {};
+  using enum Operation;
+  if (!allows_on_trail(rights, read) && !allows_on_trail(rights, write))
+    return {{Resource::topic, audit::topic, false, all, false}};
+  Rights denials;
+  for (const Operation operation : {read, write, create, remove, alter, alter_configs})
+    if (!allows_on_trail(rights, operation)) denials.insert({Resource::topic, audit::topic, false, operation, false});
+  return denials;
+}
+
+bool is_trail_denial(const Right& right) {
+  return right.resource == Resource::topic && !right.allowed && !right.prefixed && right.name == audit::topic;
 }
 
 }  // namespace edgelog::cli

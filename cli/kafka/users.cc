@@ -162,7 +162,10 @@ Status change_user(Cluster& cluster, const std::string& name, const UserChange& 
   const bool is_first = !change.password.empty() && change.before.mechanisms.empty();
   Status status = is_first ? set_password(cluster, name, change.password) : Ok{};
   const bool touches_rights = static_cast<bool>(status);
-  if (status) status = add_rights(cluster, name, change.added);
+  Rights denials = change.added;
+  std::erase_if(denials, [](const Right& right) { return right.allowed; });
+  if (status) status = add_rights(cluster, name, denials);  // first, so that no Allow is ever without them
+  if (status && denials != change.added) status = add_rights(cluster, name, change.added);
   if (status) status = remove_rights(cluster, name, change.removed);
   if (status && !is_first && !change.password.empty()) status = set_password(cluster, name, change.password);
   if (status) return status;

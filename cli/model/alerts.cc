@@ -35,6 +35,8 @@ constexpr Rule critical_rules[] = {
      "Start the broker, or check that its advertised address can be reached from here."},
     {"disk_full", "Disk full on {}", "broker", "topics?sort=-bytes",
      "It refuses writes. Add space, shorten a retention with `edgelog topic set`, or delete a topic."},
+    {"audit", "The audit trail cannot be written", "", "",
+     "The console shows no events meanwhile. Free disk space, start the brokers, or run `edgelog audit --enable`."},
     {"log_full", "Log full on {}", "agent", "agents?show=attention",
      "New events are being rejected. Free disk space at the site or raise the stream's limit."},
     {"blocked", "{} blocked", "agent", "agents?show=attention",
@@ -126,6 +128,7 @@ void examine_log(const Snapshot& snapshot, Findings& findings) {
     if (!node.online) findings.push_back({"node_offline", name, node.address});
     if (node.membership == "leaving") findings.push_back({"leaving", name, plural(node.replicas, "replica") + " left"});
     if (!node.limits.empty()) findings.push_back(finding_by_reason("limit", name, node.limits));
+    if (!node.audit_problem.empty()) findings.push_back({"audit", name, node.audit_problem});
     examine_disk(node, name, findings);
     for (const std::string& problem : node.bucket_problem)
       findings.push_back(

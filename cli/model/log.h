@@ -37,6 +37,7 @@ struct Node {
   std::string membership = {};                   // member or leaving; empty: the log does not tell
   std::string limits = {};                       // those that have refused clients lately, in words
   std::vector<std::string> bucket_problem = {};  // sentences with cause and remedy
+  std::string audit_problem = {};                // why entries are missing from the audit trail
 };
 
 struct Partition {

@@ -85,7 +85,7 @@ def give_token_to_console() -> None:
     server.create_private(token, secrets.token_hex(24) + '\n')
     server.create_private(ETC / 'connect/catalog.tokens',
                           '# One token a line, optionally followed by its topics. A change takes effect within a second.\n'
-                          f'{token.read_text().strip()}  # the console shows this one\n')
+                          f'{token.read_text().strip()}  name=console  # the console shows this one\n')
     if config.exists() and 'lake_token_file' not in machine.read_toml(config):
         Service('console').stop()
         machine.edit(config, f'lake_token_file = {toml(token)}\n' + config.read_text())

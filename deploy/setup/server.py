@@ -233,6 +233,20 @@ def make_gateway(place: Place, *, tiered: bool = False) -> None:
     Service('gateway').start(machine.read_toml(GATEWAY).get('admin', ADMINS['gateway']))
 
 
+def enable_audit(config: Path, login: Path) -> None:
+    """Starts the audit trail, and then makes the console depend on it. That needs every broker, so it may have to wait."""
+    try:
+        run('edgelog', 'audit', '--enable', '--timeout', '2m')
+    except Trouble as refusal:
+        say(f'The audit trail is not started. Run this command again once all brokers run this version.\n{refusal}')
+        return
+    settings = machine.read_toml(config)
+    if 'logins' not in settings and settings.get('kafka_config') == str(login):
+        Service('console').stop()
+        machine.edit(config, 'logins = true  # Personal logins; events are shown only once the audit trail has the request.\n'
+                     + config.read_text())
+
+
 def make_console(place: Place) -> None:
     config, login = ETC / 'console.toml', ETC / 'console/kafka.toml'
     for right in ('state', 'events'):
@@ -241,6 +255,7 @@ def make_console(place: Place) -> None:
     if has_our_logins():
         make_login(place, 'console')
         create(config, texts.console(place.brokers(), login), mode=0o644)
+        enable_audit(config, login)
     elif 'kafka' not in gateway and 'kafka_config' not in gateway:
         create(config, texts.console(gateway['brokers'], None), mode=0o644)
     elif not config.exists():

@@ -285,6 +285,8 @@ class Bench:
         try:
             with log as self.secured:
                 log.add_user('bench', 'writer', '--topics', 'bench-*')
+                if kind is SecuredBroker and 'audit' in log.edgelog('--help'):  # An earlier release may be measured.
+                    log.edgelog('audit', '--enable')
                 yield log
         finally:
             shutil.rmtree(log.folder, ignore_errors=True)

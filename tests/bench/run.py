@@ -15,6 +15,7 @@
   ./run bench streams              edgelog-streams beside Kafka Streams
   ./run bench tiered               cold reads, latency and start time of a topic whose history is in a bucket
   ./run bench console              the console with 10,000 agents and 1,000 topics
+  ./run bench viewer               a viewer's lists of 10,000 sites
   ./run bench orders               how long the last wave of a rollout takes to reach 10,000 sites
   ./run bench lake                 the lake beside Kafka Connect with the sink of Iceberg
   ./run bench link --thin          a backlog and a door event over 2G and other thin links, beside the same two peers
@@ -293,7 +294,8 @@ PARTS['edge'].update(posts.PARTS, puback=puback.puback)
 SCRIPTS = {'path': 'bench/path.py', 'peers': 'bench/peers.py', 'build': 'bench/build_time.py',
            'connect': 'connect/bench.py', 'streams': 'streams/bench.py', 'transactions': 'bench/transactions.py',
            'orders': 'bench/orders.py',
-           'console': 'bench/console_load.py', 'stalls': 'bench/stalls.py', 'against': 'bench/against.py',
+           'console': 'bench/console_load.py', 'viewer': 'bench/viewer_load.py',
+           'stalls': 'bench/stalls.py', 'against': 'bench/against.py',
            'tiered': 'bench/tiered.py', 'link': 'bench/link.py', 'lake': 'bench/lake.py'}
 
 

@@ -5,9 +5,9 @@ import { fieldOf, fieldsOf, shown } from './values.js';
 
 const valuesMax = 5;
 
-// Devices and values need the right to read events. Without it, an alarm still shows its title and its site.
+// Devices and values need the right to read events, and the audit trail. Without them, an alarm still shows its title and its site.
 const withValues = (api, path, query) =>
-  api(path, { ...query, values: 1 }).catch((error) => (error.status === 403 ? api(path, query) : Promise.reject(error)));
+  api(path, { ...query, values: 1 }).catch((error) => ([403, 429, 503].includes(error.status) ? api(path, query) : Promise.reject(error)));
 
 export const loadAlarms = (api, query) => withValues(api, 'alarms', query);
 

@@ -1,19 +1,24 @@
-// Reads from the console's API. The token is sent in a header, so other websites cannot use it.
-export const token = {
-  get: () => sessionStorage.getItem('edgelog.token') ?? '',
-  set: (value) => sessionStorage.setItem('edgelog.token', value),
-};
+// Talks to the console's API. Every proof is sent in a header, so other websites cannot use it.
+const stored = (storage, name) => ({ get: () => storage.getItem(name) ?? '', set: (value) => storage.setItem(name, value) });
+// A shared token lasts as long as its tab. A person's session ends on the server, so all tabs may share it.
+export const token = stored(sessionStorage, 'edgelog.token');
+export const session = stored(localStorage, 'edgelog.session');
+export const proof = () => token.get() || session.get();
 
-// Errors have the HTTP `status`, if there was an answer.
-export async function get(path, query = {}, signal) {
-  const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => (value ?? '') !== ''));
-  const headers = token.get() ? { Authorization: `Bearer ${token.get()}` } : {};
-  const limited = AbortSignal.any([signal, AbortSignal.timeout(30_000)]);
-  const response = await fetch(`api/v1/${path}?${parameters}`, { signal: limited, headers }).catch(() => {
-    throw new Error('Cannot reach the console. Check that “edgelog console” is running.');
+// Errors have the HTTP `status` and the members of the `answer`, if there was one.
+async function call(path, { signal, headers, ...options }) {
+  const limited = AbortSignal.any([signal, AbortSignal.timeout(30_000)].filter(Boolean));
+  const all = { ...headers, ...(proof() && { Authorization: `Bearer ${proof()}` }) };
+  const response = await fetch(`api/v1/${path}`, { ...options, signal: limited, headers: all }).catch(() => {
+    throw new Error('Cannot reach the console. Check that “edgelog console” is running, or reload the page to sign in again.');
   });
   const answer = await response.json().catch(() => null);
-  signal.throwIfAborted();
+  signal?.throwIfAborted();
   if (response.ok && answer) return answer;
-  throw Object.assign(new Error(answer?.error ?? `The console returned HTTP ${response.status}.`), { status: response.status });
+  throw Object.assign(new Error(answer?.error ?? `The console returned HTTP ${response.status}.`), { status: response.status, answer });
 }
+
+export const get = (path, query = {}, signal, headers) =>
+  call(`${path}?${new URLSearchParams(Object.entries(query).filter(([, value]) => (value ?? '') !== ''))}`, { signal, headers });
+
+export const post = (path, body = {}) => call(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });

@@ -1,8 +1,10 @@
 // Routing, refresh and theme. The address holds the complete state of a view, so links and bookmarks keep all filters.
-import { get, token } from './api.js';
+import { get, proof } from './api.js';
+import { signIn, signOut } from './signin.js';
 import { duration, h, morph, time } from './ui.js';
 import * as agents from './agents.js';
 import * as alerts from './alerts.js';
+import * as audit from './audit.js';
 import * as devices from './devices.js';
 import * as groups from './groups.js';
 import * as lake from './lake.js';
@@ -23,6 +25,7 @@ const views = {
   connectors: ['Connectors', connectors],
   queries: ['Queries', queries],
   lake: ['Lake', lake],
+  audit: ['Audit', audit],
 };
 const refreshMs = 3000, staleMs = 75_000;
 const element = (id) => document.getElementById(id);
@@ -48,6 +51,7 @@ function set(changes, { push = false } = {}) {
 
 function draw() {
   const { route, data } = current, [name, view] = views[route.view];
+  if (!data.refusal) showUser(data);
   const page = view.render(data, { route, now: data.updated_ms, set, redraw: draw, reload: show });
   page.dataset.key = route.path;
   if (main.childNodes.length === 1) morph(main.firstChild, page);
@@ -57,22 +61,10 @@ function draw() {
   document.title = `${open ? `(${open}) ` : ''}${route.name || name} · edgelog`;
 }
 
-function signIn() {
-  const onsubmit = (event) => {
-    event.preventDefault();
-    token.set(event.target.elements.token.value.trim());
-    show();
-  };
-  if (main.querySelector('.sign-in') && !token.get()) return;
-  main.replaceChildren(h('form', { class: 'sign-in', onsubmit },
-    h('h1', {}, 'Sign in'),
-    h('p', {}, 'The token is in the file that the console was given as ', h('code', {}, '--token-file'), ' or ',
-      h('code', {}, '--events-token-file'), '. Closing this tab signs you out.'),
-    token.get() && h('p', { class: 'status critical', role: 'alert' }, 'That token is wrong.'),
-    h('label', {}, h('span', {}, 'Token'), h('input', { name: 'token', type: 'password', autocomplete: 'off', required: true, pattern: '[ -~]+' })),
-    h('button', { type: 'submit' }, 'Sign in')));
-  token.set('');
-  main.querySelector('input').focus();
+// The console refuses what a role may not see. This only leaves out the links that would lead there.
+function showUser({ user = '', role = '' }) {
+  element('user').textContent = user;
+  document.body.dataset.role = role;
 }
 
 function problemOf(data) {
@@ -87,12 +79,14 @@ function report(failure = '') {
   if (element('problem').textContent !== problem) element('problem').textContent = problem;
   element('age').textContent = problem && `These figures are ${duration(data.now_ms - data.updated_ms + Date.now() - loadedAt)} old.`;
   element('updated').textContent = data ? `${paused ? 'Paused at' : 'Updated'} ${time.second(data.updated_ms)}` : '';
-  element('sign-out').hidden = !token.get();
+  element('sign-out').hidden = !proof();
 }
 
 function showError(error, moved) {
   if (moved || error.status < 500) current = null;
-  if (error.status === 401) signIn();
+  if (error.status === 401) showUser({});
+  if (error.answer?.only_audits) location.replace('#/audit');
+  else if (error.status === 401) signIn(main, error.answer, show);
   else if (!current) main.replaceChildren(h('div', {}, h('h1', {}, 'Cannot load this page'), h('p', { class: 'lead' }, error.message)));
   report(error.message);
 }
@@ -105,7 +99,7 @@ async function show() {
   for (const link of document.querySelectorAll('#nav a')) link.ariaCurrent = link.dataset.view === next.view ? 'page' : null;
   let pauseMs = refreshMs;
   try {
-    const data = await view.load(next, (path, query) => get(path, query, signal));
+    const data = await view.load(next, (path, query, headers) => get(path, query, signal, headers));
     if (signal.aborted) return;
     const focused = document.activeElement !== document.body;
     current = { route: next, data };
@@ -136,10 +130,7 @@ element('pause').onclick = (event) => {
   if (paused) report();
   else show();
 };
-element('sign-out').onclick = () => {
-  token.set('');
-  location.reload();
-};
+element('sign-out').onclick = signOut;
 
 // The theme follows the system until the user selects one.
 const root = document.documentElement, systemDark = matchMedia('(prefers-color-scheme: dark)');

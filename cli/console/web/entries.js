@@ -49,7 +49,7 @@ const fetchSheet = (topic, filter) => async (api, tell) => {
     parts.push(...(parts.length ? [] : [step.header]), step.csv);
     if (!(cursor = step.next)) return parts;
     if ((bytes += step.csv.length) > downloadBytesMax) throw new Error('This is too much for a browser. Choose a shorter period, or run: edgelog consume --csv');
-    tell(`${plural((events += step.events), 'event')} so far, ${count(step.remaining)} to scan`);
+    tell(`${plural((events += step.events), 'event')} so far${step.scanned ? `, ${count(step.remaining)} to scan` : ''}`);
   }
 };
 

@@ -81,7 +81,7 @@ function event(topic, m, redraw) {
     h('td', { class: 'position num' }, id));
   const more = () => h('tr', { 'data-key': `${id} details`, class: 'details' }, h('td', { colspan: '4' },
     h('pre', { tabindex: '0' }, pretty(value)),
-    facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], ['Offset', id], ['Time', time.full(m.time_ms)],
+    facts([m.key && ['Chart', link('topics', topic, m.key, { tab: 'chart', key: m.key })], document.body.dataset.role !== 'viewer' && ['Offset', id], ['Time', time.full(m.time_ms)],
       ['Size', size(m.bytes)], m.truncated && ['Truncated', 'Showing the first 16 KiB'], ...Object.entries(m.headers).map(header)])));
   return [row, open && more()];
 }
@@ -95,11 +95,11 @@ export const eventTable = (topic, messages, none, redraw) =>
 function summary(found, { route: { query }, set, reload }) {
   const button = (name, onclick) => h('button', { type: 'button', class: 'quiet', onclick }, name);
   const events = plural(found.messages.length, 'event');
-  if (query.follow) return `Following; the table keeps ${followedMax} events.${found.skipped ? ` ${count(found.skipped)} came too fast to show.` : ''}`;
+  if (query.follow) return `Following; the table keeps ${followedMax} events.${found.skipped ? ` ${document.body.dataset.role === 'viewer' ? 'Some' : count(found.skipped)} came too fast to show.` : ''}`;
   if (found.running) return [button('Stop', () => ((found.running = false), reload())), progress(found), `, ${events} found`];
   return [button('Refresh', () => ((search = null), reload())),
     found.next && button(query.from ? 'Newer' : 'Older', () => set({ cursor: found.next }, { push: true })),
-    h('span', { role: 'status' }, query.key || query.text ? `${events} found, ${count(found.scanned)} scanned` : events,
+    h('span', { role: 'status' }, found.scanned && (query.key || query.text) ? `${events} found, ${count(found.scanned)} scanned` : events,
       query.from ? ', oldest first' : ', newest first')];
 }
 

@@ -15,7 +15,7 @@ export const columns = [
   { id: 'events', name: 'Events', num: true, sort: true, cell: (l) => (l.events ? count(l.events) : 'Unknown') },
   { name: 'Where', cell: (l) => l.subject },
   { id: 'latest', name: 'Latest', sort: true, descending: true, cell: (l) => time.date(l.last_ms) },
-  { name: 'Reason', narrow: 'wide', cell: (l) => link('topics', l.topic, l.explanation, records(l)) },
+  { name: 'Reason', narrow: 'wide', cell: (l) => (document.body.dataset.role === 'viewer' ? l.explanation : link('topics', l.topic, l.explanation, records(l))) },
 ];
 
 export const render = (data, context) => list(data, context, { title: 'Losses', columns, key,

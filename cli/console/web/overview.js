@@ -18,14 +18,14 @@ const stage = (name, view, figure, unit, ...details) => h('li', {},
   h('h3', {}, h('a', { href: `#/${view}` }, name)),
   h('p', { class: 'figure' }, figure, ' ', h('span', {}, unit)), details.map((line) => line && h('p', {}, line)));
 
-const pipeline = ({ devices, sites, log, consumers, losses }, now) => h('ol', { class: 'pipeline' },
+const pipeline = ({ devices, sites, log, consumers, losses, role }, now) => h('ol', { class: 'pipeline' },
   devices.devices === null ? stage('Devices', 'devices', count(null), 'not watched')
     : stage('Devices', 'devices', count(devices.devices), 'known', `${count(devices.silent)} silent`, `${count(devices.low_batteries)} with a low battery`),
   stage('Sites', 'agents', `${count(sites.online)} of ${count(sites.agents)}`, 'online',
     `${plural(sites.backlog, 'event')} in backlog`, sites.oldest_ms && `Oldest: ${duration(now - sites.oldest_ms)}`),
-  stage('Log', 'topics', count(log.events), 'events', `${size(log.bytes)} in ${plural(log.topics, 'topic')}`,
+  role !== 'viewer' && stage('Log', 'topics', count(log.events), 'events', `${size(log.bytes)} in ${plural(log.topics, 'topic')}`,
     log.offline_partitions > 0 && status('critical', `${plural(log.offline_partitions, 'partition')} offline`)),
-  stage('Consumers', 'groups', count(consumers.lag), 'events of lag', `Highest time lag: ${duration(consumers.lag_ms)}`),
+  role !== 'viewer' && stage('Consumers', 'groups', count(consumers.lag), 'events of lag', `Highest time lag: ${duration(consumers.lag_ms)}`),
   stage('Losses', 'losses', count(losses.lost), 'events lost', plural(losses.dead_letters, 'dead letter')));
 
 function nodeState(node, logDown) {
@@ -60,7 +60,7 @@ export const render = (data, { now, redraw }) => h('div', {},
   h('ul', { class: 'alerts', hidden: !data.alerts.length }, data.alerts.map((a) => alert(a, data.now_ms))),
   coverage(data),
   section('Pipeline', pipeline(data, now)),
-  h('div', { class: 'charts' },
+  data.role !== 'viewer' && h('div', { class: 'charts' },
     historyChart('Events stored per second', data.history, (p) => p.events_per_s, rate, '/s', redraw),
     historyChart('Backlog at connected sites', data.history, (p) => p.backlog, (n) => plural(n, 'event'), '', redraw)),
-  section('Brokers', nodes(data)));
+  data.role !== 'viewer' && section('Brokers', nodes(data)));

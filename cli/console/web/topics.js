@@ -81,14 +81,17 @@ export async function load(route, api) {
 function details(t, context) {
   const selected = tabOf(context.route), path = `#/topics/${encodeURIComponent(t.name)}`;
   const tab = ([id, [name]]) => h('a', { href: `${path}?tab=${id}`, 'aria-current': id === selected && 'page' }, name);
+  const viewer = t.role === 'viewer';  // Sizes and partitions concern all sites.
   return h('div', {},
     heading('topics', 'Topics', t.name),
-    facts([['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ...bucket(t),
+    facts(viewer ? [['Retention', retention(t)]] : [['Rate', rate(t.events_per_s)], ['Size', size(t.bytes)], ...bucket(t),
       ['Events', count(t.events)], ['Retention', retention(t)],
       ['Partitions', count(t.partitions)], ['Replicas', replicas(t)], ['Consumers', consumers(t)]]),
-    h('nav', { class: 'tabs', 'aria-label': 'Topic' }, [...tabs].map(tab)),
+    h('nav', { class: 'tabs', 'aria-label': 'Topic' }, [...tabs].filter(([id]) => !viewer || !['partitions', 'settings'].includes(id)).map(tab)),
     h('div', { 'data-key': selected }, tabs.get(selected)[1].render(t, context)));
 }
 
 export const render = (data, context) => (context.route.name ? details(data, context)
+  : data.role === 'viewer' ? list(data, context, { title: 'Topics', filters: { events: 'Topics' }, none: 'You may read no topic.',
+    columns: columns.filter((c) => ['name', 'retention'].includes(c.id)) })
   : list(data, context, { title: 'Topics', filters, columns, none: ['No topics yet: ', h('code', {}, 'edgelog topic create NAME')] }));

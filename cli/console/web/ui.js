@@ -144,7 +144,8 @@ export const menu = (id, name, options, selected, onchange) =>
     h('select', { name: id, onchange: (event) => onchange(event.target.value) },
       options.map(([value, text]) => h('option', { value, selected: value === selected }, text))));
 
-export const progress = ({ scanned, remaining }) => [
+// A viewer is not told how much was scanned.
+export const progress = ({ scanned, remaining }) => !scanned ? 'Searching' : [
   h('progress', { max: scanned + remaining, value: scanned, 'aria-label': 'Scanned' }), `${count(scanned)} of ${count(scanned + remaining)} scanned`];
 
 // Buttons of which one is selected: [[id, name, number of matches], ...].

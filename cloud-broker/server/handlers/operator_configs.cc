@@ -86,7 +86,8 @@ void act_on_deleted(World& world, const Context& context, const wire::Incrementa
   if (words.size() != 2) return done(ErrorCode::invalid_config, "Expected an id and a topic's name.");
   if (world.tier->deleted_text(audit::topic, context.at.wall).find('\n' + words[0] + ' ') != std::string::npos &&
       !audit::is_trail(words[1]))
-    return done(ErrorCode::policy_violation, "The audit trail needs a name such as edgelog.audit.old, which wildcard rights do not reach.");
+    return done(ErrorCode::policy_violation,
+                "The audit trail needs a name such as edgelog.audit.old, which wildcard rights do not reach.");
   world.tier->undelete(words[0], words[1], std::move(done));
 }
 
@@ -142,7 +143,9 @@ bool take_operator_action(World& world, const Context& context, const wire::Incr
   const auto collected = collect<wire::IncrementalAlterConfigsResponse>(world, context);
   collected->response.topics.emplace_back().resource_type = broker_type;
   const auto& action = wanted.configs.front();
-  const bool only_asks = request.validate_only || (action.name == wire::take_over_action && (action.value == wire::take_over_claims || action.value == wire::take_over_preview));
+  const bool only_asks =
+      request.validate_only || (action.name == wire::take_over_action &&
+                                (action.value == wire::take_over_claims || action.value == wire::take_over_preview));
   const std::string detail = only_asks ? "" : action.name + "=" + action.value.value_or("");
   perform_action(world, context, request, [&world, collected, detail](ErrorCode error, std::string why) {
     if (error == ErrorCode::none && !detail.empty())

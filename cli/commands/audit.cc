@@ -1,0 +1,116 @@
+// edgelog audit.
+#include <fmt/core.h>
+
+#include <set>
+#include <utility>
+
+#include "cli/commands/call.h"
+#include "cli/commands/commands.h"
+#include "cli/kafka/topics.h"
+#include "cli/kafka/trail.h"
+#include "common/csv/writer.h"
+
+namespace edgelog::cli {
+namespace {
+
+// Prints entries as they come, because a trail may hold millions.
+class TrailPrinter {
+ public:
+  explicit TrailPrinter(const Call& call) : call_(call), sheet_(call.has("semicolons") ? ';' : ',') {
+    if (call.has("csv"))
+      print_csv(csv::byte_order_mark, {"time", "user", "address", "source", "action", "topic", "site", "from", "to",
+                                       "fields", "detail", "count", "writer"});
+    else if (!call.has("json"))
+      table_.push_back({"TIME", "USER", "FROM", "SOURCE", "ACTION", "TOPIC", "WRITER", "DETAIL"});
+  }
+
+  void print(const TrailRow& row) {
+    constexpr std::size_t table_rows_max = 10'000;
+    if (call_.has("json")) return print_line(printable_json(document([&](Document& out) { describe(out, row); })));
+    if (call_.has("csv"))
+      return print_csv("", {time_text(row.time_ms), row.user, row.address, row.source, row.action, row.topic, row.site,
+                            time_text(row.from_ms), time_text(row.to_ms), row.fields, row.detail,
+                            std::to_string(row.count), row.writer});
+    table_.push_back(
+        {time_text(row.time_ms), row.user, row.address, row.source, row.action, row.topic, row.writer, summary(row)});
+    if (table_.size() >= table_rows_max) finish();
+  }
+
+  void finish() { print_table(std::exchange(table_, {})); }
+
+ private:
+  static std::string time_text(std::int64_t ms) { return ms < 0 ? "" : local_time_text(ms).substr(0, 19); }
+
+  static std::string summary(const TrailRow& row) {
+    std::string text = row.detail;
+    const auto add = [&text](const char* name, const std::string& value) {
+      if (!value.empty()) text += fmt::format("{}{} {}", text.empty() ? "" : "; ", name, value);
+    };
+    add("site", row.site);
+    add("from", time_text(row.from_ms));
+    add("to", time_text(row.to_ms));
+    add("fields", row.fields);
+    add("count", row.count > 1 ? count_text(row.count) : "");
+    return text;
+  }
+
+  void print_csv(const char* prefix, const Cells& cells) {
+    for (const std::string& cell : cells) sheet_.text(cell);
+    sheet_.end_row();
+    std::string line = prefix + sheet_.take();
+    line.pop_back();  // print_line() adds the line feed
+    print_line(line);
+  }
+
+  const Call& call_;
+  csv::Writer sheet_;
+  std::vector<Cells> table_;
+};
+
+Result<TrailQuery> trail_query_of(const Call& call) {
+  if (call.has("csv") && call.has("json")) return Error{Code::invalid, "--csv cannot be combined with --json"};
+  if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
+  TrailQuery query{call.text("user"), call.text("topic"), call.text("action")};
+  TRY(call.time("from", query.from_ms));
+  TRY(call.time("to", query.to_ms));
+  if (query.from_ms == at_end) query.from_ms = io::wall_now().value();
+  if (query.to_ms == at_end) query.to_ms = INT64_MAX;
+  return query;
+}
+
+Status enable_audit(Call& call) {
+  for (const char* flag : {"user", "topic", "action", "from", "to", "csv"})
+    if (call.has(flag)) return Error{Code::invalid, fmt::format("--enable cannot be combined with --{}", flag)};
+  TRY(call.await_cluster());
+  const auto changed = enable_trail(call.cluster());
+  if (!changed) return changed.error();
+  return call.done(fmt::format("The audit trail is enabled; the rights of {} changed", plural(*changed, "user")),
+                   {{"users", *changed}});
+}
+
+}  // namespace
+
+Status audit_command(Call& call) {
+  if (call.has("enable")) return enable_audit(call);
+  const auto query = trail_query_of(call);
+  if (!query) return query.error();
+  TRY(call.connect());
+  const auto erasures = trail_erasures(call.cluster());
+  if (!erasures) return erasures.error();
+
+  TrailPrinter printer(call);
+  std::set<std::string> printed;
+  for (const TrailRow& row : *erasures) {
+    tell(printable(
+        fmt::format("edgelog: entries may be missing: on {}, {} {}", local_time_text(row.time_ms), row.user,
+                    row.action == "delete-topic" ? "deleted the trail" : "changed the trail: " + row.detail)));
+    if (query->matches(row) && printed.insert(row.id).second) printer.print(row);
+  }
+  TRY(read_trail(call.cluster(), *query, [&](const TrailRow& row) {
+    if (!printed.contains(row.id)) printer.print(row);
+  }));
+  printer.finish();
+  return Ok{};
+}
+
+}  // namespace edgelog::cli

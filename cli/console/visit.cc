@@ -1,0 +1,114 @@
+#include "cli/console/visit.h"
+
+#include <fmt/core.h>
+
+#include "common/config/quantity.h"
+#include "common/sasl/scram.h"
+#include "common/text/strings.h"
+
+namespace edgelog::cli {
+namespace {
+
+constexpr std::size_t cursor_nonce_bytes = 12, cursor_tag_bytes = 12;
+
+std::string keyed_hash(const std::string& key, std::string_view purpose, std::string_view text) {
+  return sasl::hmac(sasl::Scram::sha256, key, fmt::format("{} {}", purpose, text));
+}
+
+// HMAC in counter mode. It encrypts and decrypts.
+std::string masked(const std::string& key, std::string_view nonce, std::string text) {
+  std::string stream;
+  while (stream.size() < text.size()) stream += keyed_hash(key, "mask", fmt::format("{}{}", nonce, stream.size()));
+  stream.resize(text.size());
+  return sasl::exclusive_or(std::move(text), stream);
+}
+
+}  // namespace
+
+Status Visit::with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  if (is_viewer() && !topic.empty() && !find_named(snapshot.topics, topic))
+    return Error{Code::not_found, fmt::format("\"{}\" is not among the topics.", topic)};
+  if (topic == audit::topic) return Error{Code::locked, "The audit trail has a page of its own, for auditors."};
+  if (!snapshot.log_error.empty()) return Error{Code::io, "The log does not answer: " + snapshot.log_error};
+  ClusterOptions options = console.watcher.options().cluster;
+  if (!is_viewer()) return connect(std::move(options), topic, work);
+
+  options.shows = [this](const std::string& of, ProducerId producer) {
+    return find_named(snapshot.topics, of) && view_->senders.contains(sender_of(producer));
+  };
+  Status status = connect(std::move(options), topic, work);
+  if (status || status.error().code == Code::invalid || status.error().code == Code::full) return status;
+  return Error{Code::io, "The log cannot be read now."};  // The cause may name offsets.
+}
+
+Status Visit::with_own_login(const std::function<Status(Cluster&)>& work) {
+  auto options = console.access.own_login(request, visitor);
+  if (!options) return options.error();
+  return connect(std::move(*options), audit::topic, work);
+}
+
+// Each request has connections of its own. Few run at once, so that lists always find a thread and memory is bounded.
+Status Visit::connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work) {
+  constexpr int readers_max = 3;
+  Status status = Error{Code::full, "The console is busy with other searches; try again."};
+  Cluster cluster(std::move(options));
+  if (++console.readers <= readers_max) status = cluster.refresh(topic);
+  if (status) status = work(cluster);
+  --console.readers;
+  return status;
+}
+
+void Visit::note_site(std::string_view key) {
+  if (key.empty()) return;
+  std::string_view longest;
+  for (const Agent& agent : snapshot.agents) {
+    const std::string& site = agent.site();
+    if (site.size() > longest.size() && key.starts_with(site) && (key.size() == site.size() || key[site.size()] == '/'))
+      longest = site;
+  }
+  if (!longest.empty()) entry.site = longest;
+}
+
+// The padding hides how many digits the offsets have.
+std::string Visit::seal_cursor(std::string cursor) const {
+  constexpr std::size_t offset_bytes = 9;
+  if (!is_viewer() || cursor.empty()) return cursor;
+  const auto offsets = static_cast<std::size_t>(std::ranges::count(cursor, '.')) + 1;
+  cursor.resize(std::max(cursor.size(), offsets * offset_bytes), ' ');
+  const std::string nonce = sasl::random_bytes(cursor_nonce_bytes);
+  const std::string sealed = nonce + masked(console.cursor_key, nonce, std::move(cursor));
+  return text::hex(keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes) + sealed);
+}
+
+Result<std::string> Visit::open_cursor(std::string_view parameter) const {
+  const std::string_view given = request.parameter(parameter);
+  if (!is_viewer() || given.empty()) return std::string(given);
+  const std::string bytes = text::from_hex(given).value_or("");
+  const std::string_view sealed = std::string_view(bytes).substr(std::min(bytes.size(), cursor_tag_bytes));
+  const std::string tag = keyed_hash(console.cursor_key, "tag " + name, sealed).substr(0, cursor_tag_bytes);
+  if (sealed.size() <= cursor_nonce_bytes || !sasl::same_secret(bytes.substr(0, cursor_tag_bytes), tag))
+    return Error{Code::invalid, "expected a cursor from an answer since the console's last start"};
+  const std::string cursor =
+      masked(console.cursor_key, sealed.substr(0, cursor_nonce_bytes), std::string(sealed.substr(cursor_nonce_bytes)));
+  return cursor.substr(0, cursor.find(' '));
+}
+
+void Visit::hide_place(Event& event) const {
+  if (!is_viewer()) return;
+  const std::string hash =
+      keyed_hash(console.cursor_key, "place", fmt::format("{} {} {}", name, event.partition.value(), event.offset));
+  event.partition = PartitionIndex{0};
+  event.offset = static_cast<std::int64_t>(load_big<std::uint64_t>(as_bytes(hash).data()) >> 16);
+}
+
+Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max) {
+  const std::string_view given = request.parameter(name);
+  if (given.empty()) return Ok{};
+  const auto number = config::parse_integer(given);
+  if (!number || *number < 0 || *number > max)
+    return Error{Code::invalid, fmt::format("{}: expected a number from 0 to {}, got \"{}\"", name, max, given)};
+  target = *number;
+  return Ok{};
+}
+
+}  // namespace edgelog::cli

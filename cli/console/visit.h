@@ -1,0 +1,71 @@
+#pragma once
+// One request of a known visitor, as a route sees it. For a viewer, the snapshot and every reader of the log hold only
+// the viewer's sites, so a route cannot show more by mistake. One thread.
+#include <atomic>
+#include <set>
+
+#include "cli/adapters/device_mirror.h"
+#include "cli/adapters/watcher.h"
+#include "cli/console/access.h"
+#include "cli/model/describe.h"
+
+namespace edgelog::cli {
+
+// What all requests share. Any thread.
+struct ConsoleState {
+  const Watcher& watcher;
+  Access& access;
+  const std::string name;
+  const std::string lake_token;  // It reads the events of all sites.
+  const std::string cursor_key;
+  DeviceMirror devices{watcher.options().cluster};
+  std::atomic<int> readers{0};
+};
+
+class Visit {
+ public:
+  // `view` is null unless the visitor is a viewer.
+  Visit(ConsoleState& state, const http::Request& asked, const Visitor& who, const Snapshot& all, const View* view)
+      : console(state), request(asked), visitor(who), snapshot(view ? view->snapshot : all), view_(view) {}
+
+  ConsoleState& console;
+  const http::Request& request;
+  const Visitor& visitor;
+  const Snapshot& snapshot;
+  std::string name;  // What the * in the route's path has matched.
+
+  // What the audit trail will say of this request. A route adds only names that exist, and no text of the client's.
+  audit::Entry entry;
+  // The topics whose events the answer shows. Each gets an entry, which is written before the answer is sent.
+  std::set<std::string> topics_read;
+
+  bool is_viewer() const { return view_ != nullptr; }
+  // Null unless the visitor is a viewer.
+  const std::set<std::int64_t>* senders() const { return view_ ? &view_->senders : nullptr; }
+  // Connects for this request. With a topic, the cluster knows only that one. A viewer's cluster shows only its events.
+  Status with_cluster(const std::string& topic, const std::function<Status(Cluster&)>& work);
+  // Connects with the visitor's own login.
+  Status with_own_login(const std::function<Status(Cluster&)>& work);
+  // Names in `entry` the site that this name or key begins with, if there is one.
+  void note_site(std::string_view key);
+
+  // Offsets count the events of all sites, so a viewer's cursors are encrypted. Others' stay as they are.
+  std::string seal_cursor(std::string cursor) const;
+  Result<std::string> open_cursor(std::string_view parameter) const;
+  // Gives a viewer's event a number that identifies it and counts nothing.
+  void hide_place(Event& event) const;
+
+ private:
+  Status connect(ClusterOptions options, const std::string& topic, const std::function<Status(Cluster&)>& work);
+
+  const View* const view_;
+};
+
+// Leaves `target` as it is if the parameter is absent.
+Status read_parameter(const http::Request& request, std::string_view name, std::int64_t& target, std::int64_t max);
+
+// For CSV: times in the zone that the parameter `zone` names, else in UTC, and `separator`.
+std::function<std::string(std::int64_t ms)> time_writer(const http::Request& request);
+char separator_of(const http::Request& request);
+
+}  // namespace edgelog::cli

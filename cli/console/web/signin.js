@@ -1,0 +1,59 @@
+// Signing in with a personal login or a shared token, and signing out.
+import { post, session, token } from './api.js';
+import { h } from './ui.js';
+
+const input = (title, props) => h('label', {}, h('span', {}, title), h('input', { required: true, ...props }));
+const problem = (text) => h('p', { class: 'status critical', role: 'alert' }, text);
+
+// The page is loaded again, so that nothing which the previous user has seen stays in its memory.
+function personForm(ended) {
+  const onsubmit = async (event) => {
+    event.preventDefault();
+    const form = event.target, { user, password } = form.elements;
+    try {
+      session.set((await post('login', { user: user.value.trim(), password: password.value })).token);
+      location.reload();
+    } catch (error) {
+      form.querySelector('[role=alert]').textContent = error.message;
+      password.value = '';
+      password.focus();
+    }
+  };
+  return h('form', { class: 'sign-in', onsubmit }, h('h1', {}, 'Sign in'),
+    h('p', {}, 'What you view, search and download here is recorded.'), problem(ended && 'Your session has ended.'),
+    input('User', { name: 'user', autocomplete: 'username', autocapitalize: 'none' }),
+    input('Password', { name: 'password', type: 'password', autocomplete: 'current-password' }),
+    h('button', { type: 'submit' }, 'Sign in'));
+}
+
+function tokenForm(alone, done) {
+  const onsubmit = (event) => {
+    event.preventDefault();
+    token.set(event.target.elements.token.value.trim());
+    done();
+  };
+  return h('form', { class: 'sign-in', onsubmit }, alone ? h('h1', {}, 'Sign in') : h('h2', {}, 'Or use a shared token'),
+    h('p', {}, 'The token is in the file that the console was given as ', h('code', {}, '--token-file'), ' or ',
+      h('code', {}, '--events-token-file'), '. Closing this tab signs you out.'),
+    token.get() && problem('That token is wrong.'),
+    input('Token', { name: 'token', type: 'password', autocomplete: 'off', pattern: '[ -~]+' }),
+    h('button', { type: 'submit' }, alone ? 'Sign in' : 'Use the token'));
+}
+
+// `answer` is that of the refusal. A proxy whose own session has ended sends none.
+export function signIn(main, answer, done) {
+  if (main.querySelector('.sign-in') && !token.get() && !session.get()) return;
+  const forms = answer ? [answer.takes_logins && personForm(session.get()), answer.takes_tokens && tokenForm(!answer.takes_logins, done)]
+    : h('div', { class: 'sign-in' }, h('h1', {}, 'Your session has ended'), h('p', {}, 'Reload the page to sign in again.'));
+  main.replaceChildren(h('div', {}, forms));
+  token.set('');
+  session.set('');
+  main.querySelector('input')?.focus();
+}
+
+export async function signOut() {
+  if (!token.get()) await post('logout').catch(() => {});
+  token.set('');
+  session.set('');
+  location.reload();
+}

@@ -1,0 +1,232 @@
+#include "cli/kafka/trail.h"
+
+#include <fmt/core.h>
+
+#include <deque>
+#include <set>
+
+#include "cli/kafka/brokers.h"
+#include "cli/kafka/scan.h"
+#include "cli/kafka/topics.h"
+#include "cli/kafka/users.h"
+#include "common/record/builder.h"
+#include "common/text/strings.h"
+#include "common/wire/operator_configs.h"
+#include "common/wire/produce.h"
+
+namespace edgelog::cli {
+namespace {
+
+Error trail_not_enabled() {
+  return {Code::not_found, "there is no audit trail yet; `sudo edgelog audit --enable` starts it"};
+}
+
+// Asks the first broker that answers.
+Result<std::string> state_of_any_broker(Cluster& cluster, std::string_view name) {
+  Result<std::string> state = Error{Code::timeout, "no broker answers"};
+  for (const auto& [node, address] : cluster.brokers()) {
+    state = broker_state(cluster, node, name);
+    if (state || state.error().code != Code::timeout) break;
+  }
+  return state;
+}
+
+Result<std::int64_t> adjust_users_to_trail(Cluster& cluster, bool needs_denials) {
+  const auto users = read_users(cluster);
+  if (!users) return users.error();
+  std::int64_t changed = 0;
+  for (const auto& [name, user] : *users) {
+    if (name == "*") continue;  // A Deny for everybody would also stop auditors.
+    UserChange change{.before = user, .added = missing_trail_rights(user.rights)};
+    Rights after = user.rights;
+    after.insert(change.added.begin(), change.added.end());
+    const Rights denials = needs_denials ? trail_denials(after) : Rights{};
+    std::ranges::set_difference(denials, user.rights, std::inserter(change.added, change.added.end()));
+    if (change.added.empty()) continue;
+    TRY(change_user(cluster, name, change));
+    TRY(await_user(cluster, name, [&](const User& now) { return std::ranges::includes(now.rights, change.added); }));
+    ++changed;
+  }
+  return changed;
+}
+
+// A login without the right is not told the leader. It asks any broker, which then reports the refusal as an alert.
+Status produce_to_trail(Cluster& cluster, Bytes batch) {
+  const auto topic = cluster.topic(audit::topic);
+  if (!topic && topic.error().code == Code::not_found) return trail_not_enabled();
+  wire::ProduceRequest request;
+  request.timeout_ms = cluster.timeout_ms();
+  request.topics.push_back({audit::topic, {{PartitionIndex{0}, batch}}});
+  const auto response =
+      cluster.ask<wire::ProduceResponse>(topic ? topic->partitions.at(0).leader : Cluster::any_node, request);
+  if (!response) return response.error();
+  if (response->topics.empty() || response->topics[0].partitions.empty())
+    return Error{Code::corrupt, "the broker sent an empty response to Produce"};
+  const auto& result = response->topics[0].partitions[0];
+  if (result.error_code == wire::ErrorCode::topic_authorization_failed)
+    return Error{
+        Code::io,
+        fmt::format("this login may not write {}; `sudo edgelog audit --enable` lets the console do so", audit::topic)};
+  return check(result.error_code, audit::topic, result.error_message);
+}
+
+// Turns records into rows, and drops those that were sent twice.
+class TrailDecoder {
+ public:
+  std::optional<TrailRow> row_of(const EventView& record) {
+    auto entry = audit::decode(reader_, record.value());
+    if (!entry) entry = audit::Entry{.time_ms = record.time_ms, .action = "unreadable"};
+    TrailRow row{std::move(*entry), std::string(record.header(audit::writer_header))};
+    if (is_repeat(row.writer + ' ' + row.id) && !row.id.empty()) return std::nullopt;
+    if (row.writer.empty() || row.writer.starts_with(audit::broker_writer_prefix)) return row;
+    if (row.source == "broker") row.source = "forged";
+    if (row.source == "command") {
+      row.user = row.writer.substr(row.writer.find(':') + 1);
+      row.address = record.header(audit::writer_address_header);
+    }
+    return row;
+  }
+
+ private:
+  bool is_repeat(std::string id) {
+    constexpr std::size_t ids_max = 100'000;
+    const auto [place, is_new] = ids_.insert(std::move(id));
+    if (is_new) order_.push_back(place);
+    if (order_.size() > ids_max) {
+      ids_.erase(order_.front());
+      order_.pop_front();
+    }
+    return !is_new;
+  }
+
+  json::Reader reader_;
+  std::set<std::string> ids_;
+  std::deque<std::set<std::string>::iterator> order_;
+};
+
+// An entry is stored after it was made. The margin is for clocks that differ.
+Result<Range> trail_range(Cluster& cluster, const TrailQuery& query) {
+  constexpr std::int64_t margin_ms = 3'600'000;
+  TRY(cluster.refresh(audit::topic));
+  if (const auto topic = cluster.topic(audit::topic); !topic)
+    return topic.error().code == Code::not_found
+               ? trail_not_enabled()
+               : Error{Code::locked, "this login may not read the audit trail; that needs the role auditor or admin"};
+  const auto ranges =
+      ranges_since(cluster, audit::topic, query.from_ms > margin_ms ? query.from_ms - margin_ms : at_start);
+  if (!ranges) return ranges.error();
+  return ranges->at(0);
+}
+
+Status read_trail_range(Cluster& cluster, Range range, const Reader::Visit& visit) {
+  Reader reader(cluster, Reader::Isolation::uncommitted);
+  while (range.size() > 0) TRY(cluster.retrying([&] { return reader.read_some(audit::topic, range, visit); }));
+  return Ok{};
+}
+
+}  // namespace
+
+Result<bool> brokers_protect_trail(Cluster& cluster) {
+  const auto state = state_of_any_broker(cluster, wire::audit_problem_state);
+  if (!state && state.error().code != Code::unsupported) return state.error();
+  return static_cast<bool>(state);
+}
+
+Result<std::int64_t> enable_trail(Cluster& cluster) {
+  const auto is_protected = brokers_protect_trail(cluster);
+  if (!is_protected) return is_protected.error();
+  if (!*is_protected && state_of_any_broker(cluster, wire::brokers_state))
+    return Error{Code::unsupported, "the audit trail needs brokers of version 0.5 or later; upgrade them first"};
+  const auto changed = adjust_users_to_trail(cluster, !*is_protected);
+  if (!changed || cluster.topic(audit::topic)) return changed;
+  NewTopic topic{audit::topic, 1, -1, {{"retention.ms", audit::retention_ms}}};
+  if (!*is_protected) {
+    topic.replicas = static_cast<std::int16_t>(std::min<std::size_t>(3, cluster.brokers().size()));
+    topic.settings.insert(
+        {{"message.timestamp.type", "LogAppendTime"}, {"retention.bytes", "-1"}, {"cleanup.policy", "delete"}});
+  }
+  if (const Status made = create_topic(cluster, topic); !made && made.error().code != Code::exists) return made.error();
+  return changed;
+}
+
+Status write_trail(Cluster& cluster, const std::vector<std::string>& records) {
+  record::BatchBuilder builder;
+  record::Compressor compressor;
+  for (const std::string& each : records) builder.append(io::wall_now().value(), std::nullopt, as_bytes(each));
+  const Buffer batch = builder.finish({}, compressor);
+  TRY(cluster.refresh(audit::topic));
+  return cluster.retrying([&] { return produce_to_trail(cluster, batch); });
+}
+
+void describe(Document& out, const TrailRow& row) {
+  out.put("id", row.id);
+  out.put("time_ms", row.time_ms);
+  out.put("user", row.user);
+  out.put("address", row.address);
+  out.put("source", row.source);
+  out.put("action", row.action);
+  out.put("topic", row.topic);
+  out.put("site", row.site);
+  out.put("from_ms", row.from_ms);
+  out.put("to_ms", row.to_ms);
+  out.put("fields", row.fields);
+  out.put("detail", row.detail);
+  out.put("count", row.count);
+  out.put("writer", row.writer);
+}
+
+bool TrailQuery::matches(const TrailRow& row) const {
+  const auto fits = [](const std::string& wanted, const std::string& value) {
+    return wanted.empty() || wanted == value;
+  };
+  return fits(user, row.user) && fits(topic, row.topic) && fits(action, row.action) && row.time_ms >= from_ms &&
+         row.time_ms < to_ms;
+}
+
+Status read_trail(Cluster& cluster, const TrailQuery& query, const std::function<void(const TrailRow&)>& visit) {
+  const auto range = trail_range(cluster, query);
+  if (!range) return range.error();
+  TrailDecoder decoder;
+  return read_trail_range(cluster, *range, [&](const EventView& record) {
+    if (const auto row = decoder.row_of(record); row && query.matches(*row)) visit(*row);
+    return true;
+  });
+}
+
+Result<TrailPage> read_trail_page(Cluster& cluster, const TrailQuery& query, std::int64_t before,
+                                  std::size_t rows_max) {
+  constexpr std::int64_t step_offsets = 2000;
+  const Instant deadline = io::boottime_now() + milliseconds(250);
+  auto left = trail_range(cluster, query);
+  if (!left) return left.error();
+  left->to = std::min(left->to, before);
+  TrailDecoder decoder;
+  TrailPage page;
+  do {
+    const Range step{left->partition, std::max(left->from, left->to - step_offsets), left->to};
+    std::vector<std::pair<std::int64_t, TrailRow>> found;
+    TRY(read_trail_range(cluster, step, [&](const EventView& record) {
+      if (auto row = decoder.row_of(record); row && query.matches(*row))
+        found.emplace_back(record.offset, std::move(*row));
+      return true;
+    }));
+    for (; !found.empty() && page.rows.size() < rows_max; found.pop_back())
+      page.rows.push_back(std::move(found.back().second));
+    left->to = found.empty() ? step.from : found.back().first + 1;
+  } while (left->size() > 0 && page.rows.size() < rows_max && io::boottime_now() < deadline);
+  if (left->size() > 0) page.next = left->to;
+  return page;
+}
+
+Result<std::vector<TrailRow>> trail_erasures(Cluster& cluster) {
+  const auto lines = state_of_any_broker(cluster, wire::audit_erasures_state);
+  if (!lines && lines.error().code == Code::timeout) return lines.error();
+  std::vector<TrailRow> rows;
+  json::Reader reader;
+  // Apache Kafka has no such state, and refuses an auditor's question for it.
+  for (const std::string& line : text::split(lines ? *lines : "", '\n'))
+    if (auto entry = audit::decode(reader, line)) rows.push_back({std::move(*entry), "cluster metadata"});
+  return rows;
+}
+
+}  // namespace edgelog::cli

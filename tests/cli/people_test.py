@@ -1,0 +1,228 @@
+#!/usr/bin/env python3
+"""People log in to the console as themselves, a viewer sees only its sites, and the audit trail has every look."""
+import csv
+import io
+import json
+import unittest
+
+from estate import BASE, EVENTS_TOKEN, PROXY_SECRET, SOUTH, STATE_TOKEN, basic, bearer, estate, main, password_of, until
+
+OWN, REFUSED = 'shows the own site', 'is refused'
+# What a viewer gets from each route: the names for its *, and a text that the first answer must hold.
+RULES = {
+    '/metrics': (OWN, [], 'north'),
+    '/api/v1/routes': (OWN, [], 'routes'),
+    '/api/v1/overview': (OWN, [], 'north'),
+    '/api/v1/agents': (OWN, [], 'north'),
+    '/api/v1/agents/*': (OWN, ['north', 'south'], 'climate'),
+    '/api/v1/losses': (OWN, [], 'north'),
+    '/api/v1/alarms': (OWN, [], 'Smoke'),
+    '/api/v1/alerts': (OWN, [], 'north'),
+    '/api/v1/devices': (OWN, [], 'north/lobby'),
+    '/api/v1/devices/csv': (OWN, [], '21.5'),
+    '/api/v1/topics': (OWN, [], 'climate'),
+    **{f'/api/v1/topics/*{part}': (OWN, ['climate', 'doors', 'edgelog.dead-letters', 'edgelog.fleet', 'edgelog.audit'], text)
+       for part, text in (('', 'climate'), ('/messages', '21.5'), ('/csv', '21.5'), ('/series', 'points'))},
+    '/api/v1/topics/*/settings': (REFUSED, ['climate'], ''),
+    '/api/v1/groups/*': (REFUSED, ['edgelog-gateway'], ''),
+    '/api/v1/queries/*': (REFUSED, ['any'], ''),
+    **{f'/api/v1/{name}': (REFUSED, [], '') for name in ('groups', 'connectors', 'queries', 'lake', 'audit')},
+}
+QUERIES = [{}, {'values': 1, 'show': 'all'}, {'text': 'sou'}, {'text': 'Mall'}, {'site': 'south', 'values': 1},
+           {'key': 'south/vault', 'field': 'temperature_c', 'values': 1}, {'label': 'region=south'}]
+
+
+def events_of(user, topic='climate', **query):
+    return estate.api(f'topics/{topic}/messages', user, **{'limit': 200, **query})['messages']
+
+
+class Viewer(unittest.TestCase):
+    def test_no_route_shows_a_trace_of_the_other_site(self):
+        self.assertCountEqual(estate.api('routes', 'caretaker')['routes'], RULES, 'every route needs a rule in this test')
+        seen_by_admin = ''
+        for route, (rule, names, expected) in RULES.items():
+            paths = [route.replace('*', name) for name in names] or [route]
+            for path, query in ((path, query) for path in paths for query in QUERIES):
+                with self.subTest(path=path, query=query):
+                    status, text = estate.request(path, basic('caretaker'), **query)
+                    self.assertEqual(status, 403 if rule == REFUSED else 200 if path == paths[0] else 404, text)
+                    if rule == OWN and path == paths[0] and not query:
+                        self.assertIn(expected, text)
+                    if status != 404:  # A 404 repeats the name that was asked for.
+                        # Alice is in the north, but in a topic outside the scope.
+                        self.assertEqual([word for word in (*SOUTH, 'Alice', 'token-of-the-lake') if word in text], [])
+            seen_by_admin += ''.join(estate.request(path, basic('admin'), values=1)[1] for path in paths)
+        self.assertEqual([word for word in (*SOUTH, 'Alice') if word not in seen_by_admin], [])
+
+    def test_counts_and_offsets_tell_nothing_of_the_other_site(self):
+        overview = estate.api('overview', 'caretaker')
+        self.assertEqual((overview['sites']['agents'], overview['devices']['devices'], overview['losses']['dead_letters'],
+                          overview['history'], overview['nodes']), (1, 3, 1, [], []))
+        self.assertEqual(estate.api('devices', 'caretaker')['counts']['all'], 3)
+        self.assertEqual([(t['name'], t['events'], t['bytes']) for t in estate.api('topics', 'caretaker', show='all')['topics']],
+                         [('climate', None, None)])
+        found, ends, cursor = [], set(), ''
+        while cursor or not found:
+            step = estate.api('topics/climate/messages', 'caretaker', limit=7, cursor=cursor)
+            self.assertEqual((step['scanned'], step['remaining']), (0, int(bool(step['next']))))
+            self.assertNotIn(step['end'], ends)
+            found, ends, cursor = found + step['messages'], ends | {step['end']}, step['next']
+        self.assertEqual(len({event['offset'] for event in found if event['offset'] > 1000}), 31)
+        for query in ({'cursor': 'k'}, {'after': step['end'][:-1] + 'x'}, {'from_offset': 5}, {'partition': 0}):
+            estate.api('topics/climate/messages', 'caretaker', 400, **query)
+
+    def test_a_hidden_name_looks_like_an_absent_one(self):
+        for path, hidden in (('agents/{}', 'south'), ('topics/{}', 'doors'), ('topics/{}/messages', 'doors')):
+            answers = [estate.api(path.format(name), 'caretaker', 404)['error'].replace(name, '') for name in (hidden, 'nothing')]
+            self.assertEqual(*answers)
+
+    def test_names_and_patterns_choose_sites_and_no_pattern_reaches_internal_topics(self):
+        estate.add_user('porter', 'viewer', '--sites', 'east,s*th', '--topics', '*')
+        self.assertEqual([agent['name'] for agent in estate.api('agents', 'porter')['agents']], ['south'])
+        self.assertEqual([json.loads(event['value'])['person'] for event in events_of('porter', 'doors')], ['Mallory'])
+        self.assertEqual([t['name'] for t in estate.api('topics', 'porter', show='all')['topics']], ['climate', 'doors'])
+
+    def test_a_viewer_reads_nothing_over_kafka_and_combines_with_nothing(self):
+        estate.edgelog('user', 'add', '*', '--role', 'reader', '--topics', 'climate', '--no-password')
+        self.addCleanup(estate.edgelog, 'user', 'remove', '*', '--yes')
+        self.assertIn('lacks the right', estate.edgelog('consume', 'climate', user='caretaker', code=1))
+        self.assertIn('may not manage', estate.edgelog('user', 'add', 'caretaker', '--role', 'viewer', '--sites', '*',
+                                                       user='caretaker', code=1))
+        for user, flags in (('caretaker', '--role reader --topics climate'), ('console', '--role viewer --sites north'),
+                            ('new', '--role viewer,auditor --sites north')):
+            self.assertIn('combines with no other', estate.edgelog('user', 'add', user, *flags.split(), code=2))
+        for flags in ('--role viewer', '--role viewer --sites region=', '--role viewer --sites north --topics edgelog.fleet',
+                      '--role reader --topics edgelog.audit', '--role reader --topics doors --sites north'):
+            estate.edgelog('user', 'add', 'new', *flags.split(), code=2)
+        estate.add_user('promoted', 'viewer', '--sites', 'north')
+        estate.add_user('promoted', 'reader', '--topics', 'doors', '--replace')
+        self.assertIn('Alice', estate.edgelog('consume', 'doors', user='promoted'))
+
+    def test_whatever_a_sender_calls_itself_its_events_stay_its_own(self):
+        estate.edgelog('produce', 'climate', '--key', 'north/planted', lines='{"by":"Mallory"}\n')
+        estate.agents['south'].stop()
+        estate.start_agent('south', site='north')
+        estate.send('south', {'stream': 'climate', 'device': 'vault', 'temperature_c': 77.5, 'smoke': True})
+        until(lambda: events_of('admin', key='north/vault'), 'the southern event under the northern name')
+        until(lambda: estate.api('devices', 'admin', key='north/vault')['devices'], 'its device')
+        until(lambda: estate.api('alarms', 'admin')['matching'] == 5, 'its alarm')
+        self.assertEqual(estate.api('alarms', 'caretaker')['matching'], 2)
+        self.assertEqual(len(events_of('caretaker')), 31)
+        for path in ('devices', 'devices/csv', 'overview', 'agents/north', 'topics/climate/csv', 'alarms', 'alerts'):
+            text = json.dumps(estate.api(path, 'caretaker', values=1))
+            self.assertEqual([word for word in SOUTH if word in text], [], path)
+        estate.agents['south'].stop()
+        estate.start_agent('south')
+        devices = until(lambda: estate.api('devices', 'caretaker')['devices'], 'the name of the site is its own again')
+        self.assertEqual([device['name'] for device in devices if 'lobby' not in device['name']], [])
+
+
+class Logins(unittest.TestCase):
+    def test_a_password_alone_is_no_role(self):
+        estate.add_user('billing', 'reader', '--topics', '*')
+        for user in ('billing', 'console', 'dpo'):
+            estate.api('agents', user, 403)
+        estate.api('agents', basic('caretaker', 'wrong'), 401)
+        estate.api('agents', {}, 401)
+        estate.api('audit', bearer(EVENTS_TOKEN), 403)
+        estate.api('topics/edgelog.audit/messages', bearer(EVENTS_TOKEN), 403)
+
+    def test_the_shared_tokens_keep_working(self):
+        self.assertTrue(events_of(bearer(EVENTS_TOKEN), 'doors'))
+        self.assertEqual(len(estate.api('agents', bearer(STATE_TOKEN))['agents']), 2)
+        estate.api('devices', bearer(STATE_TOKEN), 403)
+        estate.await_entry(user='(events token)', action='search', topic='doors')
+
+    def test_a_session_ends_with_its_logout(self):
+        login = {'user': 'caretaker', 'password': password_of('caretaker')}
+        self.assertEqual(estate.post('login', {'Content-Type': 'text/plain'}, **login)[0], 415)
+        session = bearer(estate.post('login', **login)[1]['token'])
+        self.assertEqual(estate.api('overview', session)['user'], 'caretaker')
+        estate.post('logout', session)
+        estate.api('overview', session, 401)
+        estate.await_entry(user='caretaker', action='logout', address='127.0.0.1')
+
+    def test_guessing_is_slowed_down_and_summed_up(self):
+        until(lambda: estate.post('login', user='my-password-by-mistake', password='guess')[0] == 429, 'a refusal to try')
+        self.assertEqual(len(estate.await_entry(action='failed-login', user='', detail='', address='127.0.0.1')), 1)
+        self.assertNotIn('by-mistake', json.dumps(estate.trail()))
+
+    def test_only_the_proxy_names_a_user(self):
+        estate.edgelog('user', 'add', 'ada@example.org', '--role', 'viewer', '--sites', 'north', '--no-password')
+        forwarded = {'X-Forwarded-User': 'ada@example.org', 'X-Forwarded-For': '192.0.2.1, 192.0.2.7'}
+        estate.api('agents', forwarded, 401)
+        estate.api('agents', {**forwarded, **basic('', 'not-the-secret')}, 401)
+        for name in ('admin', 'stranger', '*'):
+            estate.api('agents', basic(name, PROXY_SECRET), 403)
+        for headers in ({**forwarded, **basic('', PROXY_SECRET)}, basic('ada@example.org', PROXY_SECRET)):
+            self.assertEqual([agent['name'] for agent in estate.api('agents', headers)['agents']], ['north'])
+        estate.await_entry(user='ada@example.org', action='login', address='192.0.2.7')
+        estate.api('audit', basic('dpo', PROXY_SECRET), 403)
+        self.assertTrue(estate.api('audit', {**basic('dpo', PROXY_SECRET), 'X-Edgelog-Password': password_of('dpo')})['entries'])
+
+
+class Trail(unittest.TestCase):
+    def test_it_names_topic_site_period_and_field_but_no_value(self):
+        estate.add_user('inspector', 'viewer', '--sites', 'north', '--topics', 'doors,climate')
+        for _ in range(5):
+            self.assertTrue(events_of('inspector', 'doors', text='Alice', key='north/lobby-door', from_ms=1_700_000_000_000))
+        estate.api('topics/doors/csv', 'inspector', columns='{"Alice":0}')
+        estate.api('topics/climate/series', 'inspector', key='north/lobby', field='temperature_c')
+        estate.api('topics/climate/series', 'inspector', key='north/lobby', field='Alice')
+        search, download = estate.trail('--user', 'inspector', '--topic', 'doors', '--from', '30d')
+        self.assertEqual([search[name] for name in ('action', 'site', 'from_ms', 'address', 'writer')],
+                         ['search', 'north', 1_700_000_000_000, '127.0.0.1', 'User:console' if estate.ours else ''])
+        self.assertEqual(download['action'], 'download')
+        estate.await_entry(user='inspector', action='chart', fields='temperature_c')
+        for word in ('Alice', 'lobby', 'horse-battery', EVENTS_TOKEN):
+            self.assertNotIn(word, json.dumps(estate.trail()))
+        rows = list(csv.DictReader(io.StringIO(estate.edgelog('audit', '--user', 'inspector', '--topic', 'doors', '--csv'))))
+        self.assertEqual([row['action'] for row in rows], ['search', 'download'])
+
+    def test_the_page_reads_it_in_steps_with_the_auditors_login(self):
+        for _ in range(3):
+            events_of('admin', text=str(_))
+        ids, cursor = [], ''
+        while cursor is not None:
+            page = estate.api('audit', 'dpo', user='admin', action='search', limit=2, cursor=cursor)
+            ids, cursor = ids + [entry['id'] for entry in page['entries']], page['next']
+        self.assertEqual(ids[::-1], [entry['id'] for entry in estate.trail('--user', 'admin', '--action', 'search')])
+        if estate.ours:
+            estate.await_entry(user='dpo', action='read', topic='edgelog.audit')
+
+    def test_wildcards_and_prefixes_do_not_reach_it(self):
+        estate.add_user('greedy', 'reader,writer', '--topics', '*,edgelog.*')
+        self.assertNotIn('edgelog.audit', estate.edgelog('topic', 'list', '--show', 'all', '--names', user='greedy'))
+        for user in ('greedy', 'console', 'gateway'):
+            self.assertIn('lacks the right', estate.edgelog('consume', 'edgelog.audit', user=user, code=1))
+        for user in ('greedy', 'dpo'):
+            self.assertIn('lacks the right', estate.edgelog('produce', 'edgelog.audit', user=user, lines='{}\n', code=1))
+        self.assertIn('role auditor', estate.edgelog('audit', user='greedy', code=1))
+        estate.add_user('greedy', 'auditor')
+        self.assertIn('console', estate.edgelog('audit', user='greedy'))
+
+    def test_the_broker_stamps_the_writer(self):
+        if estate.ours:
+            estate.edgelog('produce', 'edgelog.audit', '--header', 'edgelog.writer=Broker:1', user='console',
+                           lines='{"source":"broker","action":"delete-topic","user":"=framed","time_ms":1}\n')
+            estate.await_entry(user='=framed', source='forged', writer='User:console')
+            self.assertIn("'=framed", estate.edgelog('audit', '--user', '=framed', '--csv'))
+
+    def test_a_console_without_the_right_shows_no_events_except_as_released(self):
+        estate.add_user('older', 'watch', '--topics', '*')  # It has the rights of a console of 0.4.
+        released = estate.start_console(BASE + 802, user='older')
+        strict = estate.start_console(BASE + 803, '--logins', user='older')
+        self.assertEqual(estate.request('/api/v1/topics/doors/messages', bearer(EVENTS_TOKEN), console=released)[0], 200)
+        for console, headers in ((released, basic('caretaker')), (strict, bearer(EVENTS_TOKEN))):
+            for path in ('topics/climate/messages', 'topics/climate/csv', 'devices'):
+                status, text = estate.request(f'/api/v1/{path}', headers, console=console)
+                self.assertEqual((status, 'audit trail cannot be written' in text), (503, True), text)
+            self.assertEqual(estate.request('/api/v1/agents', headers, console=console)[0], 200)
+        if estate.ours:
+            self.assertIn('audit', [alert['kind'] for alert in json.loads(estate.status())['alerts']])
+        for console in (released, strict):
+            console.stop()
+
+
+if __name__ == '__main__':
+    main(__doc__)
