@@ -87,6 +87,8 @@ constexpr Rule warning_rules[] = {
      "Correct the device, mapping or destination. The dead-letter topic holds the payloads."},
     {"connector", "{} not running", "connector", "connectors?show=attention", "Remove the cause that it names."},
     {"query", "{} not running", "query", "queries?show=attention", "Remove the cause that it names."},
+    {"corrections", "Corrected results count twice in {}", "sink", "connectors",
+     "Give the sink a new name and a new table, or accept the further rows with rows = \"all\"."},
     {"worker", "No status from {}", "worker", "connectors",
      "Start edgelog-connect or edgelog-streams there, or correct the address in `workers`."},
 };
@@ -203,6 +205,8 @@ void examine_consumers(const Snapshot& snapshot, Findings& findings) {
       findings.push_back(finding_by_reason("connector", job.name, job.reason, job.since_ms));
     else if (job.reason.find(" has versioning, ") != std::string::npos)  // See common/bucket/version_watch.h.
       findings.push_back({"bucket", job.name, job.reason});
+  for (const Job& job : snapshot.connectors)
+    if (job.appended_corrections > 0) findings.push_back({"corrections", job.name, job.output});
   for (const Job& job : snapshot.queries)
     if (job.has_problem()) findings.push_back(finding_by_reason("query", job.name, job.reason, job.since_ms));
   for (const std::string_view line : snapshot.silent_workers) {  // "ADDRESS (REASON)"

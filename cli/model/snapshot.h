@@ -16,6 +16,7 @@ struct Job {
   std::string output, sql;
   std::int64_t since_ms = unknown, lag = unknown, records = unknown, late = unknown, dead_letters = unknown;
   double records_per_s = unknown;
+  std::int64_t appended_corrections = unknown;  // that a sink wrote beside the results which they replace
 
   bool has_problem() const { return state != "running" && state != "standby" && state != "starting"; }
 };

@@ -85,7 +85,12 @@ bool TableWriter::follows_corrections(const Table& table) const {
 }
 
 void TableWriter::note_appended_results(const Table& table) {
-  if (!notice_.empty() || settings_.latest || follows_corrections(table) || !has_results(table.records)) return;
+  if (settings_.latest || follows_corrections(table) || !has_results(table.records)) return;
+  for (const Record* record : table.records) {
+    const auto result = settings_.keeps_history ? std::nullopt : window_result_of(reader_, *record);
+    if (result && (result->retracted || result->replaces > 0)) report_.appended_corrections.add(1);
+  }
+  if (!notice_.empty()) return;
   notice_ = fmt::format(
       "table {} holds a query's corrections and retractions as further rows, so sums over it are too high; for a "
       "table of the current rows, give the sink a new name, a new table, and no setting `rows`",

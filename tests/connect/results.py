@@ -1,6 +1,7 @@
 """A query's corrections and retractions in PostgreSQL, SQLite and webhooks."""
 import contextlib
 import sqlite3
+import subprocess
 import threading
 from collections.abc import Callable
 
@@ -67,6 +68,7 @@ def tables_follow_corrections_and_retractions(world: World, postgres: Postgres) 
         world.expect(lambda values=values: len(values('history')), 14)
     world.wait(lambda: 'sums over it are too high' in worker.reason('history0'), 'the notice')
     assert (worker.state('history0'), worker.reason('current0'), late.reason('late1')) == ('running', '', '')
+    assert not any(each['appended_corrections'] for each in worker.connectors().values())
 
 
 def the_latest_row_is_that_of_the_newest_window(world: World, postgres: Postgres) -> None:
@@ -94,6 +96,10 @@ def a_table_of_an_earlier_version_keeps_its_rows_and_says_so(world: World, postg
     worker = world.worker(sink(postgres, 'hourly', 'hourly')).start()
     world.expect(lambda: count(postgres, 'hourly'), 14)
     world.wait(lambda: 'a new name, a new table' in worker.reason('hourly'), 'the remedy')
+    assert worker.connectors()['hourly']['appended_corrections'] == 5
+    command = [world.bin / 'edgelog', 'status', '--brokers', world.brokers, '--workers', worker.admin.removeprefix('http://')]
+    status = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert 'Corrected results count twice in 1 sink' in status.stdout and 'a new name and a new table' in status.stdout, status
 
 
 def a_rejected_correction_still_removes_the_old_row(world: World, postgres: Postgres) -> None:
