@@ -156,17 +156,17 @@ std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
   return results;
 }
 
-// A SELECT that SQLite accepts and the rewriter does not understand has run in earlier releases, so it still does.
+// If SQLite accepts a SELECT but not its rewritten form, the fault is ours, and must not stop a query that has run.
 Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& compiled) {
   auto rewritten = rewrite(database, query);
-  if (!rewritten && rewritten.error().code != Code::unsupported) return rewritten.error();
-  if (rewritten) add_may_equal(database, rewritten->joined_expressions.size());
-  auto statement = rewritten ? database.prepare(rewritten->sql) : Result<sqlite::Statement>(rewritten.error());
-  if (!statement || rewritten->kinds.size() != compiled.results.size()) {
+  if (!rewritten) return rewritten.error();
+  add_may_equal(database, rewritten->joined_expressions.size());
+  auto statement = database.prepare(rewritten->sql);
+  if (!statement) {
     LOG(warning,
         "{}: the SELECT runs as it is written, so texts are not converted to numbers, and dates and bare "
         "columns are not checked: {}",
-        query.path, statement ? "its columns are unknown" : statement.error().what);
+        query.path, statement.error().what);
     return Ok{};
   }
   for (const std::string& sql : rewritten->joined_expressions) {
@@ -177,6 +177,8 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
   compiled.statement = std::move(*statement);
   compiled.reads_clock = rewritten->reads_clock;
   compiled.compared_as_numbers = std::move(rewritten->compared_as_numbers);
+  // With a star over a join in parentheses, the results may only have their declared types.
+  if (rewritten->kinds.size() != compiled.results.size()) return Ok{};
   for (std::size_t i = 0; i < compiled.results.size(); ++i) {
     compiled.results[i].json |= rewritten->kinds[i] == Kind::json;
     compiled.results[i].boolean |= rewritten->kinds[i] == Kind::boolean;

@@ -35,7 +35,7 @@ class Draft {
   Error refuse(const Expression& expression, std::string_view why) const;
 
   const Query& query;
-  const std::vector<Token> tokens;
+  std::vector<Token> tokens;
   ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()
   std::vector<std::string> joined_expressions;  // see SourceTable
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().

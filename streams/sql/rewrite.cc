@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
@@ -66,10 +68,8 @@ class Resolver {
   // `is_value`: the SELECT is part of an expression, and gives no table.
   Status visit(SelectTree& tree, const Scope* outer, bool is_value = false) {
     const Scope scope{outer, &tree};
-    for (SelectTree::With& with : tree.with) {
-      TRY(visit(*with.select, &scope));
-      resolved_.insert(&with);
-    }
+    for (const SelectTree::With& with : tree.with) unvisited_[&with] = &scope;
+    for (const SelectTree::With& with : tree.with) TRY(visit(with));
     std::vector<Expression> no_order;
     std::vector<std::vector<Column>> columns;
     for (SelectCore& core : tree.cores) {
@@ -88,6 +88,15 @@ class Resolver {
   }
 
  private:
+  // A table of WITH may read a later one, so each is visited when it is first needed.
+  Status visit(const SelectTree::With& with) {
+    const auto unvisited = unvisited_.extract(&with);
+    if (unvisited.empty()) return Ok{};
+    TRY(visit(*with.select, unvisited.mapped()));
+    resolved_.insert(&with);
+    return Ok{};
+  }
+
   Status visit(SelectCore& core, std::vector<Expression>& order, Scope scope) {
     for (FromItem& item : core.from) TRY(visit(item, scope));
     for (ResultItem& result : core.results) TRY(visit(result.expression, scope));
@@ -125,6 +134,7 @@ class Resolver {
       item.is_subquery = true;
       divisions_.note_columns(item, item.select.get());
     } else if (const SelectTree::With* with = find_with(item.name, &scope)) {
+      TRY(visit(*with));
       item.columns = with->select->columns;
       item.is_subquery = resolved_.contains(with);
       if (!with->columns.empty()) item.columns.resize(with->columns.size());
@@ -193,6 +203,8 @@ class Resolver {
       if (scope->core == nullptr) continue;
       if (scope->aliases == Scope::Aliases::before_columns && resolve_alias(name, *scope->core)) return;
       for (const FromItem& item : scope->core->from) {
+        if (!name.table.empty() && name.table == item.join_alias && name.kind == Kind::unknown)
+          if (const Column* const joined = find_column(item, name.name)) name.kind = joined->kind;
         name.column = name.table.empty() || name.table == item.alias ? find_column(item, name.name) : nullptr;
         if (name.column == nullptr) continue;
         name.item = &item;
@@ -239,8 +251,37 @@ class Resolver {
         if (term.is(Expression::Form::number, std::to_string(i + 1)) ||
             term.is(Expression::Form::column, text::lower_case(tree.columns[i].name)))
           term.kind = tree.columns[i].kind;
+      if (plain(term).form != Expression::Form::number) number_repeated_result(tree, term);
       sort_numbers_by_value(draft_, term);
     }
+  }
+
+  // A term may also repeat a result's expression, which it would no longer match once that is rewritten.
+  void number_repeated_result(const SelectTree& tree, Expression& term) {
+    Expression& repeated = is_operation(term, {"collate"}) ? term.operands[0] : term;
+    const auto words = spelling_of(repeated);
+    const auto is_named = [&](const ResultItem& item) {
+      return words.size() == 1 && repeated.is(Expression::Form::column, text::lower_case(name_of(item)));
+    };
+    for (const SelectCore& core : tree.cores) {
+      if (std::ranges::any_of(core.results, is_named) || core.results.size() != tree.columns.size()) return;
+      for (std::size_t i = 0; i < core.results.size(); ++i) {
+        const Expression& result = core.results[i].expression;
+        if (spelling_of(result) != words) continue;
+        repeated.kind = tree.columns[i].kind;
+        if (draft_.text(result) == draft_.written(result)) return;
+        for (std::size_t token = repeated.first; token < repeated.last; ++token) draft_.replace(token, " ");
+        return draft_.replace(repeated.last, std::to_string(i + 1));
+      }
+    }
+  }
+
+  // Ignores spaces, and the case and quotes of names.
+  std::vector<std::string_view> spelling_of(const Expression& expression) const {
+    std::vector<std::string_view> words;
+    for (std::size_t i = expression.first; i <= expression.last; ++i)
+      words.push_back(draft_.tokens[i].is_name ? std::string_view(draft_.tokens[i].text) : draft_.written(i, i));
+    return words;
   }
 
   // SQLite names a result after its text.
@@ -286,6 +327,7 @@ class Resolver {
 
   Draft& draft_;
   sqlite::Database& database_;
+  std::map<const SelectTree::With*, const Scope*> unvisited_;  // with the scope that defines them
   std::set<const SelectTree::With*> resolved_;
   Divisions divisions_;
 };
@@ -317,7 +359,9 @@ std::vector<std::pair<const FromItem*, const Column*>> columns_of_star(const Sel
 Result<Rewritten> rewrite(sqlite::Database& database, const Query& query) {
   Draft draft(query);
   auto tree = parse_select(query.sql, draft.tokens);
-  if (!tree) return query.sql_error(Code::unsupported, "the SELECT has a syntax that cannot be checked");
+  if (!tree)
+    return query.sql_error(
+        Code::invalid, "the SELECT has a syntax that cannot be checked for wrong values; write it in a plainer form");
   TRY(Resolver(draft, database).visit(*tree, nullptr));
   Rewritten rewritten{
       draft.text(), {}, std::move(draft.compared_as_numbers), std::move(draft.joined_expressions), draft.reads_clock};

@@ -45,9 +45,10 @@ bool is_join_word(const Token& token) {
 // After a failure it stays on the last token, so that every loop ends.
 class Parser {
  public:
-  Parser(std::string_view sql, const std::vector<Token>& tokens) : sql_(sql), tokens_(tokens) {}
+  Parser(std::string_view sql, std::vector<Token>& tokens) : sql_(sql), tokens_(tokens) {}
 
   std::optional<SelectTree> statement() {
+    while (peek().is(";") && !failed_) take();
     SelectTree tree = select();
     if (failed_ || !peek().is(";")) return std::nullopt;
     return tree;
@@ -70,6 +71,13 @@ class Parser {
     if (at_ + 1 < tokens_.size()) return tokens_[at_++];
     failed_ = true;
     return tokens_.back();
+  }
+
+  // Where SQLite expects a name, it also accepts one in single quotes.
+  std::string take_name() {
+    if (Token& token = tokens_[at_]; token.is("'"))
+      token = {quoted_name_in(sql_.substr(token.at, token.end - token.at)), token.at, token.end, true, true};
+    return take().text;
   }
 
   bool skip(std::string_view word) {
@@ -95,8 +103,8 @@ class Parser {
   bool at_select() const { return peek().is_any({"select", "with", "values"}); }
 
   std::vector<std::string> names() {
-    std::vector<std::string> all{take().text};
-    while (skip(",")) all.push_back(take().text);
+    std::vector<std::string> all{take_name()};
+    while (skip(",")) all.push_back(take_name());
     expect(")");
     return all;
   }
@@ -141,7 +149,7 @@ class Parser {
   SelectTree::With with() {
     SelectTree::With named;
     skip("recursive");
-    named.name = defined_.emplace_back(take().text);
+    named.name = defined_.emplace_back(take_name());
     if (skip("(")) named.columns = names();
     expect("as");
     skip("not");
@@ -185,7 +193,7 @@ class Parser {
                                               "intersect", "on", "using", "indexed", "not"}) ||
                                is_join_word(peek()) || (peek().is("window") && peek(2).is("as"));
     if (!skip("as") && (begins_clause || !(peek().is_name || peek().is("'")))) return std::nullopt;
-    take();
+    take_name();
     return at_ - 1;
   }
 
@@ -201,18 +209,29 @@ class Parser {
     }
   }
 
+  void enclosed_join(SelectCore& core) {
+    const std::size_t opening = at_ - 1, before = core.from.size();
+    from(core);
+    expect(")");
+    const auto token = alias();
+    if (!token || failed_) return;
+    for (std::size_t i = before; i < core.from.size(); ++i) core.from[i].join_alias = tokens_[*token].text;
+    if (core.from.size() > before + 1) return;
+    FromItem& only = core.from.back();
+    only.alias = only.join_alias;
+    only.first = opening;
+    only.last = *token;
+  }
+
   void from_item(SelectCore& core) {
     FromItem item;
     item.first = at_;
     if (skip("(")) {
-      if (!at_select()) {
-        from(core);
-        return expect(")");
-      }
+      if (!at_select()) return enclosed_join(core);
       item.select = enclosed_select();
     } else {
-      item.name = take().text;
-      if (skip(".")) item.name = take().text;
+      item.name = take_name();
+      if (skip(".")) item.name = take_name();
       if (skip("(")) {
         item.arguments = expressions();
         expect(")");
@@ -280,7 +299,7 @@ class Parser {
     if (token.is("case")) return choice();
     if (token.is("cast") && peek(1).is("(")) return cast();
     if (token.is_name && peek(1).is("(")) return call();
-    if ((token.is_name && !token.is("null")) || token.is("*")) return column();
+    if ((token.is_name && !token.is("null")) || token.is("*") || peek(1).is(".")) return column();
     Expression made = begin(Form::null, std::string(sql_.substr(token.at, token.end - token.at)));
     if (token.is("'")) made.form = Form::text;
     if (token.is("0")) made.form = Form::number;
@@ -292,11 +311,11 @@ class Parser {
   Expression column() {
     Expression made = begin(Form::column, "");
     while (peek(1).is(".")) {
-      made.table = take().text;
+      made.table = take_name();
       take();
     }
     if (peek().is("*")) made.form = Form::star;
-    made.name = take().text;
+    made.name = take_name();
     return finish(std::move(made));
   }
 
@@ -346,7 +365,7 @@ class Parser {
       made.filter.push_back(expression());
       expect(")");
     }
-    made.over = (peek(1).is("(") || (peek(1).is_name && !peek(1).is("from"))) && skip("over");
+    made.over = (peek(1).is_any({"(", "'"}) || (peek(1).is_name && !peek(1).is("from"))) && skip("over");
     if (made.over && take().is("(")) window(made);
     return finish(std::move(made));
   }
@@ -359,7 +378,7 @@ class Parser {
   }
 
   std::string_view sql_;
-  const std::vector<Token>& tokens_;
+  std::vector<Token>& tokens_;
   std::size_t at_ = 0;
   bool failed_ = false;
   std::vector<const Token*> tables_;  // the names in FROM
@@ -368,12 +387,12 @@ class Parser {
 
 }  // namespace
 
-std::optional<SelectTree> parse_select(std::string_view sql, const std::vector<Token>& tokens) {
+std::optional<SelectTree> parse_select(std::string_view sql, std::vector<Token>& tokens) {
   return Parser(sql, tokens).statement();
 }
 
 std::vector<std::string> tables_named(std::string_view sql) {
-  const std::vector<Token> tokens = tokens_of(sql);
+  std::vector<Token> tokens = tokens_of(sql);
   Parser parser(sql, tokens);
   parser.statement();
   return parser.tables();

@@ -66,6 +66,7 @@ struct Expression {
 
 struct FromItem {
   std::string name, alias;  // the alias is the name if there is none
+  std::string join_alias;   // of the join in parentheses that the item is part of
   std::unique_ptr<SelectTree> select;
   std::vector<Expression> arguments;   // of a function such as json_each()
   std::vector<std::string> joined_on;  // the names in USING
@@ -106,8 +107,8 @@ struct SelectTree {
   std::vector<Column> columns;  // the resolver fills them in
 };
 
-// Nothing if the parser does not know the statement's syntax.
-std::optional<SelectTree> parse_select(std::string_view sql, const std::vector<Token>& tokens);
+// Nothing if the parser does not know the statement's syntax. A 'text' that stands for a name becomes one in `tokens`.
+std::optional<SelectTree> parse_select(std::string_view sql, std::vector<Token>& tokens);
 // The tables that a SELECT reads, as it spells them, apart from those that it defines in WITH. The text may be
 // anything.
 std::vector<std::string> tables_named(std::string_view sql);

@@ -41,12 +41,6 @@ std::size_t size_of_operator(std::string_view rest) {
   return 1;
 }
 
-std::string quoted_name_in(std::string_view quoted) {
-  std::string name;
-  for (std::size_t i = 1; i + 1 < quoted.size(); i += quoted[i] == quoted.back() ? 2 : 1) name += quoted[i];
-  return text::lower_case(name);
-}
-
 Token token_at(std::string_view sql, std::size_t at) {
   const std::string_view rest = sql.substr(at);
   const char first = rest[0];
@@ -64,6 +58,12 @@ Token token_at(std::string_view sql, std::size_t at) {
 }
 
 }  // namespace
+
+std::string quoted_name_in(std::string_view quoted) {
+  std::string name;
+  for (std::size_t i = 1; i + 1 < quoted.size(); i += quoted[i] == quoted.back() ? 2 : 1) name += quoted[i];
+  return text::lower_case(name);
+}
 
 bool Token::is_any(std::initializer_list<std::string_view> words) const {
   return std::ranges::any_of(words, [&](std::string_view word) { return is(word); });

@@ -21,6 +21,8 @@ struct Token {
   bool is_any(std::initializer_list<std::string_view> words) const;
 };
 
+// The name between quotes of any kind, in lower case.
+std::string quoted_name_in(std::string_view quoted);
 // The last token is always a ";".
 std::vector<Token> tokens_of(std::string_view sql);
 

@@ -66,6 +66,23 @@ class Queries(harness.TestCase):
             database.executescript(script)
 
 
+class RareSyntax(Queries):
+    def test_texts_count_as_numbers_in_every_form_of_select(self):
+        """As texts, '9.5' is greater than 26, and '100' is not."""
+        forms = [
+            ";SELECT v + 0 AS r FROM t WHERE v > 26;;",
+            "SELECT v + 0 AS r FROM 't' WHERE 't'.'v' > 26",
+            "SELECT r + 0 AS r FROM (SELECT v 'r' FROM t) 'x' WHERE x.r > 26",
+            "SELECT sum(v) OVER 'w' AS r FROM t WHERE v > 26 WINDOW 'w' AS (ORDER BY v)",
+            "SELECT v + 0 AS r FROM (SELECT * FROM t a JOIN t b USING ('key', time_ms, v)) WHERE v > 26",
+            'SELECT x.v + 0 AS r FROM (t) x WHERE x.v > 26',
+            'SELECT x.v + 0 AS r FROM (t JOIN (SELECT 1 AS n) u) AS x WHERE x.v > 26',
+            'WITH a AS (SELECT v + 0 AS r FROM b WHERE v > 26), b AS (SELECT v FROM t) SELECT * FROM a',
+            'SELECT v + 0 AS r FROM t WHERE v > 26 UNION SELECT 1 WHERE 0 ORDER BY V+0 DESC',
+        ]
+        self.expect([(sql, [100]) for sql in forms], readings('9.5', '100'), 'v = "text"', WINDOW)
+
+
 class TextsAndNumbers(Queries):
     def test_a_text_is_compared_by_its_value(self):
         for declared, values in [
