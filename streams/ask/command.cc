@@ -102,6 +102,7 @@ Status report(const Question& question, const Query& outline, const Period& peri
                                     period.shortened_topic()));
   if (!question.window.empty() && question.from && outline.windows.pane_of(*question.from) != *question.from)
     tell_user(question, "the first window has only the events since --from");
+  for (const std::string& line : period.hidden_fields()) tell_user(question, line);
   if (answer.has_met_non_numbers()) tell_user(question, "some values are texts and no numbers, and count as NULL");
   if (skipped == 0) return Ok{};
   const std::uint64_t all = period.records() + period.skipped().count;
@@ -113,12 +114,20 @@ Status report(const Question& question, const Query& outline, const Period& peri
   return Ok{};
 }
 
+// A question reads a backlog once, so it takes larger fetches than the service, and does not wait for new records.
+KafkaSettings with_large_fetches(KafkaSettings settings) {
+  settings.properties.insert(
+      settings.properties.begin(),
+      {{"max.partition.fetch.bytes", "1048576"}, {"fetch.max.bytes", "1048576"}, {"fetch.wait.max.ms", "10"}});
+  return settings;
+}
+
 Status ask(const Question& question) {
   const char* const temporary = std::getenv("TMPDIR");
   const std::string directory = temporary == nullptr ? "/var/tmp" : temporary;
   Query unnamed;
   unnamed.name = "query";
-  const auto reader = open_reader(question.kafka, unnamed);
+  const auto reader = open_reader(with_large_fetches(question.kafka), unnamed);
   if (!reader) return reader.error();
   const auto topics = topics_read_by(question, **reader);
   if (!topics) return topics.error();

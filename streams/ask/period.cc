@@ -120,6 +120,13 @@ std::string Period::describe_fields() const {
   return text;
 }
 
+std::vector<std::string> Period::hidden_fields() const {
+  std::vector<std::string> all;
+  for (std::size_t i = 0; i < surveys_.size(); ++i)
+    for (const std::string& line : surveys_[i].hidden_fields()) all.push_back(outline_.sources[i].topic + ": " + line);
+  return all;
+}
+
 Range Period::range() const {
   const Millis to = question_.to.value_or(std::max({now_, newest_ + 1, question_.from.value_or(0) + 1}));
   return {question_.from.value_or(std::min(oldest_, to - 1)), to};

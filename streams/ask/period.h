@@ -37,6 +37,8 @@ class Period {
   std::vector<TopicFields> topics() const;
   // Says which fields each topic has.
   std::string describe_fields() const;
+  // One sentence for each field that the SELECT names and cannot read.
+  std::vector<std::string> hidden_fields() const;
   // From the question, or else from the records and the clock.
   Range range() const;
   std::uint64_t records() const { return records_; }

@@ -58,6 +58,8 @@ Status check_save(const std::filesystem::path& path) {
     return Error{Code::invalid, "--save: expected a file NAME.toml, whose name has only letters, digits, '_' and '-'"};
   if (std::error_code ignored; std::filesystem::exists(path, ignored))
     return Error{Code::invalid, fmt::format("--save: {} exists; remove it, or choose another name", path.string())};
+  if (std::error_code ignored; path.has_parent_path() && !std::filesystem::is_directory(path.parent_path(), ignored))
+    return Error{Code::invalid, fmt::format("--save: there is no folder {}", path.parent_path().string())};
   return Ok{};
 }
 

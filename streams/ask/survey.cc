@@ -1,5 +1,7 @@
 #include "streams/ask/survey.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/json/writer.h"
@@ -18,9 +20,12 @@ constexpr std::size_t surveyed_fields_max = 1'000, exact_digits_max = 15, names_
 Survey::Survey(std::string_view sql) {
   const std::vector<Token> tokens = tokens_of(sql);
   for (std::size_t i = 1; i < tokens.size(); ++i) {
-    if (tokens[i].is_name) words_.insert(tokens[i].text);
+    const Token& token = tokens[i];
+    const std::size_t quote = token.is_quoted ? 1 : 0;
+    if (token.is_name) words_.insert(token.text);
+    if (token.is_name) spellings_.emplace(sql.substr(token.at + quote, token.end - token.at - 2 * quote));
     wants_all_ |=
-        tokens[i].is("natural") || (tokens[i].is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
+        token.is("natural") || (token.is("*") && tokens[i - 1].is_any({"select", "distinct", "all", ",", "."}));
   }
 }
 
@@ -54,11 +59,10 @@ Survey::Seen* Survey::find(std::string_view name, std::size_t position) {
   if (found == indexes_.end()) {
     const std::string lower = text::lower_case(name);
     if (seen_.size() >= surveyed_fields_max && !words_.contains(lower)) return nullptr;
-    // SQLite ignores the case of names, so the first spelling gets the column.
     const bool fits = !name.empty() && name.find('\0') == std::string_view::npos;
-    const bool wanted = fits && (wants_all_ || words_.contains(lower)) && taken_.insert(lower).second;
+    const bool wanted = fits && (wants_all_ || words_.contains(lower));
     found = indexes_.emplace(name, seen_.size()).first;
-    seen_.push_back({std::string(name), json::quoted(name) + ':', wanted});
+    seen_.push_back({std::string(name), lower, json::quoted(name) + ':', wanted});
   }
   guesses_.resize(std::max(guesses_.size(), position + 1));
   return &seen_[guesses_[position] = found->second];
@@ -83,10 +87,30 @@ Status Survey::take(std::string_view value, std::string& reduced) {
   return Ok{};
 }
 
+// SQLite ignores the case of names. Two spellings may mean different things, as t and T do, so they are not merged.
+const Survey::Seen* Survey::column_for(const Seen& field) const {
+  if (field.lower == "key" || field.lower == "time_ms" || field.lower == "window_start_ms") return nullptr;
+  const auto spelled = std::ranges::find_if(
+      seen_, [&](const Seen& other) { return other.lower == field.lower && spellings_.contains(other.name); });
+  return spelled != seen_.end() ? &*spelled : &*std::ranges::find(seen_, field.lower, &Seen::lower);
+}
+
+std::vector<std::string> Survey::hidden_fields() const {
+  std::vector<std::string> hidden;
+  for (const Seen& seen : seen_) {
+    if (!seen.wanted || seen.name == "window_start_ms") continue;  // a result's own member is its time
+    if (const Seen* const column = column_for(seen); column == nullptr)
+      hidden.push_back(fmt::format("the field {} is not read, because {} is the record's own", seen.name, seen.lower));
+    else if (column != &seen)
+      hidden.push_back(fmt::format("the field {} is not read, because SQL takes it for {}", seen.name, column->name));
+  }
+  return hidden;
+}
+
 std::vector<Field> Survey::fields() const {
   std::vector<Field> wanted;
   for (const Seen& seen : seen_)
-    if (seen.wanted) wanted.push_back({seen.name, seen.type(), true});
+    if (seen.wanted && column_for(seen) == &seen) wanted.push_back({seen.name, seen.type(), true});
   return wanted;
 }
 

@@ -19,12 +19,14 @@ class Survey {
   Status take(std::string_view value, std::string& reduced);
   // The wanted fields, each with a type that all its values have.
   std::vector<Field> fields() const;
+  // Says which wanted fields SQL cannot reach, because another one has their name.
+  std::vector<std::string> hidden_fields() const;
   // All fields, separated by commas.
   std::string names() const;
 
  private:
   struct Seen {
-    std::string name, label;  // the label is the name in JSON, with its colon
+    std::string name, lower, label;  // the label is the name in JSON, with its colon
     bool wanted = false;
     bool numbers = false, texts = false, booleans = false, nested = false;
     bool fractions = false, wide = false, beyond_integers = false;  // of its numbers; wide: a double may round it
@@ -34,10 +36,12 @@ class Survey {
   };
   // Null if there are too many fields.
   Seen* find(std::string_view name, std::size_t position);
+  // The field that the SELECT gets for this one's name; null if that is a column of every record.
+  const Seen* column_for(const Seen& field) const;
 
   bool wants_all_ = false;
-  std::set<std::string> words_;                                       // of the SELECT, in lower case
-  std::set<std::string> taken_{"key", "time_ms", "window_start_ms"};  // columns, in lower case
+  std::set<std::string> words_;      // of the SELECT, in lower case
+  std::set<std::string> spellings_;  // the same, as they are written
   std::vector<Seen> seen_;
   std::map<std::string, std::size_t, std::less<>> indexes_;  // in seen_
   std::vector<std::size_t> guesses_;                         // the same, for each member of the last record

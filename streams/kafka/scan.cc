@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <charconv>
+#include <optional>
+#include <utility>
 
 #include "common/io/loop.h"
 #include "streams/query/reach.h"
@@ -107,10 +109,14 @@ bool Scan::done() const {
 
 Status Scan::step(const Take& take, Duration wait) {
   std::vector<Record> records;
+  records.reserve(poll_records);
   reader_->poll(poll_records, poll_bytes, wait, records);
   const Instant now = io::boottime_now();
+  std::optional<std::uint32_t> place;  // records come in runs of one partition
+  std::int64_t end = 0;
   for (const Record& record : records) {
-    if (record.offset >= until_.at(reader_->place(record.place))) continue;
+    if (std::exchange(place, record.place) != record.place) end = until_.at(reader_->place(record.place));
+    if (record.offset >= end) continue;
     progress_ = now;
     TRY(take(record));
   }

@@ -77,6 +77,16 @@ class Ask(live.TestCase):
         self.ask('SELECT a.v, b.card FROM "odd-ones" a, "odd-ones" b', '--memory', '1MiB', code=1)
         self.assertRegex(self.stderr, 'exceeded memory.*--memory')
 
+    def test_a_field_that_another_hides_is_named(self):
+        self.stage.topic('cases')
+        for value in ({'Temp': 1, 'key': 'inner'}, {'temp': 2}, {'temp': 4}):
+            self.stage.send('cases', value, key='a')
+        self.stage.flush()
+        self.assertEqual(self.rows('SELECT key, sum(temp) FROM cases GROUP BY key'), [('a', 6)])
+        self.assertRegex(self.stderr, '(?s)cases: the field Temp is not read.*the field key is not read')
+        self.assertEqual(self.rows('SELECT sum("Temp") FROM cases'), [(1,)])
+        self.assertRegex(self.stderr, '^edgelog: cases: the field temp is not read, because SQL takes it for Temp\n$')
+
     def test_mistakes_are_named(self):
         for sql, flags, message in [
             ('SELECT temp FROM climate', [], 'no such column: temp.*climate has key, time_ms, temperature_c'),
@@ -90,6 +100,7 @@ class Ask(live.TestCase):
             (TOP, ['--from', '1h', '--to', '2h'], 'earlier than'),
             (TOP, ['--table', 'rooms'], 'NAME=FILE'),
             (TOP, ['--save', self.folder / 'top.toml'], 'needs a window'),
+            (TOP, ['--from', '1d', '--save', self.folder / 'absent/top.toml'], 'no folder'),
             (TOP, ['--save', self.folder / 'climate.toml'], '--save'),
         ]:
             with self.subTest(sql=sql, flags=flags):
