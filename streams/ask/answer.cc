@@ -1,6 +1,7 @@
 #include "streams/ask/answer.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "streams/sql/tokens.h"
 
@@ -50,8 +51,12 @@ Status Answer::open(const std::string& window, bool spans_period) {
 // A plain filter needs no window, so its rows need not fit into memory.
 Status Answer::prepare() {
   if (!question_.window.empty()) return open(question_.window, false);
-  const bool has_limit =
-      std::ranges::any_of(tokens_of(question_.sql), [](const Token& each) { return each.is("limit"); });
+  const std::vector<Token> tokens = tokens_of(question_.sql);
+  if (period_.has_results() && std::ranges::count(tokens, "window_start_ms", &Token::text) > 0)
+    return Error{Code::invalid,
+                 "window_start_ms would be the start of the whole period in every row; the start of a result's own "
+                 "window is time_ms"};
+  const bool has_limit = std::ranges::any_of(tokens, [](const Token& each) { return each.is("limit"); });
   needs_window_ = has_limit || period_.has_results() || !open("", false);
   if (!needs_window_ && (select_->takes_batches() || select_->uses_previous())) return Ok{};
   return open("1d", true);

@@ -124,6 +124,9 @@ class Ask(live.TestCase):
         self.stage.send('climate', {'temperature_c': -9}, MIDNIGHT + HOUR, key='b', partition=1)
         eventually(lambda: found.final(MIDNIGHT + DAY), {('a', MIDNIGHT): {'c': 31}})
         self.assertEqual(self.rows('SELECT key, c FROM hourly', '--to', '2d'), [('a', 31)])
+        self.assertEqual(self.rows('SELECT time_ms, c FROM hourly', '--to', '2d'), [(MIDNIGHT, 31)])
+        self.ask('SELECT window_start_ms, c FROM hourly', code=2)
+        self.assertIn('own window is time_ms', self.stderr)
 
     def test_a_terminal_gets_progress_and_aligned_columns(self):
         ours, theirs = pty.openpty()
