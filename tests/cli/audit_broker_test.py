@@ -20,7 +20,12 @@ class Broker(harness.TestCase):
 
     def command(self, *words, lines=b''):
         return subprocess.run([self.bin / 'edgelog', *words, '--brokers', self.log.brokers, '--kafka-config',
-                               self.log.config('admin')], input=lines, capture_output=True, check=False)
+                               self.log.config('admin'), '--timeout', '3s'], input=lines, capture_output=True, check=False)
+
+    def fill_disk(self):
+        """Another program takes most of the broker's reserve, and whatever the broker frees."""
+        with open(self.data / 'other', 'ab') as other:
+            other.write(bytes(max(0, shutil.disk_usage(self.data).free - (12 << 20))))
 
     def test_a_broker_with_an_open_port_refuses_viewers(self):
         self.process.command += ['--listen', f'127.0.0.1:{BASE + 100}']
@@ -51,12 +56,16 @@ class Broker(harness.TestCase):
             self.log.add_user('billing', 'reader', '--topics', 'bulk')
             lines = (os.urandom(100_000).hex() + '\n') * 300
             self.edgelog('produce', 'bulk', lines=lines)
-            (self.data / 'other').write_bytes(bytes(shutil.disk_usage(self.data).free - (12 << 20)))
-            until(lambda: self.command('produce', 'bulk', lines=lines.encode()).returncode, 'the disk is full')
+            until(lambda: self.fill_disk() or self.command('produce', 'bulk', lines=lines.encode()).returncode, 'a refusal')
+            until(lambda: self.fill_disk() or 'the disk is full' in self.process.tail(1), 'the broker has nothing left to free')
+            for count in (5000, 500, 50, 5, 1):  # The trail's file has room of its own.
+                while not self.command('produce', 'edgelog.audit', lines=b'{"action":"filler"}\n' * count).returncode:
+                    self.fill_disk()
             self.edgelog('consume', 'bulk', '--max', '1', user='billing')
-            until(lambda: b'"kind":"audit"' in self.command('status', '--json').stdout, 'the alert')
+            until(lambda: self.fill_disk() or b'"kind":"audit"' in self.command('status', '--json').stdout, 'the alert')
             self.process.kill()
-        with self.log:
+            self.process.start()  # It serves, although a full disk keeps it from being ready.
+            self.log.await_login()
             self.edgelog('topic', 'delete', 'bulk', '--yes')
             until(lambda: self.actions('--topic', 'bulk') == ['create-topic', 'read', 'delete-topic'], self.actions)
             self.assertNotIn(b'"kind":"audit"', self.command('status', '--json').stdout)
