@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/kafka/topics.h"
+#include "cli/model/losses.h"
 #include "cli/model/object.h"
 #include "common/base/log.h"
 #include "common/text/base64.h"
@@ -101,7 +102,10 @@ Status EventFeed::add_lanes(const Topic& topic, std::vector<Lane>& lanes) {
 Result<bool> EventFeed::read(const Visitor& visitor) {
   std::vector<Topic> topics = cluster_.topics();
   std::erase_if(topics, [](const Topic& topic) { return !holds_site_events(topic); });
-  std::erase_if(places_, [&](const auto& entry) { return !find_named(topics, entry.first); });
+  // A topic may be missing from one listing, or hidden for a while. Reading it anew would repeat its alarms.
+  constexpr std::size_t missing_topics_max = 1000;
+  if (places_.size() > topics.size() + missing_topics_max)
+    std::erase_if(places_, [&](const auto& entry) { return !find_named(topics, entry.first); });
   std::erase_if(refused_, [](const auto& entry) { return entry.second < io::boottime_now(); });
   add_offsets(cluster_, topics, options_.isolation == Reader::Isolation::committed);
 

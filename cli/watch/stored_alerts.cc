@@ -94,7 +94,9 @@ bool StoredAlerts::follow_events(const Presences& sites) {
   feed_error_ = current ? "" : current.error().what;
   if (current && *current) current_at_ = io::boottime_now();
   alarms_->update(
-      {sites, mutes_}, [this](const std::string& topic) { return feed_.has_read_old_events(topic); }, alerts_now());
+      {sites, mutes_},
+      [this](const std::string& topic) { return feed_.has_read_old_events(topic) || !cluster_.topic(topic); },
+      alerts_now());
   return !current || *current;
 }
 

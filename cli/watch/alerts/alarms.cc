@@ -10,6 +10,7 @@ namespace {
 // An alarm that is older than the first came in a backlog, and waits for the second in case its end follows.
 constexpr std::int64_t backlog_age_ms = 5000, backlog_wait_ms = 3000;
 constexpr std::int64_t query_memory_ms = 86'400'000;  // corrections of a query's windows may come this much later
+constexpr std::int64_t clock_error_ms = 60'000;
 constexpr std::size_t event_bytes_kept = 4096;
 
 // A device may report one field in several topics, but the results of two queries have nothing in common.
@@ -69,8 +70,10 @@ void Alarms::take(const Step& step, std::int64_t key_hash) {
   const bool off = signal.says == Signal::Says::off;
   if ((off && !sources_.contains(name)) || (origin.old && !off && !signal.ends_itself)) return;
   Source& source = sources_[name];
-  // Offsets tell which events of a partition are known. Between partitions, only times can tell.
-  if (source.place == origin.place ? event.offset <= source.offset : event.time_ms < source.time_ms) return;
+  // Offsets tell which events of a partition are known, unless a restored log has given them to later events. Between
+  // partitions, only times can tell.
+  const bool known_offset = event.offset <= source.offset && event.time_ms <= source.time_ms + clock_error_ms;
+  if (source.place == origin.place ? known_offset : event.time_ms < source.time_ms) return;
   source.place = origin.place;
   source.offset = event.offset;
   source.time_ms = std::min(event.time_ms, now.wall_ms);
