@@ -21,7 +21,7 @@ bool is_truth_value(const Expression& expression) {
 }  // namespace
 
 void mark_conditions(std::string_view sql, std::vector<ResultField>& results) {
-  const std::vector<Token> tokens = tokens_of(sql);
+  std::vector<Token> tokens = tokens_of(sql);
   const auto tree = parse_select(sql, tokens);
   if (!tree || tree->cores.empty()) return;
   const std::vector<ResultItem>& items = tree->cores.front().results;
