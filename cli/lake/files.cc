@@ -55,7 +55,7 @@ Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request
   Matches matches;
   std::int64_t read = 0;
   for (const lake::DataFile* file : table->contents.files()) {
-    TRY(visit_file(table->folder, columns, *file, [&](const lake::Rows& rows) -> Status {
+    const auto search = [&](const lake::Rows& rows) -> Status {
       const auto found = eraser.find(columns, rows);
       for (std::size_t row = 0; row < rows.count; ++row) {
         if (found[row] == lake::Eraser::Match::none) continue;
@@ -63,7 +63,8 @@ Result<Matches> search_table(bucket::Bucket& store, const lake::Request& request
         TRY(visit(columns, rows, row, found[row]));
       }
       return Ok{};
-    }));
+    };
+    TRY(visit_file(table->folder, columns, *file, search));
     read += file->rows;
     show_progress(fmt::format("Searched {} of {} of {}", count_text(read), plural(table->metadata.totals().rows, "row"),
                               request.topic));

@@ -126,8 +126,8 @@ Type type_of(std::int64_t physical, std::int64_t converted) {
 }
 
 void apply_fields(std::string_view lines, Columns& columns) {
-  while (!lines.empty()) {
-    std::string_view line = text::take_until(lines, '\n');
+  for (const std::string& whole_line : text::split(lines, '\n')) {
+    std::string_view line = whole_line;
     const std::size_t index = text::number_in<std::size_t>(text::take_until(line, ' ')) - 1;
     const std::string_view kind = text::take_until(line, ' ');
     if (index >= columns.size() || columns[index].dropped()) continue;
