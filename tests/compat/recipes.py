@@ -36,7 +36,8 @@ def http(url, body=None, accept='application/json'):
 
 
 def record_schema(*fields):
-    return {'schema': json.dumps({'type': 'record', 'name': 'Bill', 'fields': [{'name': name, 'type': 'long'} for name in fields]})}
+    typed = [{'name': name, 'type': 'long'} for name in fields]
+    return {'schema': json.dumps({'type': 'record', 'name': 'Bill', 'fields': typed})}
 
 
 class Recipes(harness.TestCase):

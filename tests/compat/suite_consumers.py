@@ -127,7 +127,7 @@ class Consumers(Commands):
             readers.append(self.reader(client, self.topic, protocol))
             group = self.await_group(state='stable', members=2, type='consumer')
             self.assertEqual({each['protocol'] for each in group['member_list'] if each['partitions']}, {'classic', 'consumer'})
-            self.assertIn('Members by group.protocol: 1 consumer, 1 classic', self.edgelog('group', 'describe', self.topic).stdout)
+            self.assertIn('group.protocol: 1 consumer, 1 classic', self.edgelog('group', 'describe', self.topic).stdout)
             self.write_and_await(readers)
             self.await_group(lag=0)
             old.reader.terminate()

@@ -5,7 +5,7 @@ import sys
 import six
 
 sys.modules['kafka.vendor.six.moves'] = six.moves  # Python 3.12 cannot import the copy that kafka-python 2.0 brings.
-from kafka import KafkaConsumer, TopicPartition
+from kafka import KafkaConsumer, TopicPartition  # noqa: E402
 
 brokers, topic, offset = sys.argv[1:]
 partition = TopicPartition(topic, 0)
