@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import machine
-from machine import Service, Trouble, say
+from machine import Service, SetupError, say
 from texts import ETC
 
 BROKER, GATEWAY = ETC / 'broker.toml', ETC / 'gateway.toml'
@@ -39,11 +39,11 @@ def wanted(args: argparse.Namespace) -> Remote:
              'credentials_file': args.bucket_credentials, 'ca_file': args.bucket_ca}
     remote = {key: file_text(value) if key in FILES else value for key, value in given.items() if value}
     if remote and 'url' not in remote:
-        raise Trouble('The options of a bucket need --bucket URL.')
+        raise SetupError('The options of a bucket need --bucket URL.')
     if remote and '://' not in (folder := remote['url'].removeprefix('file://')):
         remote['url'] = str(Path(folder).absolute())
     elif remote and not args.bucket_credentials:
-        raise Trouble('--bucket needs --bucket-credentials FILE, with aws_access_key_id and aws_secret_access_key.')
+        raise SetupError('--bucket needs --bucket-credentials FILE, with aws_access_key_id and aws_secret_access_key.')
     return remote
 
 
@@ -57,9 +57,9 @@ def present() -> Remote:
 def open_folder(folder: Path, user: pwd.struct_passwd) -> None:
     """The service may otherwise write only to its data directory."""
     if any(folder.is_relative_to(hidden) for hidden in HIDDEN):
-        raise Trouble(f'The broker cannot see {folder}. Choose a folder elsewhere, such as /mnt/history.')
+        raise SetupError(f'The broker cannot see {folder}. Choose a folder elsewhere, such as /mnt/history.')
     if not folder.parent.is_dir():
-        raise Trouble(f'There is no folder {folder.parent}. Mount the shared folder first.')
+        raise SetupError(f'There is no folder {folder.parent}. Mount the shared folder first.')
     machine.directory(folder, user.pw_name, user.pw_gid, 0o700)
     if not any(name != 'lost+found' for name in os.listdir(folder)):
         os.chown(folder, user.pw_uid, user.pw_gid)
@@ -79,7 +79,7 @@ def probe(remote: Remote, user: pwd.struct_passwd) -> None:
         for path in trial.values():
             path.unlink(missing_ok=True)
     if done.returncode:
-        raise Trouble(f'The bucket does not work, so nothing uses it:\n{done.stderr.strip()}')
+        raise SetupError(f'The bucket does not work, so nothing uses it:\n{done.stderr.strip()}')
 
 
 def configure_broker(remote: Remote) -> None:
@@ -87,7 +87,7 @@ def configure_broker(remote: Remote) -> None:
     table = machine.read_toml(BROKER).get('remote')
     values = {key: str(FILES.get(key, value)) for key, value in remote.items()}
     if table is not None and any(table.get(key) != value for key, value in values.items()):
-        raise Trouble(f'{BROKER} already has another [remote]. History does not move by itself, so change it there.')
+        raise SetupError(f'{BROKER} already has another [remote]. History does not move by itself, so change it there.')
     say(f'Trying {remote["url"]}')
     user = pwd.getpwnam(Service('broker').show('User'))
     if is_folder := remote['url'].startswith('/'):

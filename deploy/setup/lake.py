@@ -10,7 +10,7 @@ import server
 import texts
 import workers
 from logins import toml
-from machine import Service, Trouble, say
+from machine import Service, SetupError, say
 from texts import ETC, Place
 
 PORT = 8181
@@ -49,13 +49,13 @@ tokens_file = "{ETC}/connect/catalog.tokens"
 
 def check(topics: list[str]) -> None:
     if 'connect' not in workers.installed():
-        raise Trouble('--lake needs the package edgelog-connect: install it, and run this command again.')
+        raise SetupError('--lake needs the package edgelog-connect: install it, and run this command again.')
     if not server.has_our_logins():
-        raise Trouble(f"--lake needs the logins and certificates that setup makes for its own broker. With another log, add "
+        raise SetupError(f"--lake needs the logins and certificates that setup makes for its own broker. With another log, add "
                       f'[lake.NAME] to {ETC}/connect.toml; `edgelog-connect --print-config` shows how.')
     existing = machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
     if missing := [topic for topic in topics if topic not in existing]:
-        raise Trouble(f'--lake: there is no topic {missing[0]} yet. Check its spelling, or create it: '
+        raise SetupError(f'--lake: there is no topic {missing[0]} yet. Check its spelling, or create it: '
                       f'sudo edgelog topic create {missing[0]}')
 
 
@@ -75,7 +75,7 @@ def with_topics(place: Place, config: Path, topics: list[str]) -> str:
     if not (added := [topic for topic in topics if topic not in own.get('topics', [])]):
         return text
     if not OWN_TOPICS.search(text):
-        raise Trouble(f'You have changed `topics` of [lake.{name_of(place)}] in {config}, so add {", ".join(added)} there '
+        raise SetupError(f'You have changed `topics` of [lake.{name_of(place)}] in {config}, so add {", ".join(added)} there '
                       'and restart edgelog-connect.')
     return OWN_TOPICS.sub(lambda _: f'topics = {toml(own["topics"] + added)}{MARK}', text, count=1)
 
@@ -102,7 +102,7 @@ def await_tables(place: Place, admin: str) -> None:
         if ready and all(hint.exists() for hint in hints):
             return
         if time.monotonic() > give_up:
-            raise Trouble(
+            raise SetupError(
                 f'The lake has not started: {reason}\n{Service("connect").log()}Correct that and run this command again.'
             )
         time.sleep(0.3)

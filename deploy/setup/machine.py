@@ -23,7 +23,7 @@ REPORT_SECONDS = 5
 STEADY_SECONDS = 2  # longer than the units' RestartSec
 
 
-class Trouble(Exception):
+class SetupError(Exception):
     """Its text has the cause and the remedy."""
 
 
@@ -34,7 +34,7 @@ def say(text: str) -> None:
 def run(*command: str | Path, stdin: str = '') -> str:
     done = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise Trouble(done.stderr.strip() or f'{command[0]} {command[1]} ended with code {done.returncode}')
+        raise SetupError(done.stderr.strip() or f'{command[0]} {command[1]} ended with code {done.returncode}')
     return done.stdout
 
 
@@ -76,14 +76,14 @@ def read_toml(path: Path) -> dict[str, Any]:
     try:
         return tomllib.loads(path.read_text()) if path.exists() else {}
     except tomllib.TOMLDecodeError as error:
-        raise Trouble(f'{path}: {error}. Correct it and run this command again.') from None
+        raise SetupError(f'{path}: {error}. Correct it and run this command again.') from None
 
 
 def addresses(host: str) -> list[str]:
     try:
         return list(dict.fromkeys(str(found[4][0]) for found in socket.getaddrinfo(host, None)))
     except socket.gaierror:
-        raise Trouble(f'{host}: this name has no address. Check its spelling, or add it to DNS or /etc/hosts.') from None
+        raise SetupError(f'{host}: this name has no address. Check its spelling, or add it to DNS or /etc/hosts.') from None
 
 
 def is_loopback(address: str) -> bool:
@@ -164,7 +164,7 @@ class Service:
         try:
             return pwd.getpwnam(user).pw_gid
         except KeyError:
-            raise Trouble(f'{self.unit} runs as the user "{user}", who does not exist. '
+            raise SetupError(f'{self.unit} runs as the user "{user}", who does not exist. '
                           f'Create it: useradd --system {user}') from None
 
     def control(self, verb: str) -> None:
@@ -185,7 +185,7 @@ class Service:
             run('systemctl', 'enable', self.unit)
         try:
             self.control('start')
-        except Trouble as refusal:
+        except SetupError as refusal:
             raise self.failure('does not start:' if self.log().strip() else f'does not start: {refusal}') from None
         restarts, last, told = self.show('NRestarts'), '', ''
         changed = reported = time.monotonic()
@@ -213,11 +213,11 @@ class Service:
         return ''.join(f'Port {port} belongs to another program: {holder}.\n' for port in sorted({*self.ports, *more})
                        if (holder := port_holder(port)) and not holder.endswith(own))
 
-    def failure(self, what: str) -> Trouble:
+    def failure(self, what: str) -> SetupError:
         log = self.log()
         named = [int(port) for port in re.findall(r':(\d+)\b[^:\n]*: Address already in use', log)]
         cause = self.taken_ports(named) if 'Address already in use' in log else ''
-        return Trouble(f'{self.unit} {what}\n{log}{cause}Correct that and run this command again.')
+        return SetupError(f'{self.unit} {what}\n{log}{cause}Correct that and run this command again.')
 
     def log(self) -> str:
         if runit.FOLDER.exists():

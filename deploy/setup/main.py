@@ -27,7 +27,7 @@ import runit
 import server
 import texts
 import workers
-from machine import Service, Trouble, say
+from machine import Service, SetupError, say
 from texts import ETC, Place
 
 
@@ -63,46 +63,46 @@ def arguments() -> argparse.Namespace:
 
 def check_machine() -> None:
     if os.geteuid() != 0:
-        raise Trouble('This command creates files in /etc and starts services: run it with sudo.')
+        raise SetupError('This command creates files in /etc and starts services: run it with sudo.')
     if not Path('/run/systemd/system').is_dir() and not runit.FOLDER.exists():
-        raise Trouble('This machine does not run systemd. In containers, use deploy/compose/server.yml.')
+        raise SetupError('This machine does not run systemd. In containers, use deploy/compose/server.yml.')
     for name in ('broker', 'gateway', 'console', 'watch', 'enrol', 'mqtt'):
         if not Service(name).installed():
-            raise Trouble(f'The service edgelog-{name} is missing or masked: install the package edgelog-server.')
+            raise SetupError(f'The service edgelog-{name} is missing or masked: install the package edgelog-server.')
 
 
 def check_host(host: str, *, in_cluster: bool) -> None:
     found = machine.addresses(host)
     if in_cluster and (loopback := [address for address in found if machine.is_loopback(address)]):
-        raise Trouble(f'{host} is {loopback[0]} here, where the other servers cannot reach it. In /etc/hosts, give it the '
+        raise SetupError(f'{host} is {loopback[0]} here, where the other servers cannot reach it. In /etc/hosts, give it the '
                       'address that they use.')
     if not any(map(machine.is_own, found)):
         text = (f'{host} is {found[0]}, which is no address of this machine. Behind address translation, give the name '
                 'the private address of this machine in /etc/hosts.')
         if in_cluster:
-            raise Trouble(text)
+            raise SetupError(text)
         say(f'Warning: {text}')
 
 
 def with_servers(place: Place, hosts: list[str]) -> Place:
     """What --add makes of the cluster. It checks everything, since a cluster cannot shrink."""
     if not server.has_own_broker():
-        raise Trouble(f'--add forms a cluster of brokers, but this server has none: there is no {server.BROKER}.')
+        raise SetupError(f'--add forms a cluster of brokers, but this server has none: there is no {server.BROKER}.')
     if place.host in hosts:
-        raise Trouble(f'--add names the other servers; {place.host} is this one.')
+        raise SetupError(f'--add names the other servers; {place.host} is this one.')
     if place.cluster:
         if unknown := [host for host in hosts if host not in place.nodes()]:
             member = f'{max(place.nodes().values()) + 1}={texts.endpoint(unknown[0], texts.CLUSTER_PORT)}'
-            raise Trouble(f'The cluster has {", ".join(place.nodes())}, but not {unknown[0]}. Add "{member}" to `cluster` in '
+            raise SetupError(f'The cluster has {", ".join(place.nodes())}, but not {unknown[0]}. Add "{member}" to `cluster` in '
                           f'{server.BROKER} on each server, restart the brokers one by one, and run this command again.')
         return place
     if server.BROKER.exists() and not server.has_our_logins():
-        raise Trouble('The new servers would demand logins, but this broker has none. Secure it first: run setup without --add.')
+        raise SetupError('The new servers would demand logins, but this broker has none. Secure it first: run setup without --add.')
     if not 2 <= len(hosts) <= 4:
-        raise Trouble('A cluster has three to five servers, because it needs a majority: name two to four with --add.')
+        raise SetupError('A cluster has three to five servers, because it needs a majority: name two to four with --add.')
     for host in hosts:
         if own := [address for address in machine.addresses(host) if machine.is_own(address)]:
-            raise Trouble(f'{host} is {own[0]}, an address of this machine. Each server needs a machine of its own.')
+            raise SetupError(f'{host} is {own[0]}, an address of this machine. Each server needs a machine of its own.')
     return place.grown(hosts)
 
 
@@ -111,7 +111,7 @@ def joined(code: str, place: Place, names: list[str]) -> Place:
         say('Fetching the secrets of the cluster')
         return server.join(code, place.host, names)
     if not place.cluster:
-        raise Trouble('This machine is already a server of its own. To join, it must start empty: purge the packages, delete '
+        raise SetupError('This machine is already a server of its own. To join, it must start empty: purge the packages, delete '
                       '/var/lib/edgelog-* with the events stored here, and install again.')
     return place
 
@@ -160,10 +160,10 @@ def report(place: Place) -> None:
 def setup(args: argparse.Namespace) -> None:
     place, remote = server.present_place(args.host), bucket.wanted(args)
     if remote and not server.has_own_broker():
-        raise Trouble(f'--bucket is for our own broker. For another log, set `tiered = true` in {server.GATEWAY}.')
+        raise SetupError(f'--bucket is for our own broker. For another log, set `tiered = true` in {server.GATEWAY}.')
     check_host(place.host, in_cluster=bool(args.add or args.join))
     if place.cluster and not (args.add or args.join or (server.ENROL / 'server').exists()):
-        raise Trouble("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server that "
+        raise SetupError("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server that "
                       "has the sites' ca.key, and the command that it prints on each other server.")
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
@@ -190,8 +190,8 @@ def main() -> int:
         with open('/run/edgelog-setup.lock', 'w') as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             setup(args)
-    except (Trouble, OSError, ValueError) as trouble:
-        say(f'edgelog setup: {trouble}')
+    except (SetupError, OSError, ValueError) as error:
+        say(f'edgelog setup: {error}')
         return 1
     except KeyboardInterrupt:
         say('edgelog setup: interrupted; run it again to continue')

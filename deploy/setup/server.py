@@ -15,7 +15,7 @@ import logins
 import machine
 import runit
 import texts
-from machine import Service, Trouble, create, run, say
+from machine import Service, SetupError, create, run, say
 from texts import ADMIN_PASSWORD, ADMINS, CLUSTER_SECRET, ETC, KAFKA_CA, Place
 
 CA = ETC / 'kafka-ca'  # signs the brokers' certificates; the sites have a CA of their own
@@ -54,7 +54,7 @@ def present_place(host: str) -> Place:
     broker, former = machine.read_toml(BROKER), former_host(host)
     gets_name = machine.is_address(former) and not machine.is_address(host) and not broker.get('cluster')
     if former and not (gets_name and (former in (found := machine.addresses(host)) or all(map(machine.is_public_own, found)))):
-        raise Trouble(f'{BROKER} names this server {former}, not {host}. Use that name; --names {host} adds the other to the '
+        raise SetupError(f'{BROKER} names this server {former}, not {host}. Use that name; --names {host} adds the other to the '
                       f'certificates, and `edgelog-enrol init {host}` gives it to the sites.')
     return Place(host, broker.get('node', 1), broker.get('cluster', []))
 
@@ -116,10 +116,10 @@ def make_site_ca(host: str, names: list[str]) -> None:
         host, names = given, [host, *names]
     try:
         run('edgelog-enrol', 'init', host, *names_flag(names), *(['--import', str(EARLIER_MOSQUITTO)] if earlier else []))
-    except Trouble as refusal:  # it takes whatever listens on Mosquitto's ports for Mosquitto
+    except SetupError as refusal:  # it takes whatever listens on Mosquitto's ports for Mosquitto
         mqtt = mqtt_service()
         taken = '' if earlier or mqtt.show('ActiveState') == 'active' else mqtt.taken_ports()
-        raise Trouble(f'{refusal}\n{taken}'.rstrip()) from None
+        raise SetupError(f'{refusal}\n{taken}'.rstrip()) from None
 
 
 def join(code: str, host: str, names: list[str]) -> Place:
@@ -129,10 +129,10 @@ def join(code: str, host: str, names: list[str]) -> Place:
         bundle = json.loads(Path(folder, 'bundle').read_text())
     place = Place(host, cluster=bundle['cluster'])
     if host not in place.nodes():
-        raise Trouble(f'This code is for one of {", ".join(place.nodes())}, not for {host}.')
+        raise SetupError(f'This code is for one of {", ".join(place.nodes())}, not for {host}.')
     place.node = place.nodes()[host]
     if not bundle['secured'] and not BROKER.exists():
-        raise Trouble(f'The other brokers have configurations of their own. Write {BROKER} like theirs, with node = '
+        raise SetupError(f'The other brokers have configurations of their own. Write {BROKER} like theirs, with node = '
                       f'{place.node}, and run this command again.')
     for path in SHARED:
         create_private(path, bundle[path.name])
@@ -161,7 +161,7 @@ def check_cluster_port(place: Place) -> None:
         host, _, port = member.partition('=')[2].rpartition(':')
         host = host.strip('[]')
         if host != place.host and not machine.answers(host, int(port)) and machine.answers(host, texts.KAFKA_PORT):
-            raise Trouble(f'The broker on {host} runs, but its port {port} does not answer. Open port {port} between all '
+            raise SetupError(f'The broker on {host} runs, but its port {port} does not answer. Open port {port} between all '
                           'servers, in both directions, and run this command again.')
 
 
@@ -226,7 +226,7 @@ def make_gateway(place: Place, *, tiered: bool = False) -> None:
         make_login(place, 'gateway')
         create(GATEWAY, texts.gateway(place), mode=0o644)
     elif not GATEWAY.exists():
-        raise Trouble(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {GATEWAY}, or add '
+        raise SetupError(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {GATEWAY}, or add '
                       f'this to {BROKER} and restart the broker:\n\n{texts.listener_lines(place, every_address())}')
     if tiered:
         bucket.configure_gateway()
@@ -237,7 +237,7 @@ def enable_audit(config: Path, login: Path) -> None:
     """Starts the audit trail, and then makes the console depend on it. That needs every broker, so it may have to wait."""
     try:
         run('edgelog', 'audit', '--enable', '--timeout', '2m')
-    except Trouble as refusal:
+    except SetupError as refusal:
         say(f'The audit trail is not started. Run this command again once all brokers run this version.\n{refusal}')
         return
     settings = machine.read_toml(config)
@@ -315,7 +315,7 @@ def rename(former: Place, place: Place) -> None:
     old, new = (f'={texts.endpoint(one.host, texts.KAFKA_PORT)}"' for one in (former, place))
     machine.edit(BROKER, BROKER.read_text().replace(old, new))
     if former_host(place.host):
-        raise Trouble(f'Put {place.host} into advertised_listeners in {BROKER}, and run this command again.')
+        raise SetupError(f'Put {place.host} into advertised_listeners in {BROKER}, and run this command again.')
 
 
 def grow(alone: Place, grown: Place) -> None:

@@ -55,14 +55,14 @@ class SetupBucket(Setup):
         bucket.configure_gateway()
 
     def test_only_a_bucket_that_works_is_configured_and_it_stays(self):
-        with self.assertRaisesRegex(machine.Trouble, 'create the bucket'):
+        with self.assertRaisesRegex(machine.SetupError, 'create the bucket'):
             self.configure(url='s3://absent')
         self.assertNotIn('remote', bucket.BROKER.read_text())
         self.configure()
         self.configure()
-        with self.assertRaisesRegex(machine.Trouble, 'check the keys'):
+        with self.assertRaisesRegex(machine.SetupError, 'check the keys'):
             self.configure(secret='wrong')
-        with self.assertRaisesRegex(machine.Trouble, 'already has another'):
+        with self.assertRaisesRegex(machine.SetupError, 'already has another'):
             self.configure(url='s3://edgelog/other')
         checked = self.call('edgelog-broker', '--config', bucket.BROKER, '--check-config')
         self.assertEqual(checked.returncode, 0, checked.stderr)
@@ -82,12 +82,12 @@ class SetupBucket(Setup):
 
 class SetupFolder(Setup):
     def test_a_folder_is_opened_to_the_service(self):
-        with self.assertRaisesRegex(machine.Trouble, 'cannot see'):
+        with self.assertRaisesRegex(machine.SetupError, 'cannot see'):
             bucket.configure_broker(self.wanted('--bucket', '/tmp/history'))
         self.enterContext(mock.patch.multiple(bucket, HIDDEN=(), DROP_IN=self.folder / 'units/bucket.conf'))
         self.enterContext(mock.patch.multiple(machine, run=mock.Mock(), shutil=mock.Mock()))
         self.enterContext(mock.patch.object(os, 'chown'))
-        with self.assertRaisesRegex(machine.Trouble, 'Mount the shared folder'):
+        with self.assertRaisesRegex(machine.SetupError, 'Mount the shared folder'):
             bucket.configure_broker(self.wanted('--bucket', f'{self.folder}/unmounted/history'))
         folder = self.folder / '100% history'
         for url in (f'file://{folder}', f'{folder}/'):

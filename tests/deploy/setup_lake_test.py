@@ -82,7 +82,7 @@ class SetupLake(harness.TestCase):
             return [table['name'] for table in json.load(reply)['identifiers']]
 
     def test_the_tables_exist_when_it_ends_and_a_second_run_only_adds(self):
-        self.assertRaisesRegex(machine.Trouble, 'edgelog topic create doors', lake.make_lake, self.place, ['doors'])
+        self.assertRaisesRegex(machine.SetupError, 'edgelog topic create doors', lake.make_lake, self.place, ['doors'])
         self.assertNotIn('lake', (self.folder / 'connect.toml').read_text())
         for topic in ('doors', 'climate'):
             self.world.create(topic)

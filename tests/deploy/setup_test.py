@@ -67,14 +67,14 @@ class Setup(harness.TestCase):
 
     def test_a_server_that_was_set_up_by_address_takes_a_name(self):
         server.make_site_ca(ADDRESS, [])
-        self.assertRaisesRegex(machine.Trouble, f'names this server {ADDRESS}', server.present_place, 'localhost')
+        self.assertRaisesRegex(machine.SetupError, f'names this server {ADDRESS}', server.present_place, 'localhost')
         named = server.present_place(NAME)
         server.make_site_ca(NAME, [])
         server.rename(self.place, named)
         self.assertEqual(server.site_addresses(), (f'{NAME}:{self.ports[1]}', f'{NAME}:{self.ports[3]}'))
         self.assertEqual(self.settings('broker')['advertised_listeners'], [f'public={NAME}:9093'])
         self.assertEqual(self.settings('client')['brokers'], [f'{NAME}:9093'])
-        self.assertRaisesRegex(machine.Trouble, f'names this server {NAME}', server.present_place, ADDRESS)
+        self.assertRaisesRegex(machine.SetupError, f'names this server {NAME}', server.present_place, ADDRESS)
 
     def test_a_name_that_only_the_sites_were_given_stays(self):
         server.make_site_ca(ADDRESS, [])
@@ -91,7 +91,7 @@ class Setup(harness.TestCase):
         closed = harness.free_port()
         joiner = Place(NAME, 2, [f'1=127.0.0.1:{closed}', f'2={NAME}:9094'])
         with socket.create_server(('127.0.0.1', 0)) as kafka, mock.patch.object(texts, 'KAFKA_PORT', kafka.getsockname()[1]):
-            self.assertRaisesRegex(machine.Trouble, f'Open port {closed}', server.check_cluster_port, joiner)
+            self.assertRaisesRegex(machine.SetupError, f'Open port {closed}', server.check_cluster_port, joiner)
             kafka.close()
             server.check_cluster_port(joiner)  # that broker is down, which its /readyz will tell
         self.assertEqual(machine.reasons_in('{"ready":false,"reasons":{"cluster":"No leader."}}'), 'No leader.')
@@ -101,11 +101,11 @@ class Setup(harness.TestCase):
         for ports, line in (([harness.free_port(), taken], 'Error'), ([], f'listen on 127.0.0.1:{taken} (console)')):
             def answer(*command, line=line):
                 if command[:2] == ('systemctl', 'start'):
-                    raise machine.Trouble('Job failed')
+                    raise machine.SetupError('Job failed')
                 listed = f'LISTEN 0 5 127.0.0.1:{taken} *:* users:(("nginx",pid=77,fd=3))' * (f':{taken}' in command[-1])
                 return {'journalctl': f'{line}: Address already in use\n', 'systemctl': '0', 'ss': listed}[command[0]]
             with mock.patch.object(machine, 'run', answer), mock.patch('shutil.which'):
-                self.assertRaisesRegex(machine.Trouble, rf'in use\nPort {taken} belongs to another program: nginx \(process 77',
+                self.assertRaisesRegex(machine.SetupError, rf'in use\nPort {taken} belongs to another program: nginx \(process 77',
                                        machine.Service('mqtt', ports).start)
         self.assertIn('another program', machine.reasons_in('<!DOCTYPE HTML>'))
 
