@@ -165,11 +165,11 @@ Gathered gather(World& world, const Context& context, const Request& request) {
     topic.topic = asked.topic;
     topic.topic_id = asked.topic_id;
     const Topic* known = find_topic(world, context, asked);
-    const std::size_t bytes_before = gathered.bytes;
+    const std::size_t bytes_before = gathered.bytes + gathered.filler_bytes;  // A filler can hold records too.
     for (const auto& wanted : asked.partitions) {
       topic.partitions.push_back(fetch_one(world, context, request, known, wanted, gathered, *buffer++));
     }
-    if (gathered.bytes > bytes_before) world.trail->note_read(context, *known);
+    if (gathered.bytes + gathered.filler_bytes > bytes_before) world.trail->note_read(context, *known);
   }
   return gathered;
 }

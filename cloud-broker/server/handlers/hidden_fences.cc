@@ -17,6 +17,9 @@ namespace {
 constexpr std::int16_t fence_control_type = 0x4547;
 // kafka-python 2.0 and kafka-go hand control records to the application. Both use earlier versions of Fetch.
 constexpr wire::Version first_fetch_with_control_batch = 11;
+// kafka-python 2.0 uses this version and skips the records below the offset that it asked for. kafka-go uses later
+// ones, and its Batch.Read would hand those records to the application again.
+constexpr wire::Version last_fetch_with_repeated_batch = 4;
 constexpr int reads_past_fences_max = 1'000, steps_back_max = 16;
 
 bool is_fence(const record::BatchHeader& header) {
@@ -99,13 +102,15 @@ Buffer batch_before(Partition& partition, Offset offset, std::size_t bytes_max) 
 }
 
 // A batch without records would not do: alone in a response, it makes kafka-python 2.0 raise IndexError and kafka-go
-// return to offset 1. Every client skips the records below the offset that it asked for.
-void cover_fence(Partition& partition, const tier::ColdFetch& fetch, const Remainder& remainder, Buffer& batches) {
+// return to offset 1.
+void cover_fence(Partition& partition, const tier::ColdFetch& fetch, wire::Version version, const Remainder& remainder,
+                 Buffer& batches) {
   const Offset fence = remainder.final_fence->last_offset();
   if (!batches.empty()) {
     widen(MutableBytes(batches).subspan(remainder.last_batch_at), fence);
     return;
   }
+  if (version > last_fetch_with_repeated_batch) return;
   Buffer earlier = batch_before(partition, fetch.from, fetch.bytes_max);
   if (widen(earlier, fence)) batches = std::move(earlier);
 }
@@ -144,7 +149,7 @@ ConsumerRead read_without_fences(Partition& partition, tier::ColdFetch fetch, wi
   if (takes_control_batch)
     append(found.batches, as_control_batch(*remainder.final_fence, compressor));
   else
-    cover_fence(partition, fetch, remainder, found.batches);
+    cover_fence(partition, fetch, version, remainder, found.batches);
   if (found.next >= fetch.limit) result.filler_bytes = found.batches.size() - before;
   return result;
 }

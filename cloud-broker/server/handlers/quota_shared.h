@@ -21,7 +21,9 @@ inline bool spared_by_default_quotas(const World& world, const Context& context)
     return caller.superuser ||
            world.access->rights().acls().allows({caller.principal, caller.address()}, operation, resource, name);
   };
-  if (sees_fences(context.client_id)) return may(Operation::write, Resource::topic, uplink::fleet_topic);
+  if (sees_fences(context.client_id))
+    return may(Operation::describe_configs, Resource::cluster, access::cluster_name) &&
+           may(Operation::write, Resource::topic, uplink::fleet_topic);
   return context.client_id == monitor_client_id && may(Operation::describe, Resource::cluster, access::cluster_name) &&
          may(Operation::read, Resource::topic, uplink::fleet_topic);
 }

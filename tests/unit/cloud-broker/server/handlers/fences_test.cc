@@ -32,7 +32,9 @@ class Fences : public ShardWorld {
     }
     return listed;
   }
-  std::string read_as_old_client(std::int64_t from) { return batches(send(fetch_request("doors", from), 10), 10); }
+  std::string read_as_old_client(std::int64_t from, wire::Version version = 4) {
+    return batches(send(fetch_request("doors", from), version), version);
+  }
   void delete_before(std::int64_t offset) {
     const wire::DeleteRecordsRequest request{{{"doors", {{PartitionIndex{0}, Offset{offset}}}}}, wire::Millis{1000}};
     ASSERT_EQ(ask<wire::DeleteRecordsResponse>(request).topics.at(0).partitions.at(0).error_code, ErrorCode::none);
@@ -101,6 +103,14 @@ TEST_F(Fences, AtTheEndWidenTheBatchBeforeThemForOldClients) {
   EXPECT_FALSE(answered(waiting));
   event();
   EXPECT_EQ(batches(waiting, 10), "6 ");
+}
+
+TEST_F(Fences, RepeatNoBatchForTheVersionsOfKafkaGo) {
+  event(), fence();
+  for (const wire::Version version : {wire::Version{5}, wire::Version{10}}) {
+    EXPECT_EQ(read_as_old_client(0, version), "0-1 ");
+    EXPECT_EQ(read_as_old_client(1, version), "");
+  }
 }
 
 TEST_F(Fences, NeverKeepAnOldClientFromTheEventsBehindThem) {

@@ -120,6 +120,15 @@ TEST_F(Quota, ADefaultGivesEachClientItsOwnRateAndSparesOnlyARealGateway) {
   EXPECT_TRUE(is_throttled("edgelog-gateway"));
 }
 
+TEST_F(Quota, ADefaultDoesNotTakeAWriterOfAllTopicsForAGateway) {
+  set({{"user", std::nullopt}}, produce_rate, std::floor(batches_a_second(1.5)));
+  grant(Operation::write, Resource::topic, "*");
+  connect("plaintext");
+  EXPECT_TRUE(is_throttled("edgelog-gateway"));
+  grant(Operation::describe_configs, Resource::cluster, "kafka-cluster");
+  EXPECT_FALSE(is_throttled("edgelog-gateway"));
+}
+
 TEST_F(Quota, ADefaultSparesMonitoringOnlyWithItsRightsAndANamedQuotaNever) {
   const auto slowed = [this](const std::string& client_id) { return read(client_id).throttle_time_ms.value() > 0; };
   set({{"user", std::nullopt}}, fetch_rate, 100);
