@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <array>
+#include <atomic>
 #include <future>
 #include <thread>
 
@@ -15,6 +16,22 @@ namespace {
 
 void write_log(const rd_kafka_t*, int, const char* facility, const char* text) {
   LOG(debug, "librdkafka {}: {}", facility, text);
+}
+
+// Reports the first wait of this process, and then one for each minute that its clients have waited in all.
+void report_throttling(rd_kafka_t* client, const char* broker, std::int32_t, int wait_ms, void*) {
+  constexpr std::int64_t period_ms = 60'000;
+  static std::atomic<std::int64_t> waited_ms{period_ms - 1};
+  if (wait_ms <= 0) return;
+  const std::int64_t before = waited_ms.fetch_add(wait_ms);
+  if (before / period_ms == (before + wait_ms) / period_ms) return;
+  std::array<char, 256> id{};
+  std::size_t size = id.size() - 1;
+  rd_kafka_conf_get(rd_kafka_conf(client), "client.id", id.data(), &size);
+  LOG(warning,
+      "broker {} throttles this client (id {}) because it is over a quota; waiting {:.1f} s. "
+      "`edgelog quota list` shows the quotas",
+      broker, id.data(), wait_ms / 1000.0);
 }
 
 }  // namespace
@@ -71,6 +88,8 @@ Result<KafkaClient> make_client(rd_kafka_type_t type, const KafkaSettings& setti
   watch_certificates(conf);
   rd_kafka_conf_set_log_cb(conf, write_log);
   if (callbacks.error != nullptr) rd_kafka_conf_set_error_cb(conf, callbacks.error);
+  // A client without callbacks may never be polled, so its reports would pile up.
+  if (callbacks.opaque != nullptr) rd_kafka_conf_set_throttle_cb(conf, report_throttling);
   if (callbacks.rebalance != nullptr) rd_kafka_conf_set_rebalance_cb(conf, callbacks.rebalance);
   if (callbacks.delivery != nullptr) rd_kafka_conf_set_dr_msg_cb(conf, callbacks.delivery);
   KafkaClient client(rd_kafka_new(type, conf, error.data(), error.size()));

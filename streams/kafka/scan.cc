@@ -125,8 +125,8 @@ Status Scan::step(const Take& take, Duration wait) {
     return Error{Code::io, fmt::format("read topic {}: records were deleted meanwhile", topic)};
   if (done() || now - progress_ < stall_max) return Ok{};
   const std::string problem = reader_->problem();
-  return Error{Code::timeout, fmt::format("read topic {}: {}", topic,
-                                          problem.empty() ? "no progress; a transaction may be open" : problem)};
+  const char* const guess = "no progress; a transaction may be open, or a quota may be too small";
+  return Error{Code::timeout, fmt::format("read topic {}: {}", topic, problem.empty() ? guess : problem)};
 }
 
 Status Scan::finish(const Take& take, const std::atomic<bool>& stop) {

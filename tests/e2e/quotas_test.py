@@ -72,6 +72,17 @@ class Quotas(Brokers):
         self.assertIn(told, self.edgelog('consume', 'doors', '--values'))
         self.assertIn(told, self.edgelog('produce', 'doors', stdin=os.urandom(1000).hex() + '\n'))
 
+    def test_a_question_that_a_default_quota_slows_is_told_so(self):
+        self.prepare(1)
+        self.launch(1)
+        self.await_ready(1)
+        self.edgelog('topic', 'create', 'doors', '--partitions', 1)
+        self.edgelog('produce', 'doors', stdin=json.dumps({'n': 42, 'padding': os.urandom(100_000).hex()}) + '\n')
+        self.edgelog('quota', 'set', '--user', '*', '--read', '10KiB')
+        done = self.call('edgelog', 'query', 'SELECT n FROM doors', '--json', '--brokers', self.bootstrap)
+        self.assertEqual(json.loads(done.stdout)['n'], 42)
+        self.assertEqual(done.stderr.count('because it is over a quota'), 1, done.stderr)
+
     def test_a_restore_brings_back_the_quotas_of_the_backup(self):
         self.prepare(1)
         self.launch(1)
