@@ -76,6 +76,8 @@ class Estate:
         self.started.enter_context(self.stack).start(SECONDS)
         self.start('watch', self.bin / 'edgelog', 'watch', '--brokers', self.log.brokers, '--admin', f'127.0.0.1:{BASE + 801}',
                    '--kafka-config', self.log.config('watch'))
+        # A door that was forced before `watch` first read its topic raises no alarm.
+        until(lambda: 'read/doors' in self.run('consume', 'edgelog.alerts').stdout, 'watch reads the doors')
         self.agents = {}
         for name, device, person, degrees in (('north', 'lobby', 'Alice', 21.5), ('south', 'vault', 'Mallory', 77.5)):
             self.start_agent(name)
@@ -83,6 +85,7 @@ class Estate:
                       {'stream': 'climate', 'device': f'{device}-smoke', 'smoke': True},
                       {'stream': 'doors', 'device': f'{device}-door', 'event': 'forced', 'person': person},
                       {'stream': 'no topic', 'device': device, 'person': person})
+            until(lambda: 'edgelog.sites' in self.edgelog('topic', 'list', '--show', 'all', '--names'), 'the topic of sites')
             self.edgelog('produce', 'edgelog.sites', '--key', f'labels/{name}',
                          lines=json.dumps({'v': 1, 'labels': {'region': name}}) + '\n')
         until(lambda: len(self.api('devices', 'admin')['devices']) == 6, 'the console lists all devices')
