@@ -215,6 +215,33 @@ TEST_F(LinkShortfallTest, StaysWhileAFullStreamDrops) {
   EXPECT_NE(shortfall.problem().find("its disk is full"), std::string::npos);
 }
 
+TEST_F(LinkShortfallTest, NamesTheLinkIfTheStreamWasFullFromTheStart) {
+  stream.bytes_max = stream.state.bytes;
+  pass(7, -10);
+  EXPECT_EQ(shortfall.problem(), "");
+  pass(7, 0);
+  EXPECT_NE(shortfall.problem().find("its disk is full"), std::string::npos);
+}
+
+TEST_F(LinkShortfallTest, NoticesABacklogThatGrowsByOnePictureInTwentyMinutes) {
+  for (int i = 0; i < 8; ++i) {
+    stream.state.newest = stream.state.newest + 1;
+    stream.state.bytes += 400'000;
+    pass(20, 0);
+  }
+  EXPECT_NE(shortfall.problem().find("will be full in about 8 days"), std::string::npos) << shortfall.problem();
+}
+
+TEST_F(LinkShortfallTest, TakesAFewMoreWaitingEventsForChance) {
+  stream.state.bytes = 0;
+  for (int i = 0; i < 4; ++i) {
+    stream.state.newest = stream.state.newest + 1;
+    stream.state.bytes += 100;
+    pass(2, 0);
+  }
+  EXPECT_EQ(shortfall.problem(), "");
+}
+
 TEST_F(LinkShortfallTest, DoesNotBlameTheLinkForADrainingBacklogOrAStuckGateway) {
   pass(10, -10);
   EXPECT_EQ(shortfall.problem(), "");
