@@ -156,8 +156,8 @@ class Alerting {
   void put_coverage(Document& out, const Presences& sites) const {
     constexpr std::size_t named_max = 20;
     const auto is_covered = [&](const std::string& site) {
-      return std::ranges::any_of(audiences_,
-                                 [&](const Audience& one) { return one.covers(site, labels_of(sites, site)); });
+      const fleet::Labels& labels = labels_of(sites, site);
+      return std::ranges::any_of(audiences_, [&](const Audience& one) { return one.covers(site, labels); });
     };
     std::vector<std::string> named;
     std::int64_t count = 0;

@@ -99,7 +99,9 @@ class Transfer : public curl::Handle {
 
   Status perform() {
     const CURLcode code = code_ = curl_easy_perform(get());
-    if (code == CURLE_OK && status() / 100 == 2) return Ok{};
+    // A connector of Teams answers with status 200 even if Teams has refused the message.
+    const bool relay_refused = answer_.find("Microsoft Teams endpoint returned HTTP error") != std::string::npos;
+    if (code == CURLE_OK && status() / 100 == 2 && !relay_refused) return Ok{};
     if (code == CURLE_OK)
       return Error{Code::io, fmt::format("it answered with status {}{}", status(), quoted_answer())};
     std::string why = describe(code);

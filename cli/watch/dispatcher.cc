@@ -30,6 +30,9 @@ bool Dispatcher::is_free(const Line& line, const Destination& destination) const
 
 void Dispatcher::start(Line& line, const Destination& destination, Message message,
                        std::function<void(Journal&)> taken) {
+  // Receivers drop a message whose id they know, and one address may be in several tables with different filters.
+  const Audience& audience = destination.audience;
+  if (!audience.labels.empty() || audience.level != Level::warning) message.id += '-' + audience.id.substr(0, 8);
   line.title = message.title;
   line.taken = std::move(taken);
   line.free_at = io::boottime_now() + message_pause;

@@ -51,13 +51,13 @@ std::string host_name() {
 }
 
 Status read_destinations(const config::Table& root, std::vector<Destination>& destinations) {
-  constexpr std::size_t destinations_max = 16;
+  constexpr std::size_t destinations_max = 64;
   std::set<std::string> ids;
   for (const config::Table& table : root.tables("notify")) {
     const Destination& added = destinations.emplace_back(read_destination(table));
     if (!ids.insert(added.audience.id).second) table.refuse(added.mail ? "to" : "url", "each destination only once");
   }
-  if (destinations.size() > destinations_max) root.refuse("notify", "at most 16 destinations");
+  if (destinations.size() > destinations_max) root.refuse("notify", "at most 64 destinations");
   return Ok{};
 }
 

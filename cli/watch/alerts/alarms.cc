@@ -143,10 +143,14 @@ void Alarms::switch_off(Source& source, const Step& step) {
 void Alarms::raise(Source& source, const Step& step) {
   const auto& [event, origin, signal, sites, now] = step;
   const std::string site(site_of_alarm(event, sites));
-  if (++site_alarms_[site] > site_alarms_max || journal_.notices().size() >= Journal::notices_max) {
+  // Doors and queries that nobody acknowledges must leave room for the detectors.
+  const bool detector = !signal.from_query && signal.says == Signal::Says::on;
+  if (site_alarms_[site] >= (detector ? 2 * site_alarms_max : site_alarms_max) ||
+      journal_.notices().size() >= (detector ? Journal::notices_max : Journal::notices_max / 4 * 3)) {
     overfull_ = site;
     return;
   }
+  ++site_alarms_[site];
   const std::string seed = fmt::format("{}/{}/{}/{}", origin.place, event.offset, event.time_ms, signal.title);
   const std::string id = fmt::format("{:016x}", fnv1a(seed + seed)).substr(0, 12);
   source.in_a_row = is_recent(source, now) ? source.in_a_row + 1 : 1;
@@ -229,7 +233,7 @@ void Alarms::update(const SiteFacts& facts, const CaughtUp& caught_up, Now now) 
   std::vector<std::string> due;
   site_alarms_.clear();
   for (const auto& [key, notice] : journal_.notices()) {
-    ++site_alarms_[notice.site];
+    if (notice.open) ++site_alarms_[notice.site];
     const AlarmFacts& alarm = notice.alarm;
     const bool settling = notice.open && alarm.ends_itself && alarm.count == 1 &&
                           alarm.raised_ms - notice.since_ms > backlog_age_ms &&

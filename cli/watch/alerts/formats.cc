@@ -48,15 +48,15 @@ void put_notice(Document& out, Notice notice, const Message& message) {
   });
 }
 
-void put_notices(Document& out, std::string_view name, const std::vector<Notice>& notices, const Message& message) {
-  constexpr std::size_t listed_max = 1000;
+void put_notices(Document& out, std::string_view name, const std::vector<Notice>& notices, const Message& message,
+                 std::size_t listed_max) {
   out.put(fmt::format("{}_count", name), std::ssize(notices));
   out.put_rows(name, std::span(notices).first(std::min(notices.size(), listed_max)),
                [&](const Notice& notice) { put_notice(out, notice, message); });
 }
 
 // Slack takes this body too, and shows its `text`.
-std::string plain_json(const Message& message) {
+std::string plain_json(const Message& message, std::size_t listed_max) {
   std::vector<Notice> ended = message.news.missed;
   ended.insert(ended.end(), message.news.resolved.begin(), message.news.resolved.end());
   return document([&](Document& out) {
@@ -67,8 +67,8 @@ std::string plain_json(const Message& message) {
     out.put("body", body_with_link(message));
     out.put("text", code_block(message, Format::slack, 3600));
     out.put("link", message.link);
-    put_notices(out, "opened", message.news.opened, message);
-    put_notices(out, "resolved", ended, message);
+    put_notices(out, "opened", message.news.opened, message, listed_max);
+    put_notices(out, "resolved", ended, message, listed_max);
     out.put("missed_count", std::ssize(message.news.missed));
   });
 }
@@ -80,9 +80,9 @@ std::string text_run(std::string text, std::string_view style) {
                      style, text.starts_with(' ') ? R"(,"spacing":"None")" : "");
 }
 
-// A Teams workflow needs an Adaptive Card, and takes 28 KB.
+// A Teams workflow needs an Adaptive Card, and takes 28 KB, which Teams counts in UTF-16.
 std::string teams_json(const Message& message) {
-  constexpr std::size_t blocks_bytes_max = 20'000;
+  constexpr std::size_t blocks_bytes_max = 12'000;
   const auto level = message.level();
   std::string blocks = text_run(
       cut_for_chat(full_title(message), 500),
@@ -158,8 +158,8 @@ Format format_of(const UrlParts& url) {
 
 Post post_of(const Message& message, Format format) {
   switch (format) {
-    case Format::json:
-    case Format::slack: return {plain_json(message)};
+    case Format::json: return {plain_json(message, 1000)};
+    case Format::slack: return {plain_json(message, 20)};  // it ignores the lists, and a storm must not be too large
     case Format::mattermost:
     case Format::google_chat: return {fmt::format(R"({{"text":{}}})", json::quoted(code_block(message, format, 4000)))};
     case Format::discord:  // 2,000 characters; the flag suppresses previews of links

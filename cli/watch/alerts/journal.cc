@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "cli/model/object.h"
 #include "common/base/hash.h"
 
@@ -12,6 +14,20 @@ constexpr std::string_view sent_prefix = "sent/";
 
 std::string history_key(std::string_view prefix, std::int64_t ended_ms) {
   return fmt::format("{}{}{:015}", past_prefix, prefix, std::max<std::int64_t>(0, ended_ms));
+}
+
+// What has ended and waits for a dead destination must not fill the journal, or the others would hear of nothing new.
+// Returns the id up to which ended notices must go for that reason, or 0.
+std::int64_t newest_surplus_id(const Journal::ByKey& notices) {
+  constexpr std::size_t ended_max = Journal::notices_max / 4;
+  if (notices.size() <= ended_max) return 0;
+  std::vector<std::int64_t> ids;
+  for (const auto& [key, notice] : notices)
+    if (!notice.open && notice.id > 0) ids.push_back(notice.id);
+  if (ids.size() <= ended_max) return 0;
+  const auto oldest_kept = ids.end() - std::ptrdiff_t{ended_max};
+  std::nth_element(ids.begin(), oldest_kept, ids.end());
+  return *oldest_kept - 1;  // the faults of one message share an id
 }
 
 }  // namespace
@@ -120,9 +136,10 @@ void Journal::tidy(const std::vector<Audience>& audiences, std::int64_t wall_ms)
   constexpr std::int64_t week_ms = 7 * 86'400'000LL;
   std::int64_t told_all = last_id_;
   for (const Audience& audience : audiences) told_all = std::min(told_all, sent(audience));
+  const std::int64_t dropped_id = std::max({told_all, wall_ms - week_ms, newest_surplus_id(notices_)});
   std::erase_if(notices_, [&](const auto& entry) {
     const Notice& notice = entry.second;
-    if (notice.open || notice.id == 0 || notice.id > std::max(told_all, wall_ms - week_ms)) return false;
+    if (notice.open || notice.id == 0 || notice.id > dropped_id) return false;
     write_(entry.first, std::nullopt);
     return true;
   });

@@ -19,6 +19,26 @@ std::string shortened(std::string_view text, std::size_t bytes_max) {
                                   : std::string(text.substr(0, text::valid_utf8(text.substr(0, bytes_max)))) + "…";
 }
 
+// Whether the text after a dot makes a host's name of the word before it, as in "example.de" or "example.shop/x".
+bool begins_with_top_domain(std::string_view rest) {
+  const auto is_in_word = [](char c) { return c == '_' || std::isalnum(c & 0xff) != 0; };
+  const auto size = static_cast<std::size_t>(std::ranges::find_if_not(rest, is_in_word) - rest.begin());
+  const std::string word = text::lower_case(rest.substr(0, size));
+  if (size < 2 || word.find_first_of("0123456789_") != std::string::npos) return false;
+  constexpr std::string_view usual[] = {"com", "net", "org", "info", "biz", "app", "dev", "xyz", "top", "site", "link"};
+  return size == 2 || rest.substr(size).starts_with('/') || std::ranges::count(usual, word) > 0;
+}
+
+// Slack and mail programs make a link even of a bare host's name.
+std::string inert_text(std::string_view from_device) {
+  const std::string shown = without_links(printable(from_device));
+  std::string plain;
+  for (std::size_t i = 0; i < shown.size(); ++i)
+    plain +=
+        shown[i] == '.' && begins_with_top_domain(std::string_view(shown).substr(i + 1)) ? "[.]" : shown.substr(i, 1);
+  return plain;
+}
+
 std::string utc_text(std::int64_t ms) {
   const std::string time = text::format_iso8601(WallMillis{std::max<std::int64_t>(0, ms)});
   return fmt::format("{} {} UTC", time.substr(0, 10), time.substr(11, 8));
@@ -66,7 +86,7 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
     std::size_t count = 0;
     for (const Notice& fault : faults) {
       if (fault.kind != alert.kind || ++count > examples_max) continue;
-      const std::string what = printable(Finding{"", fault.subject, fault.note}.text());
+      const std::string what = without_links(printable(Finding{"", fault.subject, fault.note}.text()));
       text += fmt::format("  {}{}{}\n{}", what, what.empty() ? "" : ". ", times_text(fault, now_ms),
                           labels_line(fault, "    "));
     }
@@ -80,7 +100,7 @@ std::string fault_paragraphs(const std::vector<Notice>& faults, std::string_view
 std::string alarm_name(const Notice& alarm, bool personal) {
   const std::string key = details_of(alarm, personal).key;
   const std::string& where = key.empty() ? alarm.site : key;
-  return without_links(printable(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120))));
+  return inert_text(alarm.subject + (where.empty() ? "" : " at " + shortened(where, 120)));
 }
 
 std::string alarm_headline(const std::vector<Notice>& alarms, bool personal) {
@@ -102,7 +122,7 @@ std::string alarm_paragraph(const Notice& alarm, std::string_view heading, const
                                  labels_line(alarm, "  "));
   if (const std::string values = values_text(details_of(alarm, message.personal));
       !values.empty() && heading != "Resolved")
-    text += fmt::format("  {}\n", without_links(printable(shortened(values, 400))));
+    text += fmt::format("  {}\n", inert_text(shortened(values, 400)));
   if (alarm.alarm.count > 1) text += fmt::format("  It was raised {}.\n", plural(alarm.alarm.count, "time"));
   if (!alarm.acknowledged_by.empty())
     text += fmt::format("  {} has acknowledged it.\n", printable(alarm.acknowledged_by));
@@ -143,7 +163,7 @@ std::string digest_part(const std::string& heading, std::int64_t count, const st
                         std::string_view filter) {
   if (count == 0) return "";
   std::string text = heading + "\n";
-  for (const std::string& line : lines) text += fmt::format("  {}\n", without_links(printable(line)));
+  for (const std::string& line : lines) text += fmt::format("  {}\n", inert_text(line));
   if (count > std::ssize(lines)) text += fmt::format("  and {} more\n", count_text(count - std::ssize(lines)));
   return text + fmt::format("`edgelog device list --show {}` lists them.\n\n", filter);
 }
@@ -151,7 +171,8 @@ std::string digest_part(const std::string& heading, std::int64_t count, const st
 // Nested values are the device's own, and may hold a name under any field.
 bool may_name_a_person(const json::Field& field, const AlarmFacts& facts) {
   const std::string name = text::lower_case(field.name);
-  for (const char* word : {"person", "name", "card", "user", "auth_id", "code_id"})
+  for (const char* word : {"person", "name", "card", "user", "auth_id", "code_id", "badge", "employee", "holder",
+                           "visitor", "credential", "rfid", "mail", "phone"})
     if (name.find(word) != std::string::npos) return true;
   const bool text = field.value.kind == json::Kind::string;
   return field.value.raw.starts_with('{') || field.value.raw.starts_with('[') || (facts.personal && text);
@@ -170,7 +191,8 @@ AlarmDetails details_of(const Notice& alarm, bool personal) {
   constexpr std::size_t values_max = 24, value_bytes_max = 1024;
   if (!alarm.event) return {};
   AlarmDetails details;
-  if (personal || !alarm.alarm.personal || !alarm.site.empty()) details.key = alarm.event->key.value_or("");
+  // Even a key that begins with a site may end with a person.
+  if (personal || !alarm.alarm.personal) details.key = alarm.event->key.value_or("");
   json::Reader reader;
   const std::string_view value = alarm.event->value ? std::string_view(*alarm.event->value) : "";
   const Object told = Object::parse(reader, value);
@@ -238,7 +260,9 @@ Message alarm_message(News news, const Sender& sender, bool personal) {
   if (!news.opened.empty() || !news.missed.empty())
     std::erase_if(resolved, [](const Notice& alarm) { return alarm.ended_by == "repeat"; });
   if (!news.opened.empty()) {
-    message.title = alarm_headline(news.opened, personal);
+    // A long body is cut, and smoke that has cleared must not vanish behind doors.
+    message.title = alarm_headline(news.opened, personal) +
+                    (news.missed.empty() ? "" : "; over by now: " + alarm_headline(news.missed, personal));
   } else if (!news.missed.empty()) {
     message.title = fmt::format("Over by now: {}, {} ago", alarm_headline(news.missed, personal),
                                 span_text(news.missed[0].since_ms, sender.now_ms));

@@ -93,6 +93,30 @@ TEST_F(AlarmsTest, ARattlingSensorAndAStormAreGrouped) {
   EXPECT_TRUE(last().body.starts_with("Alarm: Smoke at site-499"));
 }
 
+TEST_F(AlarmsTest, SmokeThatHasClearedIsInTheTitleBesideAnOpenAlarm) {
+  for (const char* value : {smoke_on, smoke_off}) publish("ams/kitchen", value);
+  say("ams/back", forced);
+  EXPECT_THAT(titles(), ElementsAre("Door forced at ams/back; over by now: Smoke at ams/kitchen"));
+}
+
+TEST_F(AlarmsTest, WhatWaitsForADeadDestinationKeepsNoAlarmFromTheOthers) {
+  listeners.push_back({{"dead"}, false});
+  restart();
+  for (std::int64_t i = 0; i < Alarms::site_alarms_max; ++i)
+    for (const char* value : {smoke_on, smoke_off}) publish(fmt::format("ams/{}", i), value);
+  turn();
+  say("ams/back", forced);
+  EXPECT_EQ(last().title, "Door forced at ams/back");
+}
+
+TEST_F(AlarmsTest, DoorsThatNobodyAcknowledgesLeaveRoomForSmoke) {
+  for (std::int64_t i = 0; i <= Alarms::site_alarms_max; ++i) publish(fmt::format("ams/{}", i), forced);
+  turn();
+  EXPECT_THAT(alarms->problem(), HasSubstr("too many alarms at ams"));
+  say("ams/kitchen", smoke_on);
+  EXPECT_EQ(last().title, "Smoke at ams/kitchen");
+}
+
 TEST_F(AlarmsTest, AMuteSparesAlarmsUnlessItSaysSoAndThenTellsWhatIsStillOn) {
   mute("ams", 60'000, false);
   say("ams/a", smoke_on);
@@ -139,6 +163,8 @@ TEST_F(AlarmsTest, MessagesSayWhoWasInvolvedOnlyOnRequest) {
   listeners.push_back({{.id = "guard", .personal = true}});
   publish("ams/back",
           R"({"event":"forced","person":"p-007","person_name":"p-007","card":"p-007","extra":{"n":"p-007"}})");
+  publish("ams/side", R"({"event":"forced","badge_no":"p-007","EmployeeId":"p-007"})");
+  publish("ams/front/p-007", R"({"denied":5})", 0, "Often denied", true);
   publish("p-007", R"({"who":"p-007","sites":2})", 0, "Badge at two sites", true);
   turn();
   for (const Format format : {Format::json, Format::teams, Format::ntfy, Format::alertmanager}) {

@@ -51,6 +51,13 @@ TEST_F(FormatsTest, NoFormatCarriesALinkOfADevice) {
               Not(testing::AnyOf(HasSubstr("://evil"), HasSubstr("\nClick"))));
 }
 
+TEST_F(FormatsTest, ABareHostIsBrokenButOtherDotsStay) {
+  publish("ams/sensor.hall", R"({"gas":true,"c":21.5,"note":"evil.com evil.de evil.shop/x"})");
+  turn();
+  EXPECT_EQ(last().title, "Gas at ams/sensor.hall");
+  EXPECT_THAT(last().body, HasSubstr(R"(c=21.5 note="evil[.]com evil[.]de evil[.]shop/x")"));
+}
+
 TEST_F(FormatsTest, ChatServicesGetOnlyTheMembersThatTheyKnowWithinTheirLimits) {
   expect_one_code_block(parsed(Format::slack).text("text", SIZE_MAX), 4000);
   for (const Format format : {Format::mattermost, Format::google_chat}) {
@@ -74,7 +81,7 @@ TEST_F(FormatsTest, TeamsGetsAnAdaptiveCardWithoutMarkdown) {
   for (const json::Value& block : card.array("body", 1000))
     EXPECT_EQ(Object(reader, block.raw).text("type"), "RichTextBlock");
   EXPECT_THAT(body, Not(HasSubstr("{{DATE")));
-  EXPECT_LT(body.size(), 28'000U);
+  EXPECT_LT(2 * body.size(), 28'000U);  // in UTF-16
 }
 
 TEST_F(FormatsTest, NtfyGetsShortTextAndHeadersOfOneLine) {
