@@ -173,7 +173,7 @@ Status topic_undelete(Call& call) {
       name);
   if (call.has("dry-run"))
     return call.done(fmt::format("This would bring back {}. {}. Nothing was changed.", history_text(history), advice));
-  TRY(repeat_erasures_as(call.cluster(), call.words[0], name));
+  TRY(repeat_erasures_as(call.cluster(), history, name));
   TRY(undelete_topic(call.cluster(), history.id, name, show_waiting));
   const auto has_leaders = [&]() -> Status {
     TRY(call.cluster().refresh());

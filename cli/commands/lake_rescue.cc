@@ -2,6 +2,10 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <filesystem>
 
 #include "cli/commands/call.h"
 #include "cli/commands/commands.h"
@@ -47,18 +51,36 @@ bucket::Settings destination_settings(const Call& call, const bucket::Settings& 
           call.text("credentials-command", settings.credentials_command)};
 }
 
+// Links and mounts can give a folder a second name.
+bool lies_within(const std::string& inner, const std::string& outer) {
+  if (!inner.starts_with('/') || !outer.starts_with('/')) return (inner + "/").starts_with(outer + "/");
+  std::error_code ignored;
+  for (auto path = std::filesystem::weakly_canonical(inner, ignored); path.has_relative_path();
+       path = path.parent_path())
+    if (std::filesystem::equivalent(path, outer, ignored)) return true;
+  return false;
+}
+
+// The lake's own folder is closed to other users, so a new folder for its copy is too.
+Status prepare_destination(const bucket::Settings& settings, const std::string& url) {
+  const bool is_new_folder = !bucket::is_s3(settings) && ::access(url.c_str(), F_OK) != 0;
+  TRY(bucket::prepare(settings));
+  if (is_new_folder) ::chmod(url.c_str(), 0700);  // A share without modes refuses, and has its own rules.
+  return Ok{};
+}
+
 // A folder is created only for a first copy, so that a lost mount does not fill the disk below it.
 Result<std::shared_ptr<bucket::Bucket>> open_destination(const Call& call, const lake::Settings& settings,
                                                          bucket::Bucket& source) {
   const bucket::Settings wanted = destination_settings(call, settings.store);
   auto destination = open_store(wanted);
   if (!destination) return destination;
-  const std::string url = (*destination)->url(), from = source.url() + "/", to = url + "/";
-  if (wanted.endpoint == settings.store.endpoint && (from.starts_with(to) || to.starts_with(from)))
+  const std::string url = (*destination)->url();
+  if (wanted.endpoint == settings.store.endpoint && (lies_within(url, source.url()) || lies_within(source.url(), url)))
     return Error{Code::invalid, fmt::format("expected a destination outside the lake, which is in {}", source.url())};
   const auto earlier = lake::load_copies(source);
   if (!earlier) return earlier.error();
-  if (std::ranges::find(*earlier, url) == earlier->end()) TRY(bucket::prepare(wanted));
+  if (std::ranges::find(*earlier, url) == earlier->end()) TRY(prepare_destination(wanted, url));
   if (const auto listed = (*destination)->list("erasures/"); !listed)
     return Error{Code::io, listed.error().text() +
                                (bucket::is_s3(wanted) ? "" : ". To begin a new copy there, create that file")};

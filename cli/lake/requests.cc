@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "cli/kafka/groups.h"
 #include "cli/kafka/scan.h"
 #include "cli/kafka/topics.h"
 #include "cli/kafka/writer.h"
+#include "cli/lake/lakes.h"
 
 namespace edgelog::cli {
 namespace {
@@ -50,8 +54,20 @@ Status note_landmarks(Cluster& cluster, const std::vector<Range>& ranges, lake::
                         request.first_records));
     TRY(note_landmark(cluster, request.topic, {partition, std::max(from, end - markers_max), end}, true,
                       request.last_records));
+    // Retention has emptied this partition. A log that has a record there again is a restored or a later one.
+    if (end > 0 && from >= end) request.last_records[partition.value()] = {end - 1, 0};
   }
   return Ok{};
+}
+
+// A restored log may lack the topic of requests, which a lake fills again as soon as it exists.
+bool may_have_requests(Cluster& cluster) {
+  if (cluster.topic(lake::erasures_topic)) return true;
+  std::vector<Group> groups;
+  static_cast<void>(read_groups(cluster, groups));  // Those of the brokers that answer have to do.
+  return std::ranges::any_of(groups, [](const Group& group) {
+    return group.name.starts_with(lake::group_prefix) && group.name.ends_with(lake::group_suffix);
+  });
 }
 
 }  // namespace
@@ -112,19 +128,26 @@ Status mark_events(Cluster& cluster, lake::Request& request) {
   return noted || noted.error().code == Code::io ? Ok{} : noted;
 }
 
-Status repeat_erasures_as(Cluster& cluster, const std::string& old_name, const std::string& new_name) {
-  if (old_name == new_name || !cluster.topic(lake::erasures_topic)) return Ok{};
-  ErasureTopic topic(cluster);
-  TRY(topic.catch_up());
+Status repeat_erasures_as(Cluster& cluster, const DeletedHistory& history, const std::string& name) {
+  if (!may_have_requests(cluster)) return Ok{};
+  Lakes lakes(cluster);
+  TRY(lakes.find(seconds(20)));
   std::vector<lake::Request> repeated;
-  for (const auto& [id, request] : topic.requests()) {
-    if (request.topic != old_name) continue;
+  for (const auto& [id, request] : lakes.topic().requests()) {
+    if (request.topic != history.topic) continue;
+    // A request that was made after the events had left describes other records, and would take these for a later
+    // topic. Without ends, it goes by the time at which an event arrived.
+    const bool saw_these_events = history.cause == "deleted" && request.made.value() < history.deleted_ms;
+    if (name == history.topic && (saw_these_events || request.ends.empty())) continue;
     lake::Request& again = repeated.emplace_back(request);
-    again.id = fmt::format("{:016x}", fnv1a(new_name, fnv1a(id)));
-    again.topic = new_name;
+    again.id = fmt::format("{:016x}", fnv1a(history.id + name, fnv1a(id)));
+    again.topic = name;
     again.repeated = true;
+    if (saw_these_events) continue;
+    again.ends.clear();
+    again.first_records = again.last_records = {};
   }
-  return topic.send(repeated);
+  return lakes.topic().send(repeated);
 }
 
 }  // namespace edgelog::cli

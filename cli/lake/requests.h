@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/kafka/cluster.h"
+#include "cli/kafka/deleted.h"
 #include "connect/lake/requests/request.h"
 
 namespace edgelog::cli {
@@ -36,7 +37,7 @@ class ErasureTopic {
 // topic that does not exist has neither.
 Status mark_events(Cluster& cluster, lake::Request& request);
 
-// Before a deleted topic returns under a new name, this makes its requests to erase apply to that name too.
-Status repeat_erasures_as(Cluster& cluster, const std::string& old_name, const std::string& new_name);
+// Before deleted events return as the topic `name`, this makes the requests to erase of their old name apply to them.
+Status repeat_erasures_as(Cluster& cluster, const DeletedHistory& history, const std::string& name);
 
 }  // namespace edgelog::cli

@@ -77,6 +77,13 @@ Status TableCopier::copy_version(const TableFiles& source) {
 
 // The requests are read after the version, so they include all that it has obeyed.
 Status TableCopier::check_removals(const TableFiles& copy, const TableFiles& source) {
+  for (const auto& [id, erased] : copy.metadata.progress.erased)
+    if (!source.metadata.progress.erased.contains(id))
+      return Error{Code::invalid,
+                   fmt::format("the copy has obeyed the request to erase {} and the lake has not, so erased rows could "
+                               "return. Start the worker, and give the lake the copy's requests with `edgelog lake "
+                               "erasures --repeat`",
+                               id)};
   const bool has_news = source.metadata.progress.erased != copy.metadata.progress.erased;
   const auto requests = has_news ? load_requests(*from_.bucket) : Result<std::vector<Request>>(std::vector<Request>());
   if (!requests) return requests.error();

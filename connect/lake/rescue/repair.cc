@@ -38,11 +38,15 @@ Result<std::optional<std::vector<Erasure>>> erasures_for(bucket::Bucket& bucket,
   std::vector<Erasure> erasures;
   std::size_t found = 0;
   for (const Request& request : *requests) {
-    found += obeyed.count(request.id);
-    // A worker applies the other requests again, once it has compared their offsets with the log.
-    if (obeyed.contains(request.id) || request.topic == topic)
+    const auto erased = obeyed.find(request.id);
+    const bool is_obeyed = erased != obeyed.end();
+    found += is_obeyed ? 1 : 0;
+    // The offsets of a request that erased nothing here may be those of an earlier topic. A worker applies the requests
+    // that the table has not obeyed again, once it has compared their offsets with the log.
+    const bool has_these_offsets = is_obeyed && (erased->second.rows > 0 || !erased->second.complete);
+    if (is_obeyed || request.topic == topic)
       erasures.push_back(
-          {request, {false, obeyed.contains(request.id) ? request.ends : std::vector<std::int64_t>(), request.made}});
+          {request, {false, has_these_offsets ? request.ends : std::vector<std::int64_t>(), request.made}});
   }
   return found == obeyed.size() ? std::optional(std::move(erasures)) : std::nullopt;
 }

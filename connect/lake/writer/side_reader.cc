@@ -98,7 +98,15 @@ Result<Reach> SideReader::reach_of(const Request& request) {
   TRY(read(request.topic, oldest, [&](std::int32_t partition, const rdkafka::Record& record) {
     if (!facts[partition].oldest) facts[partition].oldest = WallMillis{record.at_ms};
   }));
-  return reach_in_log(request, facts);
+  Reach reach = reach_in_log(request, facts);
+  if (!reach.ends.empty() || reach.arrived_by) return reach;
+  // Other first records than the request's mean a later topic, unless a restore has brought back an earlier one.
+  for (const auto& [partition, range] : *all_ends) {
+    const auto restored_end = reader_->went_back_to({request.topic, partition}, 0);
+    if (!restored_end) return restored_end.error();
+    if (*restored_end > 0) return Reach{.arrived_by = request.made};
+  }
+  return reach;
 }
 
 Status SideReader::read_on(const std::string& topic, const Spans& spans) {
