@@ -52,11 +52,11 @@ def check(topics: list[str]) -> None:
         raise SetupError('--lake needs the package edgelog-connect: install it, and run this command again.')
     if not server.has_our_logins():
         raise SetupError(f"--lake needs the logins and certificates that setup makes for its own broker. With another log, add "
-                      f'[lake.NAME] to {ETC}/connect.toml; `edgelog-connect --print-config` shows how.')
+                         f'[lake.NAME] to {ETC}/connect.toml; `edgelog-connect --print-config` shows how.')
     existing = machine.run('edgelog', 'topic', 'list', '--show', 'all', '--names', '--timeout', '2m').split()
     if missing := [topic for topic in topics if topic not in existing]:
         raise SetupError(f'--lake: there is no topic {missing[0]} yet. Check its spelling, or create it: '
-                      f'sudo edgelog topic create {missing[0]}')
+                         f'sudo edgelog topic create {missing[0]}')
 
 
 def copy_certificate() -> None:
@@ -76,7 +76,7 @@ def with_topics(place: Place, config: Path, topics: list[str]) -> str:
         return text
     if not OWN_TOPICS.search(text):
         raise SetupError(f'You have changed `topics` of [lake.{name_of(place)}] in {config}, so add {", ".join(added)} there '
-                      'and restart edgelog-connect.')
+                         'and restart edgelog-connect.')
     return OWN_TOPICS.sub(lambda _: f'topics = {toml(own["topics"] + added)}{MARK}', text, count=1)
 
 

@@ -165,7 +165,7 @@ class Service:
             return pwd.getpwnam(user).pw_gid
         except KeyError:
             raise SetupError(f'{self.unit} runs as the user "{user}", who does not exist. '
-                          f'Create it: useradd --system {user}') from None
+                             f'Create it: useradd --system {user}') from None
 
     def control(self, verb: str) -> None:
         run(*(runit.command(verb, self.name) if runit.FOLDER.exists() else ['systemctl', verb, self.unit]))

@@ -75,7 +75,7 @@ def check_host(host: str, *, in_cluster: bool) -> None:
     found = machine.addresses(host)
     if in_cluster and (loopback := [address for address in found if machine.is_loopback(address)]):
         raise SetupError(f'{host} is {loopback[0]} here, where the other servers cannot reach it. In /etc/hosts, give it the '
-                      'address that they use.')
+                         'address that they use.')
     if not any(map(machine.is_own, found)):
         text = (f'{host} is {found[0]}, which is no address of this machine. Behind address translation, give the name '
                 'the private address of this machine in /etc/hosts.')
@@ -94,10 +94,11 @@ def with_servers(place: Place, hosts: list[str]) -> Place:
         if unknown := [host for host in hosts if host not in place.nodes()]:
             member = f'{max(place.nodes().values()) + 1}={texts.endpoint(unknown[0], texts.CLUSTER_PORT)}'
             raise SetupError(f'The cluster has {", ".join(place.nodes())}, but not {unknown[0]}. Add "{member}" to `cluster` in '
-                          f'{server.BROKER} on each server, restart the brokers one by one, and run this command again.')
+                             f'{server.BROKER} on each server, restart the brokers one by one, and run this command again.')
         return place
     if server.BROKER.exists() and not server.has_our_logins():
-        raise SetupError('The new servers would demand logins, but this broker has none. Secure it first: run setup without --add.')
+        raise SetupError('The new servers would demand logins, but this broker has none. Secure it first: run setup '
+                         'without --add.')
     if not 2 <= len(hosts) <= 4:
         raise SetupError('A cluster has three to five servers, because it needs a majority: name two to four with --add.')
     for host in hosts:
@@ -112,7 +113,7 @@ def joined(code: str, place: Place, names: list[str]) -> Place:
         return server.join(code, place.host, names)
     if not place.cluster:
         raise SetupError('This machine is already a server of its own. To join, it must start empty: purge the packages, delete '
-                      '/var/lib/edgelog-* with the events stored here, and install again.')
+                         '/var/lib/edgelog-* with the events stored here, and install again.')
     return place
 
 
@@ -163,8 +164,8 @@ def setup(args: argparse.Namespace) -> None:
         raise SetupError(f'--bucket is for our own broker. For another log, set `tiered = true` in {server.GATEWAY}.')
     check_host(place.host, in_cluster=bool(args.add or args.join))
     if place.cluster and not (args.add or args.join or (server.ENROL / 'server').exists()):
-        raise SetupError("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server that "
-                      "has the sites' ca.key, and the command that it prints on each other server.")
+        raise SetupError("This broker is in a cluster, whose servers must share their CAs. Run setup with --add on the server "
+                         "that has the sites' ca.key, and the command that it prints on each other server.")
     wanted = with_servers(place, args.add) if args.add else place
     server.make_directories()
     if args.join:

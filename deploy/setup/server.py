@@ -55,7 +55,7 @@ def present_place(host: str) -> Place:
     gets_name = machine.is_address(former) and not machine.is_address(host) and not broker.get('cluster')
     if former and not (gets_name and (former in (found := machine.addresses(host)) or all(map(machine.is_public_own, found)))):
         raise SetupError(f'{BROKER} names this server {former}, not {host}. Use that name; --names {host} adds the other to the '
-                      f'certificates, and `edgelog-enrol init {host}` gives it to the sites.')
+                         f'certificates, and `edgelog-enrol init {host}` gives it to the sites.')
     return Place(host, broker.get('node', 1), broker.get('cluster', []))
 
 
@@ -133,7 +133,7 @@ def join(code: str, host: str, names: list[str]) -> Place:
     place.node = place.nodes()[host]
     if not bundle['secured'] and not BROKER.exists():
         raise SetupError(f'The other brokers have configurations of their own. Write {BROKER} like theirs, with node = '
-                      f'{place.node}, and run this command again.')
+                         f'{place.node}, and run this command again.')
     for path in SHARED:
         create_private(path, bundle[path.name])
     create(BROKER, texts.broker(place, every_address()), mode=0o644)
@@ -162,7 +162,7 @@ def check_cluster_port(place: Place) -> None:
         host = host.strip('[]')
         if host != place.host and not machine.answers(host, int(port)) and machine.answers(host, texts.KAFKA_PORT):
             raise SetupError(f'The broker on {host} runs, but its port {port} does not answer. Open port {port} between all '
-                          'servers, in both directions, and run this command again.')
+                             'servers, in both directions, and run this command again.')
 
 
 def has_lost_kafka_ca() -> bool:
@@ -227,7 +227,7 @@ def make_gateway(place: Place, *, tiered: bool = False) -> None:
         create(GATEWAY, texts.gateway(place), mode=0o644)
     elif not GATEWAY.exists():
         raise SetupError(f'{BROKER} is not from setup, so setup cannot know how the gateway reaches it. Write {GATEWAY}, or add '
-                      f'this to {BROKER} and restart the broker:\n\n{texts.listener_lines(place, every_address())}')
+                         f'this to {BROKER} and restart the broker:\n\n{texts.listener_lines(place, every_address())}')
     if tiered:
         bucket.configure_gateway()
     Service('gateway').start(machine.read_toml(GATEWAY).get('admin', ADMINS['gateway']))
