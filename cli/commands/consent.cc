@@ -26,12 +26,10 @@ void Consequences::list(const std::vector<std::string>& rows) {
   if (rows.size() > rows_shown_max) tell(fmt::format("  and {} more", rows.size() - rows_shown_max));
 }
 
-// Sentences share a line, unless there is a list.
 std::string Consequences::text() const {
-  const bool has_list = std::ranges::any_of(lines_, [](const std::string& line) { return line.starts_with(' '); });
   std::string all;
-  for (const std::string& line : lines_) all += (all.empty() ? "" : has_list ? "\n" : " ") + printable(line);
-  return has_list ? all + "\n" : all;
+  for (const std::string& line : lines_) all += (all.empty() ? "" : " ") + printable(line);
+  return all;
 }
 
 Result<bool> Consequences::agreed(const Call& call, const std::string& word) const {
@@ -39,9 +37,12 @@ Result<bool> Consequences::agreed(const Call& call, const std::string& word) con
     TRY(call.done(text(), {{"loses", loses_ ? 1 : 0}}));
   } else if (call.has("dry-run")) {
     for (const std::string& line : lines_) print_line(printable(line));
-    print_line(loses_ ? "Nothing was changed." : "Nothing was changed, and nothing would be lost.");
+    print_line("Nothing was changed.");
   } else if (asks(call)) {
-    TRY(confirm(text(), word));
+    // The question is one line, so a list comes before it.
+    const bool has_list = std::ranges::any_of(lines_, [](const std::string& line) { return line.starts_with(' '); });
+    for (std::size_t index = 0; has_list && index < lines_.size(); ++index) cli::tell(printable(lines_[index]));
+    TRY(confirm(has_list ? "This needs your consent." : text(), word));
   }
   return !call.has("dry-run");
 }

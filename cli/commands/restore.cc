@@ -1,6 +1,7 @@
 // edgelog restore: arguments, questions, progress and the last words. cli/backup does the work.
 #include <fmt/core.h>
 
+#include "cli/backup/report.h"
 #include "cli/backup/restoration.h"
 #include "cli/backup/services.h"
 #include "cli/commands/commands.h"
@@ -152,7 +153,10 @@ Status restore_command(Call& call) {
   backup::Restoration restoration(*options, ByteProgress());
   TRY(restoration.check());
   if (!restoration.plan().conflicts.empty()) return choice_needed(restoration.plan());
-  const Consequences consequences = consequences_of(*options, restoration);
+  Consequences consequences = consequences_of(*options, restoration);
+  if (call.has("dry-run") || consequences.asks(call))  // Otherwise the report names them in a moment.
+    for (std::string& line : backup::loss_lines(restoration.plan(), {}, !options->file.empty()))
+      consequences.tell(std::move(line));
   const auto agreed = consequences.agreed(call, "restore");
   if (!agreed || !*agreed) return agreed ? Status(Ok{}) : agreed.error();
   if (!consequences.asks(call) && !call.has("json")) TRY(print_lines(call, consequences.lines()));

@@ -22,14 +22,21 @@ Otherwise choose:
 
   recover together   On each broker that lost data or was restored from a backup. Once all brokers
                      run, each partition continues from its best replica, or from the bucket.
-                     Lost: records, offsets and topics that neither a broker nor the bucket has.
+                     Lost: topics that no broker has, and records that the bucket lacks too.
   recover alone      On the last broker, if the others cannot be started. It continues by itself.
                      Lost: everything that is not listed above, even if it was acknowledged.
 )";
 
+constexpr std::string_view recovery_with_bucket = R"(
+Tiered partitions continue at the end of their history in {0}.
+The bucket may also have topics that no broker knows any more. A recovery does not bring those back:
+`edgelog restore --take-over` afterwards sets them aside for `edgelog topic undelete`, or
+`edgelog restore {0}` restores all that the bucket has instead.
+)";
+
 constexpr const char* recovered_together = R"(
 Once all brokers run, each partition continues from its best replica, or from the bucket if that has more. The log names the offsets.
-Lost: records, offsets and topics that neither a broker nor the bucket has, even if they were acknowledged.
+Lost: topics that no broker has, and records and offsets that the bucket lacks too, even if they were acknowledged.
 A damaged replica counts as empty and is overwritten, even by a shorter one: copy its files first to keep them.
 The brokers lower group offsets beyond a partition's end and abort transactions that no coordinator knows; they log each.
 Users, passwords and rights are those of the newest copy: repeat any later removal.
@@ -153,6 +160,7 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   cluster::Survivor survivor{listed ? *listed : std::vector<cluster::SurvivingPartition>()};
   const Status found = listed ? read_histories(loop, bucket, survivor) : Ok{};
   if (listed) print_holdings(**store, survivor);
+  if (bucket) fmt::print(recovery_with_bucket, bucket->name());
   if (how == Recovery::alone) {
     TRY(listed);
     TRY(found);
@@ -164,11 +172,6 @@ Status recover(Recovery how, const std::string& directory, NodeId node, const Re
   }
   if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
   if (!found) fmt::print("{}.\n", found.error().what);
-  if (bucket)
-    fmt::print(
-        "Tiered partitions continue at the end of their history in {0}.\n"
-        "If no broker has the list of topics any more, run this instead: edgelog restore {0}\n",
-        bucket->name());
   if (how == Recovery::together && listed) TRY(mark_as_restored(**disk));
   if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
   fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);

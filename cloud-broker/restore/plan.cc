@@ -52,7 +52,8 @@ void keep_tiered(Plan& plan, broker::Topic topic) {
   }
 }
 
-// A topic that comes back with all that was set aside of it is no longer deleted.
+// A topic that comes back with all that was set aside of it is no longer deleted. An empty record stays until the
+// take-over is complete, or the earlier generation would hand the old one down again.
 void drop_restored_asides(Plan& plan) {
   const broker::Asides asides = plan.metadata.controller.asides();
   for (const auto& [id, aside] : asides) {
@@ -62,12 +63,35 @@ void drop_restored_asides(Plan& plan) {
              found->second.history->tier.manifest == part.tier.manifest && found->second.start <= part.tier.start &&
              found->second.end >= part.tier.end;
     };
-    if (aside.cause <= broker::Aside::Cause::tiering_off && std::ranges::all_of(aside.parts, is_back))
-      set_record(plan, broker::AsideRecord{id, std::nullopt});
+    if (aside.cause > broker::Aside::Cause::tiering_off || !std::ranges::all_of(aside.parts, is_back)) continue;
+    broker::Aside used_up = aside;
+    used_up.parts.clear();
+    used_up.purged = true;
+    set_record(plan, broker::AsideRecord{id, used_up});
   }
 }
 
-void name_what_is_left(Plan& plan, const Findings& bucket) {
+void name_asides(Plan& plan) {
+  for (const auto& [id, aside] : plan.metadata.controller.asides())
+    if (!aside.purged && aside.events() > 0 && !aside.name.starts_with("__"))
+      plan.notes.push_back(fmt::format(
+          "{0} events of {1} are set aside, and are deleted after `remote.keep_deleted`. Until then: edgelog topic "
+          "undelete {1} --id {2} --as NAME",
+          aside.events(), aside.name, id));
+}
+
+// The history of a topic that was deleted and undeleted since may lie in the folders of its successor (T5).
+void keep_successors_folders(Plan& plan, broker::Topic topic, const Findings& bucket) {
+  const broker::Topic* const successor = bucket.metadata.controller.find(topic.name);
+  if (successor == nullptr || successor->id == topic.id ||
+      std::ranges::count(broker::previous_ids(successor->config), topic.id) == 0)
+    return;
+  topic.config[broker::previous_ids_config] =
+      successor->config.at(broker::previous_ids_config) + "," + broker::disklog::hex(successor->id);
+  set_record(plan, broker::TopicRecord{topic.name, topic});
+}
+
+void name_what_is_left(Plan& plan, const Findings& bucket, const Outline* file) {
   for (const Histories* const histories : {&bucket.newest, &bucket.unknown}) {
     for (const auto& [partition, history] : *histories) {
       if (plan.partitions.contains(partition) || history.tier.empty()) continue;
@@ -75,11 +99,18 @@ void name_what_is_left(Plan& plan, const Findings& bucket) {
       if (!name.starts_with("__")) plan.left_in_bucket.push_back(events_from(name, history, history.tier.start));
     }
   }
-  // With --generation, the chosen timeline may have been taken over since. Its heir's folders have not been read.
-  for (const FoundGeneration& other : bucket.generations)
-    if (other.backup && bucket.timeline.backup && !bucket.timeline.backup->generation.descends_from(other.name) &&
-        plan.metadata.generation.descends_from(other.name))
-      plan.left_in_bucket.push_back({"generation " + other.name, -1});
+  // An heir of the timeline, if --generation chose an earlier one or its metadata is lost. Its folders were not read.
+  const tier::Generation& continued =
+      bucket.timeline.backup ? bucket.timeline.backup->generation : file->metadata.generation;
+  for (const FoundGeneration& other : bucket.generations) {
+    const bool has_run = other.backup || !other.damage.empty();
+    if (!has_run || continued.descends_from(other.name) || !plan.metadata.generation.descends_from(other.name))
+      continue;
+    plan.left_in_bucket.push_back({"generation " + other.name, -1});
+    if (!other.backup)
+      plan.notes.push_back(fmt::format("Generation {} continued this history, but its metadata is damaged: {}.",
+                                       other.name, other.damage));
+  }
   if (!bucket.timeline.damage.empty())
     plan.notes.push_back(fmt::format(
         "The newest copy of the metadata is damaged ({}). Topics, users and rights are older: repeat later changes.",
@@ -138,10 +169,12 @@ Plan make_plan(Sources sources, Choices choices, const std::string& generation) 
     for (std::int32_t index = 0; index < topic.partitions; ++index)
       plan_partition(plan, sources, choices, {topic.id, PartitionIndex{index}});
     keep_tiered(plan, topic);
+    if (sources.bucket != nullptr) keep_successors_folders(plan, *plan.metadata.controller.find(name), *sources.bucket);
   }
   drop_restored_asides(plan);
+  name_asides(plan);
   if (sources.file == nullptr) plan.heading.at = plan.reaches;
-  if (sources.bucket != nullptr) name_what_is_left(plan, *sources.bucket);
+  if (sources.bucket != nullptr) name_what_is_left(plan, *sources.bucket, sources.file);
   return plan;
 }
 

@@ -44,7 +44,7 @@ Topic merged_topic(Plan& plan, const Topic& saved, Topic topic) {
   };
   if (deletes_more("compact") || (deletes_more("delete") && !broker::wants_tiering(topic.config)))
     put_back("cleanup.policy");
-  if (saved.partitions <= topic.partitions) return topic;
+  if (saved.partitions <= topic.partitions || saved.id != topic.id) return topic;
   Topic larger = saved;
   larger.config = std::move(topic.config);
   return larger;
@@ -53,9 +53,9 @@ Topic merged_topic(Plan& plan, const Topic& saved, Topic topic) {
 Events events_of_topic(const Topic& topic, const Outline& file) {
   Events sum{topic.name};
   for (const auto& [partition, held] : file.held) {
-    if (partition.first != topic.id || held.first() >= held.end) continue;
+    if (partition.first != topic.id) continue;
     sum.count += held.end - held.start;
-    if (sum.since_ms < 0 || held.append_ms < sum.since_ms) sum.since_ms = held.append_ms;
+    if (held.append_ms >= 0 && (sum.since_ms < 0 || held.append_ms < sum.since_ms)) sum.since_ms = held.append_ms;
   }
   return sum;
 }
@@ -69,6 +69,19 @@ Events events_of_topic(const Topic& topic, const Histories& histories) {
     if (sum.since_ms < 0 || part.since_ms < sum.since_ms) sum.since_ms = part.since_ms;
   }
   return sum;
+}
+
+// Whether `newer` is the file's topic after an undelete, and has all records that the file has of it.
+bool continues_topic(Sources sources, const Topic& saved, const Topic& newer) {
+  if (std::ranges::count(broker::previous_ids(newer.config), saved.id) == 0) return false;
+  return std::ranges::all_of(sources.file->held, [&](const auto& each) {
+    const Outline::Held& held = each.second;
+    if (each.first.first != saved.id || held.start == held.end) return true;
+    const auto found = sources.bucket->newest.find({newer.id, each.first.second});
+    return found != sources.bucket->newest.end() && found->second.losses.empty() && found->second.damage.empty() &&
+           found->second.tier.start <= held.first() &&
+           agreed_with_file(found->second, sources.file->heading) >= held.end;
+  });
 }
 
 // The topic was deleted and made again since the file was written.
@@ -89,7 +102,7 @@ void merge_topics(Plan& plan, Sources sources, Keep keep) {
     const Topic* const saved = sources.file->metadata.controller.find(name);
     if (saved == nullptr)
       set_record(plan, TopicRecord{name, newer});
-    else if (saved->id == newer.id)
+    else if (saved->id == newer.id || (keep != Keep::file && continues_topic(sources, *saved, newer)))
       set_record(plan, TopicRecord{name, merged_topic(plan, *saved, newer)});
     else
       choose_topic(plan, sources, keep, *saved, newer);

@@ -55,8 +55,18 @@ class PartitionPlanner {
   Events events_of_file(Offset from, Offset to) const {
     return {name_, std::max<std::int64_t>(0, to - from), from <= held_->first() ? held_->append_ms : -1};
   }
+  // What is set aside is not lost, and the plan names it apart.
   void note_lost(Offset from, Offset to) {
-    if (from < to) plan_.lost.push_back(fmt::format("{}: offsets {} to {}", name_, from.value(), to.value() - 1));
+    std::map<Offset, Offset> kept{{to, to}};  // ends by start
+    for (const auto& [id, aside] : plan_.metadata.controller.asides())
+      for (const broker::Aside::Part& part : aside.parts)
+        if (aside.topic == key_.first && part.index == key_.second && !aside.purged && part.tier.start < to)
+          kept[part.tier.start] = std::max(kept[part.tier.start], part.tier.end);
+    for (const auto& [start, end] : kept) {
+      if (from < start)
+        plan_.lost.push_back(fmt::format("{}: offsets {} to {}", name_, from.value(), start.value() - 1));
+      from = std::max({from, start, end});
+    }
   }
 
   PartitionPlan without_file() {

@@ -3,6 +3,7 @@
 
 Deleted    a deleted topic, and one whose tiering was turned off, can be undeleted until they are purged
 Joined     a backup file and the bucket restore together
+Sequences  commands in unusual orders
 Owners     take-overs; the simulator `operator` clones disks, which a test cannot do unnoticed
 Damage     damaged and missing objects, and `edgelog bucket verify`
 Recovered  `edgelog-broker recover` and undelete on three brokers
@@ -166,6 +167,84 @@ class Joined(Single):
         self.assertRegex(said, r'(?s)The file has 100 events .* the bucket 10 events.*--keep file')
         self.restore_file('second', 'file', '--keep', 'bucket')
         self.assertEqual(keys_in(self.launch('second').address, 'history'), {0: [*range(150, 160)]})
+
+
+class Sequences(Single):
+    """Commands in orders that no manual suggests."""
+
+    def setUp(self):
+        super().setUp()
+        self.put(range(100))
+        self.trim()
+        self.back_up('file')
+
+    def await_plan(self, words):
+        dry_run = 'restore', self.folder / 'file', '--url', self.bucket, '--root', self.folder / 'x', '--dry-run'
+        wait_until(lambda: words in self.call('edgelog', *dry_run).stdout, f'the plan says "{words}"', TIMEOUT)
+        self.original.kill()
+
+    def test_what_a_rehearsal_has_deleted_is_set_aside_by_its_take_over(self):
+        self.await_upload(100)
+        self.restore('rehearsal', self.bucket)
+        heir = self.launch('rehearsal').address
+        self.edgelog('topic', 'set', 'history', '--retention', '1s', '--yes', brokers=heir)
+        wait_until(lambda: ' 0 events' in self.edgelog('topic', 'delete', 'history', '--dry-run', brokers=heir),
+                   'they expire there', TIMEOUT)
+        take_over = 'restore', '--take-over', '--from-running', '--root', self.folder / 'root'
+        self.assertIn('\n  history: 100 events since', self.refused(*take_over, brokers=heir))
+        self.edgelog(*take_over, '--yes', brokers=heir)
+        wait_until(lambda: self.deleted(heir), 'they are set aside', TIMEOUT)
+        self.edgelog('topic', 'undelete', 'history', '--as', 'back', brokers=heir)
+        self.assertEqual(keys_in(heir, 'back'), {0: [*range(100)]})
+
+    def test_a_file_finds_its_topic_after_an_undelete(self):
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.edgelog('topic', 'undelete', 'history')
+        self.put(range(100, 150))
+        self.await_plan('history-0: 150 events')
+        for name, flags, events in (('joined', (), 150), ('moment', ('--as-of-file',), 100)):
+            self.assertNotIn('neither in the file', self.restore_file(name, 'file', *flags))
+            self.assertEqual(keys_in(self.launch(name).address, 'history'), {0: [*range(events)]})
+
+    def test_a_restore_names_what_is_set_aside_and_does_not_call_it_lost(self):
+        self.edgelog('topic', 'set', 'history', 'remote.storage.enable=false', 'remote.log.delete.on.disable=true', '--yes')
+        self.edgelog('topic', 'set', 'history', 'remote.storage.enable=true', '--yes')
+        self.put(range(100, 150))
+        self.await_plan('history-0: 50 events')
+        report = self.restore_file('restored', 'file')
+        self.assertIn('100 events of history are set aside', report)
+        self.assertNotIn('neither in the file', report)
+
+    def test_a_deleted_topic_that_a_restore_brought_back_is_no_longer_deleted(self):
+        self.edgelog('topic', 'delete', 'history', '--yes')
+        self.await_plan('comes BACK')
+        self.restore_file('restored', 'file', '--take-over')
+        heir = self.launch('restored').address
+        time.sleep(8)  # for the take-over
+        self.assertEqual((self.deleted(heir), keys_in(heir, 'history')), ([], {0: [*range(100)]}))
+
+    def test_a_bucket_that_is_older_than_the_file_gives_what_it_has(self):
+        shutil.copytree(self.bucket, self.folder / 'copy', ignore=shutil.ignore_patterns('backups', '.drafts'))
+        self.put(range(100, 200))
+        self.trim()
+        self.back_up('file')
+        self.original.kill()
+        shutil.rmtree(self.bucket)
+        (self.folder / 'copy').rename(self.bucket)
+        self.assertIn('history-0: offsets 100 to 199', self.restore_file('restored', 'file'))
+        self.assertEqual(keys_in(self.launch('restored').address, 'history'), {0: [*range(100)]})
+
+    def test_an_undelete_names_what_a_compacted_topic_has_lost(self):
+        earlier = self.objects()
+        self.create('states', 1, 'cleanup.policy=compact')
+        self.put(range(5), 'states')
+        self.await_upload(105)
+        self.edgelog('topic', 'delete', 'states', '--yes')
+        for path in self.objects() - earlier:
+            path.write_bytes(b'damaged')
+        self.assertRegex(self.refused('topic', 'undelete', 'states'), r'is back, but lacks offsets 0 to \d of partition 0')
+        self.put([7], 'states')
+        self.assertEqual(keys_in(self.bootstrap, 'states'), {0: [7]})
 
 
 class Owners(Single):

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <set>
 
+#include "cloud-broker/partition/leaps.h"
 #include "cloud-broker/restore/drivers/histories.h"
+#include "cloud-broker/tier/edits.h"
 #include "cloud-broker/tier/timeline.h"
 
 namespace edgelog::restore {
@@ -20,6 +22,7 @@ struct Lead {
   std::vector<std::string> newer = {};  // manifests, the newest first
   const Outline::Held* held = nullptr;
   std::optional<History> found = {};
+  std::vector<std::string> all = {};  // manifests of its open folder, the newest first
 };
 using Leads = std::map<broker::TierKey, Lead>;
 
@@ -67,6 +70,7 @@ class FolderSurvey {
     const tier::ParsedKey key = *tier::parse_key(manifests.front());
     const auto known = leads.find(key.partition);
     if (known != leads.end() && known->second.committed.folder == key.folder) {
+      known->second.all = manifests;
       known->second.newer = tier::manifests_after(manifests, known->second.committed.version);
       return;
     }
@@ -109,7 +113,24 @@ class FolderSurvey {
       damage = manifest.error().what;
     }
     if (lead.committed.manifest.empty()) return Ok{};
+    TRY(follow_older(lead, damage));
+    if (lead.found) return Ok{};
     lead.found = History{lead.committed, tier::stand_in(lead.committed, lead.committed.end), {}, damage};
+    return Ok{};
+  }
+
+  // A bucket that was put back from a copy is older than the metadata, and still has the beginning of the history.
+  Status follow_older(Lead& lead, const std::string& damage) const {
+    for (const std::string& key : lead.all) {
+      auto manifest = fetch_manifest(access_.bucket, key);
+      if (!manifest && !is_lost(manifest.error())) return manifest.error();
+      if (!manifest || manifest->end <= lead.committed.start) continue;
+      const Offset end = manifest->end;
+      tier::drop_below(*manifest, lead.committed.start);
+      TRY(complete(lead, std::move(*manifest)));
+      if (end < lead.committed.end) lead.found->losses.push_back({end, lead.committed.end, damage});
+      break;
+    }
     return Ok{};
   }
 
@@ -180,6 +201,25 @@ Result<Histories> read_folders(FolderSurvey& folders, const FoundGeneration& gen
                                : folders.read(generation.name, metadata, backup_end);
 }
 
+// An abandoned timeline may have been undeleted too. It lacks the leap of epochs with which the file's began.
+bool has_epochs_of(const History& history, const broker::Tier& saved, LeaderEpoch newest) {
+  return std::ranges::any_of(history.manifest.epochs, [&](const auto& each) {
+    return each.epoch <= newest && each.epoch.value() > saved.epoch.value() - broker::leap_min;
+  });
+}
+
+// A topic of the file that was deleted and undeleted since has its earlier history under its new id.
+void add_undeleted(Findings& findings, const Outline& file) {
+  for (const auto& [partition, saved] : file.metadata.controller.tiers()) {
+    const broker::Topic* const topic = file.metadata.controller.find(partition.first);
+    const broker::Topic* const successor = topic != nullptr ? findings.metadata.controller.find(topic->name) : nullptr;
+    if (successor == nullptr || std::ranges::count(broker::previous_ids(successor->config), topic->id) == 0) continue;
+    const auto found = findings.newest.find({successor->id, partition.second});
+    if (found != findings.newest.end() && has_epochs_of(found->second, saved, file.heading.epoch))
+      findings.of_file.emplace(partition, found->second);
+  }
+}
+
 Result<Findings> survey_once(const BucketAccess& access, const Outline* file, const std::string& generation) {
   auto all = read_generations(access.bucket);
   if (!all) return all.error();
@@ -195,13 +235,14 @@ Result<Findings> survey_once(const BucketAccess& access, const Outline* file, co
                           (file != nullptr && file->metadata.controller.find(partition.first) != nullptr);
     (is_known ? findings.newest : findings.unknown).emplace(partition, std::move(history));
   }
+  if (file != nullptr) add_undeleted(findings, *file);
   if (file == nullptr || file->metadata.generation.name == findings.timeline.name) return findings;
   const auto own = std::ranges::find(findings.generations, file->metadata.generation.name, &FoundGeneration::name);
   if (own == findings.generations.end()) return findings;
   tier::Snapshot its_metadata;
   auto of_file = read_folders(folders, *own, file, its_metadata);
   if (!of_file) return of_file.error();
-  findings.of_file = std::move(*of_file);
+  findings.of_file.merge(*of_file);
   return findings;
 }
 

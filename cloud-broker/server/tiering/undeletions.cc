@@ -16,6 +16,7 @@ namespace edgelog::broker {
 
 namespace {
 constexpr Duration undeletion_outcome_lifetime = seconds(60);
+constexpr std::size_t lost_text_bytes_max = 2'000;
 }  // namespace
 
 void Undeletions::tick(At at) {
@@ -92,7 +93,12 @@ void Undeletions::build_partition(const std::shared_ptr<Job>& job, PartitionInde
     Tier& own = job->tiers.at(id.index);
     own = tier::tier_from(own, *manifest, own.start);
     tier::drop_below(*manifest, own.start);
-    tier::CatchUp::start(bucket_, world_.store, {id, std::move(*manifest), own.whole, {world_.settings.node}},
+    const auto on_loss = [job, id](const tier::Entry& entry) {
+      if (job->lost.size() < lost_text_bytes_max)
+        job->lost += fmt::format("{}{} to {} of partition {}", job->lost.empty() ? "" : ", ", entry.base.value(),
+                                 entry.end.value() - 1, id.index.value());
+    };
+    tier::CatchUp::start(bucket_, world_.store, {id, std::move(*manifest), own.whole, {world_.settings.node}, on_loss},
                          [this, id, done](const Status& built) { done(built ? lead(id) : built); });
   });
 }
@@ -125,6 +131,13 @@ void Undeletions::publish(const std::shared_ptr<Job>& job) {
   world_.metadata.perform({ErrorCode::none, {}, job->topic}, at_.wall, [this, job](ErrorCode error, std::string why) {
     // The next controller may commit the record of one that was deposed, so the partitions stay.
     job->outcome = {error, std::move(why)};
+    if (error == ErrorCode::none && !job->lost.empty())
+      job->outcome = {
+          ErrorCode::kafka_storage_error,
+          fmt::format(
+              "topic {} is back, but lacks offsets {}, whose objects are damaged or missing. If you can put them "
+              "back, undelete it again under another name",
+              job->topic.name, job->lost)};
     job->ended_at = at_.now;
   });
   if (world_.controller.find(id) == nullptr && job->outcome)
@@ -132,7 +145,19 @@ void Undeletions::publish(const std::shared_ptr<Job>& job) {
   if (world_.controller.find(id) == nullptr)
     return end(*job, ErrorCode::request_timed_out, "An earlier topic of this name is still being deleted.");
   LOG(info, "bringing {} events of {} back as topic {}", aside->second.events(), aside->second.name, job->topic.name);
-  std::ignore = world_.metadata.record(AsideRecord{job->id, std::nullopt}, at_.wall);  // or it expires by itself
+  if (!job->lost.empty()) return;  // It stays, since the operator may find a copy of those objects.
+  // Until a take-over is complete, the record must stay, or the earlier generation would hand it down again.
+  const tier::Generation& generation = generations_.current();
+  const auto is_inherited = [this](const std::string& earlier) {
+    return generations_.committed().has_inherited(earlier);
+  };
+  std::optional<Aside> used_up;
+  if (!generation.borrowed.empty() || !std::ranges::all_of(generation.owned, is_inherited)) {
+    used_up = aside->second;
+    used_up->parts.clear();
+    used_up->purged = true;
+  }
+  std::ignore = world_.metadata.record(AsideRecord{job->id, used_up}, at_.wall);  // or it expires by itself
 }
 
 void Undeletions::end(Job& job, wire::ErrorCode error, std::string message) {

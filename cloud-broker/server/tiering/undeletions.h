@@ -30,6 +30,7 @@ class Undeletions {
     std::uint64_t term = 0;
     std::optional<std::pair<wire::ErrorCode, std::string>> outcome = {};
     Instant ended_at{};
+    std::string lost = {};  // the offsets whose objects are damaged or missing
   };
   MetadataDecision plan_topic(const Aside& aside, const std::string& name) const;
   void build_partition(const std::shared_ptr<Job>& job, PartitionIndex index, const tier::Bucket::Done<Ok>& done);

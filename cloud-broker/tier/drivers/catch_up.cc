@@ -78,7 +78,8 @@ void CatchUp::restart_at(Offset base, std::function<void(Partition&)> then) {
     self->restarted_ = true;
     then(*partition);
   };
-  store_.restart(order_.partition, base, restarted, order_.manifest.start);
+  // Readers of a compacted log never look into the bucket.
+  store_.restart(order_.partition, base, restarted, order_.whole ? base : order_.manifest.start);
 }
 
 void CatchUp::begin_behind(const Buffer& producers) {
@@ -94,7 +95,8 @@ void CatchUp::begin_behind(const Buffer& producers) {
 // An object that is lost costs only the records that it held.
 void CatchUp::download(std::size_t entry) {
   const std::vector<Entry>& entries = order_.manifest.entries;
-  while (entry < entries.size() && (entries[entry].page || entries[entry].end <= order_.manifest.start)) ++entry;
+  for (; entry < entries.size() && (entries[entry].page || entries[entry].end <= order_.manifest.start); ++entry)
+    if (entries[entry].end > order_.manifest.start && order_.on_loss) order_.on_loss(entries[entry]);
   if (entry == entries.size()) return restarted_ ? finish() : begin_behind({});
   const auto runs = std::make_shared<Result<Runs>>(Runs());
   const auto decoded = [self = shared_from_this(), entry, runs] {
@@ -102,6 +104,7 @@ void CatchUp::download(std::size_t entry) {
     if (!is_damage(runs->error())) return self->done_(runs->error());
     if (++self->damaged_downloads_ < damage_confirmations) return self->download(entry);
     LOG(error, "the records of an object are lost: {}", runs->error().what);
+    if (self->order_.on_loss) self->order_.on_loss(self->order_.manifest.entries[entry]);
     self->take_runs(entry, std::make_shared<Runs>());
   };
   bucket_.get(entries[entry].key, std::nullopt, [self = shared_from_this(), entry, runs, decoded](Result<Buffer> got) {

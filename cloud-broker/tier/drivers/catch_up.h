@@ -26,7 +26,8 @@ class CatchUp : public std::enable_shared_from_this<CatchUp> {
     PartitionId partition;
     Manifest manifest;
     bool whole = false;
-    std::vector<NodeId> voters;  // for the markers of its epochs
+    std::vector<NodeId> voters;                      // for the markers of its epochs
+    std::function<void(const Entry&)> on_loss = {};  // It gets each object or page of a compacted log that is lost.
   };
   // `done` is called once all is durable. After a failure the replica may hold a part, and is still behind.
   static void start(Bucket& bucket, Store& store, Order order, Bucket::Done<Ok> done);

@@ -70,12 +70,25 @@ class InheritanceSurvey : public std::enable_shared_from_this<InheritanceSurvey>
       if (replica != nullptr && replica->damage().empty())
         heir.replica = Timeline{replica->epochs(), replica->committed()};
       theirs.unshared = first_unshared(theirs.manifest, heir);
+      // What the heir has deleted before its take-over, perhaps in a rehearsal, the other cluster still has.
+      const Offset own_start = heir.replica ? replica->log_start() : heir.manifest ? heir.manifest->start : Offset{0};
+      if (const Offset unexpired = self->first_unexpired(theirs.manifest, partition); unexpired < own_start)
+        theirs.unshared = std::min(theirs.unshared, unexpired);
       done(Ok{});
     };
     const Tiers& tiers = heir_.committed.controller.tiers();
     const auto tier = tiers.find(partition);
     if (tier == tiers.end() || tier->second.manifest.empty()) return conclude(Error{Code::not_found, {}});
     get_manifest(heir_.bucket, tier->second.manifest, conclude);
+  }
+
+  // By the earlier generation's own retention.
+  Offset first_unexpired(const Manifest& manifest, const TierKey& partition) const {
+    const Topic* const topic = earlier_.metadata.controller.find(partition.first);
+    const bool expires = topic != nullptr && config_holds(topic->config, "cleanup.policy", "delete");
+    const Retention retention{.ms = expires ? config_number(topic->config, "retention.ms") : -1,
+                              .age_ms = [this](std::int64_t stamp_ms) { return wall_.value() - stamp_ms; }};
+    return retained_start(manifest, retention);
   }
 
   bool has_forked() const {

@@ -138,6 +138,9 @@ TEST_F(RestorePlan, AnEarlierTimelineNamesTheHeirThatItLeavesBehind) {
   bucket.timeline.listing.successors = {"heir"};
   bucket.generations = {bucket.timeline, {"heir", tier::Backup{}}};
   EXPECT_EQ(make_plan({nullptr, &bucket}, {}, "new").left_in_bucket.at(0).name, "generation heir");
+  bucket.generations.back() = {"heir", std::nullopt, "all its backups are damaged"};
+  file_has(0, 0, 10);
+  EXPECT_EQ(make_plan({&file, &bucket}, {}, "new").left_in_bucket.at(0).name, "generation heir");
 }
 
 TEST_F(RestorePlan, WithoutTheBucketItNamesTheHistoryAsLost) {
