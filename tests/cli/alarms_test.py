@@ -25,6 +25,9 @@ class Alarms(unittest.TestCase):
                                event('ams/old', hour_ago, event='forced'), event('ams/boiler', hour_ago, gas=True)])
         cls.west = cls.enterClassContext(Webhook())
         settings = cls.west.notify_table() + 'labels = { region = "west" }\nlevel = "alarm"\n'
+        cls.twice = cls.enterClassContext(Webhook())
+        settings += ''.join(cls.twice.notify_table() + f'labels = ["{label}"]\nlevel = "alarm"\n'
+                            for label in ('site=ams', 'region=west'))
         cls.addClassCleanup(start_watch(world.bin, world.folder, world.log.brokers, settings, alert_after='1s').stop)
         until(lambda: cls.west.posts, 'what is still on is told')
 
@@ -43,6 +46,10 @@ class Alarms(unittest.TestCase):
         until(lambda: 'no destination covers 1 site: rtm' in self.status(), 'the uncovered site is named')
         self.assertRegex(self.status(), r'Alarm     Gas: ams\n')
         self.assertIn('pass --force', world.run('alert', 'ack', 'ams/boiler', code=1).stderr)
+
+    def test_one_address_in_two_tables_gets_messages_with_different_ids(self):
+        until(lambda: len(self.twice.posts) >= 2, 'both tables are served')
+        self.assertNotEqual(self.twice.posts[0]['id'], self.twice.posts[1]['id'])
 
     def test_a_forced_door_stays_until_it_is_acknowledged_and_names_nobody(self):
         self.say('rtm/back', event='forced')

@@ -141,6 +141,13 @@ class Destinations(Case):
         hook.status, hook.reason = 400, b'{"error":"unknown field at /secret-path"}\n'
         self.assertIn('status 400 ({"error":"unknown field at /..."})', alert_test(hook.notify_table()).stderr)
 
+    def test_a_refusal_by_teams_counts_although_its_status_is_200(self):
+        hook = self.enterContext(Webhook())
+        hook.reason = b'Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error 429'
+        done = alert_test(hook.notify_table() + 'format = "teams"\n')
+        self.assertEqual((done.returncode, done.stdout), (1, ''))
+        self.assertIn('HTTP error 429', done.stderr)
+
     def test_a_closed_mailbox_silences_no_other_and_is_shown(self):
         mail, sites = self.enterContext(MailServer()), self.enterContext(Sites('far'))
         table = mail.notify_table().replace('["ops', '["gone@example.org", "ops')
