@@ -223,8 +223,6 @@ void Driver::tend() {
   if (ports_.uplink.connected() && pulse_.begins_to_listen(now().now)) {
     LOG(info, "no gateway answers this site's heartbeat; listening for the list that gateways up to 0.3 broadcast");
     ports_.uplink.listen_to_broadcast(true);
-    queue_.listed(0, std::nullopt);
-    adapt_to_link();
     say_online();  // which makes such a gateway send its list at once
   }
   watch_backlog();

@@ -209,6 +209,10 @@ bool Driver::question_answered(const uplink::SiteList& list) {
 }
 
 void Driver::listed(const uplink::TopicList& list) {
+  if (pulse_.listens()) {  // so this list is a broadcast
+    queue_.listed(0, std::nullopt);
+    adapt_to_link();
+  }
   core_.step(ports_.clock(), list, effects_);
   settle();
 }

@@ -14,6 +14,7 @@ constexpr std::int64_t express_bytes_min = 512;
 constexpr std::size_t spare_places = 2;  // for urgent events and heartbeats
 constexpr std::ptrdiff_t begun_max = 4;  // batches of one rank that are half sent; each takes room at the gateway
 constexpr std::size_t progress_max = 128;
+constexpr std::int32_t broadcasts_max = 5;  // a gateway sends one every 10 s during its first 30 s
 constexpr std::int64_t leader_share = 3;  // bytes of the highest rank for each byte of the others
 
 }  // namespace
@@ -39,17 +40,23 @@ void SendQueue::clear() {
   flights_.clear();
   progress_.clear();
   finished_.clear();
-  cuts_ = false;
-  question_ = 0;
 }
 
 bool SendQueue::is_waiting() const {
   return std::ranges::any_of(lines_, [](const auto& entry) { return !entry.second.entries.empty(); });
 }
 
+// Question 0 stands for a broadcast list. A gateway that takes pieces broadcasts too when it starts, so only many
+// broadcasts without an answer between them, which question_ counts below zero, withdraw the offer.
+//
 // Two gateways may serve a shard for a while, and then one that takes pieces is enough. A list cannot know of the
 // pieces that were under way, so it counts only for batches of which this connection has sent nothing.
 void SendQueue::listed(std::int32_t question, const std::optional<std::vector<uplink::Assembled>>& assembled) {
+  if (question == 0) {
+    question_ = std::clamp(question_ - 1, -broadcasts_max, -1);
+    cuts_ = cuts_ && question_ > -broadcasts_max;
+    return;
+  }
   cuts_ = assembled.has_value() || (cuts_ && question == question_);
   question_ = question;
   if (!assembled) return;

@@ -3,6 +3,7 @@
 
   tests/e2e/thin_links.py --bin DIR [CLASS[.TEST]...]
 """
+import base64
 import concurrent.futures
 import dataclasses
 import itertools
@@ -87,6 +88,24 @@ class Flapping(ThinCase):
         print(f'{len(rows)} events of the house ({source}) took {self.connections()} connections')
         self.assertEqual([event['number'] for event in self.consumed('house')], list(range(len(rows))))
         self.assertGreater(self.connections(), 1)
+        self.assertNotIn('fencing', self.agent.log.read_text())
+
+
+class GatewayRestart(ThinCase):
+    def test_a_picture_arrives_once_though_the_gateway_forgets_its_pieces(self):
+        def at_gateway(name):
+            return self.pool.submit(metrics, self.server.gateway_admin).result().get(f'edgelog_gateway_{name}_total', 0)
+        self.enrol()
+        self.link.shape = Shape(4000, 1)
+        self.start_agent()
+        self.post('cams', 100_000)
+        self.wait_long(lambda: at_gateway('pieces') >= 3, 'the gateway has some pieces')
+        self.server.gateway.kill()
+        self.wait_long(lambda: 'no gateway answers' in self.agent.log.read_text(), 'the agent misses its gateway')
+        self.pool.submit(self.server.gateway.start).result()
+        self.await_acknowledged(1)
+        self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
+        self.assertEqual(at_gateway('assembled_batches'), 1)
         self.assertNotIn('fencing', self.agent.log.read_text())
 
 

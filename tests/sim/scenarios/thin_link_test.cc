@@ -144,6 +144,17 @@ TEST_F(SendQueueTest, SendsWholeBatchesOnceOnlyReleasedGatewaysAnswer) {
   EXPECT_EQ(sent.back().size(), 60'000u);
 }
 
+TEST_F(SendQueueTest, KeepsCuttingWhileAGatewayStartsButNotForOneThatOnlyBroadcasts) {
+  queue.clear();
+  for (int i = 0; i < 4; ++i) queue.listed(0, std::nullopt);
+  EXPECT_TRUE(queue.cuts());
+  queue.listed(2, std::vector<uplink::Assembled>{});
+  for (int i = 0; i < 4; ++i) queue.listed(0, std::nullopt);
+  EXPECT_TRUE(queue.cuts());
+  queue.listed(0, std::nullopt);
+  EXPECT_FALSE(queue.cuts());
+}
+
 TEST(LinkMeter, BroadbandSendsItsFirstBatchesWholeAndAFallbackIsNoticed) {
   agent::LinkMeter meter;
   const auto at = [](std::int64_t ms) { return Instant{} + milliseconds(ms); };
