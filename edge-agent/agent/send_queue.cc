@@ -15,7 +15,7 @@ constexpr std::size_t spare_places = 2;  // for urgent events and heartbeats
 constexpr std::ptrdiff_t begun_max = 4;  // batches of one rank that are half sent; each takes room at the gateway
 constexpr std::size_t progress_max = 128;
 constexpr std::int32_t broadcasts_max = 5;  // a gateway sends one every 10 s during its first 30 s
-constexpr std::int64_t leader_share = 3;  // bytes of the highest rank for each byte of the others
+constexpr std::int64_t leader_share = 3;    // bytes of the highest rank for each byte of the others
 
 }  // namespace
 
