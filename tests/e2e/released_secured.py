@@ -27,16 +27,16 @@ BILLING = {'bootstrap.servers': f'127.0.0.1:{APPS_PORT}', 'security.protocol': '
 SECONDS = 120
 
 
-class Released(harness.TestCase):
+class Sample(harness.TestCase):
     def setUp(self):
         super().setUp()
         archive = harness.ROOT / 'tests/released/cluster/79aa7bc.tar.zst'
         subprocess.run(['tar', '--zstd', '--no-same-owner', '-xf', archive, '-C', self.folder], check=True)
 
-    def start_brokers(self):
+    def start_brokers(self, *flags):
         shutil.copy(self.folder / 'secret', self.folder / 'cluster-secret')
         self.brokers = Brokers(self.bin, self.folder, self.folder / 'logs', BASE_PORT,
-                               arguments=('--superuser-password-file', str(self.folder / 'admin.password')))
+                               arguments=('--superuser-password-file', str(self.folder / 'admin.password'), *flags))
         for index, process in enumerate(self.brokers.processes):
             (self.folder / f'broker-{index + 1}').rename(self.brokers.directory(index))
             process.command += ['--listeners', f'apps=sasl_plaintext://127.0.0.1:{APPS_PORT + index}']
@@ -45,6 +45,8 @@ class Released(harness.TestCase):
         for topic in ('paid', 'climate', 'sums'):
             self.brokers.leader(topic)
 
+
+class Released(Sample):
     def read(self, topic, **settings):
         """The offsets and values of a topic's records."""
         values = []

@@ -9,3 +9,5 @@ edgelog_script(e2e.fences LABEL e2e TIMEOUT 600 THROUGH ${PYTHON3} tests/compat/
   COMMAND ${CMAKE_SOURCE_DIR}/tests/alone.sh ${fences} Tools KafkaPython)
 edgelog_script(e2e.fences.kafka_go LABEL full TIMEOUT 1800 THROUGH ${PYTHON3} tests/compat/packages.py kafka_go
   COMMAND ${CMAKE_SOURCE_DIR}/tests/alone.sh ${fences} KafkaGo)
+edgelog_script(e2e.released.groups LABEL e2e TIMEOUT 600
+  COMMAND ${PYTHON3} tests/e2e/released_groups.py --bin ${CMAKE_BINARY_DIR}/bin)
