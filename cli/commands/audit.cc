@@ -9,6 +9,7 @@
 #include "cli/kafka/topics.h"
 #include "cli/kafka/trail.h"
 #include "common/csv/writer.h"
+#include "common/text/strings.h"
 
 namespace edgelog::cli {
 namespace {
@@ -67,7 +68,19 @@ class TrailPrinter {
   std::vector<Cells> table_;
 };
 
+// An empty list for a misspelt action would read as "nobody did that".
+Status check_trail_action(const std::string& action) {
+  const std::vector<std::string> known = text::split(
+      "login logout failed-login view search chart download read create-topic change-topic delete-topic delete-records "
+      "change-user change-rights change-quota change-cluster restore invite revoke order erase backup ask-site forget "
+      "change-device mute unmute acknowledge dry-run lost unreadable",
+      ' ');
+  if (action.empty() || std::ranges::count(known, action) > 0) return Ok{};
+  return Error{Code::invalid, fmt::format("--action: expected one of {}, got \"{}\"", joined(known), action)};
+}
+
 Result<TrailQuery> trail_query_of(const Call& call) {
+  TRY(check_trail_action(call.text("action")));
   if (call.has("csv") && call.has("json")) return Error{Code::invalid, "--csv cannot be combined with --json"};
   if (call.has("semicolons") && !call.has("csv")) return Error{Code::invalid, "--semicolons needs --csv"};
   TrailQuery query{call.text("user"), call.text("topic"), call.text("action")};

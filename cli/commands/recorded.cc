@@ -35,20 +35,26 @@ const RecordedCommand* find_recorded(const Command& command) {
   return found == std::end(recorded_commands) ? nullptr : found;
 }
 
-// Of --where, only the names of the fields are recorded.
-std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, const Call& call) {
+// A mistyped command may have the value to erase among its words. So a word is recorded only if it names a topic.
+std::vector<audit::Entry> entries_of_call(const RecordedCommand& kind, Call& call) {
   audit::Entry entry{.source = "command", .action = call.has("dry-run") ? "dry-run" : kind.action};
-  std::vector<std::string> fields;
-  for (const std::string& condition : call.texts("where"))
-    if (const std::size_t equals = condition.find('='); equals != std::string::npos)
-      fields.push_back(condition.substr(0, equals));
-  entry.fields = joined(fields);
   entry.site = joined(kind.words == RecordedWords::site ? call.words : call.texts("label"));
   if (kind.words != RecordedWords::topics) return {entry};
   std::vector<audit::Entry> entries;
   for (const std::string& word : call.words)
-    for (std::string& topic : text::split(word, ',')) entries.emplace_back(entry).topic = std::move(topic);
+    for (const std::string& topic : text::split(word, ','))
+      if (call.cluster().topic(topic)) entries.emplace_back(entry).topic = topic;
+  if (entries.empty()) entries.push_back(entry);
   return entries;
+}
+
+// Returns the names before the = of each --where. A value in base64 that was given alone ends with its only =.
+std::string fields_of_conditions(const Call& call) {
+  std::vector<std::string> fields;
+  for (const std::string& condition : call.texts("where"))
+    if (const std::size_t equals = condition.find('='); condition.find_first_not_of('=', equals) != std::string::npos)
+      fields.push_back(condition.substr(0, equals));
+  return joined(fields);
 }
 
 void warn_of_missing_entry(const Error& cause) {
@@ -56,11 +62,12 @@ void warn_of_missing_entry(const Error& cause) {
 }
 
 // Returns false if there is no trail, or it cannot be written.
-bool write_command_entries(const RecordedCommand& kind, Call& call, const char* outcome) {
+bool write_command_entries(const RecordedCommand& kind, Call& call, std::vector<audit::Entry> entries,
+                           const char* outcome) {
   const char* const person = std::getenv("SUDO_USER");
   const auto& login = call.cluster().options().security.login;
   std::vector<std::string> records;
-  for (audit::Entry& entry : entries_of_call(kind, call)) {
+  for (audit::Entry& entry : entries) {
     entry.id = fmt::format("{:016x}", io::random_seed());
     entry.time_ms = io::wall_now().value();
     entry.user = login ? login->user : "";
@@ -68,7 +75,6 @@ bool write_command_entries(const RecordedCommand& kind, Call& call, const char* 
         fmt::format("edgelog {} {}{}{}", kind.name, outcome, person ? "; sudo by " : "", person ? person : "");
     records.push_back(audit::encode(entry));
   }
-  if (records.empty()) return false;
   const Status written = write_trail(call.cluster(), records);
   if (!written && written.error().code != Code::not_found) warn_of_missing_entry(written.error());
   return static_cast<bool>(written);
@@ -82,10 +88,13 @@ Status run_recorded(const Command& command, Call& call) {
   Call recording;
   recording.words = call.words;
   recording.flags = call.flags;
-  // If the log does not answer, the command says so itself.
-  const bool recorded = recording.connect() && write_command_entries(*kind, recording, "started");
+  if (!recording.connect()) return command.run(call);  // The command says so itself.
+  std::vector<audit::Entry> entries = entries_of_call(*kind, recording);
+  if (!write_command_entries(*kind, recording, entries, "started")) return command.run(call);
   Status outcome = command.run(call);
-  if (recorded) write_command_entries(*kind, recording, outcome && call.exit_code != 1 ? "finished" : "failed");
+  const bool finished = outcome && call.exit_code != 1;
+  for (audit::Entry& entry : entries) entry.fields = finished ? fields_of_conditions(call) : "";
+  write_command_entries(*kind, recording, std::move(entries), finished ? "finished" : "failed");
   return outcome;
 }
 
@@ -104,7 +113,8 @@ void record_program(const Command& command, const std::vector<std::string>& argu
     if (std::ranges::any_of(command.flags, takes_value) && word + 1 < arguments.end()) ++word;
   }
   if (const Status connected = recording.connect(); !connected) return warn_of_missing_entry(connected.error());
-  write_command_entries(*find_recorded(command), recording, "finished");
+  const RecordedCommand& kind = *find_recorded(command);
+  write_command_entries(kind, recording, entries_of_call(kind, recording), "finished");
 }
 
 }  // namespace edgelog::cli

@@ -163,6 +163,16 @@ Result<UserChange> prepare_change(Call& call, const Rights& wanted) {
   return change;
 }
 
+// A misspelt site or topic is no error, since it may come later.
+void warn_of_empty_scope(Cluster& cluster, const Scope& scope) {
+  const auto all = Survey(cluster, {.fleet = true}, [](const std::string&, std::int64_t) { return true; }).take();
+  if (!all) return;
+  if (view_of(*all, scope).snapshot.agents.empty()) tell("edgelog: warning: no agent matches these sites yet");
+  for (const std::string& pattern : scope.topics)
+    if (std::ranges::none_of(all->topics, [&](const Topic& topic) { return matches_pattern(pattern, topic.name); }))
+      tell(printable("edgelog: warning: no topic matches " + pattern + " yet"));
+}
+
 // Empty unless the user is a viewer.
 std::string scope_text(const Rights& rights) {
   const auto scope = scope_of(rights);
@@ -194,10 +204,12 @@ Status user_list(Call& call) {
       TRY(print_user_json(name, user));
     else if (call.has("names"))
       table.push_back({name});
+    else if (scope_of(user.rights))
+      table.push_back(
+          {name, user.mechanisms.empty() ? "no" : "yes", "in the console: " + scope_text(user.rights), "", ""});
     else
       table.push_back({name, user.mechanisms.empty() ? "no" : "yes",
-                       scope_of(user.rights) ? "in the console: " + scope_text(user.rights)
-                                             : joined(patterns_with(user, Resource::topic, Operation::read)),
+                       joined(patterns_with(user, Resource::topic, Operation::read)),
                        joined(patterns_with(user, Resource::topic, Operation::write)),
                        joined(patterns_with(user, Resource::group, Operation::read))});
   }
@@ -240,6 +252,7 @@ Status user_add(Call& call) {
   change.password = *password;
   TRY(change_user(call.cluster(), name, change));
   if (sets_password) warn_of_scram(name);
+  if (const auto added = scope_of(*wanted)) warn_of_empty_scope(call.cluster(), *added);
   TRY(print_outcome(call,
                     fmt::format("{} user {}: {} added, {} removed{}", change.before == User{} ? "Created" : "Updated",
                                 name, plural(std::ssize(change.added), "right"), change.removed.size(),

@@ -131,10 +131,8 @@ http::Answer Access::log_out(const http::Request& request) {
   return {.body = "{}"};
 }
 
-// Beyond the recorder's limit, requests from all further addresses are summed up together.
 void Access::note(const char* action, const std::string& user, const std::string& address, const char* detail) {
-  if (!recorder_.record_soon({.user = user, .address = address, .action = action, .detail = detail}))
-    std::ignore = recorder_.record_soon({.user = "(others)", .action = action});
+  recorder_.record_soon({.user = user, .address = address, .action = action, .detail = detail});
 }
 
 // It does not ask for Basic, or a browser would keep the password and send it after the user has signed out.

@@ -69,7 +69,11 @@ http::Answer Api::answer(const http::Request& request) {
 // Events are shown only once the trail has the request. The state of the fleet is shown even while the log is down.
 Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& all) {
   const Topic* const trail = find_named(all.topics, audit::topic);
-  if (trail) records_everybody_ = true;
+  if (trail) {
+    records_everybody_ = true;
+    const auto id = load_big<std::uint64_t>(trail->id.data());
+    if (const std::uint64_t before = trail_id_.exchange(id); before != id && before != 0) recorder_.forget();
+  }
   if (!records_everybody_ && !visit.visitor.session.person) return Ok{};
 
   audit::Entry entry = visit.entry;
@@ -80,17 +84,17 @@ Status Api::record(const ApiRoute& route, const Visit& visit, const Snapshot& al
   if (const Scope* scope = visit.visitor.scope(); scope && entry.site.empty())
     entry.site = joined({scope->sites.begin(), scope->sites.end()});
   if (route.need != Need::events && visit.topics_read.empty()) {
-    if (!recorder_.record_soon(entry))  // A script that walks the fleet is summed up, and not held up.
-      std::ignore =
-          recorder_.record_soon({.user = "(others)", .action = entry.action, .detail = "more by " + entry.user});
+    recorder_.record_soon(std::move(entry));
     return Ok{};
   }
 
   if (!trail || trail->sum(&Partition::offline) > 0 || !all.log_error.empty()) recorder_.doubt();
+  // Scripts with a shared token may ask for each device in turn.
+  const auto excess = visit.visitor.session.person ? audit::Recorder::Excess::refused : audit::Recorder::Excess::summed;
   const std::string filters = note_filters(visit, entry);
   for (const std::string& topic : visit.topics_read.empty() ? std::set<std::string>{""} : visit.topics_read) {
     entry.topic = topic;
-    const Status recorded = recorder_.record(entry, filters);
+    const Status recorded = recorder_.record(entry, filters, excess);
     if (recorded) continue;
     if (recorded.error().code == Code::full) return recorded.error();
     return Error{Code::io, "Events are not shown while the audit trail cannot be written: " + recorded.error().what};

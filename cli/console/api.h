@@ -22,6 +22,7 @@ class Api {
   audit::Recorder& recorder_;
   // The shared tokens are recorded too, once `logins` is set or the console has seen the trail's topic.
   std::atomic<bool> records_everybody_;
+  std::atomic<std::uint64_t> trail_id_{0};  // A part of the id of the trail's topic, which changes if it is deleted.
   Views views_;
 };
 

@@ -72,7 +72,9 @@ Result<std::vector<Range>> select_events(Visit& visit, Cluster& cluster, Filter&
   TRY(read_parameter(request, "to_ms", filter.to_ms, INT64_MAX));
   TRY(read_parameter(request, "partition", partition, INT32_MAX));
   TRY(read_parameter(request, "from_offset", offset, INT64_MAX));
-  visit.note_site(filter.key);
+  // The prefix "ams-1" also finds the events of ams-10.
+  if (filter.whole_key || filter.key.find('/') != std::string::npos)
+    visit.note_site(filter.whole_key ? filter.key : filter.key.substr(0, filter.key.rfind('/')));
   visit.entry.from_ms = std::max<std::int64_t>(filter.from_ms, unknown);
   visit.entry.to_ms = filter.to_ms == INT64_MAX ? unknown : filter.to_ms;
   visit.entry.fields = "all";

@@ -50,21 +50,31 @@ void add_senders(View& view, const std::vector<const Agent*>& others) {
 
 // Devices, faults and mutes are filed under the name of a site, which each agent chooses. So a name is the viewer's
 // only if every agent that uses it is in the scope.
-Scope::Words own_site_names(const Snapshot& own, const std::vector<const Agent*>& others) {
+Scope::Words own_site_names(Snapshot& own, const std::vector<const Agent*>& others) {
   Scope::Words names;
   for (const Agent& agent : own.agents) names.insert(agent.site());
-  for (const Agent* other : others) names.erase(other->site());
+  for (const Agent* other : others)
+    if (names.erase(other->site()) > 0)
+      own.unreadable.push_back(
+          fmt::format("the devices of {} are hidden, because another agent uses its name", other->site()));
   return names;
 }
 
-// An alarm belongs to the agent that sent it, so a query's belongs to none. Its key may name another site.
+// An alarm belongs to the agent that sent it, so a query's belongs to none. A fault belongs to the agent that is its
+// subject, unless it concerns the devices of a site.
+bool is_own_notice(const Notice& notice, const View& view, const Scope::Words& sites) {
+  if (notice.is_alarm()) return view.senders.contains(notice.alarm.sender);
+  if (notice.kind == "site_silent" || notice.kind == "devices") return sites.contains(notice.site);
+  return !notice.site.empty() && find_named(view.snapshot.agents, notice.subject);
+}
+
+// An agent may have used the name of another site, whose labels its notices then have.
 Notices own_notices(const Notices& all, const View& view, const Scope::Words& sites) {
   Notices own;
   for (const auto& notice : all) {
-    const bool at_own_site = sites.contains(notice->site);
-    if (notice->is_alarm() ? !view.senders.contains(notice->alarm.sender) : !at_own_site) continue;
+    if (!is_own_notice(*notice, view, sites)) continue;
     own.push_back(notice);
-    if (at_own_site) continue;
+    if (sites.contains(notice->site)) continue;
     Notice elsewhere = *notice;
     elsewhere.site.clear();
     elsewhere.labels.clear();

@@ -37,13 +37,29 @@ Recorder::~Recorder() {
   thread_.join();
 }
 
-Status Recorder::record(Entry entry, std::string_view variant) {
+// Returns the new key. The address stays until it too has varied too often.
+std::string Recorder::reduce_to_sum(Entry& entry) {
+  entry.site.clear();
+  entry.fields.clear();
+  entry.from_ms = entry.to_ms = -1;
+  entry.detail += entry.detail.empty() ? "one of very many requests" : "; one of very many requests";
+  if (!repeats_.knows(Repeats::key_of(entry, {})) && !repeats_.admit(entry.user + "\nsums", io::boottime_now()))
+    entry.address.clear();
+  return Repeats::key_of(entry, {});
+}
+
+Status Recorder::record(Entry entry, std::string_view variant, Excess excess) {
   entry.time_ms = io::wall_now().value();
-  const std::string key = Repeats::key_of(entry, variant);
+  std::string key = Repeats::key_of(entry, variant);
   std::unique_lock lock(mutex_);
-  if (!doubted_ && problem_.empty() && repeats_.count(key, entry)) return Ok{};
+  const bool trusts_repeats = !doubted_ && problem_.empty();
+  if (trusts_repeats && repeats_.count(key, entry)) return Ok{};
   if (waiting_ >= waiting_max) return Error{Code::timeout, problem_.empty() ? "the log is slow" : problem_};
-  if (!repeats_.admit(entry.user, io::boottime_now())) return too_many_requests();
+  if (!repeats_.admit(entry.user, io::boottime_now())) {
+    if (excess == Excess::refused) return too_many_requests();
+    key = reduce_to_sum(entry);
+    if (trusts_repeats && repeats_.count(key, entry)) return Ok{};
+  }
   const auto outcome = std::make_shared<std::optional<Status>>();
   enqueue(entry, outcome);
   ++waiting_;
@@ -54,15 +70,19 @@ Status Recorder::record(Entry entry, std::string_view variant) {
   return Ok{};
 }
 
-Status Recorder::record_soon(Entry entry, std::string_view variant) {
+void Recorder::record_soon(Entry entry) {
   entry.time_ms = io::wall_now().value();
-  const std::string key = Repeats::key_of(entry, variant);
+  std::string key = Repeats::key_of(entry, {});
   const std::lock_guard lock(mutex_);
-  if (repeats_.count(key, entry)) return Ok{};
-  if (!repeats_.admit(entry.user, io::boottime_now())) return too_many_requests();
+  if (!repeats_.knows(key) && !repeats_.admit(entry.user, io::boottime_now())) key = reduce_to_sum(entry);
+  if (repeats_.count(key, entry)) return;
   repeats_.remember(key, entry, io::boottime_now());
   enqueue(std::move(entry), nullptr);
-  return Ok{};
+}
+
+void Recorder::forget() {
+  const std::lock_guard lock(mutex_);
+  for (Entry& sum : repeats_.expire(never)) enqueue(std::move(sum), nullptr);
 }
 
 void Recorder::doubt() {

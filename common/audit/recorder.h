@@ -23,11 +23,15 @@ class Recorder {
   // Tries once to write what is left.
   ~Recorder();
 
-  // Returns once the request is on record. Code::full: this user makes too many different requests. After any other
-  // error, the request must not be served.
-  Status record(Entry entry, std::string_view variant = {});
-  // Keeps the entry in memory until it can be written. The only error is Code::full, as above.
-  Status record_soon(Entry entry, std::string_view variant = {});
+  // What happens to a user who makes too many different requests in a minute. A sum leaves out site, period and fields.
+  enum class Excess : std::uint8_t { refused, summed };
+
+  // Returns once the request is on record. Code::full: it is refused. After any error, it must not be served.
+  Status record(Entry entry, std::string_view variant = {}, Excess excess = Excess::refused);
+  // Keeps the entry in memory until it can be written. An excess is summed.
+  void record_soon(Entry entry);
+  // Forgets which requests are on record, because the trail has begun again.
+  void forget();
   // Makes record() write again, even for a repeat. Call it when the trail may have become unwritable.
   void doubt();
   // Returns why the last write failed, or nothing if it succeeded.
@@ -40,6 +44,7 @@ class Recorder {
     Outcome outcome;  // Null if nobody waits. Such an entry is tried again after a failure.
   };
 
+  std::string reduce_to_sum(Entry& entry);
   void enqueue(Entry entry, Outcome outcome);
   void run();
   void send_some(std::unique_lock<std::mutex>& lock);

@@ -20,6 +20,8 @@ class Repeats {
   // of a search. Periods that begin and end in the same minutes count as the same.
   static std::string key_of(const Entry& entry, std::string_view variant);
 
+  // Returns whether a request with this key is on record.
+  bool knows(const std::string& key) const { return kept_.contains(key); }
   // Counts the request and returns true, if one with this key is on record.
   bool count(const std::string& key, const Entry& entry);
   // Returns whether this user may add a new entry now, and counts it.

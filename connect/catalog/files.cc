@@ -102,8 +102,7 @@ http::Answer serve_file(const http::Request& request, const Tokens& tokens, buck
 
   const auto file = store.head(key, limits);
   if (!file) return failure_of_store(file.error());
-  if (!reads.note(request, grant->token_name, grant->table, "reads files of"))
-    return s3_error(503, "SlowDown", "This token has opened too many tables in a minute. Try again.");
+  reads.note(request, grant->token_name, grant->table, "reads files of");
   auto [answer, range] = answer_for_range(request, *file);
   if (range.length == 0) return answer;
   if (served != location && request.method == "GET" && key.starts_with(grant->table.prefix() + "/metadata/")) {

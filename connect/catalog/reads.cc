@@ -8,13 +8,13 @@ Reads::Reads(rdkafka::KafkaSettings kafka)
     : kafka_(std::move(kafka)),
       recorder_("catalog", [this](const std::vector<std::string>& records) { return send(records); }) {}
 
-bool Reads::note(const http::Request& request, const std::string& token_name, const TableName& table,
+void Reads::note(const http::Request& request, const std::string& token_name, const TableName& table,
                  const char* what) {
-  return static_cast<bool>(recorder_.record_soon({.user = token_name,
-                                                  .address = request.peer,
-                                                  .action = "read",
-                                                  .topic = table.space == topics_space ? table.name : "",
-                                                  .detail = fmt::format("{} {}.{}", what, table.space, table.name)}));
+  recorder_.record_soon({.user = token_name,
+                         .address = request.peer,
+                         .action = "read",
+                         .topic = table.space == topics_space ? table.name : "",
+                         .detail = fmt::format("{} {}.{}", what, table.space, table.name)});
 }
 
 // Writing must not create the topic, because that would enable the trail.

@@ -14,8 +14,8 @@ class Reads {
  public:
   explicit Reads(rdkafka::KafkaSettings kafka);
 
-  // Returns false if this token makes too many different requests; the request must then be refused.
-  bool note(const http::Request& request, const std::string& token_name, const TableName& table, const char* what);
+  // `what` is a verb, such as "opens".
+  void note(const http::Request& request, const std::string& token_name, const TableName& table, const char* what);
 
  private:
   Status send(const std::vector<std::string>& records);

@@ -120,8 +120,8 @@ http::Answer serve_rest(const http::Request& request, const Tokens& tokens, buck
   if (path.size() == 4) {
     const TableName table = table_named(path[1], path[3]);
     http::Answer answer = call.load_table(table);
-    if (answer.status != 200 || reads.note(request, token->name, table, "opens")) return answer;
-    return rest_error(503, "SlowDownException", "This token has opened too many tables in a minute. Try again.");
+    if (answer.status == 200) reads.note(request, token->name, table, "opens");
+    return answer;
   }
   if (path[1] != topics_space && path[1] != sites_table.space)
     return rest_error(404, "NoSuchNamespaceException", "The namespaces are topics and edgelog.");

@@ -144,12 +144,16 @@ def report(place: Place) -> None:
     lake.report(place)
     if place.cluster:
         print(f'  Servers       ports {place.cluster[0].rpartition(":")[2]}, {texts.KAFKA_PORT} and {enrolment} between them')
-    if machine.read_toml(ETC / 'console.toml').get('events_token_file') == f'{ETC}/console/events.token':
-        print(f'  Console       http://{texts.ADMINS["console"]}/; its token: sudo cat {ETC}/console/events.token')
-        if machine.read_toml(ETC / 'console.toml').get('logins'):
-            print("                For a person: sudo edgelog user add NAME --role viewer --sites 'ams-*' --topics climate\n"
-                  f'                To retire the shared token, delete events_token_file from {ETC}/console.toml and restart\n'
-                  '                edgelog-console. Keep token_file if Prometheus uses it.')
+    console = machine.read_toml(ETC / 'console.toml')
+    has_token = console.get('events_token_file') == f'{ETC}/console/events.token'
+    if has_token or console.get('logins'):
+        token = f'; its token: sudo cat {ETC}/console/events.token' if has_token else ''
+        print(f'  Console       http://{texts.ADMINS["console"]}/{token}')
+    if console.get('logins'):
+        print("                For a person: sudo edgelog user add NAME --role viewer --sites 'ams-*' --topics climate")
+    if has_token and console.get('logins'):
+        print(f'                To retire the shared token, delete events_token_file from {ETC}/console.toml and restart\n'
+              '                edgelog-console. Keep token_file if Prometheus uses it.')
     if (ETC / 'watch.toml').exists() and not machine.read_toml(ETC / 'watch.toml').get('notify'):
         print(f'  Alerts        go to nobody yet; name a mail server or a webhook in {ETC}/watch.toml')
     if server.has_own_broker() and 'listeners' not in machine.read_toml(server.BROKER):

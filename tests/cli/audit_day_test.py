@@ -80,6 +80,8 @@ class Day(unittest.TestCase):
         start_lake()
         until(lambda: estate.request('/v1/namespaces/topics/tables/doors', bearer(TOKEN), console=Catalog)[0] == 200, 'a table')
         self.succeeds('lake', 'erase', 'doors', '--where', 'badge=b-4711', '--yes', '--lake', 'all')
+        for mistyped in (['badge=b-4711'], ['b-4711', '--where', 'b-4711=']):
+            self.assertNotEqual(estate.run('lake', 'erase', 'doors', *mistyped).returncode, 0)
         estate.run('fleet', 'apply', estate.folder / 'missing')
         estate.await_entry(action='invite', site='ams-1', user='admin', detail='sudo by operator')
         self.assertEqual([entry['site'] for entry in estate.await_entry(action='revoke')], ['ams-1'])

@@ -75,7 +75,7 @@ class Estate:
                            gateway_args=['--kafka-config', self.log.config('gateway')])
         self.started.enter_context(self.stack).start(SECONDS)
         self.start('watch', self.bin / 'edgelog', 'watch', '--brokers', self.log.brokers, '--admin', f'127.0.0.1:{BASE + 801}',
-                   '--kafka-config', self.log.config('watch'))
+                   '--kafka-config', self.log.config('watch'), '--alert-after', '1s')
         # A door that was forced before `watch` first read its topic raises no alarm.
         until(lambda: 'read/doors' in self.run('consume', 'edgelog.alerts').stdout, 'watch reads the doors')
         self.agents = {}
@@ -91,7 +91,11 @@ class Estate:
         until(lambda: len(self.api('devices', 'admin')['devices']) == 6, 'the console lists all devices')
         until(lambda: self.api('alarms', 'admin')['matching'] == 4, 'the console lists all alarms')
         until(lambda: len(self.api('losses', 'admin')['losses']) == 2, 'the console lists both dead letters')
+        until(lambda: self.has_fault('north') and self.has_fault('south'), 'the history has a fault of each site')
         until(lambda: len(self.api('devices', 'caretaker')['devices']) == 3, 'the caretaker has devices')
+
+    def has_fault(self, agent, site=None):
+        return any((row['subject'], row['site']) == (agent, site or agent) for row in self.api('alerts', 'admin')['alerts'])
 
     def start_agent(self, name, site=None):
         process = Process(name, [self.bin / 'edgelog-agent', '--id', name, '--site', site or name, '--data', self.folder / name,

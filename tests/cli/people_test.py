@@ -102,7 +102,9 @@ class Viewer(unittest.TestCase):
         estate.edgelog('produce', 'climate', '--key', 'north/planted', lines='{"by":"Mallory"}\n')
         estate.agents['south'].stop()
         estate.start_agent('south', site='north')
-        estate.send('south', {'stream': 'climate', 'device': 'vault', 'temperature_c': 77.5, 'smoke': True})
+        estate.send('south', {'stream': 'climate', 'device': 'vault', 'temperature_c': 77.5, 'smoke': True},
+                    {'stream': 'climate', 'device': 'lobby-smoke', 'smoke': False}, {'stream': 'climate'}, 'no object')
+        until(lambda: estate.has_fault('south', site='north'), 'a southern fault under the northern name')
         until(lambda: events_of('admin', key='north/vault'), 'the southern event under the northern name')
         until(lambda: estate.api('devices', 'admin', key='north/vault')['devices'], 'its device')
         until(lambda: estate.api('alarms', 'admin')['matching'] == 5, 'its alarm')
@@ -115,6 +117,7 @@ class Viewer(unittest.TestCase):
         estate.start_agent('south')
         devices = until(lambda: estate.api('devices', 'caretaker')['devices'], 'the name of the site is its own again')
         self.assertEqual([device['name'] for device in devices if 'lobby' not in device['name']], [])
+        self.assertNotIn('south', json.dumps(estate.api('alerts', 'caretaker')))
 
 
 class Logins(unittest.TestCase):
@@ -131,6 +134,8 @@ class Logins(unittest.TestCase):
         self.assertTrue(events_of(bearer(EVENTS_TOKEN), 'doors'))
         self.assertEqual(len(estate.api('agents', bearer(STATE_TOKEN))['agents']), 2)
         estate.api('devices', bearer(STATE_TOKEN), 403)
+        for number in range(320):  # more than a person may ask for in a minute
+            estate.api('devices', bearer(EVENTS_TOKEN), key=f'north/{number}')
         estate.await_entry(user='(events token)', action='search', topic='doors')
 
     def test_a_session_ends_with_its_logout(self):
@@ -178,6 +183,10 @@ class Trail(unittest.TestCase):
             self.assertNotIn(word, json.dumps(estate.trail()))
         rows = list(csv.DictReader(io.StringIO(estate.edgelog('audit', '--user', 'inspector', '--topic', 'doors', '--csv'))))
         self.assertEqual([row['action'] for row in rows], ['search', 'download'])
+
+    def test_a_prefix_that_may_match_several_sites_names_none(self):
+        events_of('admin', key='north', to_ms=1)
+        estate.await_entry(user='admin', action='search', to_ms=1, site='')
 
     def test_the_page_reads_it_in_steps_with_the_auditors_login(self):
         for _ in range(3):

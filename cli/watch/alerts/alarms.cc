@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "cli/model/scope.h"
 #include "common/base/hash.h"
 
 namespace edgelog::cli {
@@ -127,6 +128,9 @@ void Alarms::switch_on(Source& source, const Step& step) {
 void Alarms::switch_off(Source& source, const Step& step) {
   Notice* alarm = open_alarm(source);
   if (!alarm || alarm->alarm.off_ms >= 0) return;
+  // An agent with a copied configuration has the same keys, and knows nothing of this building.
+  const ProducerId producer = step.event.producer;
+  if (alarm->alarm.sender != 0 && is_agent_producer_id(producer) && sender_of(producer) != alarm->alarm.sender) return;
   if (step.signal.from_query && !step.signal.ends_itself)
     source.on_from_ms = source.on_until_ms = unknown;  // retracted
   if (alarm->alarm.old && step.origin.old) {

@@ -58,7 +58,7 @@ TEST(Recorder, RefusesWhatItCannotWriteAndKeepsWhatMayWait) {
       for (const std::string& record : records) users.push_back(decode(reader, record)->user);
       return Ok{};
     });
-    EXPECT_TRUE(recorder.record_soon(search_by("deferred")));
+    recorder.record_soon(search_by("deferred"));
     EXPECT_EQ(recorder.record(search_by("refused")).error().what, "the disk is full");
     writable = true;
     EXPECT_TRUE(recorder.record(search_by("served")));
@@ -68,6 +68,26 @@ TEST(Recorder, RefusesWhatItCannotWriteAndKeepsWhatMayWait) {
     EXPECT_FALSE(recorder.record(search_by("served")));
   }
   EXPECT_EQ(users, (std::vector<std::string>{"deferred", "served"}));
+}
+
+TEST(Recorder, SumsUpAnExcessUnderItsUsersName) {
+  std::vector<std::string> stored;
+  {
+    Recorder recorder("console", [&](const std::vector<std::string>& records) -> Status {
+      stored.insert(stored.end(), records.begin(), records.end());
+      return Ok{};
+    });
+    for (int i = 0; i < 1000; ++i)
+      ASSERT_TRUE(recorder.record(search_by("script"), std::to_string(i), Recorder::Excess::summed));
+  }
+  json::Reader reader;
+  std::int64_t requests = 0;
+  for (const std::string& record : stored) {
+    const auto entry = decode(reader, record);
+    if (entry->user == "script" && entry->topic == "doors") requests += entry->count;
+  }
+  EXPECT_EQ(requests, 1000);
+  EXPECT_LT(stored.size(), 700U);
 }
 
 }  // namespace
