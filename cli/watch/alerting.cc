@@ -1,7 +1,10 @@
 // The thread that keeps the faults and the alarms, and has their messages sent.
+#include <fmt/core.h>
+
 #include <thread>
 
 #include "cli/model/document.h"
+#include "cli/model/format.h"
 #include "cli/watch/dispatcher.h"
 #include "cli/watch/stored_alerts.h"
 #include "common/base/log.h"
@@ -168,11 +171,28 @@ class Alerting {
     out.put("pipeline_uncovered", !is_covered(""));
   }
 
+  // A misspelt label leaves a caretaker without alarms, even though another destination covers the sites.
+  void add_unmatched_labels(const Presences& sites, std::vector<std::string>& problems) const {
+    for (const Destination& destination : config_.destinations) {
+      const auto is_covered = [&](const auto& site) {
+        return destination.audience.covers(site.first, labels_of(sites, site.first));
+      };
+      if (sites.empty() || std::ranges::any_of(sites, is_covered)) continue;
+      std::vector<std::string> wanted;
+      for (const auto& [name, values] : destination.audience.labels)
+        for (const std::string& value : values) wanted.push_back(fmt::format("{}={}", name, value));
+      problems.push_back(
+          fmt::format("no site has the labels {}, so nothing is sent to {}", joined(wanted), destination.name()));
+    }
+  }
+
   Status write_state(const Presences& sites) {
+    std::vector<std::string> problems = board_.problems.load();
+    add_unmatched_labels(sites, problems);
     std::string text = document([&](Document& out) {
       out.put("v", 1);
       out.put("destinations", std::ssize(audiences_));
-      out.put_texts("troubles", board_.problems.load());
+      out.put_texts("troubles", problems);
       put_coverage(out, sites);
     });
     if (text == term_->state_text && io::boottime_now() < term_->state_due) return Ok{};

@@ -27,7 +27,7 @@ class Alarms(unittest.TestCase):
         settings = cls.west.notify_table() + 'labels = { region = "west" }\nlevel = "alarm"\n'
         cls.twice = cls.enterClassContext(Webhook())
         settings += ''.join(cls.twice.notify_table() + f'labels = ["{label}"]\nlevel = "alarm"\n'
-                            for label in ('site=ams', 'region=west'))
+                            for label in ('site=ams', 'region=west', 'region=wets'))
         cls.addClassCleanup(start_watch(world.bin, world.folder, world.log.brokers, settings, alert_after='1s').stop)
         until(lambda: cls.west.posts, 'what is still on is told')
 
@@ -50,6 +50,9 @@ class Alarms(unittest.TestCase):
     def test_one_address_in_two_tables_gets_messages_with_different_ids(self):
         until(lambda: len(self.twice.posts) >= 2, 'both tables are served')
         self.assertNotEqual(self.twice.posts[0]['id'], self.twice.posts[1]['id'])
+
+    def test_status_names_labels_that_no_site_has(self):
+        until(lambda: 'no site has the labels region=wets' in self.status(), 'the misspelt label is named')
 
     def test_a_forced_door_stays_until_it_is_acknowledged_and_names_nobody(self):
         self.say('rtm/back', event='forced')
