@@ -10,6 +10,9 @@ import sys
 
 from lakes import LakeTest, harness, lake_readers, numbered
 
+# isort: split
+from procs import metrics
+
 
 class Keeping(LakeTest):
     def begin(self, *batches, more=''):
@@ -123,11 +126,7 @@ class Keeping(LakeTest):
         self.assertIn('Erased 2 rows', self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes'))
         (self.folder / 'erasures').write_text(self.edgelog('lake', 'erasures', '--json').stdout)
         worker.process.stop()
-        self.world.broker.stop()
-        shutil.rmtree(self.world.data / 'broker')
-        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
-        self.assertEqual(restored.returncode, 0, restored.stderr)
-        self.world.start_broker()
+        self.restore_log(backup)
         shutil.rmtree(self.place('doors').path)
         self.send('doors', [{'value': '{"n":7,"next_holder":true}'}])
         worker.start()
@@ -143,12 +142,106 @@ class Keeping(LakeTest):
         self.assertEqual((repeated.returncode, self.values('doors')), (0, [1, 7]), repeated.stderr)
 
         worker.process.stop()
-        self.assertEqual(self.edgelog('topic', 'delete', 'doors', '--yes').returncode, 0)
-        self.world.create('doors')
-        self.send('doors', numbered([7] * 5, timestamp=1_700_000_000_000))
+        self.create_again('doors', numbered([7] * 5, timestamp=1_700_000_000_000))
         shutil.rmtree(self.place('doors').path)
         worker.start()
         self.await_rows('doors', 5)
+
+    def create_again(self, topic, records):
+        self.assertEqual(self.edgelog('topic', 'delete', topic, '--yes').returncode, 0)
+        self.world.create(topic)
+        self.send(topic, records)
+
+    def restore_log(self, backup):
+        self.world.broker.stop()
+        shutil.rmtree(self.world.data / 'broker')
+        restored = self.call('edgelog', 'restore', backup, '--root', self.folder, '--data', self.world.data / 'broker')
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.world.start_broker()
+
+    def test_an_undeleted_topic_obeys_requests_from_before_and_after_its_deletion(self):
+        bucket = self.folder / 'tier'
+        self.world.broker.stop()
+        self.world.broker.command += [f'--remote-url={bucket}', '--remote-upload-interval=1s', '--remote-scrub-every=0s']
+        self.world.start_broker()
+
+        def uploaded():
+            lines = self.call('edgelog', 'bucket', 'verify', bucket, '--json').stdout.splitlines()
+            return lines and json.loads(lines[-1])['events'] >= 6
+
+        for topic in ('doors', 'lifts'):
+            self.world.create(topic, **{'remote.storage.enable': 'true'})
+            self.send(topic, numbered([1, 7, 8]))
+        harness.until(uploaded, 'the upload', 90, pause=0.3)
+        worker = self.worker('doors', 'lifts')
+        for topic in ('doors', 'lifts'):
+            self.await_rows(topic, 3)
+        self.lake_command(worker, 'erase', 'doors', 'lifts', '--where', 'n=7', '--yes')
+        for topic in ('doors', 'lifts'):
+            self.create_again(topic, numbered([2]))
+        self.lake_command(worker, 'erase', 'doors', 'lifts', '--where', 'n=8', '--yes')
+        worker.process.stop()
+        self.assertEqual(self.edgelog('topic', 'delete', 'lifts', '--yes').returncode, 0)
+        shutil.rmtree(self.place('lifts').path)
+        for words in (('doors', '--as', 'earlier'), ('lifts',)):
+            undeleted = self.edgelog('topic', 'undelete', *words)
+            self.assertEqual(undeleted.returncode, 0, undeleted.stderr)
+        for topic in ('earlier', 'lifts'):
+            self.send(topic, [{'value': '{"n":8,"next_holder":true}'}])
+        self.assertEqual(metrics(f'http://127.0.0.1:{self.world.admin}')['edgelog_broker_tier_scrubbed_bytes_total'], 0)
+        self.worker('earlier', 'lifts')
+        for topic in ('earlier', 'lifts'):
+            self.world.wait(lambda topic=topic: 'next_holder' in json.dumps(self.metadata(topic)), f'the table {topic}')
+            self.assertEqual([(row['n'], row['next_holder']) for row in self.rows(topic)], [(1, None), (8, True)], topic)
+
+    def test_a_request_applies_to_an_earlier_topic_that_a_restore_brings_back(self):
+        worker, backup = self.begin(numbered([1, 7])), self.folder / 'backup'
+        (self.folder / 'etc/edgelog').mkdir(parents=True)
+        shutil.copy(worker.file, self.folder / 'etc/edgelog/connect.toml')
+        self.assertIn('edgelog lake copy', self.edgelog('backup', backup, '--root', self.folder).stdout)
+        shutil.rmtree(self.folder / 'etc')
+        self.create_again('doors', numbered([2]))
+        self.assertIn('Erased 1 row', self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes'))
+        worker.process.stop()
+        self.restore_log(backup)
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        self.world.wait(lambda: self.total('doors') > 0, 'the rebuilt table')
+        self.assertEqual(self.values('doors'), [1])
+
+    def test_a_later_topic_keeps_the_next_holder_after_an_emptied_topic_and_a_repair(self):
+        worker = self.begin(numbered([1, 2, 7]))
+        self.assertEqual(self.edgelog('topic', 'set', 'doors', '--retention', '1s', '--yes').returncode, 0)
+        harness.until(lambda: not self.world.read('doors'), 'the topic is empty', 90, pause=0.3)
+        self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes')
+        worker.process.stop()
+        self.create_again('doors', numbered([3], timestamp=1_700_000_000_000) + numbered([7, 7]))
+        shutil.rmtree(self.place('doors').path)
+        worker.start()
+        self.world.wait(lambda: self.total('doors') > 0, 'the new table')
+        self.assertEqual(self.values('doors'), [3, 7, 7])
+        worker.process.stop()
+        for manifest in self.place('doors').path.glob('metadata/*.avro'):
+            manifest.unlink()
+        self.assertIn('regains 3 rows from other files. No row is lost', self.lake_command(worker, 'repair', 'doors', '--yes'))
+
+    def test_a_copy_is_private_and_takes_no_erased_row_back(self):
+        worker, copy = self.begin(numbered([1, 7])), self.folder / 'copy'
+        (self.folder / 'link').symlink_to(self.lake)
+        for inside in ('link', 'link/inside'):
+            self.assertIn('outside the lake', self.lake_command(worker, 'copy', self.folder / inside, code=2))
+        self.lake_command(worker, 'copy', self.folder / 'older')
+        self.lake_command(worker, 'erase', 'doors', '--where', 'n=7', '--yes')
+        self.lake_command(worker, 'copy', copy)
+        self.assertEqual(copy.stat().st_mode & 0o077, 0)
+        worker.process.stop()
+        shutil.rmtree(self.lake)
+        shutil.copytree(self.folder / 'older', self.lake)
+        self.assertIn('erased rows could return', self.lake_command(worker, 'copy', copy, code=1))
+        self.assertEqual(self.numbers_in(copy), [1])
+        worker.start()
+        self.await_rows('doors', 1)
+        self.assertIn('doors: 1 row', self.lake_command(worker, 'copy', copy))
 
     def test_the_manuals_query_names_a_loss(self):
         import duckdb

@@ -16,7 +16,7 @@ edgelog_script(lake.writer LABEL e2e ${lake_tools}
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin} -k decodes -k restored -k lost_folder -k spelling -k behind)
 edgelog_script(lake.results LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/results_test.py ${lake_bin})
 edgelog_script(lake.keeping LABEL e2e ${lake_tools}
-  COMMAND ${PYTHON3} tests/lake/keeping_test.py ${lake_bin} -k a_copy -k a_repair -k manuals -k release)
+  COMMAND ${PYTHON3} tests/lake/keeping_test.py ${lake_bin} -k a_copy_follows -k a_repair_revives -k manuals -k release)
 edgelog_script(lake.keeping.long LABEL full TIMEOUT 900 ${lake_tools} COMMAND ${PYTHON3} tests/lake/keeping_test.py ${lake_bin})
 edgelog_script(lake.writer.long LABEL full TIMEOUT 1800 ${lake_tools} ${PYTHON3} tests/support/buckets.py
   COMMAND ${PYTHON3} tests/lake/writer_test.py ${lake_bin})
