@@ -72,7 +72,7 @@ TEST(Terminals, ABusyInputPushesOutNeitherEntriesNorIdempotencyKeys) {
                   [&](Bytes text, JsonObject& out) { return terminal.parser.parse(text, out); });
     for (int watts = 0; watts < 300; ++watts) {
       const auto reading = fmt::format(R"({{"name":"m","timestamp":1699999000,"fields":{{"power_w":{}}}}})", watts);
-      EXPECT_EQ(meters.deliver("modbus", as_bytes(reading), false), Outcome::taken);
+      EXPECT_EQ(meters.deliver("modbus", as_bytes(reading), false), agent::Outcome::taken);
       terminal.driver->settle();
       if (watts % 10 == 0) terminal.settle();
     }
