@@ -12,7 +12,7 @@ Entry search_by(std::string user) { return {.user = std::move(user), .action = "
 TEST(AuditEntry, KeepsItsFormat) {
   const Entry entry{"1-2", 5, "console", "zoë \"z\"\n", "::1", "search", "doors", "ams", "all", 7, -1, "text", 3};
   const std::string line = encode(entry);
-  EXPECT_EQ(line, R"({"v":1,"id":"1-2","source":"console","user":"zoë \"z\"\n","address":"::1","action":"search",)"
+  EXPECT_EQ(line, R"({"v":1,"id":"1-2","source":"console","user":"zoë \"z\"\u000a","address":"::1","action":"search",)"
                   R"("topic":"doors","site":"ams","fields":"all","detail":"text","time_ms":5,"from_ms":7,"count":3})");
   json::Reader reader;
   EXPECT_EQ(decode(reader, line), entry);
