@@ -4,7 +4,7 @@
 Deleted    a deleted topic, and one whose tiering was turned off, can be undeleted until they are purged
 Joined     a backup file and the bucket restore together
 Sequences  commands in unusual orders
-Owners     take-overs; the simulator `operator` clones disks, which a test cannot do unnoticed
+Owners     take-overs and cloned disks
 Damage     damaged and missing objects, and `edgelog bucket verify`
 Recovered  `edgelog-broker recover` and undelete on three brokers
 Released   what 0.4 stored: its data directory, its backup file and its bucket
@@ -281,6 +281,31 @@ class Owners(Single):
             marker.unlink()
         wait_until(lambda: 'has taken over' not in get(f'{self.original.admin}/readyz')[1], 'it goes on', TIMEOUT)
         self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(200)]})
+
+    def clone_disk(self):
+        """Like a copy block by block, it keeps the mark by which a broker would notice it."""
+        clone = self.folder / 'clone'
+        self.original.stop()
+        self.launch('clone', {'url': self.folder / 'unused'}).stop()
+        mark = (clone / 'started').read_text().split()[4]
+        for path in clone.iterdir():
+            if path.name not in ('meta', 'lock'):
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+        subprocess.run(['cp', '-a', f'{self.folder}/original/.', clone], check=True)
+        started = (clone / 'started').read_text()
+        (clone / 'started').write_text(started.replace(started.split()[4], mark))
+
+    def test_a_cloned_disk_deletes_nothing_and_both_say_so(self):
+        self.put(range(100))
+        self.trim()
+        self.clone_disk()
+        original, clone = self.launch('original'), self.launch('clone')
+        self.edgelog('topic', 'delete', 'history', '--yes', brokers=clone.address)
+        for broker in (original, clone):
+            wait_until(lambda broker=broker: 'Two clusters claim one bucket' in self.call(
+                'edgelog', 'status', '--brokers', broker.address).stdout, 'status names the other', TIMEOUT)
+        self.assertIn('not the sole owner', self.refused('topic', 'purge', 'history', '--yes', brokers=clone.address))
+        self.assertEqual(keys_in(original.address, 'history'), {0: [*range(100)]})
 
 
 class Damage(Single):
