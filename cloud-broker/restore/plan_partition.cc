@@ -46,6 +46,16 @@ class PartitionPlanner {
     return joined();
   }
 
+  // An earlier restore may have brought back records that the file's cluster had deleted.
+  void name_earlier_records(const PartitionPlan& made) const {
+    if (newest_ == nullptr || held_ == nullptr || newest_->tier.whole ||
+        sources_.bucket->timeline.name == sources_.file->metadata.generation.name)
+      return;
+    Events earlier = events_from(name_, *newest_, newest_->tier.start);
+    earlier.count = std::min({made.start, held_->start, newest_->tier.end}) - newest_->tier.start;
+    add(plan_.left_in_bucket, std::move(earlier));
+  }
+
  private:
   bool has_records() const { return held_->first() < held_->end; }
   bool is_internal() const { return name_.starts_with("__"); }
@@ -194,7 +204,9 @@ Offset agreed_with_file(const History& history, const Heading& file) {
 }
 
 void plan_partition(Plan& plan, Sources sources, Choices choices, const broker::TierKey& partition) {
-  PartitionPlan made = PartitionPlanner(plan, sources, choices, partition).decide();
+  PartitionPlanner planner(plan, sources, choices, partition);
+  PartitionPlan made = planner.decide();
+  planner.name_earlier_records(made);
   ASSERT(made.start <= made.end && made.history_end <= made.end);
   ASSERT(made.history.has_value() || !made.passes_file());  // R1
   plan.partitions.emplace(partition, std::move(made));

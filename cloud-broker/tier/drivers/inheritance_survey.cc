@@ -82,13 +82,20 @@ class InheritanceSurvey : public std::enable_shared_from_this<InheritanceSurvey>
     get_manifest(heir_.bucket, tier->second.manifest, conclude);
   }
 
-  // By the earlier generation's own retention.
+  // By the earlier generation's own retention. An object that has begun to expire counts as expired, since a disk's
+  // retention moves the log start into it.
   Offset first_unexpired(const Manifest& manifest, const TierKey& partition) const {
     const Topic* const topic = earlier_.metadata.controller.find(partition.first);
     const bool expires = topic != nullptr && config_holds(topic->config, "cleanup.policy", "delete");
-    const Retention retention{.ms = expires ? config_number(topic->config, "retention.ms") : -1,
-                              .age_ms = [this](std::int64_t stamp_ms) { return wall_.value() - stamp_ms; }};
-    return retained_start(manifest, retention);
+    const std::int64_t retention_ms = expires ? config_number(topic->config, "retention.ms") : -1;
+    Offset first = manifest.start;
+    for (const Entry& entry : manifest.entries) {
+      if (retention_ms < 0 ||
+          wall_.value() - (entry.page ? entry.last_append_ms : entry.first_append_ms) <= retention_ms)
+        break;
+      first = entry.end;
+    }
+    return first;
   }
 
   bool has_forked() const {

@@ -313,6 +313,7 @@ class Operator {
 
   void clone_disk() {
     note(clone, "the disk is cloned, and a topic is deleted on the clone");
+    real_->pass(seconds(3));  // A copy from before the first generation shares nothing with its original.
     real_->kill();
     Installation& copy = install();
     copy.node().copy_disk_of(real_->node());
