@@ -20,7 +20,7 @@ from world import SECONDS, Console, Process, Stack, kafka, until, write_text
 
 # isort: split
 from procs import DIRECT
-from secured import LOGS, password_of
+from secured import LOGS, password_of, scram_upsertion
 
 BASE = 24_100
 EVENTS_TOKEN, STATE_TOKEN, PROXY_SECRET = 'token-for-all-events', 'token-for-the-state', 'secret-of-the-proxy'
@@ -43,6 +43,8 @@ class Estate:
             self.bin, self.folder = Path(bin_dir).absolute(), Path(folder)
             self.log = self.started.enter_context(LOGS[log](self.bin, self.folder / 'log', BASE, nodes))
             self.ours, self.edgelog, self.add_user = log == 'cloud-broker', self.log.edgelog, self.log.add_user
+            if not self.ours:
+                self.use_scram()
             for topic in ('climate', 'doors'):
                 self.edgelog('topic', 'create', topic, '--partitions', '1')  # so both sites share a partition
             self.add_user('console', 'console', '--topics', '*')
@@ -50,6 +52,13 @@ class Estate:
             self.add_user('caretaker', 'viewer', '--sites', 'region=north', '--topics', 'climate')
             self.console = self.start_console(BASE + 800, '--logins', '--proxy-secret-file', self.secret(PROXY_SECRET))
             yield self
+
+    def use_scram(self):
+        """Apache Kafka's PLAIN knows no user that is added later."""
+        with self.log.connect('admin') as client:
+            client.call('AlterUserScramCredentials', 0, deletions=[], upsertions=[scram_upsertion('admin')])
+        self.log.mechanism = 'SCRAM-SHA-256'
+        until(lambda: self.run('topic', 'list').returncode == 0, 'admin logs in by SCRAM')
 
     def secret(self, text):
         return write_text(self.folder / text, text + '\n')
