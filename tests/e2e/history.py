@@ -397,7 +397,8 @@ class Recovered(Commands):
 class Released(Single):
     def setUp(self):
         harness.TestCase.setUp(self)
-        subprocess.run(['tar', '--zstd', '-xf', harness.ROOT / 'tests/released/203ac82d.tar.zst', '-C', self.folder], check=True)
+        sample = harness.ROOT / 'tests/released/tiered/203ac82d.tar.zst'
+        subprocess.run(['tar', '--zstd', '-xf', sample, '-C', self.folder], check=True)
         self.bucket = self.folder / 'bucket'
 
     def contents(self, name):
