@@ -57,7 +57,8 @@ class Groups(Sample):
         self.check_group('edgelog-streams.sums', 'classic', 'climate', 100)
 
     def test_a_group_of_0_4_with_the_consumer_protocol(self):
-        subprocess.run(['tar', '--zstd', '--no-same-owner', '-xf', harness.ROOT / 'tests/released/203ac82d.tar.zst',
+        sample = harness.ROOT / 'tests/released/tiered/203ac82d.tar.zst'
+        subprocess.run(['tar', '--zstd', '--no-same-owner', '-xf', sample,
                         '-C', self.folder], check=True)
         self.bootstrap, admin = f'127.0.0.1:{harness.free_port()}', f'127.0.0.1:{harness.free_port()}'
         broker = self.start('broker', self.bin / 'edgelog-broker', '--data', self.folder / 'broker', '--listen',
