@@ -44,8 +44,8 @@ void Driver::perform(const PublishBatch& effect) {
     // Since it connected anew the core counts anew, and publishes what is in flight once more.
     const auto queue = reading_.find(stream);
     if (queue == reading_.end() || number < queue->second.front().number) return;
-    for (Reading& one : queue->second)
-      if (one.number == number) one.bytes = std::move(bytes);
+    const auto waiting = std::ranges::find(queue->second, number, &Reading::number);
+    if (waiting != queue->second.end()) waiting->bytes = std::move(bytes);
     publish_read(stream);
     settle();
   });

@@ -35,7 +35,8 @@ PATHS = [*(f'api/v1/{path}' for path in (
     'overview', 'agents?sort=-urgency', 'agents?sort=-backlog&limit=500', 'agents?text=99&show=backlog',
     'devices?sort=-urgency', 'devices?sort=-seen&limit=500', 'devices?text=Sensor-7&show=battery',
     'devices?sort=-urgency&values=1', 'devices?site=building-00007&values=1',
-    'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'alerts?values=1', 'topics/topic-0/messages')), 'metrics']
+    'topics?sort=-bytes&limit=500', 'groups?sort=-time_lag', 'losses?sort=-latest', 'alerts?values=1',
+    'topics/topic-0/messages')), 'metrics']
 
 
 def reports(agents):

@@ -105,7 +105,8 @@ class Setup(harness.TestCase):
                 listed = f'LISTEN 0 5 127.0.0.1:{taken} *:* users:(("nginx",pid=77,fd=3))' * (f':{taken}' in command[-1])
                 return {'journalctl': f'{line}: Address already in use\n', 'systemctl': '0', 'ss': listed}[command[0]]
             with mock.patch.object(machine, 'run', answer), mock.patch('shutil.which'):
-                self.assertRaisesRegex(machine.SetupError, rf'in use\nPort {taken} belongs to another program: nginx \(process 77',
+                self.assertRaisesRegex(machine.SetupError,
+                                       rf'in use\nPort {taken} belongs to another program: nginx \(process 77',
                                        machine.Service('mqtt', ports).start)
         self.assertIn('another program', machine.reasons_in('<!DOCTYPE HTML>'))
 

@@ -196,9 +196,9 @@ void TierService::take_over(TakeOver what, MetadataLog::Done done) {
   state_->take_overs.request(what, std::move(done));
 }
 
-void TierService::undelete(const std::string& id, const std::string& name, MetadataLog::Done done) {
+void TierService::undelete(const std::string& id, const std::string& name, const MetadataLog::Done& done) {
   if (!state_->bucket.configured()) return done(wire::ErrorCode::policy_violation, no_bucket_text);
-  state_->undeletions.undelete(id, name, std::move(done));
+  state_->undeletions.undelete(id, name, done);
 }
 
 void TierService::purge(const std::vector<std::string>& ids, MetadataLog::Done done) {

@@ -47,7 +47,7 @@ class TierService {
 
   // ---- For operators. The first three are for the controller; common/wire/operator_configs.h has their answers.
   void take_over(TakeOver what, MetadataLog::Done done);
-  void undelete(const std::string& id, const std::string& name, MetadataLog::Done done);
+  void undelete(const std::string& id, const std::string& name, const MetadataLog::Done& done);
   void purge(const std::vector<std::string>& ids, MetadataLog::Done done);
   std::string deleted_text(std::string_view topic, WallMillis wall) const;
   // The events in the bucket that `edgelog topic expire` would erase of a partition that is led here.

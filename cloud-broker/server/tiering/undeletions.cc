@@ -26,7 +26,7 @@ void Undeletions::tick(At at) {
   });
 }
 
-void Undeletions::undelete(const std::string& id, const std::string& name, MetadataLog::Done done) {
+void Undeletions::undelete(const std::string& id, const std::string& name, const MetadataLog::Done& done) {
   using wire::ErrorCode;
   if (const auto known = jobs_.find(id); known != jobs_.end()) {
     const std::shared_ptr<Job> job = known->second;

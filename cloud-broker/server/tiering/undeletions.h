@@ -19,7 +19,7 @@ class Undeletions {
       : world_(world), gate_(world, cluster), generations_(generations), bucket_(bucket) {}
 
   // Answers REQUEST_TIMED_OUT while the work goes on. The caller repeats it until it gets the outcome.
-  void undelete(const std::string& id, const std::string& name, MetadataLog::Done done);
+  void undelete(const std::string& id, const std::string& name, const MetadataLog::Done& done);
   void tick(At at);
 
  private:
