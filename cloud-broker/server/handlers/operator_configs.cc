@@ -88,7 +88,7 @@ void act_on_deleted(World& world, const Context& context, const wire::Incrementa
       !audit::is_trail(words[1]))
     return done(ErrorCode::policy_violation,
                 "The audit trail needs a name such as edgelog.audit.old, which wildcard rights do not reach.");
-  world.tier->undelete(words[0], words[1], std::move(done));
+  world.tier->undelete(words[0], words[1], done);
 }
 
 void perform_action(World& world, const Context& context, const wire::IncrementalAlterConfigsRequest& request,
