@@ -53,15 +53,16 @@ Status Restoration::check() {
   TRY(find_bucket());
   generation_ = restore::tier::generation_name(io::wall_now(), io::random_seed());
   if (!options_.joins()) plan_ = restore::make_plan(sources(), options_.choices, generation_);
-  TRY(find_place());
+  TRY(find_target_folders());
   for (const Path& folder : folders()) {
     const auto names = content_of(folder);
     if (!names) return Error{Code::io, names.error().what + "; run the restore with sudo"};
     if (!names->empty()) occupied_.push_back(folder);
-    const auto is_of_log = [](const std::string& name) {
+    const auto is_broker_file = [](const std::string& name) {
       return name == "meta" || name == "partitions" || name == "lock";
     };
-    if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_of_log) && !has_staging(folder))
+    if (folder == options_.data && !names->empty() && std::ranges::none_of(*names, is_broker_file) &&
+        !has_staging(folder))
       return Error{Code::invalid, folder.string() + " is neither empty nor a broker's data directory"};
   }
   return options_.joins() ? Ok{} : check_room();
@@ -128,7 +129,7 @@ Result<WallMillis> Restoration::in_use_until() const {
   return restore::in_use_until(*bucket_, plan_.metadata.generation.owned, io::wall_now());
 }
 
-Status Restoration::find_place() {
+Status Restoration::find_target_folders() {
   const auto present_text = io::read_file(options_.root / broker_settings);
   const auto present = place_in(present_text ? *present_text : ""), saved = place_in(files_.text(broker_settings));
   if (present && saved && present->in_cluster && present->node != saved->node) {

@@ -52,7 +52,7 @@ class Restoration {
  private:
   Status read_file();
   Status find_bucket();
-  Status find_place();
+  Status find_target_folders();
   Status survey();
   restore::Sources sources() const;
   Status check_room() const;

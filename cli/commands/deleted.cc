@@ -64,7 +64,7 @@ Result<std::vector<DeletedHistory>> histories_named(Call& call) {
   return std::move(histories->rows);
 }
 
-Error nothing_set_aside(const Call& call) {
+Error no_deleted_history(const Call& call) {
   return {Code::not_found, fmt::format("the bucket keeps no deleted events of {}{}; see `edgelog topic list --deleted`",
                                        call.words[0], call.has("id") ? " with that --id" : "")};
 }
@@ -158,7 +158,7 @@ Status topic_undelete(Call& call) {
   auto histories = histories_named(call);
   if (!histories) return histories.error();
   std::erase_if(*histories, [](const DeletedHistory& row) { return !row.is_listed() || row.until_ms == 0; });
-  if (histories->empty()) return nothing_set_aside(call);
+  if (histories->empty()) return no_deleted_history(call);
   if (histories->size() > 1) {
     std::string choices;
     for (const DeletedHistory& row : *histories) choices += (choices.empty() ? "" : "; ") + history_text(row);
@@ -191,7 +191,7 @@ Status topic_purge(Call& call) {
   const std::string& name = call.words[0];
   const auto histories = histories_named(call);
   if (!histories) return histories.error();
-  if (histories->empty()) return nothing_set_aside(call);
+  if (histories->empty()) return no_deleted_history(call);
   std::vector<std::string> ids, rows;
   std::int64_t events = 0;
   for (const DeletedHistory& row : *histories) {

@@ -37,9 +37,12 @@ Status add_query_format(const Call& call, QueryArguments& arguments) {
 }
 
 // Connecting first gives the usual advice if the brokers are unreachable or refuse the login.
-Status add_query_log(Call& call, QueryArguments& arguments) {
+Status add_connection_arguments(Call& call, QueryArguments& arguments) {
   TRY(call.connect());
-  const ClusterSettings settings{call.text("brokers"), seconds(10), call.text("kafka-config"), true};
+  const ClusterSettings settings{.brokers = call.text("brokers"),
+                                 .timeout = seconds(10),
+                                 .kafka_config = call.text("kafka-config"),
+                                 .local_login = true};
   const auto login = login_file(settings);
   if (!login) return login.error();
   if (!login->empty()) arguments.push_back("--kafka-config=" + *login);
@@ -61,7 +64,7 @@ Status run_query(Call& call) {
   for (const char* flag : {"window", "zone", "memory", "scratch", "save"})
     if (!call.text(flag).empty()) arguments.push_back(fmt::format("--{}={}", flag, call.text(flag)));
   for (const std::string& table : call.texts("table")) arguments.push_back("--table=" + table);
-  TRY(add_query_log(call, arguments));
+  TRY(add_connection_arguments(call, arguments));
   Error error = hand_over("edgelog-streams", std::move(arguments));
   if (error.code != Code::not_found) return error;
   return Error{Code::not_found, fmt::format("query needs the package edgelog-streams ({})", error.what)};

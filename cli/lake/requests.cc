@@ -13,8 +13,8 @@
 namespace edgelog::cli {
 namespace {
 
-// Unlike the committed ends, these lie above the events that wait behind another producer's open transaction.
-Status note_written_ends(Cluster& cluster, lake::Request& request) {
+// Unlike the last stable offsets, these lie above the events that wait behind another producer's open transaction.
+Status record_high_watermarks(Cluster& cluster, lake::Request& request) {
   const auto found = cluster.topic(request.topic);
   if (!found) return found.error();
   std::vector<Topic> topic{*found};
@@ -119,7 +119,7 @@ const lake::Reply* ErasureTopic::reply(const std::string& id, const std::string&
 
 Status mark_events(Cluster& cluster, lake::Request& request) {
   if (const auto topic = cluster.topic(request.topic); !topic && topic.error().code == Code::not_found) return Ok{};
-  TRY(cluster.retrying([&] { return note_written_ends(cluster, request); }));
+  TRY(cluster.retrying([&] { return record_high_watermarks(cluster, request); }));
   auto ranges = ranges_since(cluster, request.topic, at_start);
   if (!ranges) return ranges.error();
   ranges->resize(std::min(ranges->size(), request.ends.size()));

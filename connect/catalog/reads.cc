@@ -26,13 +26,13 @@ Status Reads::send(const std::vector<std::string>& records) {
     writer_ = std::move(*opened);
   }
   rdkafka::Owned<rd_kafka_topic_t> topic(rd_kafka_topic_new(writer_->handle(), audit::topic, nullptr));
-  const rd_kafka_metadata_t* told = nullptr;
-  const rd_kafka_resp_err_t failure = rd_kafka_metadata(writer_->handle(), 0, topic.get(), &told, 3000);
-  topic.reset();  // send() may replace the client.
+  const rd_kafka_metadata_t* metadata = nullptr;
+  const rd_kafka_resp_err_t failure = rd_kafka_metadata(writer_->handle(), 0, topic.get(), &metadata, 3000);
+  topic.reset();  // KafkaWriter::send() may replace the client.
   if (failure) return Error{Code::timeout, rd_kafka_err2str(failure)};
-  const rdkafka::Owned<const rd_kafka_metadata_t> metadata(told);
+  const rdkafka::Owned<const rd_kafka_metadata_t> owner(metadata);
   const rd_kafka_resp_err_t refusal =
-      told->topic_cnt > 0 ? told->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+      metadata->topic_cnt > 0 ? metadata->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
   if (refusal == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) return Ok{};  // There is no trail.
   if (refusal)
     return Error{Code::io,

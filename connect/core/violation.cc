@@ -49,14 +49,14 @@ std::vector<std::string> sqlite_violated_columns(std::string_view message, std::
   return {};
 }
 
-bool gives_any(const Row& row, const std::vector<std::string>& columns, const TableRules& rules) {
-  const auto is_read = [&](std::string_view name) {
+bool has_value_for_any(const Row& row, const std::vector<std::string>& columns, const TableRules& rules) {
+  const auto is_listed = [&](std::string_view name) {
     return std::any_of(columns.begin(), columns.end(), [&](const std::string& column) {
       return folded(column, rules.ignores_case) == folded(name, rules.ignores_case);
     });
   };
-  return is_read(rules.key) ||
-         std::any_of(row.fields.begin(), row.fields.end(), [&](const Field& field) { return is_read(field.name); });
+  return is_listed(rules.key) ||
+         std::any_of(row.fields.begin(), row.fields.end(), [&](const Field& field) { return is_listed(field.name); });
 }
 
 }  // namespace edgelog::connect

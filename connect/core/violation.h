@@ -13,6 +13,6 @@ std::vector<std::string> sqlite_violated_columns(std::string_view message, std::
                                                  const std::vector<Column>& table);
 
 // Whether one of `columns` is for the record's key or for a field that it has, even a null one.
-bool gives_any(const Row& row, const std::vector<std::string>& columns, const TableRules& rules);
+bool has_value_for_any(const Row& row, const std::vector<std::string>& columns, const TableRules& rules);
 
 }  // namespace edgelog::connect

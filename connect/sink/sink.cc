@@ -42,17 +42,17 @@ Status Sink::run(const std::atomic<bool>& stop) {
 
 void Sink::step() {
   records_.clear();
-  if (generation_ != reader_.generation()) {
+  if (assignment_generation_ != reader_.generation()) {
     if (clock_() < retry_ || reader_.assigned().empty()) {
       reader_.poll(1, 1, sink_turn, records_);  // nothing is assigned to read: this only keeps the membership
       return health_.idle(settings_.topics.front());
     }
     const std::uint64_t generation = reader_.generation();
     if (const auto status = begin(); !status) return pause(status.error());
-    generation_ = generation;
+    assignment_generation_ = generation;
   }
   gather();
-  if (generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
+  if (assignment_generation_ != reader_.generation() || waits_out_outage() || !check_identity()) return;
   if (const auto status = write(); !status) return pause(status.error());
   health_.note(writer_.notice());
   look_at_stopped();
@@ -70,7 +70,7 @@ bool Sink::waits_out_outage() {
   if (outages_ == reader_.outages()) return false;
   health_.look_for(settings_.topics);
   health_.running(stopped_.empty() ? std::string() : stopped_.begin()->second);
-  if (!records_.empty() || reader_.problem().empty()) generation_ = 0;
+  if (!records_.empty() || reader_.problem().empty()) assignment_generation_ = 0;
   return true;
 }
 
@@ -174,12 +174,12 @@ bool Sink::check_identity() {
     const bool decides = doubted_.erase(place) > 0 || record.offset == offset_in(found->second);
     if (decides && signature_of(record) != found->second.substr(0, found->second.find(' '))) {
       replaced_[place] = {stored_[place], found->second};
-      generation_ = 0;
+      assignment_generation_ = 0;
     }
     if (record.offset + 1 >= stored_[place]) unchecked_.erase(found);
     return record.offset < stored_[place];
   });
-  return generation_ != 0;
+  return assignment_generation_ != 0;
 }
 
 // A person who follows the advice of `stopped_` changes the stored offset.
@@ -188,7 +188,7 @@ void Sink::look_at_stopped() {
   looked_ = clock_();
   const auto known = store_.offsets();
   for (const auto& [place, reason] : stopped_)
-    if (!known || !known->contains(place) || known->at(place).next != stored_[place]) generation_ = 0;
+    if (!known || !known->contains(place) || known->at(place).next != stored_[place]) assignment_generation_ = 0;
 }
 
 // After a table has refused everything, this looks further ahead for a record that it accepts.
@@ -233,7 +233,7 @@ Status Sink::write() {
 
 void Sink::commit() {
   committed_ = clock_();
-  if (generation_ != reader_.generation() || outages_ != reader_.outages() || stored_.empty()) return;
+  if (assignment_generation_ != reader_.generation() || outages_ != reader_.outages() || stored_.empty()) return;
   std::vector<std::pair<Place, std::int64_t>> offsets;
   for (const auto& entry : stored_)
     if (!stopped_.contains(entry.first)) offsets.push_back(entry);
@@ -242,7 +242,7 @@ void Sink::commit() {
 
 void Sink::pause(const Error& error) {
   if (stop_ != nullptr && *stop_) return;
-  generation_ = 0;
+  assignment_generation_ = 0;
   if (error.code == Code::exists) {
     report_.fenced.add();
     LOG(info, "{}: another worker wrote this batch, or the database was restored: continuing from its offsets",
@@ -251,7 +251,7 @@ void Sink::pause(const Error& error) {
   }
   paused_ = true;
   refused_ = error.code == Code::invalid;
-  // The next record may be one that the table accepts.
+  // A refusal is retried sooner than an outage, because the next record may be one that the table accepts.
   const Duration wait = std::min(backoff_.next(), seconds(refused_ ? 4 : 60));
   LOG(warning, "{}: {}; retrying in {} s", settings_.name, error.what, wait.value() / seconds(1).value());
   report_.state("waiting", error.what);

@@ -60,10 +60,10 @@ class Sink {
   worker::Backoff backoff_;
   const std::atomic<bool>* stop_ = nullptr;
 
-  std::uint64_t generation_ = 0;  // of the reader's assignment that stored_ belongs to; 0: begin again
-  std::uint64_t outages_ = 0;     // of the reader, when stored_ was checked
-  Instant retry_{};               // nothing is tried before
-  Instant looked_{};              // when stopped partitions were last looked at
+  std::uint64_t assignment_generation_ = 0;  // of the reader's assignment that stored_ belongs to; 0: begin again
+  std::uint64_t outages_ = 0;                // of the reader, when stored_ was checked
+  Instant retry_{};                          // nothing is tried before
+  Instant looked_{};                         // when stopped partitions were last looked at
   Instant committed_{};
   std::map<Place, std::int64_t> stored_;    // offsets in the database
   std::map<Place, std::string> stopped_;    // partitions that need a person, and why

@@ -152,7 +152,8 @@ Status TableWriter::write_part(Table& table, Records records) {
 
 // A constraint or trigger may refuse every record. Then the table is at fault, and no record is given up.
 Status TableWriter::blame(Table& table, Records record, const Outcome& outcome) {
-  const bool own_values = !batch_.rows().empty() && gives_any(batch_.rows().front(), outcome.columns, store_.rules());
+  const bool own_values =
+      !batch_.rows().empty() && has_value_for_any(batch_.rows().front(), outcome.columns, store_.rules());
   if (outcome.blame == Blame::record || own_values || settings_.blame_records)
     return refuse(*record.front(), outcome.reason);
   if (outcome.blame == Blame::table) return Error{Code::io, outcome.reason};

@@ -46,7 +46,7 @@ Status WebhookSink::run(const std::atomic<bool>& stop) {
 }
 
 void WebhookSink::step(const std::atomic<bool>& stop) {
-  if (generation_ != reader_.generation()) {
+  if (assignment_generation_ != reader_.generation()) {
     if (clock_() < retry_ || reader_.assigned().empty()) {
       records_.clear();
       reader_.poll(1, 1, webhook_turn, records_);
@@ -54,16 +54,16 @@ void WebhookSink::step(const std::atomic<bool>& stop) {
     }
     const std::uint64_t generation = reader_.generation();
     if (const auto status = begin(); !status) return pause(status.error().what, {});
-    generation_ = generation;
+    assignment_generation_ = generation;
   }
   records_.clear();
   reader_.poll(records_at_once(), bytes_at_once, webhook_turn, records_);
-  if (generation_ != reader_.generation()) return;
+  if (assignment_generation_ != reader_.generation()) return;
   // After an outage the log may be a restored one, whose group has other offsets.
   if (outages_ != reader_.outages()) {
     health_.look_for(topics_);
     health_.running("");
-    if (!records_.empty() || reader_.problem().empty()) generation_ = 0;
+    if (!records_.empty() || reader_.problem().empty()) assignment_generation_ = 0;
     return;
   }
   const Positions before = next_;
@@ -158,7 +158,7 @@ void WebhookSink::pause(const std::string& reason, Duration least) {
   LOG(warning, "{}: {}; retrying in {} s", name_, reason, wait.value() / seconds(1).value());
   report_.state("waiting", reason);
   retry_ = clock_() + wait;
-  generation_ = 0;
+  assignment_generation_ = 0;
   if (auto status = reader_.read_from({}); !status) LOG(warning, "{}: {}", name_, status.error().what);
 }
 

@@ -57,7 +57,7 @@ class WebhookSink {
   Clock clock_;
   Health health_;
   worker::Backoff backoff_;
-  std::uint64_t generation_ = 0, outages_ = 0;
+  std::uint64_t assignment_generation_ = 0, outages_ = 0;
   Instant retry_{};
   Duration asked_{};  // how long the server wants to be left alone
   std::map<Place, std::int64_t> next_;

@@ -77,13 +77,13 @@ Envelope::Envelope(const TopicRule& rule, const JsonObject& payload, const JsonF
   }
 }
 
-void Envelope::complete(JsonObject& element, std::size_t position) {
+void Envelope::add_envelope_fields(JsonObject& element, std::size_t position) {
   element.outer = nullptr;
   element.bare = false;
   if (!rule_.split.empty() && element.find(rule_.split) == nullptr) {
     position_ = std::to_string(position);
     element.fields.insert(element.fields.begin(),
-                          {rule_.split, rule_.split_raw, position_, position_, JsonKind::number, 1});
+                          {rule_.split, rule_.split_raw, position_, position_, JsonKind::number, /*depth=*/1});
   }
   for (const std::string& name : rule_.common) {
     const JsonField* field = around_.find(name);

@@ -23,7 +23,7 @@ class Envelope {
 
   std::string_view list() const { return list_; }
   // Gives a parsed element its position, the common fields, and the other fields as `outer`.
-  void complete(JsonObject& element, std::size_t position);
+  void add_envelope_fields(JsonObject& element, std::size_t position);
 
  private:
   std::string_view keep(std::string_view text) { return texts_.emplace_back(text); }

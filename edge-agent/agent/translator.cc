@@ -137,7 +137,7 @@ void Translator::translate_list(const TopicRule& rule, const JsonField& list) {
       message.refuse(reason);
       continue;
     }
-    envelope.complete(object_, position);
+    envelope.add_envelope_fields(object_, position);
     apply(rule);
   }
   object_.outer = nullptr;

@@ -132,7 +132,7 @@ std::string Authority::revocation_list(const std::set<std::string>& serials) con
   return pem;
 }
 
-bool Authority::is_revocation_list(const std::string& pem, const std::set<std::string>& serials) const {
+bool Authority::revokes_exactly(const std::string& pem, const std::set<std::string>& serials) const {
   const Owned<BIO> input(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_vfree);
   const Owned<X509_CRL> list(PEM_read_bio_X509_CRL(input.get(), nullptr, nullptr, nullptr), X509_CRL_free);
   const bool is_ours = list && X509_CRL_verify(list.get(), key_.get()) == 1;

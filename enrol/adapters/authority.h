@@ -33,7 +33,7 @@ class Authority {
   // In PEM format. It never expires: Mosquitto would refuse every site then.
   std::string revocation_list(const std::set<std::string>& serials) const;
   // Whether `pem` is this CA's list of exactly these serial numbers.
-  bool is_revocation_list(const std::string& pem, const std::set<std::string>& serials) const;
+  bool revokes_exactly(const std::string& pem, const std::set<std::string>& serials) const;
 
  private:
   Authority(Key key, Certificate certificate) : key_(std::move(key)), certificate_(std::move(certificate)) {}

@@ -66,7 +66,7 @@ Status import_revocations(const std::string& path, std::vector<Fact>& facts) {
 
 }  // namespace
 
-Origin new_origin() {
+Origin new_server_credentials() {
   Origin origin;
   add_authority(origin.files, Authority::create());
   origin.files.add("acl", new_rules());

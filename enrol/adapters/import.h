@@ -15,7 +15,7 @@ struct Origin {
   std::string conf = {};                // the earlier mosquitto.conf
 };
 
-Origin new_origin();
+Origin new_server_credentials();
 // Only reads the folder. Its certificates, passwords and revocations stay valid.
 Result<Origin> import_origin(const std::string& folder);
 

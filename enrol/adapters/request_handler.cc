@@ -40,8 +40,10 @@ Result<Form> RequestHandler::enrol(const Form& request) {
     return Error{Code::invalid, "key: expected a public key on the curve P-256, in PEM format"};
   const auto now = trusted_now();
   TRY(now);
-  const Claim claim{serial_of(request.text("secret")), text::hex(key->fingerprint()), home_.address(),
-                    request.text("name")};
+  const Claim claim{.serial = serial_of(request.text("secret")),
+                    .key = text::hex(key->fingerprint()),
+                    .server = home_.address(),
+                    .expected = request.text("name")};
   std::string name, site;
   std::vector<Server> servers;
   const Status done = home_.locked([&](const Register& known) -> Status {

@@ -183,7 +183,7 @@ Status ServerFolder::publish(const Register& known) const {
   for (const auto* each : {&rules, &passwords, &supervisor, &certificate}) TRY(*each);
   const std::set<std::string> serials = known.ended_serials();
   std::string revoked = text_or_nothing(mosquitto_folder_ + "/crl.pem");
-  if (!authority_.is_revocation_list(revoked, serials)) revoked = authority_.revocation_list(serials);
+  if (!authority_.revokes_exactly(revoked, serials)) revoked = authority_.revocation_list(serials);
   const std::pair<const char*, std::string> files[] = {{"passwd", valid_passwords(*passwords, known) + *supervisor},
                                                        {"ca.pem", authority_.certificate().pem()},
                                                        {"server.pem", *certificate},

@@ -97,7 +97,7 @@ Result<io::OwnedDescriptor> open_bundle_output(const std::string& path) {
 Status init_command(const Arguments& arguments) {
   TRY(trusted_now());
   const bool imports = arguments.has("import");
-  const auto origin = imports ? import_origin(arguments.text("import")) : new_origin();  // while still root
+  const auto origin = imports ? import_origin(arguments.text("import")) : new_server_credentials();  // while still root
   TRY(origin);
   const bool brings_ca = imports && io::file_exists(arguments.text("import") + "/ca.key");
   TRY(io::become_owner_of(arguments.text("dir")));

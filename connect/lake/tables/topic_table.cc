@@ -48,7 +48,8 @@ bool lie_between(const Rows& rows, const Progress& before, const Progress& after
 
 Result<std::unique_ptr<TopicTable>> TopicTable::open(Folder folder, const TableRules& rules, const std::string& uuid,
                                                      WallMillis now, GoingOn going_on) {
-  auto table = Table::claim(std::move(folder), {fixed_columns(), true, uuid, rules.history}, now);
+  auto table = Table::claim(
+      std::move(folder), {.columns = fixed_columns(), .by_month = true, .uuid = uuid, .history = rules.history}, now);
   if (!table) return table.error();
   const Columns fixed = fixed_columns();
   if (std::ranges::mismatch(fixed, table->metadata().columns).in1 != fixed.end() || !table->metadata().by_month)
