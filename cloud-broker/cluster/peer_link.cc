@@ -54,13 +54,13 @@ void PeerLink::check_hello(const Introduction& mine, const HelloResponse& answer
     return refuse("it belongs to cluster " + peer.cluster_id + ", this broker to " + self_.cluster_id +
                   ". Correct `cluster` or `data`, or empty the data directory that does not belong here");
   if (peer.node != peer_id_) return refuse("it calls itself broker " + std::to_string(peer.node.value()));
-  const ProveResponse judged = events_.admit(peer);
-  if (!judged.objection.empty() && !judged.outdated) return refuse(judged.objection);
+  const ProveResponse admission = events_.admit(peer);
+  if (!admission.objection.empty() && !admission.outdated) return refuse(admission.objection);
   // If its data is old, this broker's may be old too, and only an answer to a proof tells that.
   const Proof proof = prove(self_.secret, Side::client, mine, peer);
   ask<ProveRequest, ProveResponse>(
       {proof}, timer_.now() + hello_timeout,
-      [this, peer, old = judged.outdated, objection = judged.objection](const ProveResponse* accepted) {
+      [this, peer, old = admission.outdated, objection = admission.objection](const ProveResponse* accepted) {
         if (accepted == nullptr) return;
         if (accepted->outdated) events_.outdated(old);
         if (old) return refuse(objection);

@@ -289,7 +289,7 @@ Status survey(const lake::Settings& lake, const std::optional<Settings>& catalog
     const bool fine = outcome || outcome.error().code == Code::unsupported;
     if (fine) worked = io::boottime_now();
     report.waiting.set(to_millis(io::boottime_now() - worked) / 1000);
-    // A folder that the writer has yet to prepare gets a moment before it counts as trouble.
+    // A folder that the writer has yet to prepare gets a moment before it counts as a problem.
     if (fine || io::boottime_now() - worked > seconds(10))
       report.state(outcome ? "running" : fine ? "standby" : "waiting", outcome ? "" : outcome.error().what);
   }

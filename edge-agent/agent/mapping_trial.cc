@@ -53,7 +53,7 @@ bool MappingTrial::is_subscribed(std::string_view topic) const {
 // The translator has the former mapping, and keeps it if the trial ends.
 void MappingTrial::fail(std::string why) {
   if (allows_loss_) return swap();
-  judging_ = false;
+  on_trial_ = false;
   result_.failure = std::move(why);
 }
 
@@ -62,12 +62,12 @@ std::span<Translated> MappingTrial::translate(std::string_view topic, std::span<
   const auto run = [&] { return translator_.translate(topic, payloads, retained, now); };
   const std::span<Translated> first = run();
   const Yield tried = yield_of(first, topic);
-  const bool left_out = judging_ && tried.used > 0 && !is_subscribed(topic);
-  const std::string_view unfit = judging_ && objection_ ? objection_(first) : "";
+  const bool left_out = on_trial_ && tried.used > 0 && !is_subscribed(topic);
+  const std::string_view unfit = on_trial_ && objection_ ? objection_(first) : "";
   const bool in_doubt =
-      judging_ ? tried.refused > 0 || left_out || !unfit.empty() : first.front().reason == reason_no_rule;
+      on_trial_ ? tried.refused > 0 || left_out || !unfit.empty() : first.front().reason == reason_no_rule;
   if (!in_doubt) {
-    result_.mapped += judging_ && tried.used > 0 ? 1 : 0;
+    result_.mapped += on_trial_ && tried.used > 0 ? 1 : 0;
     return first;
   }
   const std::vector<std::string> streams = streams_made_by(first);
@@ -78,26 +78,26 @@ std::span<Translated> MappingTrial::translate(std::string_view topic, std::span<
     fail(fmt::format("the events of {} cannot be stored: {}", topic, unfit));
     return second;
   }
-  if (judging_ && other.used > 0 && (left_out || other.refused < tried.refused)) {
+  if (on_trial_ && other.used > 0 && (left_out || other.refused < tried.refused)) {
     fail(left_out ? fmt::format("filters leave out {}; only an `ignore` in the mapping may drop a topic", topic)
                   : tried.refusal);
     return second;
   }
   swap();
   if (other.refused < tried.refused) return second;
-  if (judging_ && tried.used > 0) ++result_.mapped;
-  if (judging_ && result_.refusal.empty()) result_.refusal = tried.refusal;
+  if (on_trial_ && tried.used > 0) ++result_.mapped;
+  if (on_trial_ && result_.refusal.empty()) result_.refusal = tried.refusal;
   return run();
 }
 
 bool MappingTrial::other_wants(std::string_view topic) const {
   Captures captures;
-  const TopicRule* const rule = judging_ ? other_->match(topic, captures, true) : nullptr;
+  const TopicRule* const rule = on_trial_ ? other_->match(topic, captures, true) : nullptr;
   return rule != nullptr && !rule->ignore;
 }
 
 void MappingTrial::end(bool keep) {
-  if (std::exchange(judging_, false) && !keep) swap();
+  if (std::exchange(on_trial_, false) && !keep) swap();
 }
 
 }  // namespace edgelog::agent

@@ -48,7 +48,7 @@ class MappingTrial {
   std::shared_ptr<const Mapping> other_;  // the one that the translator does not have
   const std::vector<std::string> filters_;
   const Objection objection_;
-  bool judging_ = true, allows_loss_ = false;
+  bool on_trial_ = true, allows_loss_ = false;
   TrialResult result_;
 };
 

@@ -45,7 +45,7 @@ class ServerWatch {
   void set_link(const uplink::LinkFigures& link) { link_ = link; }
 
   std::optional<Stall> stall(Instant now) const { return stall(now, 1, false); }
-  // Whether to try the next of so many servers. The patience doubles with each round in which none of them helped.
+  // Whether to try the next of so many servers. The timeout doubles with each round in which none of them helped.
   // An only server is dialled again if it is silent, since a NAT may have dropped the connection.
   bool gives_up(Instant now, std::size_t servers);
   // Why the agent left a server, until another one has done better.

@@ -321,7 +321,7 @@ void on_listed(State& state, Stream& stream) {
   } else if (other_epoch) {
     stream.row.look_from = Offset{0};
     put_stream(state, stream);
-    if (has_unjudged_backlog(state, stream)) return begin_check(state, stream, there->leader_epoch);
+    if (has_unchecked_backlog(state, stream)) return begin_check(state, stream, there->leader_epoch);
     stream.row.leader_epoch = there->leader_epoch;
     return;
   }

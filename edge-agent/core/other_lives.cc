@@ -28,12 +28,12 @@ const char* trace_in(const Stream& stream, const uplink::Sighting& sighting) {
 
 }  // namespace
 
-bool has_unjudged_backlog(const State& state, const Stream& stream) {
+bool has_unchecked_backlog(const State& state, const Stream& stream) {
   return std::any_of(stream.lanes.begin(), stream.lanes.end(),
                      [&](const Lane& lane) { return of_earlier_opening(state, lane) && !lane.row.must_resolve; });
 }
 
-void judge_backlog(State& state, Stream& stream, const uplink::LookAnswer& answer) {
+void check_backlog_origin(State& state, Stream& stream, const uplink::LookAnswer& answer) {
   for (const uplink::Sighting& sighting : answer.sightings) {
     const char* const trace = trace_in(stream, sighting);
     if (trace == nullptr) continue;

@@ -135,7 +135,7 @@ void checked(State& state, Moment moment, Stream& stream, const uplink::LookAnsw
   if (look_from_less(state, stream, answer.leader_epoch) && checking.reads_all)
     return begin_check(state, stream, answer.leader_epoch);
   if (answer.leader_epoch != stream.row.leader_epoch) {
-    judge_backlog(state, stream, answer);
+    check_backlog_origin(state, stream, answer);
     forget_answers(stream);
   }
   // The new leader's answers were ignored until now. Waiting for the timeout would add 5 s to every election.
@@ -220,7 +220,7 @@ void begin_recovery(State& state, Moment moment, Stream& stream, Cause cause) {
 }
 
 void begin_check(State& state, Stream& stream, LeaderEpoch told) {
-  const bool reads_all = has_unjudged_backlog(state, stream);
+  const bool reads_all = has_unchecked_backlog(state, stream);
   ASSERT(stream.row.acknowledged.any() || reads_all);  // A6
   stream.state = Checking{++state.last_look_id, stream.row.look_from, reads_all, told};
 }

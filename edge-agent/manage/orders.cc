@@ -142,7 +142,7 @@ void Orders::begin() {
   LOG(info, "order {} is on trial for {}{}", order.serial, config::write_duration(order.trial), again ? ", again" : "");
   trial_ = Trial{std::move(*checked), order.trial, ports_->driver.now().now};
   trial_->old_problems = problems_;
-  // After a start it is not known which inputs were in trouble before.
+  // After a start it is not known which inputs had a problem before.
   if (again)
     for (const InputConfig& input : running_.inputs) trial_->old_problems.insert("input " + input.name);
   ports_->inputs.begin_trial(trial_->checked.plan.inputs);

@@ -106,7 +106,7 @@ void ProxySession::time_out() {
   enter(Phase::leaving);
 }
 
-// P5: the proxy judges the device's keep-alive, so the server must not.
+// P5: the proxy enforces the device's keep-alive, so the server must not.
 Instant ProxySession::ping_at() const {
   const bool open = phase_ == Phase::connected || phase_ == Phase::leaving;
   return open && server_keep_alive_.value() > 0 ? sent_at_ + Duration{server_keep_alive_.value() * 3 / 4} : never;

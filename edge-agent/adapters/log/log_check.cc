@@ -134,9 +134,9 @@ void leave_out_rows(Persisted& rows, Streams& streams) {
 using Order = std::pair<StreamId, EventIndex>;
 Order order_of(const Piece& piece) { return {piece.stream, piece.first}; }
 
-// The batches first, since one run that stands where it should not must not put all of them in the wrong. Gives which
-// pieces are good.
-std::vector<bool> judge(const std::vector<Piece>& pieces, const Streams& empty, StreamId gaps) {
+// Returns which pieces are intact. The batches are checked first, because one misplaced run must not make all of them
+// look damaged.
+std::vector<bool> find_intact_pieces(const std::vector<Piece>& pieces, const Streams& empty, StreamId gaps) {
   std::vector<bool> good(pieces.size());
   std::map<std::pair<StreamId, std::size_t>, EventIndex> sealed;  // the last event in a batch, by lane
   Streams streams = empty;
@@ -250,7 +250,7 @@ LeftOut leave_out_contradictions(Persisted& rows, std::vector<Piece>& pieces) {
     if (row.topic == uplink::gaps_topic) gaps = row.id;
   std::stable_sort(pieces.begin(), pieces.end(),
                    [](const Piece& a, const Piece& b) { return order_of(a) < order_of(b); });
-  const std::vector<bool> good = judge(pieces, streams, gaps);
+  const std::vector<bool> good = find_intact_pieces(pieces, streams, gaps);
   std::vector<Piece> kept, left;
   for (std::size_t i = 0; i < pieces.size(); ++i) (good[i] ? kept : left).push_back(pieces[i]);
   LeftOut out{static_cast<std::int64_t>(left.size()), name_lost(rows, kept, left)};
