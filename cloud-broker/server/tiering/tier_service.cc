@@ -87,6 +87,8 @@ bool TierService::State::drop_history(Partition& partition, Offset end) {
 // the topic's settings, but only once it leads: a follower may have begun a new copy while its settings were old (T4).
 // Until the folder is closed the log start stays, or an upload would delete what is about to be set aside (T7).
 void TierService::State::drop_histories() {
+  // A deletion closes the folder too. Only the topics tell which it was, and they can be a turn behind the folders.
+  if (!world.metadata.current()) return;
   std::erase_if(closed_ends, [this](const auto& each) {
     Partition* const partition = environment.whole_replica(each.first);
     return partition == nullptr || world.controller.find(each.first.topic) == nullptr ||
