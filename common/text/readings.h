@@ -18,7 +18,8 @@ inline bool stands_for_no_reading(std::string_view field, std::string_view value
   constexpr auto units = std::to_array<std::string_view>(
       {"_c", "_percent", "_mv", "_v", "_hpa", "_pa", "_lux", "_ppm", "_w", "_kw", "_wh", "_kwh", "_m3", "_dbm", "_hz"});
   if (std::ranges::any_of(value, is_digit)) return false;
-  if (value.find_first_not_of(" -?.") == std::string_view::npos) return true;
+  // An empty text is an ordinary value of a name, a unit or a comment.
+  if (!value.empty() && value.find_first_not_of(" -?.") == std::string_view::npos) return true;
   if (std::ranges::any_of(units, [&](std::string_view unit) { return field.ends_with(unit); })) return true;
   return std::ranges::find(words, lower_case(value)) != words.end();
 }

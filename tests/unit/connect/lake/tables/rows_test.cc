@@ -113,6 +113,10 @@ TEST(LakeColumns, ATextThatStandsForNoReadingLeavesTheNameFree) {
                                                    "t_c=1 level=2 mode=eco", "level_text=high mode=unknown"));
 }
 
+TEST(LakeColumns, AnEmptyTextTakesTheNameUnlessThatEndsInAUnit) {
+  EXPECT_THAT(Sheet({R"({"unit":"","t_c":""})"}).fields(), testing::ElementsAre("unit= t_c_text="));
+}
+
 TEST(LakeColumns, ADoubleLosesNoDigit) {
   for (const char* kept :
        {"0.1", "21.100000000000001", "9007199254740992", "1e22", "5e-324", "1.5000000000000000000000", "0e5"})
