@@ -4,6 +4,7 @@
   ./run bench broker --only partitions   one part: partitions, producer
   ./run bench broker --kafka             the producer part on Apache Kafka too, in turn (needs a JRE, and mvn once)
   ./run bench broker --only producer --kafka --tls     both with TLS, a login and ACLs
+  ./run bench broker --tls --against OTHER/build/release/bin     the same beside another build, which takes turns with this one
 
 partitions  with 100 and with 10,000 partitions: how long creating them takes, and how long another client had to wait for
             an answer meanwhile and afterwards; processor time while idle; processor time of a batch of one small record
@@ -17,6 +18,7 @@ producer    1 KiB records with acks=all into one partition; the broker syncs bef
 
 Nothing here asserts: it prints figures.
 """
+import argparse
 import json
 import os
 import shutil
@@ -51,11 +53,12 @@ from procs import (  # noqa: E402
     wait_until,
 )
 from raw import SCHEMAS, Connection, Writer  # noqa: E402
-from rounds import measure  # noqa: E402
+from rounds import Figure, measure  # noqa: E402
 from sealed import sealed_mb_per_s  # noqa: E402
 from secured import SecuredBroker, SecuredKafka  # noqa: E402
 
 PARTS = ('partitions', 'producer')
+AGAINST_ROUNDS = 40
 CLIENTS = ('librdkafka', 'sealed')
 PARTITIONS = (100, 10_000)
 OF_A_REQUEST = 100  # partitions
@@ -202,6 +205,7 @@ class Bench:
         self.args, self.figures = args, {}
         self.secured = None  # the log that is measured with --tls
         self.client = CLIENTS[0]
+        self.load_program = args.bin / 'edgelog-load'
 
     def note(self, part, **figures):
         self.figures[part] = figures
@@ -232,7 +236,7 @@ class Bench:
         return self.secured.connect(user) if self.secured else Connection(port)
 
     def librdkafka(self, port, topic):
-        command = [self.args.bin / 'edgelog-load', 'produce', '--topic', topic, '--count', str(self.args.records),
+        command = [self.load_program, 'produce', '--topic', topic, '--count', str(self.args.records),
                    '--brokers', self.secured.brokers if self.secured else f'127.0.0.1:{port}']
         if self.secured:
             command += ['--settings', ','.join(f'{key}={value}' for key, value in self.secured.login('bench', 'PLAIN').items())]
@@ -302,6 +306,21 @@ class Bench:
         with self.with_tls(SecuredKafka) as log:
             return {'kafka': self.rates(log.port), 'kafka_flush': self.rates(log.port, flush_messages=1)}
 
+    def against(self):
+        """Both builds run at once and take the rounds in turn, so that a machine that changes its speed slows both."""
+        other = Bench(argparse.Namespace(**vars(self.args) | {
+            'bin': self.args.against, 'base_port': self.args.base_port + 500, 'dir': Path(self.args.dir) / 'other'}))
+        other.load_program = self.load_program
+        for client in self.args.client or CLIENTS:
+            self.client = other.client = client
+            with self.with_tls(SecuredBroker), other.with_tls(SecuredBroker):
+                ratios = []
+                for number in range(1 + AGAINST_ROUNDS):
+                    rates = {bench: bench.produce(bench.secured.port) for bench in (self, other)[::1 if number % 2 else -1]}
+                    ratios.append(rates[self] / rates[other])
+            ratio = Figure(ratios[1:])
+            self.note(client, rate_ratio=round(ratio.median, 3), interval_95=[round(each, 3) for each in ratio.likely])
+
     def producer(self):
         say(f'producer: rounds of {self.args.records} records of 1 KiB{", with TLS and ACLs" if self.args.tls else ""}')
         ours, apache = (self.ours_with_tls, self.apache_with_tls) if self.args.tls else (self.ours, self.apache)
@@ -321,19 +340,22 @@ def main(words):
     parser.add_argument('--only', choices=PARTS, action='append')
     parser.add_argument('--kafka', action='store_true', help='measure Apache Kafka too')
     parser.add_argument('--tls', action='store_true', help='the producer part with TLS, a login and ACLs')
+    parser.add_argument('--against', type=Path, help='with --tls: the programs of another build to compare with')
     parser.add_argument('--client', choices=CLIENTS, action='append', help='of the producer part (default: both)')
     parser.add_argument('--keep-cache', action='store_true', help='leave earlier rounds in the page cache')
     parser.add_argument('--partitions', type=int, action='append', help='instead of 100 and 10,000; may be repeated')
     parser.add_argument('--records', type=int, default=500_000, help='of the producer')
     parser.add_argument('--dir', help='where to work (default: a temporary directory; the disk under it is what is measured)')
     args = parser.parse_args(words)
+    if args.against and not args.tls:
+        parser.error('--against needs --tls; without TLS, use ./run bench against')
     args.bin = programs(args.bin, 'edgelog-load')
     raise_when_stopped()
     made = None if args.dir else tempfile.mkdtemp(prefix='edgelog-bench-', dir=os.environ.get('TMPDIR', '/var/tmp'))
     args.dir = args.dir or made
     bench = Bench(args)
     try:
-        for part in args.only or PARTS:
+        for part in ['against'] if args.against else args.only or PARTS:
             getattr(bench, part)()
         json_line(bench.figures)
         return 0
