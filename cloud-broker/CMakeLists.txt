@@ -12,5 +12,5 @@ edgelog_library(cloud-broker/server/handlers DEPENDS cloud-broker_server common_
 edgelog_library(cloud-broker/cluster DEPENDS cloud-broker_server common_raft common_client OpenSSL::Crypto)
 edgelog_library(cloud-broker/restore DEPENDS cloud-broker_access cloud-broker_tier cloud-broker_transaction)
 edgelog_library(cloud-broker/restore/drivers DEPENDS cloud-broker_restore cloud-broker_cluster common_bucket)
-edgelog_library(cloud-broker/adapters DEPENDS common_bucket common_http cloud-broker_server cloud-broker_cluster common_net common_config)
+edgelog_library(cloud-broker/adapters DEPENDS common_bucket common_http cloud-broker_server cloud-broker_cluster cloud-broker_restore_drivers common_net common_config)
 edgelog_program(edgelog-broker cloud-broker/main.cc DEPENDS cloud-broker_adapters cloud-broker_server_handlers common_net common_config)

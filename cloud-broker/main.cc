@@ -374,7 +374,9 @@ int main(int argc, char** argv) {
         "--tls-certificate-file broker.pem --tls-key-file broker.key",
         "edgelog-broker recover --config broker.toml            # after lost disks: what is left, and the choices",
         "edgelog-broker recover together --config broker.toml   # continue from the best replicas of all brokers",
-        "edgelog-broker recover alone --config broker.toml      # continue from this broker's data only"}});
+        "edgelog-broker recover alone --config broker.toml      # continue from this broker's data only",
+        "edgelog-broker recover alone --dry-run --config broker.toml   # say what it would lose; --yes agrees to "
+        "that"}});
   describe(settings, config);
   describe_transactions(settings, config);
   describe_cluster(settings, config);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cloud-broker/adapters/recovery_report.h"
 #include "cloud-broker/adapters/threaded_bucket.h"
 #include "cloud-broker/cluster/proof.h"
 #include "cloud-broker/cluster/salvager.h"
@@ -27,11 +28,8 @@ Otherwise choose:
                      Lost: everything that is not listed above, even if it was acknowledged.
 )";
 
-constexpr std::string_view recovery_with_bucket = R"(
-Tiered partitions continue at the end of their history in {0}.
-The bucket may also have topics that no broker knows any more. A recovery does not bring those back:
-`edgelog restore --take-over` afterwards sets them aside for `edgelog topic undelete`, or
-`edgelog restore {0}` restores all that the bucket has instead.
+constexpr std::string_view uncounted_losses = R"(
+This broker cannot count events that were acknowledged after the times above. They are lost{}.
 )";
 
 constexpr const char* recovered_together = R"(
@@ -57,27 +55,6 @@ Status check_owner(const std::string& directory) {
   if (geteuid() != 0 || about.st_uid == 0) return Ok{};
   return Error{Code::invalid,
                fmt::format("the broker could not open files that root creates; use sudo -u '#{}'", about.st_uid)};
-}
-
-std::string holding_text(const cluster::SurvivingPartition& partition) {
-  using State = cluster::SurvivingPartition::State;
-  if (partition.state == State::absent) return "NOTHING: not on this broker";
-  if (partition.state == State::damaged) return "NOTHING: damaged";
-  const std::string records = partition.start == partition.end
-                                  ? "no records"
-                                  : fmt::format("offsets {} to {}", partition.start.value(), partition.end.value() - 1);
-  return partition.state == State::whole ? records : records + " (an old or unfinished copy)";
-}
-
-void print_holdings(const Store& store, const cluster::Survivor& survivor) {
-  fmt::print("Broker {} of cluster {} holds:\n", store.identity().node.value(), store.identity().cluster_id);
-  for (std::size_t index = 0; index < survivor.partitions.size(); ++index) {
-    std::string text = holding_text(survivor.partitions[index]);
-    if (index < survivor.histories.size())
-      if (const auto& history = survivor.histories[index]; history && history->start < history->end)
-        text += fmt::format("; the bucket has offsets {} to {}", history->start.value(), history->end.value() - 1);
-    fmt::print("  {:<32} {}\n", survivor.partitions[index].name, text);
-  }
 }
 
 // Starts something, and runs the bucket and the store until it calls back.
@@ -118,7 +95,87 @@ Result<std::unique_ptr<Store>> open_stopped(port::Disk& disk, NodeId node, bool 
   return store;
 }
 
-Status recover_alone(io::Loop& loop, port::Disk& disk, Store& store) {
+// The data directory of a stopped broker, and its bucket. The store is locked for as long as this lives.
+struct StoppedBroker {
+  io::Loop loop;
+  std::unique_ptr<io::PosixDisk> disk;
+  std::unique_ptr<Store> store;  // null: the directory holds no data
+  std::shared_ptr<bucket::Bucket> blocking_bucket;
+  std::optional<ThreadedBucket> bucket;
+
+  Status open(const std::string& directory, NodeId node, const RemoteConfig& remote, bool inspect) {
+    auto opened_disk =
+        io::PosixDisk::open(directory, [this](std::function<void()> work) { loop.post(std::move(work)); });
+    if (!opened_disk) return std::move(opened_disk).error();
+    disk = std::move(*opened_disk);
+    auto opened_store = open_stopped(*disk, node, inspect);
+    if (!opened_store && opened_store.error().code != Code::not_found) return std::move(opened_store).error();
+    if (opened_store) store = std::move(*opened_store);
+    auto opened_bucket = remote.open();
+    if (!opened_bucket) return std::move(opened_bucket).error();
+    blocking_bucket = std::move(*opened_bucket);
+    if (blocking_bucket) bucket.emplace(loop, remote.bucket, blocking_bucket);
+    return Ok{};
+  }
+};
+
+// Prints what this broker and the bucket hold. A broker without usable metadata gives no partitions. Only `alone` fails
+// for that, or for a bucket that cannot be read, since nothing else would make up for them.
+Result<cluster::Survivor> list_holdings(StoppedBroker& stopped, bool alone) {
+  const auto metadata =
+      stopped.store ? cluster::surviving_metadata(*stopped.store) : Error{Code::not_found, "it holds no data"};
+  if (!metadata && alone) return metadata.error();
+  if (!metadata) fmt::print("The data directory gives nothing: {}.\n", metadata.error().what);
+  cluster::Survivor survivor;
+  if (metadata) survivor.partitions = cluster::surviving_partitions(*stopped.store, metadata->controller);
+  const Status found = read_histories(stopped.loop, stopped.bucket, survivor);
+  if (metadata) print_holdings(*stopped.store, survivor);
+  if (!found && alone) return found.error();
+  if (!found) fmt::print("{}.\n", found.error().what);
+  if (!found || !stopped.bucket) return survivor;
+  fmt::print("\nTiered partitions continue at the end of their history in {}.\n", stopped.bucket->name());
+  const Status named =
+      metadata ? print_forgotten_topics(*stopped.blocking_bucket, *metadata, stopped.store->identity().cluster_id)
+               : print_forgotten_topics(*stopped.blocking_bucket, {}, "");
+  if (!named) fmt::print("Topics that only the bucket knows cannot be listed: {}.\n", named.error().what);
+  return survivor;
+}
+
+// Prints the losses, and asks if there are any. False: the operator only wants to see them.
+Result<bool> agree_to_losses(const Recovery& how, const cluster::Survivor& survivor) {
+  using cluster::RecoveryMode;
+  if (how.mode == Recovery::Mode::show) {
+    for (const RecoveryMode each : {RecoveryMode::together, RecoveryMode::alone})
+      print_losses(cluster::losses_of(survivor, each), each);
+    fmt::print("{}", recovery_choices);
+    return false;
+  }
+  const bool alone = how.mode == Recovery::Mode::alone;
+  const RecoveryMode mode = alone ? RecoveryMode::alone : RecoveryMode::together;
+  const std::vector<cluster::SurvivorLoss> losses = cluster::losses_of(survivor, mode);
+  print_losses(losses, mode);
+  if (!survivor.partitions.empty()) fmt::print(uncounted_losses, alone ? "" : " unless another broker has them");
+  if (how.dry_run) fmt::print("Nothing was changed.\n");
+  if (!how.dry_run && !how.yes && !losses.empty()) TRY(ask_for_consent(alone ? "alone" : "together"));
+  return !how.dry_run;
+}
+
+Status recover_together(StoppedBroker& stopped, const cluster::Survivor& survivor) {
+  if (!survivor.partitions.empty()) TRY(mark_as_restored(*stopped.disk));
+  TRY(cluster::consent_to_loss(*stopped.disk));
+  fmt::print("{}", recovered_together);
+  return Ok{};
+}
+
+Status recover_alone(StoppedBroker& stopped, const cluster::Survivor& survivor) {
+  if (!stopped.store) return Error{Code::not_found, "it holds no data"};
+  io::Loop& loop = stopped.loop;
+  port::Disk& disk = *stopped.disk;
+  Store& store = *stopped.store;
+  if (stopped.bucket)
+    TRY(await_recovery(loop, store, [&](const auto& done) {
+      cluster::catch_up_with_histories(*stopped.bucket, store, survivor, done);
+    }));
   const std::string id =
       cluster::derive_cluster_id(disklog::hex(store.identity().directory), std::to_string(io::wall_now().value()));
   TRY(cluster::continue_alone(store, disk, id));
@@ -141,41 +198,30 @@ std::optional<Recovery> take_recovery(std::vector<const char*>& arguments) {
     return found;
   };
   if (!take("recover")) return std::nullopt;
-  if (take("together")) return Recovery::together;
-  return take("alone") ? Recovery::alone : Recovery::show;
+  const auto take_flag = [&arguments](std::string_view flag) {
+    return std::erase_if(arguments, [flag](const char* each) { return each == flag; }) > 0;
+  };
+  Recovery how{.dry_run = take_flag("--dry-run"), .yes = take_flag("--yes")};
+  if (take("together"))
+    how.mode = Recovery::Mode::together;
+  else if (take("alone"))
+    how.mode = Recovery::Mode::alone;
+  return how;
 }
 
 Status recover(Recovery how, const std::string& directory, NodeId node, const RemoteConfig& remote) {
   TRY(check_owner(directory));
-  io::Loop loop;
-  auto disk = io::PosixDisk::open(directory, [&loop](std::function<void()> work) { loop.post(std::move(work)); });
-  if (!disk) return std::move(disk).error();
-  auto store = open_stopped(**disk, node, how != Recovery::alone);
-  if (!store && store.error().code != Code::not_found) return std::move(store).error();
-  auto opened = remote.open();
-  if (!opened) return std::move(opened).error();
-  std::optional<ThreadedBucket> bucket;
-  if (*opened) bucket.emplace(loop, remote.bucket, std::move(*opened));
-  auto listed = store ? cluster::surviving_partitions(**store) : store.error();
-  cluster::Survivor survivor{listed ? *listed : std::vector<cluster::SurvivingPartition>()};
-  const Status found = listed ? read_histories(loop, bucket, survivor) : Ok{};
-  if (listed) print_holdings(**store, survivor);
-  if (bucket) fmt::print(recovery_with_bucket, bucket->name());
-  if (how == Recovery::alone) {
-    TRY(listed);
-    TRY(found);
-    if (bucket)
-      TRY(await_recovery(loop, **store, [&](const auto& done) {
-        cluster::catch_up_with_histories(*bucket, **store, survivor, done);
-      }));
-    return recover_alone(loop, **disk, **store);
-  }
-  if (!listed) fmt::print("{}: {}.\n", directory, listed.error().what);
-  if (!found) fmt::print("{}.\n", found.error().what);
-  if (how == Recovery::together && listed) TRY(mark_as_restored(**disk));
-  if (how == Recovery::together) TRY(cluster::consent_to_loss(**disk));
-  fmt::print("{}", how == Recovery::together ? recovered_together : recovery_choices);
-  return Ok{};
+  std::optional<StoppedBroker> stopped(std::in_place);
+  TRY(stopped->open(directory, node, remote, true));
+  const auto survivor = list_holdings(*stopped, how.mode == Recovery::Mode::alone);
+  if (!survivor) return survivor.error();
+  const auto agreed = agree_to_losses(how, *survivor);
+  if (!agreed) return agreed.error();
+  if (!*agreed) return Ok{};
+  if (how.mode == Recovery::Mode::together) return recover_together(*stopped, *survivor);
+  // Opening the store for writing counts as a start, so it has to wait for the consent.
+  TRY(stopped.emplace().open(directory, node, remote, false));
+  return recover_alone(*stopped, *survivor);
 }
 
 }  // namespace edgelog::broker

@@ -6,6 +6,7 @@
 
 #include "cloud-broker/controller/tiers.h"
 #include "cloud-broker/partition/store.h"
+#include "cloud-broker/tier/snapshot.h"
 
 namespace edgelog::broker::cluster {
 
@@ -13,13 +14,18 @@ struct SurvivingPartition {
   enum class State : unsigned char { whole, incomplete, damaged, absent };
   std::string name;  // such as doors-3
   State state = State::absent;
-  Offset start, end;
+  Offset start{0}, end{0};                                 // The end is negative if damage hides it.
+  std::int64_t first_append_ms = -1, last_append_ms = -1;  // of the records on this disk; -1: unknown
+  bool internal = false;                                   // It holds the brokers' own records, not events.
+  bool only_replica = false;                               // No other broker was given a replica.
   PartitionId id = {};
   std::optional<Tier> tier = {};  // as this broker's metadata has it
 };
 
-// Every partition of every topic in the store's metadata. Error: there is no usable metadata.
-Result<std::vector<SurvivingPartition>> surviving_partitions(Store& store);
+// All of the store's metadata, whether or not it is known to be committed. Error: there is no usable metadata.
+Result<tier::Snapshot> surviving_metadata(Store& store);
+// Every partition of every topic in that metadata.
+std::vector<SurvivingPartition> surviving_partitions(Store& store, const Controller& metadata);
 
 // Makes this broker the only voter of all that it holds, under a new cluster id that the old members refuse. The caller
 // closes the store. After an interruption it can be repeated.

@@ -349,10 +349,10 @@ class Recovered(Commands):
         self.addCleanup(self.cluster.stop)
         self.bootstrap = self.cluster.start().bootstrap
 
-    def recover(self, index, how):
-        done = self.call('edgelog-broker', 'recover', how, *self.cluster.processes[index].command[1:])
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return done.stdout
+    def recover(self, index, *words, code=0):
+        done = self.call('edgelog-broker', 'recover', *words, *self.cluster.processes[index].command[1:])
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
 
     def test_together_continues_at_the_end_of_the_bucket_and_undelete_replicates(self):
         self.edgelog('topic', 'create', 'history', *TIERED, '--partitions', 3, '--replicas', 1)
@@ -392,6 +392,43 @@ class Recovered(Commands):
         self.cluster.await_ready(0, TIMEOUT)
         self.put([300])
         self.assertEqual(keys_in(self.bootstrap, 'history'), {0: [*range(301)]})
+
+    def test_losses_need_consent_and_a_topic_that_only_the_bucket_knows_comes_back(self):
+        self.create('history', 1, *TIERED)
+        self.edgelog('topic', 'create', 'plain', '--partitions', 3, '--replicas', 1)
+        self.put(range(10))
+        for partition in range(3):
+            self.put(range(1000, 1050), 'plain', partition=partition)
+        self.cluster.processes[0].stop()
+        self.create('late', 1, *TIERED)
+        self.put(range(20), 'late')
+        self.await_upload(30)
+        self.cluster.stop()
+        directory = self.cluster.directory(0)
+        self.assertNotIn('loses', self.recover(0, 'together', '--dry-run'))
+        [segment] = [path for path in (directory / 'partitions').glob('*/*.log') if b'event-1049' in path.read_bytes()]
+        segment.unlink()
+
+        self.assertRegex(self.recover(0, 'together', code=1), r'(?s)plain-\d +50 events since 20.*--yes')
+        self.assertFalse((directory / 'recovering').exists())
+        identity = self.recover(0).splitlines()[0]
+        for said in (self.recover(0, 'alone', '--dry-run'), self.recover(0, 'alone', code=1)):
+            self.assertEqual(said.count('all events; no copy is left'), 2, said)
+            self.assertRegex(said, r'(?s)late +20 events since 20.*restore --take-over.*topic undelete')
+        self.assertEqual(self.recover(0).splitlines()[0], identity)
+
+        self.recover(0, 'alone', '--yes')
+        for index in (1, 2):
+            shutil.rmtree(self.cluster.directory(index))
+        for process in self.cluster.processes:
+            process.start()
+        for address in self.bootstrap.split(','):
+            wait_until(lambda address=address: 'history' in self.call('edgelog', 'topic', 'list', '--brokers', address).stdout,
+                       'the broker has joined', TIMEOUT)
+        self.edgelog('restore', '--take-over', '--yes', '--root', self.folder)
+        wait_until(lambda: ('late', 'take-over', 20) in self.deleted(), 'the topic is set aside', TIMEOUT)
+        self.edgelog('topic', 'undelete', 'late')
+        self.assertEqual(keys_in(self.bootstrap, 'late'), {0: [*range(20)]})
 
 
 class Released(Single):

@@ -4,9 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "cloud-broker/server/tiering/deleted_topics.h"
 #include "cloud-broker/tier/drivers/inheritance_survey.h"
+#include "cloud-broker/tier/forgotten.h"
 #include "cloud-broker/tier/timeline.h"
 #include "common/base/log.h"
 #include "common/wire/features.h"
@@ -17,6 +20,14 @@ namespace {
 constexpr Duration take_over_retry_pause = seconds(1), preview_lifetime = seconds(3600);
 constexpr int take_over_failures_tolerated = 2;
 constexpr std::size_t family_max = 1'000;
+
+bool holds_forgotten_events(const Aside& aside, const Controller& heir) {
+  const auto is_forgotten = [&](const Aside::Part& part) {
+    return !part.tier.empty() && tier::is_forgotten(heir, {aside.topic, part.index});
+  };
+  return aside.cause == Aside::Cause::take_over && !heir.is_internal(aside.name) &&
+         std::ranges::any_of(aside.parts, is_forgotten);
+}
 
 }  // namespace
 
@@ -110,12 +121,39 @@ void TakeOvers::commit(const std::vector<std::string>& generations, MetadataLog:
                     });
 }
 
+// The broker that confirms it repeats itself until the take-over is committed. It may have been cut off, though, while
+// others created a topic and then lost their disks. Only an operator may set such a topic aside (T9).
 void TakeOvers::continuity_confirmed(const std::string& generation) {
   const tier::Generation& current = generations_.current();
-  // The broker that confirms it repeats itself until the take-over is committed.
-  if (generations_.in_charge() && current.successor.empty() && !current.name.ends_with(tier::fork_ending) &&
-      std::ranges::count(current.borrowed, generation) > 0)
-    commit(current.borrowed, [](wire::ErrorCode, const std::string&) {});
+  if (!generations_.in_charge() || !current.successor.empty() || current.name.ends_with(tier::fork_ending) ||
+      std::ranges::count(current.borrowed, generation) == 0 || !term_ || term_->number != generations_.term() ||
+      std::exchange(term_->continuity_examined, true))
+    return;
+  const auto forgotten = std::make_shared<std::set<std::string>>();
+  const auto survey = [this, forgotten, names = current.borrowed](std::size_t index, const auto& surveyed) {
+    const tier::HeirView heir{bucket_, world_.store, generations_.committed()};
+    tier::survey_inheritance(heir, names[index], at_.wall, [this, forgotten, surveyed](const auto& asides) {
+      if (!asides) return surveyed(asides.error());
+      for (const AsideRecord& record : *asides)
+        if (holds_forgotten_events(*record.value, generations_.committed().controller))
+          forgotten->insert(record.value->name);
+      surveyed(Ok{});
+    });
+  };
+  const auto conclude = [this, forgotten, term = std::weak_ptr(term_)](const Status& read) {
+    if (term.expired() || term_->number != generations_.term()) return;
+    if (read && !forgotten->empty()) {
+      LOG(warning,
+          "only the bucket knows the history of {}. To bring it back, run `edgelog restore --take-over`, and then "
+          "`edgelog topic undelete`",
+          fmt::join(*forgotten, ", "));
+      return;
+    }
+    term_->continuity_examined = false;
+    if (read && generations_.in_charge())
+      commit(generations_.current().borrowed, [](wire::ErrorCode, const std::string&) {});
+  };
+  tier::for_each_index(current.borrowed.size(), survey, conclude);
 }
 
 // ---- The controller's steps for each generation that it owns. Each ends in rest().

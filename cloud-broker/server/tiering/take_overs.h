@@ -40,6 +40,7 @@ class TakeOvers {
     int failures = 0;
     std::optional<Result<std::string>> preview = {};
     std::optional<Instant> preview_began = {};
+    bool continuity_examined = false;  // The bucket is being read for that, or has more than the metadata knows.
   };
 
   void find_family(const std::shared_ptr<Family>& family, std::size_t next, const tier::Bucket::Done<Ok>& done);

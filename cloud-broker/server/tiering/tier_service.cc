@@ -78,6 +78,8 @@ bool TierService::State::drop_history(Partition& partition, Offset end) {
   partition.log().release_below(partition.local_start());  // or a trim that still waits would open a new gap
   const Offset start = std::min(end, partition.local_start());
   if (start <= partition.log_start()) return true;
+  // T4: the topic still exists, and its tiering was turned off.
+  ASSERT(world.metadata.current() && world.controller.find(partition.id().topic) != nullptr);
   if (!partition.delete_records(start)) return false;
   LOG(info, "{}: tiering was turned off, so the log starts at {} now", name_of(partition.id()), start.value());
   return true;
@@ -97,7 +99,7 @@ void TierService::State::drop_histories() {
   if (!has_current_metadata()) return;
   for (Partition* const partition : world.store.all())
     if (partition->settings().drops_history && environment.led_replica(partition->id()) != nullptr &&
-        environment.tier(partition->id()) == nullptr)
+        environment.tier(partition->id()) == nullptr && world.controller.find(partition->id().topic) != nullptr)
       drop_history(*partition, partition->local_start());
 }
 

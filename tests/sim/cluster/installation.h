@@ -24,6 +24,7 @@ class Installation {
   void start();
   void kill();
   void pass(Duration time);
+  Net& net() { return net_; }
   Node* controller();                      // null: there is none now
   edgelog::broker::Controller metadata();  // as the controller has committed it
   std::vector<std::string> topics();

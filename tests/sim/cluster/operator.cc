@@ -47,6 +47,7 @@ class Operator {
     rehearsal,
     clone,
     recovery,
+    stale_recovery,
     deletion,
     undeletion,
     purge,
@@ -143,7 +144,7 @@ class Operator {
     if (choice == 0) return delete_topic();
     if (choice == 1) return void(undelete());
     if (choice == 2) return random_.chance(1, 2) ? purge_one() : delete_records();
-    if (is_cluster_) return recover();
+    if (is_cluster_) return choice <= 4 ? recover_from_stale_broker() : recover();
     if (choice <= 5) return back_up();
     if (choice == 6) return rehearse();
     choice == 7 ? clone_disk() : lose_and_restore();
@@ -336,17 +337,42 @@ class Operator {
     take_over_for_good();
   }
 
-  void recover() {
-    const int first = static_cast<int>(random_.below(3)), lost = static_cast<int>(random_.between(1, 2));
-    note(recovery, fmt::format("{} disks from broker {} on are lost: recover together", lost, first + 1));
-    for (int each = first; each < first + lost; ++each) {
+  void lose_disks(int first, int count) {
+    for (int each = first; each < first + count; ++each) {
       Node& node = real_->node(each % 3);
       node.kill(false);
       node.lose_disk();
       ASSERT(edgelog::broker::cluster::consent_to_loss(node.disk()));
     }
+    real_->net().heal();
     real_->start();
     real_->pass(seconds(10));
+  }
+
+  // Afterwards only the bucket knows the new topic.
+  void recover_from_stale_broker() {
+    const int stale = static_cast<int>(random_.below(3));
+    const std::string topic = fmt::format("late-{}", next_event_);
+    note(stale_recovery, fmt::format("broker {} misses {}, and the other disks are lost", stale + 1, topic));
+    real_->pass(seconds(3));
+    real_->net().isolate(stale);
+    real_->pass(seconds(5));
+    if (!expect(real_->create(topic, 3, false) && real_->write(topic, next_event_), works, topic + " takes no event"))
+      return;
+    real_->pass(seconds(6));
+    must_stay_.insert(next_event_++);
+    lose_disks(stale + 1, 2);
+    real_->pass(seconds(15));
+    for (const auto& [id, aside] : asides())
+      expect(aside.name != topic, names_losses, topic + " is set aside, and will expire, although nobody was asked");
+    must_be_readable_ = uploaded_;
+    take_over_for_good();
+  }
+
+  void recover() {
+    const int first = static_cast<int>(random_.below(3)), lost = static_cast<int>(random_.between(1, 2));
+    note(recovery, fmt::format("{} disks from broker {} on are lost: recover together", lost, first + 1));
+    lose_disks(first, lost);
     must_be_readable_ = uploaded_;
     take_over_for_good();
   }
@@ -371,8 +397,8 @@ class Operator {
 
 Kind operator_kind() {
   return {"operator",
-          {"backup", "restore", "rehearsal", "cloned disk", "recover together", "deleted topic", "undelete", "purge",
-           "DeleteRecords", "damaged metadata"},
+          {"backup", "restore", "rehearsal", "cloned disk", "recover together", "stale survivor", "deleted topic",
+           "undelete", "purge", "DeleteRecords", "damaged metadata"},
           {"events are readable or set aside", "a recovery knows what file and bucket have",
            "a plan names what it leaves", "only a sole owner deletes", "commands work"},
           [](std::uint64_t seed, Trace& trace) { return Operator(seed, trace).run(); }};
