@@ -16,7 +16,7 @@ constexpr std::int64_t clock_slack_ms = 60'000;  // between brokers
 }  // namespace
 
 TornTransactions::TornTransactions(WallMillis backup_at, Holds holds)
-    : reach_ms_(backup_at.value() - tier::writer_memory_ms + clock_slack_ms), holds_(std::move(holds)) {}
+    : oldest_checkable_ms_(backup_at.value() - tier::writer_memory_ms + clock_slack_ms), holds_(std::move(holds)) {}
 
 Status TornTransactions::add(Bytes batches) {
   record::Scratch scratch;
@@ -43,7 +43,7 @@ void TornTransactions::add(const transaction::Record& record, tier::Decision at)
   const bool repeated = std::exchange(known.prepared, state.prepared());
   if (known.torn) return;
   const WallMillis began = state.phase == transaction::Phase::ongoing ? state.started : state.updated;
-  known.rollback = {record.id, at, std::max(reach_ms_, began.value() - clock_slack_ms)};
+  known.rollback = {record.id, at, std::max(oldest_checkable_ms_, began.value() - clock_slack_ms)};
   if (state.phase != transaction::Phase::prepare_commit || repeated) return;
 
   const auto is_held = [&](const auto& partition) { return holds_(partition, state.producer.id, at, state.updated); };
@@ -52,7 +52,7 @@ void TornTransactions::add(const transaction::Record& record, tier::Decision at)
     known.proven = at.offset;
     return;
   }
-  known.torn = state.updated.value() >= reach_ms_;
+  known.torn = state.updated.value() >= oldest_checkable_ms_;
   known.rollback.since_ms = state.started.value() - clock_slack_ms;
   // Compaction may have taken the decisions of earlier transactions, which the same partition lacks.
   if (!known.torn || known.proven < compacted_below_) doubts_[record.id] = state.updated;
@@ -75,19 +75,20 @@ bool TornTransactions::aborts(ProducerId producer, tier::Decision decision) cons
 
 void TornTransactions::abort_from(ProducerId producer, tier::Decision decision) {
   Rollback& rollback = known_[producer].rollback;
-  rollback = {rollback.id, decision, reach_ms_};
+  rollback = {rollback.id, decision, oldest_checkable_ms_};
 }
 
-std::optional<Rollback> TornTransactions::rollback_of(const tier::Writer& writer, bool settled) const {
+std::optional<Rollback> TornTransactions::rollback_of(const tier::Writer& writer, bool predates_earlier_restore) const {
   if (const auto found = known_.find(writer.producer); found != known_.end()) {
     const Rollback& rollback = found->second.rollback;
     return writer.open || writer.decision >= rollback.from ? std::optional(rollback) : std::nullopt;
   }
   // The producer is newer than the copy, unless its id has expired or has gone on to another producer.
-  const bool is_retired = writer.timestamp < reach_ms_ || writer.epoch.value() >= INT16_MAX - 1;
-  if (settled || (is_retired && !writer.open)) return std::nullopt;
-  return Rollback{
-      {}, is_retired ? tier::Decision{writer.decision.epoch, writer.decision.offset + 1} : tier::Decision{}, reach_ms_};
+  const bool is_retired = writer.timestamp < oldest_checkable_ms_ || writer.epoch.value() >= INT16_MAX - 1;
+  if (predates_earlier_restore || (is_retired && !writer.open)) return std::nullopt;
+  return Rollback{{},
+                  is_retired ? tier::Decision{writer.decision.epoch, writer.decision.offset + 1} : tier::Decision{},
+                  oldest_checkable_ms_};
 }
 
 }  // namespace edgelog::restore

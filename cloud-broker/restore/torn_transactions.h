@@ -34,9 +34,9 @@ class TornTransactions {
   Status add(Bytes batches);
   void end_partition();
 
-  // `settled`: the writer's records are from before an earlier restore, which did not keep the coordinators' log.
-  std::optional<Rollback> rollback_of(const broker::tier::Writer& writer, bool settled) const;
-  // Only for a producer that the copy knows, or that abort_from() was told of.
+  // `predates_earlier_restore`: that restore did not keep the coordinators' log of the writer's records.
+  std::optional<Rollback> rollback_of(const broker::tier::Writer& writer, bool predates_earlier_restore) const;
+  // Only for a producer that the bucket's copy of the coordinators' log knows, or that abort_from() was told of.
   bool aborts(ProducerId producer, broker::tier::Decision decision) const;
   void abort_from(ProducerId producer, broker::tier::Decision decision);
   // The transactional ids whose earlier transactions may stay torn, and the time until which that is so.
@@ -51,7 +51,8 @@ class TornTransactions {
   };
   void add(const broker::transaction::Record& record, broker::tier::Decision at);
 
-  const std::int64_t reach_ms_;  // Older transactions stay as they are, since manifests have forgotten them.
+  // Older transactions stay as they are, since manifests have forgotten them.
+  const std::int64_t oldest_checkable_ms_;
   const Holds holds_;
   std::map<ProducerId, Known> reading_, known_;  // of the partition under way, and of the others
   broker::tier::Decision next_;                  // in that partition

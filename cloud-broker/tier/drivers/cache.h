@@ -22,7 +22,7 @@ class Cache {
   template <class T>
   struct Found {
     std::shared_ptr<const T> value;  // null: not yet
-    std::string overdue = {};        // why it has been missing for longer than Settings::read_patience
+    std::string overdue = {};        // why it has been missing for longer than Settings::read_timeout
     bool read_ahead = false;         // it was loaded before it was needed
   };
 
