@@ -8,10 +8,8 @@
 
 #include "common/base/log.h"
 #include "streams/sql/api.h"
-#include "streams/sql/conditions.h"
-#include "streams/sql/rewrite.h"
+#include "streams/sql/rules.h"
 #include "streams/sql/source_table.h"
-#include "streams/sql/window_values.h"
 
 namespace edgelog::streams {
 namespace {
@@ -62,38 +60,42 @@ Error explain_failure(sqlite::Database& database, const Query& query) {
   return query.sql_error(Code::invalid, message + "; " + hint_for(database, message), at == std::string::npos ? 0 : at);
 }
 
+struct PlanStep {
+  std::int64_t id = 0, parent = 0;
+  std::string detail;
+  bool reads_topic() const { return detail.find(source_plan_mark) != std::string::npos; }
+};
+
+std::vector<PlanStep> plan_of(sqlite::Database& database, const std::string& sql) {
+  std::vector<PlanStep> steps;
+  if (auto plan = database.prepare("EXPLAIN QUERY PLAN " + sql))
+    for (auto row = plan->step(); row && *row; row = plan->step())
+      steps.push_back({plan->integer(0), plan->integer(1), std::string(plan->text(3))});
+  return steps;
+}
+
 // Whether a SELECT that reads an input topic, or one around it, groups or sorts. Subqueries on tables may.
-bool orders_records(sqlite::Database& database, const Query& query) {
-  auto plan = database.prepare("EXPLAIN QUERY PLAN " + query.sql);
-  if (!plan) return false;
+bool orders_records(const std::vector<PlanStep>& plan) {
   std::map<std::int64_t, std::int64_t> parents;
   std::set<std::int64_t> reading;
-  for (auto row = plan->step(); row && *row; row = plan->step()) {
-    std::int64_t parent = parents[plan->integer(0)] = plan->integer(1);
-    if (plan->text(3).starts_with("USE TEMP B-TREE") && reading.contains(parent)) return true;
-    if (plan->text(3).find(source_plan_mark) == std::string_view::npos) continue;
-    while (reading.insert(parent).second) parent = parents[parent];
+  for (const PlanStep& step : plan) {
+    std::int64_t parent = parents[step.id] = step.parent;
+    if (step.detail.starts_with("USE TEMP B-TREE") && reading.contains(parent)) return true;
+    while (step.reads_topic() && reading.insert(parent).second) parent = parents[parent];
   }
   return false;
 }
 
 // Whether input topics are read twice, other than by the parts of a compound SELECT such as UNION ALL.
-bool joins_records(sqlite::Database& database, const Query& query) {
-  struct Step {
-    std::int64_t parent = 0;
-    std::string detail;
-    bool reads = false;
-  };
-  auto plan = database.prepare("EXPLAIN QUERY PLAN " + query.sql);
-  if (!plan) return false;
-  std::map<std::int64_t, Step> steps;
-  for (auto row = plan->step(); row && *row; row = plan->step()) {
-    std::int64_t id = plan->integer(0);
-    steps[id] = {plan->integer(1), std::string(plan->text(3))};
-    if (plan->text(3).find(source_plan_mark) == std::string_view::npos) continue;
-    if (steps[plan->integer(1)].detail.starts_with("RIGHT-JOIN")) continue;  // a second pass over the same table
-    for (; id != 0 && !steps[id].reads; id = steps[id].parent) steps[id].reads = true;
-    if (std::exchange(steps[id].reads, true) && steps[id].detail != "COMPOUND QUERY") return true;
+bool joins_records(const std::vector<PlanStep>& plan) {
+  std::map<std::int64_t, PlanStep> steps;
+  std::set<std::int64_t> reading;
+  for (const PlanStep& step : plan) {
+    std::int64_t id = (steps[step.id] = step).id;
+    // A RIGHT JOIN makes a second pass over the same table.
+    if (!step.reads_topic() || steps[step.parent].detail.starts_with("RIGHT-JOIN")) continue;
+    while (id != 0 && reading.insert(id).second) id = steps[id].parent;
+    if ((id != 0 || !reading.insert(0).second) && steps[id].detail != "COMPOUND QUERY") return true;
   }
   return false;
 }
@@ -123,9 +125,10 @@ bool is_one_select(sqlite::Database& database, sqlite3_stmt* statement, const st
 }
 
 Status check_without_window(sqlite::Database& database, const Query& query, const ColumnNames& reads) {
-  if (orders_records(database, query) || aggregates_records(database, query))
+  const std::vector<PlanStep> plan = plan_of(database, query.sql);
+  if (orders_records(plan) || aggregates_records(database, query))
     return needs_window(query, "groups, aggregates or sorts");
-  if (joins_records(database, query)) return needs_window(query, "compares records with each other");
+  if (joins_records(plan)) return needs_window(query, "compares records with each other");
   for (const Source& source : query.sources)
     if (reads.contains({source.name, "window_start_ms"}))
       return needs_window(query, "reads window_start_ms (in another query's results, that is time_ms)");
@@ -138,30 +141,39 @@ bool takes_batches(sqlite::Database& database, const Compiled& compiled) {
   const auto carries_over = [](const Token& token) {
     return token.is_any({"limit", "distinct", "over", "right", "full", "random", "randomblob", "event_now"});
   };
-  auto plan = database.prepare("EXPLAIN QUERY PLAN " + sql);
-  if (!plan || compiled.uses_previous || std::ranges::any_of(tokens_of(sql), carries_over)) return false;
-  std::size_t line = 0;
-  for (auto row = plan->step(); row && *row; row = plan->step())
-    if ((plan->text(3).find(source_plan_mark) != std::string_view::npos) != (line++ == 0)) return false;
-  return line > 0;
+  if (compiled.uses_previous || std::ranges::any_of(tokens_of(sql), carries_over)) return false;
+  const std::vector<PlanStep> plan = plan_of(database, sql);
+  return std::ranges::count_if(plan, &PlanStep::reads_topic) == 1 && plan[0].reads_topic();
 }
 
 std::vector<ResultField> declared_results(sqlite3_stmt* statement) {
   std::vector<ResultField> results;
   for (int column = 0; column < sqlite3_column_count(statement); ++column) {
     const char* const type = sqlite3_column_decltype(statement, column);
-    results.push_back({std::string(without_window_call(sqlite3_column_name(statement, column))),
-                       type != nullptr && type == json_column_type, sqlite3_stricmp(type, boolean_column_type) == 0});
+    std::string name = sqlite3_column_name(statement, column);
+    if (name == "window_start_ms()" || name == "window_end_ms()") name.resize(name.size() - 2);  // with_window_calls()
+    results.push_back(
+        {name, type != nullptr && type == json_column_type, sqlite3_stricmp(type, boolean_column_type) == 0});
   }
   return results;
 }
 
+// With `alarm`, a result such as `temperature_c > 8` must count as boolean, or each 0 would raise the alarm.
+void mark_conditions(const std::vector<ResultItem>& items, std::vector<ResultField>& results) {
+  // A star stands for several results, so the items behind it are counted from the end.
+  for (std::size_t i = 0, shift = 0; i < items.size() && items.size() <= results.size(); ++i) {
+    if (items[i].expression.form == Expression::Form::star) shift = results.size() - items.size();
+    results[i + shift].boolean |= is_truth_value(items[i].expression);
+  }
+}
+
 // If SQLite accepts a SELECT but not its rewritten form, the fault is ours, and must not stop a query that has run.
 Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& compiled) {
-  auto rewritten = rewrite(database, query);
-  if (!rewritten) return rewritten.error();
-  add_may_equal(database, rewritten->joined_expressions.size());
-  auto statement = database.prepare(rewritten->sql);
+  Draft draft(query);
+  TRY(rewrite(database, draft));
+  if (!query.alarm.empty()) mark_conditions(draft.tree->cores.front().results, compiled.results);
+  add_may_equal(database, draft.joined_expressions.size());
+  auto statement = database.prepare(draft.text());
   if (!statement) {
     LOG(warning,
         "{}: the SELECT runs as it is written, so texts are not converted to numbers, and dates and bare "
@@ -169,19 +181,19 @@ Status use_rewritten(sqlite::Database& database, const Query& query, Compiled& c
         query.path, statement.error().what);
     return Ok{};
   }
-  for (const std::string& sql : rewritten->joined_expressions) {
+  for (const std::string& sql : draft.joined_expressions) {
     auto values = database.prepare(sql);
     if (!values) return values.error();
     compiled.joined_expressions.push_back(std::move(*values));
   }
   compiled.statement = std::move(*statement);
-  compiled.reads_clock = rewritten->reads_clock;
-  compiled.compared_as_numbers = std::move(rewritten->compared_as_numbers);
+  compiled.reads_clock = draft.reads_clock;
+  compiled.compared_as_numbers = std::move(draft.compared_as_numbers);
   // With a star over a join in parentheses, the results may only have their declared types.
-  if (rewritten->kinds.size() != compiled.results.size()) return Ok{};
+  if (draft.tree->columns.size() != compiled.results.size()) return Ok{};
   for (std::size_t i = 0; i < compiled.results.size(); ++i) {
-    compiled.results[i].json |= rewritten->kinds[i] == Kind::json;
-    compiled.results[i].boolean |= rewritten->kinds[i] == Kind::boolean;
+    compiled.results[i].json |= draft.tree->columns[i].kind == Kind::json;
+    compiled.results[i].boolean |= draft.tree->columns[i].kind == Kind::boolean;
   }
   return Ok{};
 }
@@ -204,7 +216,7 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   const bool one_select = prepared && is_one_select(database, compiled.statement.handle(), query.sql);
   sqlite3_set_authorizer(database.handle(), nullptr, nullptr);
   if (!prepared) {
-    const auto sql = query.windows ? with_window_calls(query.sql, sqlite3_errmsg(database.handle())) : std::nullopt;
+    const auto sql = query.windows ? with_window_calls(query, sqlite3_errmsg(database.handle())) : std::nullopt;
     if (!sql) return explain_failure(database, query);
     Query changed = query;
     changed.sql = *sql;
@@ -220,7 +232,6 @@ Result<Compiled> compile(sqlite::Database& database, const Query& query) {
   compiled.results = declared_results(compiled.statement.handle());
   TRY(use_rewritten(database, query, compiled));
   compiled.takes_batches = !query.windows && takes_batches(database, compiled);
-  if (!query.alarm.empty()) mark_conditions(query.sql, compiled.results);
   return compiled;
 }
 

@@ -8,7 +8,6 @@
 #include "common/text/iso8601.h"
 #include "streams/sql/conversions.h"
 #include "streams/sql/exact_functions.h"
-#include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -17,7 +16,7 @@ namespace {
 constexpr std::array<std::string_view, 9> types_that_sqlite_lacks{
     "date", "time", "datetime", "timestamp", "timestamptz", "string", "json", "jsonb", "uuid"};
 
-bool is_text_literal(const Expression& expression) { return plain(expression).form == Expression::Form::text; }
+bool spells_number(const Expression& literal) { return spelled_number(literal_text(literal)).tag != Cell::is_null; }
 
 bool is_stored_in(const Expression& expression, Column::Origin origin) {
   const Column* const column = plain(expression).column;
@@ -36,25 +35,28 @@ class Comparison {
     TRY(check_date_literals(draft_, operands_, orders_));
     for (const Expression* operand : operands_)
       if (!orders_ && plain(*operand).form == Expression::Form::number && is_wide_integer(plain(*operand).name) &&
-          find(may_spell_number) != nullptr)
-        return draft_.refuse(*operand, fmt::format("{0} has more than 64 bits, and would equal its neighbours too; "
-                                                   "write '{0}'",
-                                                   draft_.written(*operand)));
-    if (const Expression* number = find(is_numeric)) {
+          find([](auto& each) { return may_spell_number(each.kind); }) != nullptr)
+        return draft_.refuse(*operand, "{0} has more than 64 bits, and would equal its neighbours too; write '{0}'",
+                             draft_.written(*operand));
+    if (const Expression* number = find([](auto& each) { return is_numeric(each.kind); })) {
       for (const Expression* operand : operands_)
         if (!is_numeric(operand->kind) && operand->kind != Kind::null) TRY(with_number(*operand, *number));
       return Ok{};
     }
-    if (const Expression* time = find([](Kind kind) { return kind == Kind::time; })) return with_time(*time);
-    if (find([](Kind kind) { return kind == Kind::unknown; }) != nullptr) return Ok{};
+    if (const Expression* time = find(Kind::time)) return with_time(*time);
+    if (find(Kind::unknown) != nullptr) return Ok{};
     orders_ ? order_texts() : equate_texts();
     return Ok{};
   }
 
  private:
-  const Expression* find(bool (*wanted)(Kind)) const {
-    const auto found = std::ranges::find_if(operands_, [&](const Expression* each) { return wanted(each->kind); });
+  template <class Wanted>
+  const Expression* find(const Wanted& wanted) const {
+    const auto found = std::ranges::find_if(operands_, [&](const Expression* each) { return wanted(*each); });
     return found == operands_.end() ? nullptr : *found;
+  }
+  const Expression* find(Kind kind) const {
+    return find([&](auto& each) { return each.kind == kind; });
   }
 
   // The values of `IN (SELECT ...)` are converted inside it.
@@ -66,14 +68,14 @@ class Comparison {
   Status with_number(const Expression& operand, const Expression& number) {
     if (operand.kind == Kind::time)
       return draft_.refuse(operand,
-                           fmt::format("{} is a date or time as text, and {} is a number; compare it with a text "
-                                       "such as '06:00', or use local_hour() or unixepoch()",
-                                       draft_.written(operand), draft_.written(number)));
+                           "{} is a date or time as text, and {} is a number; compare it with a text "
+                           "such as '06:00', or use local_hour() or unixepoch()",
+                           draft_.written(operand), draft_.written(number));
     if (const Column* column = plain(operand).column; orders_ && column != nullptr && column->has_dates)
-      return draft_.refuse(operand, fmt::format("{0} has dates or times as text, and {1} is a number; compare it with "
-                                                "date(local_time(time_ms, 'Europe/Amsterdam')), or write "
-                                                "unixepoch({0}) * 1000",
-                                                draft_.written(operand), draft_.written(number)));
+      return draft_.refuse(operand,
+                           "{0} has dates or times as text, and {1} is a number; compare it with "
+                           "date(local_time(time_ms, 'Europe/Amsterdam')), or write unixepoch({0}) * 1000",
+                           draft_.written(operand), draft_.written(number));
     if (is_text_literal(operand)) return literal_with_number(operand, number);
     if (orders_) {
       convert("as_number", operand);
@@ -108,19 +110,18 @@ class Comparison {
   }
 
   Status literal_with_number(const Expression& literal, const Expression& number) {
-    const std::string_view text = literal_text(plain(literal));
-    if (spelled_number(text).tag != Cell::is_null) {
+    if (spells_number(literal)) {
       draft_.call("comparable", literal);
       return Ok{};
     }
     // An SQLite file may have texts in a column of numbers.
-    const bool never_equal =
-        whole_.name == "=" && !whole_.negated && !text.empty() && !is_stored_in(number, Column::Origin::table);
+    const bool never_equal = whole_.name == "=" && !whole_.negated && !literal_text(literal).empty() &&
+                             !is_stored_in(number, Column::Origin::table);
     if (!orders_ && !never_equal) return Ok{};
-    return draft_.refuse(
-        literal, fmt::format("{} is a number, and {} is not; write a number such as 21.5, true or false, or for a "
-                             "time unixepoch('2026-03-01 08:00') * 1000",
-                             draft_.written(number), draft_.written(literal)));
+    return draft_.refuse(literal,
+                         "{} is a number, and {} is not; write a number such as 21.5, true or false, or for a "
+                         "time unixepoch('2026-03-01 08:00') * 1000",
+                         draft_.written(number), draft_.written(literal));
   }
 
   // SQLite's dates compare rightly only with texts of the same form.
@@ -128,11 +129,10 @@ class Comparison {
     if (!calls(plain(time), {"date", "time", "datetime", "local_time"})) return Ok{};
     for (const Expression* operand : operands_) {
       if (operand->kind == Kind::time || operand->kind == Kind::unknown || operand->kind == Kind::null) continue;
-      const std::string_view literal = is_text_literal(*operand) ? literal_text(plain(*operand)) : "";
+      const std::string_view literal = literal_text(*operand);
       if (is_text_literal(*operand) && (orders_ || !literal.empty()) && !is_time_for(plain(time).name, literal))
-        return draft_.refuse(
-            *operand, fmt::format("{} cannot be compared with {}; write it like {}", draft_.written(*operand),
-                                  draft_.written(time), plain(time).name == "time" ? "'08:30'" : "'2026-03-01 08:30'"));
+        return draft_.refuse(*operand, "{} cannot be compared with {}; write it like {}", draft_.written(*operand),
+                             draft_.written(time), plain(time).name == "time" ? "'08:30'" : "'2026-03-01 08:30'");
       if (plain(time).name != "date")
         convert("comparable_time", *operand);
       else if (literal.size() > 10 && literal.find_first_not_of(" T0:.Z", 10) == std::string_view::npos)
@@ -149,32 +149,24 @@ class Comparison {
     return digits == 4 && (text.size() == 4 || (text.size() == 7 && text[4] == '-') || text::parse_iso8601(text));
   }
 
-  bool has_literal(bool (*wanted)(std::string_view)) const {
-    return std::ranges::any_of(operands_, [&](const Expression* each) {
-      return is_text_literal(*each) && wanted(literal_text(plain(*each)));
-    });
-  }
-
   // A number that ->> has extracted equals no text, unless that text is a column, for which SQLite converts it.
   void equate_texts() {
     unquote_json();
-    const bool all_extracted =
-        std::ranges::all_of(operands_, [](const Expression* each) { return each->kind == Kind::from_json; });
-    const bool with_column = whole_.name == "=" && std::ranges::any_of(operands_, [](const Expression* each) {
-                               return each->kind != Kind::from_json && plain(*each).column != nullptr;
-                             });
-    const bool with_truth = has_literal([](std::string_view text) { return text == "true" || text == "false"; });
-    const bool with_text = std::ranges::any_of(operands_, [](const Expression* each) {
-      if (is_text_literal(*each)) return spelled_number(literal_text(plain(*each))).tag != Cell::is_null;
-      return each->kind != Kind::from_json && each->kind != Kind::null &&
-             (each->kind == Kind::json || plain(*each).column == nullptr ||
-              is_stored_in(*each, Column::Origin::computed));
+    const bool all_extracted = !find([](auto& each) { return each.kind != Kind::from_json; });
+    const bool with_column =
+        whole_.name == "=" && find([](auto& each) { return each.kind != Kind::from_json && plain(each).column; });
+    const bool with_truth =
+        find([](auto& each) { return literal_text(each) == "true" || literal_text(each) == "false"; });
+    const bool with_text = find([](const Expression& each) {
+      if (is_text_literal(each)) return spells_number(each);
+      return each.kind != Kind::from_json && each.kind != Kind::null &&
+             (each.kind == Kind::json || plain(each).column == nullptr || is_stored_in(each, Column::Origin::computed));
     });
     for (const Expression* operand : operands_) {
       if (operand->kind != Kind::from_json) continue;
       if (with_truth)
         convert("as_truth", *operand);
-      else if (has_literal([](std::string_view text) { return text.ends_with(".0"); }))
+      else if (find([](auto& each) { return literal_text(each).ends_with(".0"); }))
         draft_.wrap(*operand, "CAST(", " AS TEXT)");
       else if (with_text || all_extracted)
         convert("as_text", *operand);
@@ -184,28 +176,21 @@ class Comparison {
   }
 
   void order_texts() {
+    const auto has_time_of_day = [](const Expression& each) {
+      const auto time = text::parse_iso8601(literal_text(each));
+      return time && time->has_time;
+    };
     // A T between date and time sorts after every time of that day that is written with a space.
-    if (has_literal([](std::string_view text) {
-          const auto time = text::parse_iso8601(text);
-          return time && time->has_time;
-        })) {
+    if (find(has_time_of_day)) {
       unquote_json();
       for (const Expression* operand : operands_) draft_.call("comparable_time", *operand);
       return;
     }
-    if (find([](Kind kind) { return kind == Kind::name; }) != nullptr &&
-        std::ranges::none_of(
-            operands_, [](const Expression* each) { return each->kind != Kind::name && !is_text_literal(*each); }))
-      return;
-    bool with_literal = false;
-    for (const Expression* operand : operands_) {
-      if (!is_text_literal(*operand)) continue;
-      if (spelled_number(literal_text(plain(*operand))).tag == Cell::is_null) return unquote_json();
-      with_literal = true;
-    }
+    if (find(Kind::name) && !find([](auto& each) { return each.kind != Kind::name && !is_text_literal(each); })) return;
+    if (find([](auto& each) { return is_text_literal(each) && !spells_number(each); })) return unquote_json();
     // With '2026' as a number, every date would be greater.
     for (const Expression* operand : operands_)
-      if (with_literal)
+      if (find(is_text_literal))
         draft_.wrap(*operand, "CAST(", " AS TEXT) COLLATE by_value");
       else
         draft_.call("comparable", *operand);
@@ -213,9 +198,8 @@ class Comparison {
 
   // A "json" field keeps the quotes of a string.
   void unquote_json() {
-    const bool with_text = std::ranges::any_of(operands_, [](const Expression* each) {
-      return each->kind != Kind::json && each->kind != Kind::null &&
-             !(is_text_literal(*each) && literal_text(plain(*each)).starts_with('"'));
+    const bool with_text = find([](const Expression& each) {
+      return each.kind != Kind::json && each.kind != Kind::null && !literal_text(each).starts_with('"');
     });
     for (const Expression* operand : operands_)
       if (with_text && operand->kind == Kind::json) convert("unquoted", *operand);
@@ -227,13 +211,6 @@ class Comparison {
   bool orders_;
 };
 
-std::vector<const Expression*> addresses_of(const std::vector<Expression>& expressions) {
-  std::vector<const Expression*> all;
-  all.reserve(expressions.size());
-  for (const Expression& each : expressions) all.push_back(&each);
-  return all;
-}
-
 bool is_row_value(const Expression& expression) {
   const Expression& inner = plain(expression);
   return inner.select ? inner.select->columns.size() > 1 : inner.form == Expression::Form::list;
@@ -243,8 +220,9 @@ bool is_row_value(const Expression& expression) {
 std::vector<const Expression*> compared_operands(const Expression& expression) {
   const auto& operands = expression.operands;
   if (operands.empty() || is_row_value(operands[0])) return {};
-  if (is_operation(expression, {"=", "is", "<", "<=", ">", ">=", "between"})) return addresses_of(operands);
   std::vector<const Expression*> all{operands.data()};
+  if (is_operation(expression, {"=", "is", "<", "<=", ">", ">=", "between"}))
+    for (std::size_t i = 1; i < operands.size(); ++i) all.push_back(&operands[i]);
   if (expression.is(Expression::Form::choice, "case of"))
     for (std::size_t i = 1; i + 1 < operands.size(); i += 2) all.push_back(&operands[i]);
   if (is_operation(expression, {"in"})) {
@@ -281,9 +259,10 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
   // SQLite takes every type that it does not know for a number, so that a date would become its year.
   if (expression.form == Expression::Form::cast &&
       std::ranges::count(types_that_sqlite_lacks, std::string_view(expression.name)) > 0)
-    return draft.refuse(expression, fmt::format("SQLite has no type {}, and would make a number of this; write "
-                                                "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT)",
-                                                expression.name));
+    return draft.refuse(expression,
+                        "SQLite has no type {}, and would make a number of this; write "
+                        "date(x), time(x), datetime(x), json(x) or CAST(x AS TEXT)",
+                        expression.name);
   if (is_operation(expression, {"-"}) && expression.operands.size() == 2 && expression.operands[0].kind == Kind::time &&
       expression.operands[1].kind == Kind::time)
     return draft.refuse(expression,
@@ -293,7 +272,6 @@ Status compare_like_with_like(Draft& draft, const Expression& expression) {
 
 void compute_with_numbers(Draft& draft, const Expression& expression, const Expression* parent) {
   const auto& operands = expression.operands;
-  const auto has = [&](auto wanted) { return std::ranges::any_of(operands, wanted, &Expression::kind); };
   const bool extreme = calls(expression, {"min", "max"});
   bool collated = false;
   for (std::size_t i = 0; i < operands.size(); ++i) {
@@ -303,7 +281,8 @@ void compute_with_numbers(Draft& draft, const Expression& expression, const Expr
         (expression.is(Expression::Form::choice, "case") && i % 2 == 0 && i + 1 < operands.size());
     const bool is_sign = is_operation(expression, {"+"}) && operands.size() == 1;
     if (!may_spell_number(operand.kind) || is_sign) continue;
-    if (is_condition || takes_numbers(expression) || (extreme && has(is_numeric))) {
+    if (is_condition || takes_numbers(expression) ||
+        (extreme && std::ranges::any_of(operands, is_numeric, &Expression::kind))) {
       draft.call("as_number", operand);
     } else if (is_cast_to_number(expression)) {
       draft.call("castable", operand);

@@ -12,7 +12,6 @@
 #include "common/text/strings.h"
 #include "common/text/utf8.h"
 #include "streams/query/zone.h"
-#include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -39,6 +38,12 @@ bool is_seconds(const Expression& expression) {
   return is_operation(inner, {"/"}) && is_milliseconds(inner.operands[0]);
 }
 
+bool gives_seconds(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  return calls(inner, {"unixepoch"}) ||
+         (calls(inner, {"strftime"}) && !inner.operands.empty() && inner.operands[0].name == "'%s'");
+}
+
 // Whoever sets TZ, even to UTC, has chosen the zone.
 bool has_local_zone(sqlite::Database& database) {
   return std::getenv("TZ") != nullptr ||  // NOLINT(concurrency-mt-unsafe): it is set only before threads start
@@ -50,13 +55,12 @@ bool has_local_zone(sqlite::Database& database) {
 Status check_modifier(const Draft& draft, sqlite::Database& database, const Expression& modifier) {
   if (modifier.form != Expression::Form::text) return Ok{};
   if (text::lower_case(literal_text(modifier)) == "localtime" && !has_local_zone(database))
-    return draft.refuse(modifier,
-                        fmt::format("'localtime' is the zone of this machine, which is UTC; {}", use_local_time));
+    return draft.refuse(modifier, "'localtime' is the zone of this machine, which is UTC; {}", use_local_time);
   if (!yields_null(database, fmt::format("datetime(2460000, {})", modifier.name))) return Ok{};
   return draft.refuse(modifier,
-                      fmt::format("{} is not a modifier that this SQLite knows, such as 'unixepoch', '-1 day' or "
-                                  "'start of month'; {}",
-                                  modifier.name, use_local_time));
+                      "{} is not a modifier that this SQLite knows, such as 'unixepoch', '-1 day' or "
+                      "'start of month'; {}",
+                      modifier.name, use_local_time);
 }
 
 Status check_time_value(const Draft& draft, sqlite::Database& database, std::span<const Expression> arguments) {
@@ -67,17 +71,23 @@ Status check_time_value(const Draft& draft, sqlite::Database& database, std::spa
                         "'unixepoch') for UTC, or local_time(time_ms, 'Europe/Amsterdam')");
   if (value.form == Expression::Form::text && arguments.size() == 1 &&
       yields_null(database, "julianday(" + value.name + ")"))
-    return draft.refuse(value, fmt::format("{} is not a date; write it like '2026-03-01 08:30'", value.name));
+    return draft.refuse(value, "{} is not a date; write it like '2026-03-01 08:30'", value.name);
   for (const Expression& modifier : arguments.subspan(1)) TRY(check_modifier(draft, database, modifier));
   return Ok{};
 }
 
-Status check_zone(const Draft& draft, const Expression& call) {
-  if (call.operands.size() < 2 || call.operands[1].form != Expression::Form::text) return Ok{};
-  const Expression& zone = call.operands[1];
-  if (Zone::named(std::string(literal_text(zone)))) return Ok{};
-  return draft.refuse(
-      zone, fmt::format("{} is not a time zone; expected a name such as 'Europe/Amsterdam' or 'UTC'", zone.name));
+Status check_local_time(Draft& draft, const Expression& call) {
+  const Expression &time = call.operands[0], &zone = call.operands.back();
+  if (is_seconds(time) && draft.written(plain(time).operands[1]) == "1000")
+    return draft.refuse(call, "{}() takes milliseconds; remove the division", call.name);
+  if (gives_seconds(time))
+    return draft.refuse(time, "{}() takes milliseconds; multiply these seconds by 1000", call.name);
+  const Column* const column = plain(time).column;
+  if (!is_window_start(plain(time)) && (column == nullptr || !column->is_of_topic("time_ms")))
+    draft.call("checked_millis", time);
+  if (&zone == &time || zone.form != Expression::Form::text || Zone::named(std::string(literal_text(zone))))
+    return Ok{};
+  return draft.refuse(zone, "{} is not a time zone; expected a name such as 'Europe/Amsterdam' or 'UTC'", zone.name);
 }
 
 // The 3 of '+3 months' and the -12 of '-1 year'.
@@ -94,7 +104,7 @@ std::optional<std::int64_t> months_of(const Expression& modifier) {
 // For SQLite, a month after 31 January is in March. What comes before such a modifier becomes a call of its own.
 void stay_within_month(Draft& draft, std::span<const Expression> arguments) {
   const std::size_t before = arguments[0].first - 1;
-  std::string opening(draft.written(before, before));
+  std::string opening(draft.written({before, before}));
   for (std::size_t i = 1; i < arguments.size(); ++i) {
     const auto months = months_of(arguments[i]);
     const std::string next = i + 1 < arguments.size() ? text::lower_case(arguments[i + 1].name) : "";
@@ -151,12 +161,6 @@ void use_event_time(Draft& draft, const Expression& expression) {
     for (const Expression& operand : expression.operands) replace_now(draft, operand);
 }
 
-bool gives_seconds(const Expression& expression) {
-  const Expression& inner = plain(expression);
-  return calls(inner, {"unixepoch"}) ||
-         (calls(inner, {"strftime"}) && !inner.operands.empty() && inner.operands[0].name == "'%s'");
-}
-
 std::string with_zeros(std::string_view text) {
   std::string form(text);
   std::ranges::replace_if(form, text::is_digit, '0');
@@ -197,36 +201,23 @@ Status check_date_literals(const Draft& draft, const std::vector<const Expressio
   const auto format = read_date_format(literal_text(arguments[0]));
   if (!format) return Ok{};
   if (orders && !format->sorts)
-    return draft.refuse(**found, fmt::format("texts like '{}' do not sort in the order of time; compare date() with a "
-                                             "text like '2026-03-01'",
-                                             format->example));
+    return draft.refuse(
+        **found, "texts like '{}' do not sort in the order of time; compare date() with a text like '2026-03-01'",
+        format->example);
   const std::string form = with_zeros(format->example);
   if (orders && form.find_first_not_of('0') == std::string::npos) return Ok{};  // it is compared as a number
   for (const Expression* operand : operands) {
-    if (plain(*operand).form != Expression::Form::text) continue;
-    const std::string given = with_zeros(literal_text(plain(*operand)));
+    const std::string given = with_zeros(literal_text(*operand));
     if (given.empty() || (orders ? form.starts_with(given) || given.starts_with(form) : given == form)) continue;
-    return draft.refuse(*operand, fmt::format("{} cannot be compared with {}; write it like '{}'",
-                                              draft.written(*operand), draft.written(**found), format->example));
+    return draft.refuse(*operand, "{} cannot be compared with {}; write it like '{}'", draft.written(*operand),
+                        draft.written(**found), format->example);
   }
   return Ok{};
 }
 
 Status check_dates(Draft& draft, sqlite::Database& database, const Expression& expression, bool null_expected) {
   use_event_time(draft, expression);
-  if (calls(expression, {"local_time", "local_hour"})) {
-    if (is_seconds(expression.operands[0]) && draft.written(plain(expression.operands[0]).operands[1]) == "1000")
-      return draft.refuse(expression, fmt::format("{}() takes milliseconds; remove the division", expression.name));
-    const Expression& time = expression.operands[0];
-    if (gives_seconds(time))
-      return draft.refuse(time,
-                          fmt::format("{}() takes milliseconds; multiply these seconds by 1000", expression.name));
-    const Column* const column = plain(time).column;
-    if (column == nullptr || column->origin != Column::Origin::topic ||
-        (column->stored_name != "time_ms" && column->stored_name != "window_start_ms"))
-      draft.call("checked_millis", time);
-    return check_zone(draft, expression);
-  }
+  if (calls(expression, {"local_time", "local_hour"})) return check_local_time(draft, expression);
   if (!is_date_function(expression) || expression.operands.empty()) return Ok{};
   std::span arguments(expression.operands);
   if (expression.name == "strftime") {
@@ -234,9 +225,9 @@ Status check_dates(Draft& draft, sqlite::Database& database, const Expression& e
     if (format.form == Expression::Form::text &&
         yields_null(database, fmt::format("strftime({}, 2460000)", format.name)))
       return draft.refuse(format,
-                          fmt::format("this SQLite does not know a part of the format {}; every version has %Y %m %d "
-                                      "%H %M %S %f %j %w %W %s",
-                                      format.name));
+                          "this SQLite does not know a part of the format {}; every version has %Y %m %d "
+                          "%H %M %S %f %j %w %W %s",
+                          format.name);
     arguments = arguments.subspan(1);
   }
   if (arguments.empty()) return Ok{};

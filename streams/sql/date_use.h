@@ -1,6 +1,5 @@
 #pragma once
-// Tells from the words around a column's name how a SELECT uses it. Tables are loaded before SQLite can judge the
-// SELECT, so this works on any text.
+// Tells how a SELECT uses a column of a CSV table, before the table is loaded and the names can be resolved.
 #include <string_view>
 
 #include "streams/query/csv_dates.h"

@@ -5,9 +5,9 @@
 namespace edgelog::streams {
 
 // The spaces keep new words apart from their neighbours, as in WHERE(x).
-void Draft::wrap(const Expression& expression, std::string_view before, std::string_view after) {
-  changes_[expression.first].before.insert(0, fmt::format(" {}", before));
-  changes_[expression.last].after += fmt::format("{} ", after);
+void Draft::wrap(TokenRange range, std::string_view before, std::string_view after) {
+  changes_[range.first].before.insert(0, fmt::format(" {}", before));
+  changes_[range.last].after += fmt::format("{} ", after);
 }
 
 void Draft::wrap_column(const Expression& column, std::string_view before, std::string_view after) {
@@ -24,24 +24,25 @@ void Draft::call(std::string_view function, const Expression& argument) {
   wrap(argument, fmt::format("{}(", function), ")");
 }
 
-std::string_view Draft::written(std::size_t first, std::size_t last) const {
-  return std::string_view(query.sql).substr(tokens[first].at, tokens[last].end - tokens[first].at);
+void Draft::replace(TokenRange range, std::string text) {
+  for (std::size_t token = range.first; token < range.last; ++token) replace(token, " ");
+  replace(range.last, std::move(text));
 }
 
-std::string Draft::text(std::size_t first, std::size_t last) const {
+std::string_view Draft::written(TokenRange range) const {
+  return std::string_view(query.sql).substr(tokens[range.first].at, tokens[range.last].end - tokens[range.first].at);
+}
+
+std::string Draft::text(TokenRange range) const {
   std::string text;
-  for (std::size_t i = first; i <= last; ++i) {
-    if (i > first) text.append(query.sql, tokens[i - 1].end, tokens[i].at - tokens[i - 1].end);
+  for (std::size_t i = range.first; i <= range.last; ++i) {
+    if (i > range.first) text.append(query.sql, tokens[i - 1].end, tokens[i].at - tokens[i - 1].end);
     const Change& change = changes_[i];
-    text.append(change.before).append(change.instead.empty() ? written(i, i) : change.instead).append(change.after);
+    text.append(change.before).append(change.instead.empty() ? written({i, i}) : change.instead).append(change.after);
     if (change.repeated != nullptr)
       text.insert(text.size() - change.after.size() + change.repeated_at, this->text(*change.repeated));
   }
   return text;
-}
-
-Error Draft::refuse(const Expression& expression, std::string_view why) const {
-  return query.sql_error(Code::invalid, why, tokens[expression.first].at);
 }
 
 }  // namespace edgelog::streams

@@ -1,6 +1,9 @@
 #pragma once
-// The text of a SELECT while it is rewritten. Changes are attached to tokens, so comments and lines stay as they are.
+// A SELECT and its tree while it is rewritten. Changes are attached to tokens, so comments and lines stay as they are.
+#include <fmt/format.h>
+
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,26 +19,32 @@ using ColumnNames = std::set<std::pair<std::string, std::string>>;  // table, co
 
 class Draft {
  public:
-  explicit Draft(const Query& of) : query(of), tokens(tokens_of(of.sql)), changes_(tokens.size()) {}
+  explicit Draft(const Query& of)
+      : query(of), tokens(tokens_of(of.sql)), tree(parse_select(of.sql, tokens)), changes_(tokens.size()) {}
 
   // A later call encloses what earlier ones have added.
-  void wrap(const Expression& expression, std::string_view before, std::string_view after);
+  void wrap(TokenRange range, std::string_view before, std::string_view after);
   // Goes inside all that earlier calls have added.
   void wrap_column(const Expression& column, std::string_view before, std::string_view after);
   // Adds `argument` after `call`, with the changes that it has in the end.
   void repeat_argument(const Expression& call, const Expression& argument);
   void call(std::string_view function, const Expression& argument);
   void replace(std::size_t token, std::string text) { changes_[token].instead = std::move(text); }
+  void replace(TokenRange range, std::string text);
 
-  std::string_view written(std::size_t first, std::size_t last) const;  // by the query's author
-  std::string_view written(const Expression& expression) const { return written(expression.first, expression.last); }
-  std::string text(const Expression& expression) const { return text(expression.first, expression.last); }
-  std::string text() const { return text(0, tokens.size() - 1); }
+  std::string_view written(TokenRange range) const;  // by the query's author
+  std::string text(TokenRange range) const;
+  std::string text() const { return query.sql.substr(0, tokens[0].at) + text({0, tokens.size() - 1}); }
+  bool is_changed(TokenRange range) const { return text(range) != written(range); }
 
-  Error refuse(const Expression& expression, std::string_view why) const;
+  template <class... Values>
+  Error refuse(TokenRange range, fmt::format_string<const Values&...> why, const Values&... values) const {
+    return query.sql_error(Code::invalid, fmt::format(why, values...), tokens[range.first].at);
+  }
 
   const Query& query;
   std::vector<Token> tokens;
+  std::optional<SelectTree> tree;               // nothing if the parser does not know the syntax
   ColumnNames compared_as_numbers;              // columns of tables that need an index on comparable()
   std::vector<std::string> joined_expressions;  // see SourceTable
   // For each json_extract() that a subquery selects, how often its value is used in a way that cannot undo keep_json().
@@ -49,8 +58,6 @@ class Draft {
     const Expression* repeated = nullptr;  // goes into `after`, at `repeated_at`
     std::size_t repeated_at = 0;
   };
-  std::string text(std::size_t first, std::size_t last) const;
-
   std::vector<Change> changes_;
 };
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/text/numbers.h"
-#include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 
 namespace edgelog::streams {
@@ -18,12 +17,7 @@ std::string qualified(const FromItem& item, std::string_view column) {
 bool has_time(const FromItem& item) { return find_column(item, "time_ms") != nullptr; }
 
 bool is_time_column(const Column* column) {
-  return column != nullptr &&
-         (column->name == "time_ms" || (column->origin == Column::Origin::topic && column->stored_name == "time_ms"));
-}
-
-bool is_window_start(const Column* column) {
-  return column != nullptr && column->origin == Column::Origin::topic && column->stored_name == "window_start_ms";
+  return column != nullptr && (column->name == "time_ms" || column->is_of_topic("time_ms"));
 }
 
 bool is_topic_key(const Column& column) { return column.kind == Kind::name && column.origin == Column::Origin::topic; }
@@ -33,20 +27,6 @@ bool same_expression(const Expression& first, const Expression& second) {
   if (one.column != nullptr || other.column != nullptr) return one.column == other.column;
   return one.form == other.form && one.name == other.name && one.negated == other.negated && !one.select &&
          std::ranges::equal(one.operands, other.operands, same_expression);
-}
-
-// The first table with a time among those that the expression reads.
-const FromItem* timed_item(const Expression& expression) {
-  if (expression.item != nullptr && has_time(*expression.item)) return expression.item;
-  for (const Expression& operand : expression.operands)
-    if (const FromItem* item = timed_item(operand)) return item;
-  return nullptr;
-}
-
-template <class Wanted>
-bool has_operand(const Expression& expression, const Wanted& wanted) {
-  return wanted(expression) ||
-         std::ranges::any_of(expression.operands, [&](const Expression& each) { return has_operand(each, wanted); });
 }
 
 class BareColumns {
@@ -88,15 +68,15 @@ class BareColumns {
   // A result whose name is in WHERE, ON or GROUP BY cannot become an aggregate.
   bool is_needed_before_grouping(const Expression& result) const {
     const auto names_it = [&](const Expression& clause) {
-      return has_operand(clause, [&](const Expression& each) { return each.aliased == &result; });
+      return find_part(clause, [&](const Expression& each) { return each.aliased == &result; }) != nullptr;
     };
     return std::ranges::any_of(core_.conditions, names_it) || std::ranges::any_of(core_.group, names_it);
   }
 
   void collect(const Expression& expression) {
     if (is_aggregate(expression)) return aggregates_.push_back(&expression);
-    if (expression.aliased != nullptr || is_grouped(expression) || is_window_start(expression.column)) return;
-    if (is_ours(expression) || expression.form == Expression::Form::star) bare_.push_back(&expression);
+    if (expression.aliased != nullptr || is_grouped(expression) || is_window_start(expression)) return;
+    if (core_.has(expression.item) || expression.form == Expression::Form::star) bare_.push_back(&expression);
     for (const auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
       for (const Expression& each : *list) collect(each);
     if (expression.select)
@@ -107,13 +87,9 @@ class BareColumns {
 
   // A subquery that looks a bare column up in a table.
   void collect_in_lookup(const Expression& expression) {
-    if (is_aggregate(expression) || is_grouped(expression) || is_window_start(expression.column)) return;
-    if (is_ours(expression)) looked_up_.push_back(&expression);
+    if (is_aggregate(expression) || is_grouped(expression) || is_window_start(expression)) return;
+    if (core_.has(expression.item)) looked_up_.push_back(&expression);
     for (const Expression& operand : expression.operands) collect_in_lookup(operand);
-  }
-
-  bool is_ours(const Expression& expression) const {
-    return std::ranges::any_of(core_.from, [&](const FromItem& item) { return &item == expression.item; });
   }
 
   bool is_grouped(const Expression& expression) const {
@@ -129,7 +105,7 @@ class BareColumns {
   const FromItem* record_to_follow() const {
     for (const Expression& term : core_.group) {
       const Expression& grouped = plain(meaning_of(term));
-      if (is_ours(grouped) && grouped.item->is_topic && grouped.name == "key") return grouped.item;
+      if (core_.has(grouped.item) && grouped.item->is_topic && grouped.name == "key") return grouped.item;
     }
     for (const auto* list : {&bare_, &looked_up_})
       for (const Expression* bare : *list) {
@@ -159,8 +135,7 @@ class BareColumns {
       list += fmt::format("{}{}{}{} AS {}", list.empty() ? "" : ", ", wrapping->before, qualified(*item, column->name),
                           wrapping->after, sqlite::identifier(column->name));
     }
-    for (std::size_t token = star.first; token <= star.last; ++token)
-      draft_.replace(token, token == star.last ? list : " ");
+    draft_.replace(star, list);
     return Ok{};
   }
 
@@ -192,7 +167,7 @@ class BareColumns {
   void require_one_value(const Expression& result) {
     const auto is_bare = [&](const Expression& each) { return each.column && std::ranges::count(bare_, &each) > 0; };
     const auto is_complex = [](const Expression& each) { return is_aggregate(each) || each.over || each.select; };
-    if (!has_operand(result, is_bare) || has_operand(result, is_complex) || result.kind == Kind::from_json) return;
+    if (!find_part(result, is_bare) || find_part(result, is_complex) || result.kind == Kind::from_json) return;
     std::string name;
     for (const char letter : draft_.written(result)) name.append(letter == '\'' ? 2 : 1, letter);
     draft_.wrap(result, "only_value(", fmt::format(", '{}')", name));
@@ -220,13 +195,16 @@ class BareColumns {
 };
 
 Status add_time_argument(Draft& draft, const SelectCore& core, const Expression& call) {
-  const FromItem* item = timed_item(call.operands[0]);
+  const Expression* const timed =
+      find_part(call.operands[0], [](auto& each) { return each.item && has_time(*each.item); });
+  const FromItem* item = timed != nullptr ? timed->item : nullptr;
   if (const auto first = std::ranges::find_if(core.from, has_time); item == nullptr && first != core.from.end())
     item = &*first;
   if (item == nullptr)
-    return draft.refuse(call, fmt::format("{0}() needs the column time_ms; select it in the subquery too, or write "
-                                          "{0}(VALUE, TIME)",
-                                          call.name));
+    return draft.refuse(call,
+                        "{0}() needs the column time_ms; select it in the subquery too, or write "
+                        "{0}(VALUE, TIME)",
+                        call.name);
   draft.wrap(call.operands[0], "", ", " + qualified(*item, "time_ms"));
   return Ok{};
 }
@@ -240,7 +218,41 @@ Status check_percent(const Draft& draft, const Expression& percent) {
       percent, "percentile() takes a percentage from 0 to 100; write 95, not 0.95, and 1.0 / 2 for half a percent");
 }
 
+bool is_input_named(const Expression& expression, const std::string& name) {
+  return expression.column != nullptr && expression.table.empty() && expression.name == name;
+}
+
+// Aggregates and subqueries are expected to read the input, so it does not look into them.
+const Expression* find_input_named(const Expression& expression, const std::string& name) {
+  if (is_input_named(expression, name)) return &expression;
+  if (is_aggregate(expression) || calls(expression, {"min", "max"})) return nullptr;
+  for (const Expression& operand : expression.operands)
+    if (const Expression* found = find_input_named(operand, name)) return found;
+  return nullptr;
+}
+
 }  // namespace
+
+Status check_aliases(const Draft& draft, const SelectCore& core) {
+  for (const ResultItem& result : core.results) {
+    if (!result.alias) continue;
+    const Token& alias = draft.tokens[*result.alias];
+    if (result.expression.is(Expression::Form::column, alias.text) || calls(result.expression, {"window_start_ms"}))
+      continue;
+    if (draft.query.windows && alias.text == "window_start_ms")
+      return draft.query.sql_error(Code::invalid, "each result gets its window's window_start_ms; choose another name",
+                                   alias.at);
+    const Expression* use = core.having.empty() ? nullptr : find_input_named(core.having[0], alias.text);
+    for (const Expression& term : core.group)
+      if (is_input_named(term, alias.text)) use = &term;
+    if (use != nullptr)
+      return draft.refuse(*use,
+                          "{0} names both a result column and an input column, and SQLite would take "
+                          "the input; repeat the result's expression here, or write TABLE.{0}",
+                          alias.text);
+  }
+  return Ok{};
+}
 
 Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression& expression) {
   if (calls(expression, {"percentile"})) return check_percent(draft, expression.operands[1]);

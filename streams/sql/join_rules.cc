@@ -7,29 +7,23 @@
 #include <array>
 
 #include "common/text/strings.h"
-#include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
 #include "streams/sql/source_table.h"
 
 namespace edgelog::streams {
 namespace {
 
-// Collects the tables whose columns it reads. False if its value may depend on anything else.
-bool find_items(const Expression& expression, std::set<const FromItem*>& items) {
-  if (expression.select || (expression.form == Expression::Form::column && expression.item == nullptr) ||
-      calls(expression, {"random", "randomblob", "previous"}))
-    return false;
-  if (expression.item != nullptr) items.insert(expression.item);
-  return std::ranges::all_of(expression.operands, [&](const Expression& each) { return find_items(each, items); });
-}
+using ItemsOfSides = std::array<std::set<const FromItem*>, 2>;
 
-// The topic in this SELECT's FROM of whose row `side` is a function, if `other` comes from other tables.
-const FromItem* topic_to_look_up(const SelectCore& core, const Expression& side, const Expression& other) {
-  std::set<const FromItem*> own, others;
-  if (!find_items(side, own) || own.size() != 1 || !find_items(other, others) || others.empty()) return nullptr;
-  const FromItem* const item = *own.begin();
-  const bool here = std::ranges::any_of(core.from, [&](const FromItem& each) { return &each == item; });
-  return here && item->is_topic && !others.contains(item) ? item : nullptr;
+// The tables whose columns it reads. None if its value may depend on anything else.
+std::set<const FromItem*> items_of(const Expression& expression) {
+  std::set<const FromItem*> items;
+  const Expression* const other = find_part(expression, [&](const Expression& part) {
+    if (part.item != nullptr) items.insert(part.item);
+    return part.select || (part.form == Expression::Form::column && part.item == nullptr) ||
+           calls(part, {"random", "randomblob", "previous"});
+  });
+  return other == nullptr ? items : std::set<const FromItem*>();
 }
 
 // The subquery that needs `side` as a column. Only what is NULL in an outer join's empty row can move into it.
@@ -39,8 +33,7 @@ const FromItem* subquery_to_extend(const Draft& draft, const Expression& side) {
                         side.operands[1].form == Expression::Form::text;
   const Expression& name = extracts ? side.operands[0] : side;
   if (name.item == nullptr || !name.item->is_subquery) return nullptr;
-  const bool as_stored =
-      !extracts && name.column->origin != Column::Origin::computed && draft.text(side) == draft.written(side);
+  const bool as_stored = !extracts && name.column->origin != Column::Origin::computed && !draft.is_changed(side);
   return as_stored ? nullptr : name.item;
 }
 
@@ -48,18 +41,16 @@ const FromItem* subquery_to_extend(const Draft& draft, const Expression& side) {
 // a GROUP BY gives too few rows for an index; the one row of json_each() multiplies that guess by 25.
 std::string add_column(Draft& draft, const FromItem& item, const Expression& value) {
   std::string name = fmt::format("edgelog_join_{}", draft.added_columns++);
-  Expression whole;
-  whole.first = item.first;
-  whole.last = item.last;
-  draft.wrap(whole,
+  draft.wrap(item,
              fmt::format("(SELECT *, {0} AS {1} FROM (SELECT 1 AS {1}_row FROM json_each('[0]')) CROSS JOIN ",
                          draft.text(value), name),
              " LIMIT -1 OFFSET 0)" + (item.alias.empty() ? "" : " AS " + sqlite::identifier(item.alias)));
   return name;
 }
 
-// The columns of `*` by their names. Nothing if a name would not tell which column it is.
-std::optional<std::string> spelled_out(const SelectCore& core, const Expression& star) {
+// SELECT * would show the new columns, so it becomes a list of names. False if one would not tell which column it is.
+bool spell_out_star(Draft& draft, const SelectCore& core, const Expression& star) {
+  if (star.form != Expression::Form::star || draft.is_changed(star)) return true;
   const auto columns = columns_of_star(core, star);
   const bool merges = star.table.empty() && std::ranges::any_of(core.from, [](const FromItem& each) {
                         return each.natural || !each.joined_on.empty();
@@ -69,24 +60,12 @@ std::optional<std::string> spelled_out(const SelectCore& core, const Expression&
     const std::string name = text::lower_case(column->name);
     const bool unique =
         std::ranges::count(columns, name, [](const auto& each) { return text::lower_case(each.second->name); }) == 1;
-    if (find_column(*item, name) != column || (item->alias.empty() && !unique)) return std::nullopt;
+    if (find_column(*item, name) != column || (item->alias.empty() && !unique)) return false;
     const bool bare = item->alias.empty() || (merges && unique);
     list += fmt::format("{0}{1}{2} AS {2}", list.empty() ? " " : ", ",
                         bare ? "" : sqlite::identifier(item->alias) + '.', sqlite::identifier(column->name));
   }
-  return list + ' ';
-}
-
-// SELECT * would show the new columns. False if that cannot be avoided.
-bool spell_out_stars(Draft& draft, const SelectCore& core) {
-  for (const ResultItem& result : core.results) {
-    const Expression& star = result.expression;
-    if (star.form != Expression::Form::star || draft.text(star) != draft.written(star)) continue;
-    const auto list = spelled_out(core, star);
-    if (!list) return false;
-    for (std::size_t token = star.first; token <= star.last; ++token)
-      draft.replace(token, token == star.last ? *list : " ");
-  }
+  draft.replace(star, list + ' ');
   return true;
 }
 
@@ -95,24 +74,21 @@ bool spell_out_stars(Draft& draft, const SelectCore& core) {
 void index_lookup(Draft& draft, const FromItem& item, const Expression& condition, std::size_t own) {
   const Expression &side = condition.operands[own], &other = condition.operands[1 - own];
   const std::string name = add_column(draft, item, side);
-  if (is_numeric(other.kind) && draft.text(other) == draft.written(other)) draft.wrap(other, "+(", ")");
+  if (is_numeric(other.kind) && !draft.is_changed(other)) draft.wrap(other, "+(", ")");
   draft.wrap(side, own == 0 ? "" : name + " AND ", own == 0 ? " NOTNULL AND " + name : " NOTNULL");
 }
 
 // Returns the condition to add, if any.
-std::string index_subqueries(Draft& draft, const SelectCore& core, const Expression& condition) {
+std::string index_subqueries(Draft& draft, const SelectCore& core, const Expression& condition,
+                             const ItemsOfSides& items) {
   const auto& sides = condition.operands;
-  std::array<std::set<const FromItem*>, 2> items;
-  const auto is_ours = [&](const FromItem* item) {
-    return std::ranges::any_of(core.from, [&](const FromItem& each) { return &each == item; });
-  };
+  const auto is_ours = [&](const FromItem* item) { return core.has(item); };
   std::array<const FromItem*, 2> extended{};
-  for (const std::size_t i : {0U, 1U}) {
-    if (!find_items(sides[i], items[i]) || items[i].empty()) return "";
+  for (const std::size_t i : {0U, 1U})
     if (std::ranges::all_of(items[i], is_ours)) extended[i] = subquery_to_extend(draft, sides[i]);
-  }
-  if ((extended[0] == nullptr && extended[1] == nullptr) || items[0] == items[1] || !spell_out_stars(draft, core))
-    return "";
+  if ((extended[0] == nullptr && extended[1] == nullptr) || items[0] == items[1]) return "";
+  for (const ResultItem& result : core.results)
+    if (!spell_out_star(draft, core, result.expression)) return "";
   for (const std::size_t i : {0U, 1U}) {
     if (std::ranges::all_of(items[1 - i], is_ours)) continue;
     if (!items[1 - i].contains(extended[i])) index_lookup(draft, *extended[i], condition, i);
@@ -121,7 +97,7 @@ std::string index_subqueries(Draft& draft, const SelectCore& core, const Express
   // An index on a value without a declared type serves only other such values, which + makes.
   const auto text_for = [&](std::size_t i) {
     if (extended[i] != nullptr) return add_column(draft, *extended[i], sides[i]);
-    const bool typed = is_numeric(sides[i].kind) && draft.text(sides[i]) == draft.written(sides[i]);
+    const bool typed = is_numeric(sides[i].kind) && !draft.is_changed(sides[i]);
     return fmt::format("{}({})", typed ? "+" : "", draft.text(sides[i]));
   };
   const std::string left = text_for(0);
@@ -135,13 +111,18 @@ void index_joined_expressions(Draft& draft, const SelectCore& core, const Expres
   if (is_operation(condition, {"and"}) || (condition.form == Expression::Form::list && condition.operands.size() == 1))
     for (const Expression& operand : condition.operands) index_joined_expressions(draft, core, operand);
   if (!draft.query.windows || !is_operation(condition, {"="}) || condition.negated) return;
-  std::string added = index_subqueries(draft, core, condition);
-  for (const std::size_t i : {0U, 1U}) {
+  const ItemsOfSides items{items_of(condition.operands[0]), items_of(condition.operands[1])};
+  const bool joins = !items[0].empty() && !items[1].empty();
+  std::string added = joins ? index_subqueries(draft, core, condition, items) : "";
+  for (std::size_t i = 0; joins && i < 2; ++i) {
     const Expression &side = condition.operands[i], &other = condition.operands[1 - i];
     const bool as_stored =
         plain(side).form == Expression::Form::list || (plain(side).column != nullptr && side.kind != Kind::json);
-    const FromItem* const item = as_stored ? nullptr : topic_to_look_up(core, side, other);
-    if (item == nullptr || draft.joined_expressions.size() == expressions_max) continue;
+    // The side must be a function of one row of a topic in this SELECT's FROM, and the other come from other tables.
+    const FromItem* const item = *items[i].begin();
+    if (as_stored || items[i].size() != 1 || !core.has(item) || !item->is_topic || items[1 - i].contains(item))
+      continue;
+    if (draft.joined_expressions.size() == expressions_max) break;
     const std::string alias = sqlite::identifier(item->alias);
     added += fmt::format(" AND {}{}({}.time_ms, {})", may_equal_function, draft.joined_expressions.size(), alias,
                          draft.text(other));

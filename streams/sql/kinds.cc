@@ -81,6 +81,16 @@ bool is_cast_to_number(const Expression& expression) {
   return expression.form == Expression::Form::cast && !has("char") && !has("clob") && !has("text") && !has("blob");
 }
 
+bool is_truth_value(const Expression& expression) {
+  if (is_operation(expression, {"<", "<=", ">", ">=", "=", "is", "isnull", "in", "between", "like", "glob", "regexp",
+                                "and", "or", "not", "exists"}))
+    return true;
+  if (expression.name == "true" || expression.name == "false") return true;
+  std::vector<const Expression*> choices = alternatives(expression);
+  std::erase_if(choices, [](const Expression* choice) { return choice->form == Expression::Form::null; });
+  return !choices.empty() && std::ranges::all_of(choices, [](const Expression* each) { return is_truth_value(*each); });
+}
+
 const Expression& plain(const Expression& expression) {
   if (expression.aliased != nullptr) return plain(*expression.aliased);
   const bool enclosed = expression.form == Expression::Form::list && expression.operands.size() == 1;
@@ -88,7 +98,8 @@ const Expression& plain(const Expression& expression) {
 }
 
 std::string_view literal_text(const Expression& literal) {
-  return std::string_view(literal.name).substr(1, literal.name.size() - 2);
+  const std::string_view quoted = is_text_literal(literal) ? std::string_view(plain(literal).name) : "''";
+  return quoted.substr(1, quoted.size() - 2);
 }
 
 std::vector<const Expression*> alternatives(const Expression& expression) {

@@ -20,9 +20,14 @@ bool is_aggregate(const Expression& expression);
 bool takes_numbers(const Expression& expression);  // such as +, abs() and avg()
 bool is_date_function(const Expression& expression);
 bool is_cast_to_number(const Expression& expression);
+bool is_truth_value(const Expression& expression);  // such as a comparison, which SQLite gives as 1 or 0
+inline bool is_window_start(const Expression& name) {
+  return name.column && name.column->is_of_topic("window_start_ms");
+}
 // Without the parentheses around it, and the expression behind a result's name.
 const Expression& plain(const Expression& expression);
-// The text between the quotes of a literal.
+inline bool is_text_literal(const Expression& expression) { return plain(expression).form == Expression::Form::text; }
+// The text between the quotes of a literal. Empty for any other expression.
 std::string_view literal_text(const Expression& literal);
 // The operands that a CASE, coalesce() or the like chooses from. Other expressions have none.
 std::vector<const Expression*> alternatives(const Expression& expression);

@@ -1,19 +1,14 @@
-#include "streams/sql/rewrite.h"
-
+// Rewrites a SELECT where SQLite's habits would give a wrong value. It resolves each name, infers the kind of each
+// expression, and applies the rules of rules.h. docs/decisions/0072 gives the reasons.
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 #include "common/text/numbers.h"
 #include "common/text/strings.h"
 #include "streams/sql/api.h"
 #include "streams/sql/compile.h"
-#include "streams/sql/divisions.h"
-#include "streams/sql/kinds.h"
 #include "streams/sql/rules.h"
-#include "streams/sql/window_values.h"
 
 namespace edgelog::streams {
 namespace {
@@ -49,6 +44,7 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
     column.has_dates = list->text(1) == date_column_type;
     if (origin == Column::Origin::topic && column.name == "key") column.kind = Kind::name;
     if (origin == Column::Origin::computed && column.name == "value") column.kind = Kind::from_json;  // json_each()
+    column.is_reading = origin == Column::Origin::topic && (column.kind == Kind::text || column.kind == Kind::json);
   }
   return columns;
 }
@@ -56,7 +52,7 @@ std::vector<Column> stored_columns(sqlite::Database& database, const Query& quer
 // The names that an expression can see.
 struct Scope {
   const Scope* outer = nullptr;
-  const SelectTree* tree = nullptr;
+  SelectTree* tree = nullptr;
   const SelectCore* core = nullptr;
   enum class Aliases : unsigned char { hidden, after_columns, before_columns } aliases = Aliases::hidden;
 };
@@ -68,32 +64,25 @@ class Resolver {
   // `is_value`: the SELECT is part of an expression, and gives no table.
   Status visit(SelectTree& tree, const Scope* outer, bool is_value = false) {
     const Scope scope{outer, &tree};
-    for (const SelectTree::With& with : tree.with) unvisited_[&with] = &scope;
-    for (const SelectTree::With& with : tree.with) TRY(visit(with));
+    for (SelectTree::With& with : tree.with) TRY(visit(with, scope));
     std::vector<Expression> no_order;
     std::vector<std::vector<Column>> columns;
     for (SelectCore& core : tree.cores) {
       TRY(visit(core, tree.cores.size() == 1 ? tree.order : no_order, {&scope, nullptr, &core}));
       columns.push_back(add_columns(tree, core));
-      divisions_.note_results(tree, core);
       for (const ResultItem& result : core.results)
         if (!is_value && name_of(result) != "key") passes_extracted_json(draft_, result.expression);
     }
-    if (tree.cores.size() > 1 && !is_recursive(tree, scope)) match_compound(draft_, tree, columns);
-    if (tree.cores.size() > 1) sort_compound(tree);
-    if (outer != nullptr) return Ok{};
-    for (const auto& [extraction, uses] : draft_.other_uses)
-      if (uses == 0) draft_.call("keep_json", *extraction);
+    if (tree.cores.size() > 1) settle_compound(draft_, tree, columns);
     return Ok{};
   }
 
  private:
   // A table of WITH may read a later one, so each is visited when it is first needed.
-  Status visit(const SelectTree::With& with) {
-    const auto unvisited = unvisited_.extract(&with);
-    if (unvisited.empty()) return Ok{};
-    TRY(visit(*with.select, unvisited.mapped()));
-    resolved_.insert(&with);
+  Status visit(SelectTree::With& with, const Scope& defining) {
+    if (std::exchange(with.is_entered, true)) return Ok{};
+    TRY(visit(*with.select, &defining));
+    with.is_resolved = true;
     return Ok{};
   }
 
@@ -113,15 +102,15 @@ class Resolver {
     }
     TRY(check_aliases(draft_, core));
     const SelectTree& tree = *scope.outer->tree;
-    const bool is_final = scope.outer->outer == nullptr && tree.cores.size() == 1 && !tree.has_limit;
-    TRY(settle_bare_columns(draft_, core, order, is_final && core.having.empty()));
+    const bool is_outermost = scope.outer->outer == nullptr, is_compound = tree.cores.size() > 1;
+    TRY(settle_bare_columns(draft_, core, order,
+                            is_outermost && !is_compound && !tree.has_limit && core.having.empty()));
     for (const Expression& term : order) sort_numbers_by_value(draft_, term);
     for (const auto* clause : {&core.conditions, &core.having})
       for (const Expression& condition : *clause) test_as_number(draft_, condition);
     for (const Expression& condition : core.conditions) index_joined_expressions(draft_, core, condition);
-    if (scope.outer->outer == nullptr && (!order.empty() || scope.outer->tree->cores.size() > 1))
-      keep_extracted_json(core);
-    keep_names(core);
+    for (const ResultItem& result : core.results)
+      finish_result(core, result, is_outermost && (!order.empty() || is_compound));
     return Ok{};
   }
 
@@ -132,18 +121,18 @@ class Resolver {
       TRY(visit(*item.select, scope.outer));
       item.columns = item.select->columns;
       item.is_subquery = true;
-      divisions_.note_columns(item, item.select.get());
-    } else if (const SelectTree::With* with = find_with(item.name, &scope)) {
-      TRY(visit(*with));
+    } else if (const auto [with, defining] = find_with(item.name, &scope); with != nullptr) {
+      TRY(visit(*with, *defining));
+      with->select->is_recursive |= !with->is_resolved;
       item.columns = with->select->columns;
-      item.is_subquery = resolved_.contains(with);
+      item.is_subquery = with->is_resolved;
       if (!with->columns.empty()) item.columns.resize(with->columns.size());
       for (std::size_t i = 0; i < with->columns.size(); ++i) item.columns[i].name = with->columns[i];
-      divisions_.note_columns(item, with->select.get());
     } else {
       item.columns = stored_columns(database_, draft_.query, item.name);
       item.is_topic = !item.columns.empty() && item.columns[0].origin == Column::Origin::topic;
-      divisions_.note_columns(item, nullptr);
+      for (Column& column : item.columns)
+        column.is_reading |= column.kind == Kind::from_json && std::ranges::any_of(item.arguments, is_reading);
     }
     return Ok{};
   }
@@ -174,7 +163,7 @@ class Resolver {
     read_window_start(draft_, expression, parent);
     TRY(compare_like_with_like(draft_, expression));
     compute_with_numbers(draft_, expression, parent);
-    divisions_.keep_fraction(draft_, expression);
+    keep_fraction(draft_, expression);
     extract_exactly(draft_, expression);
     nest_json(draft_, expression);
     for (const Expression& condition : expression.filter) test_as_number(draft_, condition);
@@ -183,19 +172,12 @@ class Resolver {
     return complete_aggregate(draft_, core, expression);
   }
 
-  static const SelectTree::With* find_with(const std::string& name, const Scope* scope) {
+  // Also returns the scope that defines it.
+  static std::pair<SelectTree::With*, const Scope*> find_with(const std::string& name, const Scope* scope) {
     for (; scope != nullptr; scope = scope->outer)
       for (std::size_t i = 0; scope->tree != nullptr && i < scope->tree->with.size(); ++i)
-        if (scope->tree->with[i].name == name) return &scope->tree->with[i];
-    return nullptr;
-  }
-
-  static bool is_recursive(const SelectTree& tree, const Scope& scope) {
-    for (const SelectCore& core : tree.cores)
-      for (const FromItem& item : core.from)
-        if (const auto* with = find_with(item.name, &scope); with != nullptr && with->select.get() == &tree)
-          return true;
-    return false;
+        if (scope->tree->with[i].name == name) return {&scope->tree->with[i], scope};
+    return {};
   }
 
   void resolve(Expression& name, const Scope& innermost) const {
@@ -237,61 +219,13 @@ class Resolver {
     return column != nullptr ? column->name : std::string(draft_.written(result.expression));
   }
 
-  // Only while the SELECT runs is it known whether json_extract() gives a text or a nested value.
-  void keep_extracted_json(const SelectCore& core) {
-    for (const ResultItem& result : core.results)
-      if (result.expression.kind == Kind::from_json && name_of(result) != "key")
-        draft_.call("keep_json", result.expression);
-  }
-
-  // The terms of its ORDER BY name or number its columns.
-  void sort_compound(SelectTree& tree) {
-    for (Expression& term : tree.order) {
-      for (std::size_t i = 0; i < tree.columns.size(); ++i)
-        if (term.is(Expression::Form::number, std::to_string(i + 1)) ||
-            term.is(Expression::Form::column, text::lower_case(tree.columns[i].name)))
-          term.kind = tree.columns[i].kind;
-      if (plain(term).form != Expression::Form::number) number_repeated_result(tree, term);
-      sort_numbers_by_value(draft_, term);
-    }
-  }
-
-  // A term may also repeat a result's expression, which it would no longer match once that is rewritten.
-  void number_repeated_result(const SelectTree& tree, Expression& term) {
-    Expression& repeated = is_operation(term, {"collate"}) ? term.operands[0] : term;
-    const auto words = spelling_of(repeated);
-    const auto is_named = [&](const ResultItem& item) {
-      return words.size() == 1 && repeated.is(Expression::Form::column, text::lower_case(name_of(item)));
-    };
-    for (const SelectCore& core : tree.cores) {
-      if (std::ranges::any_of(core.results, is_named) || core.results.size() != tree.columns.size()) return;
-      for (std::size_t i = 0; i < core.results.size(); ++i) {
-        const Expression& result = core.results[i].expression;
-        if (spelling_of(result) != words) continue;
-        repeated.kind = tree.columns[i].kind;
-        if (draft_.text(result) == draft_.written(result)) return;
-        for (std::size_t token = repeated.first; token < repeated.last; ++token) draft_.replace(token, " ");
-        return draft_.replace(repeated.last, std::to_string(i + 1));
-      }
-    }
-  }
-
-  // Ignores spaces, and the case and quotes of names.
-  std::vector<std::string_view> spelling_of(const Expression& expression) const {
-    std::vector<std::string_view> words;
-    for (std::size_t i = expression.first; i <= expression.last; ++i)
-      words.push_back(draft_.tokens[i].is_name ? std::string_view(draft_.tokens[i].text) : draft_.written(i, i));
-    return words;
-  }
-
-  // SQLite names a result after its text.
-  void keep_names(const SelectCore& core) {
-    for (const ResultItem& result : core.results) {
-      const Expression& expression = result.expression;
-      if (core.is_values || result.alias || expression.form == Expression::Form::star) continue;
-      if (draft_.text(expression) != draft_.written(expression))
-        draft_.wrap(expression, "", " AS " + identifier(name_of(result)));
-    }
+  // `is_sorted`: the result leaves the query after a sort, which forgets whether json_extract() gave a nested value.
+  void finish_result(const SelectCore& core, const ResultItem& result, bool is_sorted) {
+    const Expression& value = result.expression;
+    if (is_sorted && value.kind == Kind::from_json && name_of(result) != "key") draft_.call("keep_json", value);
+    // SQLite names a result after its text.
+    if (!core.is_values && !result.alias && value.form != Expression::Form::star && draft_.is_changed(value))
+      draft_.wrap(value, "", " AS " + identifier(name_of(result)));
   }
 
   // Returns the columns of `core` alone.
@@ -310,6 +244,7 @@ class Resolver {
       column.name = core.is_values ? fmt::format("column{}", columns.size()) : name_of(result);
       column.hidden = false;
       column.has_whole_numbers = has_whole_numbers(result.expression);
+      column.is_reading = is_reading(result.expression);
       if (result.alias && tree.cores.size() == 1 && calls(result.expression, {"json_extract"}) && column.name != "key")
         column.extraction = &result.expression;
     }
@@ -318,6 +253,7 @@ class Resolver {
       // Readers of the column know only the first SELECT's.
       if (&core != tree.cores.data() && columns[i].extraction != nullptr) ++draft_.other_uses[columns[i].extraction];
       tree.columns[i].kind = common_kind(tree.columns[i].kind, columns[i].kind);
+      tree.columns[i].is_reading |= columns[i].is_reading;
       const bool mixes_window = tree.columns[i].stored_name == "window_start_ms" && &core != tree.cores.data();
       if (tree.columns[i].origin != columns[i].origin || mixes_window)
         tree.columns[i].origin = Column::Origin::computed;
@@ -327,9 +263,6 @@ class Resolver {
 
   Draft& draft_;
   sqlite::Database& database_;
-  std::map<const SelectTree::With*, const Scope*> unvisited_;  // with the scope that defines them
-  std::set<const SelectTree::With*> resolved_;
-  Divisions divisions_;
 };
 
 }  // namespace
@@ -356,17 +289,14 @@ std::vector<std::pair<const FromItem*, const Column*>> columns_of_star(const Sel
   return all;
 }
 
-Result<Rewritten> rewrite(sqlite::Database& database, const Query& query) {
-  Draft draft(query);
-  auto tree = parse_select(query.sql, draft.tokens);
-  if (!tree)
-    return query.sql_error(
+Status rewrite(sqlite::Database& database, Draft& draft) {
+  if (!draft.tree)
+    return draft.query.sql_error(
         Code::invalid, "the SELECT has a syntax that cannot be checked for wrong values; write it in a plainer form");
-  TRY(Resolver(draft, database).visit(*tree, nullptr));
-  Rewritten rewritten{
-      draft.text(), {}, std::move(draft.compared_as_numbers), std::move(draft.joined_expressions), draft.reads_clock};
-  for (const Column& column : tree->columns) rewritten.kinds.push_back(column.kind);
-  return rewritten;
+  TRY(Resolver(draft, database).visit(*draft.tree, nullptr));
+  for (const auto& [extraction, uses] : draft.other_uses)
+    if (uses == 0) draft.call("keep_json", *extraction);
+  return Ok{};
 }
 
 }  // namespace edgelog::streams

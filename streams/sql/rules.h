@@ -3,8 +3,12 @@
 // remedy. It is given an expression whose names and kinds are resolved, and whose operands are rewritten already.
 #include "common/sqlite/database.h"
 #include "streams/sql/draft.h"
+#include "streams/sql/kinds.h"
 
 namespace edgelog::streams {
+
+// rewrite.cc. Resolves the draft's tree and applies all rules. `database` has prepared the SELECT without an error.
+Status rewrite(sqlite::Database& database, Draft& draft);
 
 // conversion_rules.cc
 Status compare_like_with_like(Draft& draft, const Expression& expression);
@@ -22,16 +26,24 @@ Status check_dates(Draft& draft, sqlite::Database& database, const Expression& e
 // Refuses to compare what strftime() gives with a text of another form. `orders`: by < or its like.
 Status check_date_literals(const Draft& draft, const std::vector<const Expression*>& operands, bool orders);
 
+// division_rules.cc. The first two tell whether a value is computed from a column with the flag of the same name.
+bool is_reading(const Expression& expression);
+bool has_whole_numbers(const Expression& expression);
+void keep_fraction(Draft& draft, const Expression& expression);
+
+// window_rules.cc. If SQLite's `complaint` is that a value of the window is no column, or that of several tables, this
+// gives the SELECT with calls in its place.
+std::optional<std::string> with_window_calls(const Query& query, std::string_view complaint);
+void read_window_start(Draft& draft, const Expression& expression, const Expression* parent);
+
 // compound_rules.cc. `columns` has those of each of the tree's cores.
-void match_compound(Draft& draft, SelectTree& tree, const std::vector<std::vector<Column>>& columns);
+void settle_compound(Draft& draft, SelectTree& tree, const std::vector<std::vector<Column>>& columns);
 
 // join_rules.cc. `condition` is an ON or a WHERE.
 void index_joined_expressions(Draft& draft, const SelectCore& core, const Expression& condition);
 
-// name_rules.cc. In GROUP BY and HAVING, an input column hides a result of the same name.
+// group_rules.cc. In GROUP BY and HAVING, an input column hides a result of the same name.
 Status check_aliases(const Draft& draft, const SelectCore& core);
-
-// group_rules.cc
 Status complete_aggregate(Draft& draft, const SelectCore& core, const Expression& expression);
 // `order` is the ORDER BY that belongs to `core` alone. `is_final`: each of its groups becomes a result of the query.
 Status settle_bare_columns(Draft& draft, const SelectCore& core, const std::vector<Expression>& order, bool is_final);

@@ -8,34 +8,22 @@ namespace {
 
 using Form = Expression::Form;
 
-// https://sqlite.org/lang_expr.html#operators_and_parse_affecting_attributes
-enum Binding {
-  no_operator,
-  of_or,
-  of_and,
-  of_not,
-  of_equal,
-  of_less,
-  of_bits,
-  of_sum,
-  of_product,
-  of_join,
-  of_collate,
-  of_sign
-};
+constexpr int of_not = 3, of_sign = 11;     // how tightly these prefixes bind
+constexpr std::size_t nesting_max = 1'200;  // protects the stack; SQLite itself refuses more than 1,000
 
-Binding binding_of(const Token& token) {
-  if (token.is("or")) return of_or;
-  if (token.is("and")) return of_and;
+// How tightly it binds (https://sqlite.org/lang_expr.html#operators_and_parse_affecting_attributes); 0: no operator.
+int binding_of(const Token& token) {
+  if (token.is("or")) return 1;
+  if (token.is("and")) return 2;
   if (token.is_any({"=", "==", "!=", "<>", "is", "not", "in", "between", "like", "glob", "regexp", "match", "isnull",
                     "notnull"}))
-    return of_equal;
-  if (token.is_any({"<", "<=", ">", ">="})) return of_less;
-  if (token.is_any({"&", "|", "<<", ">>"})) return of_bits;
-  if (token.is_any({"+", "-"})) return of_sum;
-  if (token.is_any({"*", "/", "%"})) return of_product;
-  if (token.is_any({"||", "->", "->>"})) return of_join;
-  return token.is("collate") ? of_collate : no_operator;
+    return 4;
+  if (token.is_any({"<", "<=", ">", ">="})) return 5;
+  if (token.is_any({"&", "|", "<<", ">>"})) return 6;
+  if (token.is_any({"+", "-"})) return 7;
+  if (token.is_any({"*", "/", "%"})) return 8;
+  if (token.is_any({"||", "->", "->>"})) return 9;
+  return token.is("collate") ? 10 : 0;
 }
 
 bool is_join_word(const Token& token) {
@@ -86,10 +74,17 @@ class Parser {
     return true;
   }
 
-  void expect(std::string_view word) {
-    if (skip(word)) return;
-    failed_ = true;
-    at_ = tokens_.size() - 1;
+  void require(bool holds) {
+    failed_ |= !holds;
+    if (!holds) at_ = tokens_.size() - 1;
+  }
+
+  void expect(std::string_view word) { require(skip(word)); }
+
+  // Returns the depth to go back to.
+  std::size_t descend() {
+    require(depth_ < nesting_max);
+    return depth_++;
   }
 
   // Up to and including the ")" that closes what is open.
@@ -120,6 +115,12 @@ class Parser {
     return all;
   }
 
+  std::vector<Expression> enclosed_expressions() {
+    std::vector<Expression> all = expressions();
+    expect(")");
+    return all;
+  }
+
   std::vector<Expression> terms_by(std::string_view keyword) {
     return skip(keyword) && skip("by") ? expressions() : std::vector<Expression>();
   }
@@ -132,17 +133,17 @@ class Parser {
 
   SelectTree select() {
     SelectTree tree;
+    const std::size_t outer = descend();
     for (bool more = skip("with"); more; more = skip(",")) tree.with.push_back(with());
     for (bool more = true; more; more = skip("union") || skip("except") || skip("intersect")) {
       skip("all");
-      if (skip("values"))
-        values(tree);
-      else
-        tree.cores.push_back(core());
+      tree.cores.push_back(core(peek().is("values")));
+      while (tree.cores.back().is_values && peek().is(",")) tree.cores.push_back(core(true));
     }
     tree.order = terms_by("order");
     tree.has_limit = peek().is("limit");
     for (bool more = skip("limit"); more; more = skip("offset") || skip(",")) expression();
+    depth_ = outer;
     return tree;
   }
 
@@ -159,18 +160,23 @@ class Parser {
     return named;
   }
 
-  void values(SelectTree& tree) {
-    for (bool more = true; more; more = skip(",")) {
-      SelectCore& row = tree.cores.emplace_back();
-      row.is_values = true;
-      expect("(");
-      for (Expression& value : expressions()) row.results.push_back({std::move(value), std::nullopt});
-      expect(")");
-    }
+  // A row of VALUES begins with that word, or else with its comma.
+  SelectCore core(bool is_values) {
+    SelectCore made;
+    made.first = at_;
+    made.is_values = is_values;
+    is_values ? row(made) : clauses(made);
+    made.last = at_ - 1;
+    return made;
   }
 
-  SelectCore core() {
-    SelectCore core;
+  void row(SelectCore& core) {
+    take();
+    expect("(");
+    for (Expression& value : enclosed_expressions()) core.results.push_back({std::move(value), std::nullopt});
+  }
+
+  void clauses(SelectCore& core) {
     expect("select");
     if (!skip("distinct")) skip("all");
     for (bool more = true; more; more = skip(",")) core.results.push_back({expression(), alias()});
@@ -185,7 +191,6 @@ class Parser {
       core.windows.emplace_back().form = Form::call;
       window(core.windows.back());
     }
-    return core;
   }
 
   std::optional<std::size_t> alias() {
@@ -210,8 +215,9 @@ class Parser {
   }
 
   void enclosed_join(SelectCore& core) {
-    const std::size_t opening = at_ - 1, before = core.from.size();
+    const std::size_t opening = at_ - 1, before = core.from.size(), outer = descend();
     from(core);
+    depth_ = outer;
     expect(")");
     const auto token = alias();
     if (!token || failed_) return;
@@ -232,12 +238,8 @@ class Parser {
     } else {
       item.name = take_name();
       if (skip(".")) item.name = take_name();
-      if (skip("(")) {
-        item.arguments = expressions();
-        expect(")");
-      } else {
-        tables_.push_back(&tokens_[item.first]);
-      }
+      if (!peek().is("(")) tables_.push_back(&tokens_[item.first]);
+      if (skip("(")) item.arguments = enclosed_expressions();
     }
     const auto token = alias();
     item.alias = token ? tokens_[*token].text : item.name;
@@ -246,29 +248,19 @@ class Parser {
     core.from.push_back(std::move(item));
   }
 
-  Expression begin(Form form, std::string name) const {
-    Expression made;
-    made.form = form;
-    made.name = std::move(name);
-    made.first = at_;
-    return made;
-  }
-
-  Expression finish(Expression made) const {
-    made.last = at_ - 1;
-    return made;
-  }
-
   // Takes the operators that bind more tightly than `above`.
-  Expression expression(Binding above = no_operator) {
+  Expression expression(int above = 0) {
+    const std::size_t outer = descend();
     Expression left = operand();
-    while (binding_of(peek()) > above) left = operation(std::move(left));
+    for (; binding_of(peek()) > above; descend()) left = operation(std::move(left));
+    depth_ = outer;
     return left;
   }
 
   Expression operation(Expression left) {
-    const Binding binding = binding_of(peek());
-    Expression made = begin(Form::operation, "");
+    const int binding = binding_of(peek());
+    Expression made;
+    made.form = Form::operation;
     made.first = left.first;
     made.operands.push_back(std::move(left));
     made.negated = skip("not");
@@ -285,89 +277,80 @@ class Parser {
     else if (made.name != "isnull")
       made.operands.push_back(made.name == "in" ? operand() : expression(binding));
     if (skip("escape") || (made.name == "between" && skip("and"))) made.operands.push_back(expression(binding));
-    return finish(std::move(made));
+    made.last = at_ - 1;
+    return made;
   }
 
   Expression operand() {
+    Expression made;
+    made.first = at_;
+    made.form = rest_of(made);
+    made.last = at_ - 1;
+    return made;
+  }
+
+  // This and the following functions fill in an operand, and return its form.
+  Form rest_of(Expression& made) {
     const Token& token = peek();
+    if (skip("(")) return parenthesised(made);
+    if (skip("case")) return choice(made);
     if (token.is_any({"not", "exists", "-", "+", "~"})) {
-      Expression made = begin(Form::operation, token.text);
-      made.operands.push_back(expression(take().is("not") ? of_not : of_sign));
-      return finish(std::move(made));
+      made.name = take().text;
+      made.operands.push_back(expression(token.is("not") ? of_not : of_sign));
+      return Form::operation;
     }
-    if (token.is("(")) return parenthesised();
-    if (token.is("case")) return choice();
-    if (token.is("cast") && peek(1).is("(")) return cast();
-    if (token.is_name && peek(1).is("(")) return call();
-    if ((token.is_name && !token.is("null")) || token.is("*") || peek(1).is(".")) return column();
-    Expression made = begin(Form::null, std::string(sql_.substr(token.at, token.end - token.at)));
-    if (token.is("'")) made.form = Form::text;
-    if (token.is("0")) made.form = Form::number;
-    if (made.form == Form::null && !token.is_any({"null", "x'"})) failed_ = true;
-    take();
-    return finish(std::move(made));
+    if (token.is_name && peek(1).is("(")) return skip("cast") ? cast(made) : call(made);
+    if ((token.is_name && !token.is("null")) || token.is("*") || peek(1).is(".")) return column(made);
+    made.name = sql_.substr(token.at, token.end - token.at);
+    require(take().is_any({"'", "0", "null", "x'"}));
+    if (token.is("'")) return Form::text;
+    return token.is("0") ? Form::number : Form::null;
   }
 
-  Expression column() {
-    Expression made = begin(Form::column, "");
-    while (peek(1).is(".")) {
-      made.table = take_name();
-      take();
-    }
-    if (peek().is("*")) made.form = Form::star;
+  Form column(Expression& made) {
+    for (; peek(1).is("."); take()) made.table = take_name();
+    const bool is_star = peek().is("*");
     made.name = take_name();
-    return finish(std::move(made));
+    return is_star ? Form::star : Form::column;
   }
 
-  Expression parenthesised() {
-    Expression made = begin(Form::list, "");
-    take();
+  Form parenthesised(Expression& made) {
     if (at_select()) {
-      made.form = Form::subquery;
       made.select = enclosed_select();
-    } else {
-      made.operands = expressions();
-      expect(")");
+      return Form::subquery;
     }
-    return finish(std::move(made));
+    made.operands = enclosed_expressions();
+    return Form::list;
   }
 
-  Expression choice() {
-    Expression made = begin(Form::choice, peek(1).is("when") ? "case" : "case of");
-    take();
-    skip("when");
+  Form choice(Expression& made) {
+    made.name = skip("when") ? "case" : "case of";
     made.operands.push_back(expression());
     while (skip("when") || skip("then") || skip("else")) made.operands.push_back(expression());
     expect("end");
-    return finish(std::move(made));
+    return Form::choice;
   }
 
-  Expression cast() {
-    Expression made = begin(Form::cast, "");
-    take();
-    take();
+  Form cast(Expression& made) {
+    expect("(");
     made.operands.push_back(expression());
     expect("as");
     made.name = peek().text;
     skip_to_closing();
-    return finish(std::move(made));
+    return Form::cast;
   }
 
-  Expression call() {
-    Expression made = begin(Form::call, peek().text);
-    take();
-    take();
+  Form call(Expression& made) {
+    made.name = take().text;
+    expect("(");
     if (!skip("distinct")) skip("all");
     if (!skip("*")) made.operands = expressions();
     made.order = terms_by("order");
     expect(")");
-    if (peek(1).is("(") && skip("filter") && skip("(") && skip("where")) {
-      made.filter.push_back(expression());
-      expect(")");
-    }
+    if (peek(1).is("(") && skip("filter") && skip("(") && skip("where")) made.filter = enclosed_expressions();
     made.over = (peek(1).is_any({"(", "'"}) || (peek(1).is_name && !peek(1).is("from"))) && skip("over");
     if (made.over && take().is("(")) window(made);
-    return finish(std::move(made));
+    return Form::call;
   }
 
   void window(Expression& call) {
@@ -379,13 +362,34 @@ class Parser {
 
   std::string_view sql_;
   std::vector<Token>& tokens_;
-  std::size_t at_ = 0;
+  std::size_t at_ = 0, depth_ = 0;
   bool failed_ = false;
   std::vector<const Token*> tables_;  // the names in FROM
   std::vector<std::string> defined_;  // the names in WITH
 };
 
+void for_each_part(const Expression& expression, const std::function<void(const Expression&)>& visit) {
+  visit(expression);
+  for (const auto* list : {&expression.operands, &expression.filter, &expression.partition, &expression.order})
+    for (const Expression& each : *list) for_each_part(each, visit);
+  if (expression.select) for_each_expression(*expression.select, visit);
+}
+
 }  // namespace
+
+void for_each_expression(const SelectTree& tree, const std::function<void(const Expression&)>& visit) {
+  for (const SelectTree::With& with : tree.with) for_each_expression(*with.select, visit);
+  for (const Expression& term : tree.order) for_each_part(term, visit);
+  for (const SelectCore& core : tree.cores) {
+    for (const ResultItem& result : core.results) for_each_part(result.expression, visit);
+    for (const auto* clause : {&core.conditions, &core.group, &core.having, &core.windows})
+      for (const Expression& each : *clause) for_each_part(each, visit);
+    for (const FromItem& item : core.from) {
+      for (const Expression& argument : item.arguments) for_each_part(argument, visit);
+      if (item.select) for_each_expression(*item.select, visit);
+    }
+  }
+}
 
 std::optional<SelectTree> parse_select(std::string_view sql, std::vector<Token>& tokens) {
   return Parser(sql, tokens).statement();

@@ -1,7 +1,9 @@
 #pragma once
-// The tree of a SELECT in SQLite's grammar (https://sqlite.org/lang_select.html). SQLite shows no tree of its own, and
-// has judged the text before, so this parser only takes it apart and reports no errors.
+// The tree of a SELECT in SQLite's grammar (https://sqlite.org/lang_select.html). SQLite shows no tree of its own. It
+// explains the mistakes in a text, so this parser takes any text and reports no errors.
+#include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +32,10 @@ struct Expression;
 struct FromItem;
 struct SelectTree;
 
+struct TokenRange {
+  std::size_t first = 0, last = 0;
+};
+
 struct Column {
   std::string name;  // as SQLite spells it
   Kind kind = Kind::unknown;
@@ -38,9 +44,12 @@ struct Column {
   bool hidden = false;                                // from SELECT *
   const Expression* extraction = nullptr;             // the json_extract() of a subquery that gives it
   bool has_whole_numbers = false, has_dates = false;  // as Field::Guess says, for a column of a CSV table
+  bool is_reading = false;                            // a device may write it as 27 now and as 27.5 next
+
+  bool is_of_topic(std::string_view stored) const { return origin == Origin::topic && stored_name == stored; }
 };
 
-struct Expression {
+struct Expression : TokenRange {
   enum class Form : unsigned char { number, text, null, column, star, call, operation, cast, choice, subquery, list };
 
   Form form = Form::null;
@@ -52,7 +61,6 @@ struct Expression {
   std::vector<Expression> filter, partition, order;  // the clauses of a call
   std::unique_ptr<SelectTree> select;                // of a subquery
   bool negated = false, over = false;
-  std::size_t first = 0, last = 0;  // tokens
 
   // The resolver fills in the rest.
   Kind kind = Kind::unknown;
@@ -64,14 +72,14 @@ struct Expression {
   bool is(Form wanted, std::string_view called) const { return form == wanted && name == called; }
 };
 
-struct FromItem {
+// Its tokens include the alias.
+struct FromItem : TokenRange {
   std::string name, alias;  // the alias is the name if there is none
   std::string join_alias;   // of the join in parentheses that the item is part of
   std::unique_ptr<SelectTree> select;
   std::vector<Expression> arguments;   // of a function such as json_each()
   std::vector<std::string> joined_on;  // the names in USING
   bool natural = false;
-  std::size_t first = 0, last = 0;  // tokens, with the alias
 
   // The resolver fills in the rest.
   std::vector<Column> columns;
@@ -85,13 +93,17 @@ struct ResultItem {
 };
 
 // A SELECT without WITH, UNION and ORDER BY, or one row of VALUES.
-struct SelectCore {
+struct SelectCore : TokenRange {
   std::vector<ResultItem> results;
   std::vector<FromItem> from;
   std::vector<Expression> conditions;  // ON and WHERE
   std::vector<Expression> group, having;
   std::vector<Expression> windows;  // the definitions in WINDOW, each as a call without a name
   bool is_values = false;
+
+  bool has(const FromItem* item) const {
+    return std::ranges::count(from, item, [](auto& each) { return &each; }) > 0;
+  }
 };
 
 struct SelectTree {
@@ -99,18 +111,30 @@ struct SelectTree {
     std::string name;
     std::vector<std::string> columns;  // empty: those of its SELECT
     std::unique_ptr<SelectTree> select;
+    bool is_entered = false, is_resolved = false;  // by the resolver
   };
   std::vector<With> with;
   std::vector<SelectCore> cores;
   std::vector<Expression> order;
   bool has_limit = false;
-  std::vector<Column> columns;  // the resolver fills them in
+  std::vector<Column> columns;  // the resolver fills in these two
+  bool is_recursive = false;
 };
 
 // Nothing if the parser does not know the statement's syntax. A 'text' that stands for a name becomes one in `tokens`.
 std::optional<SelectTree> parse_select(std::string_view sql, std::vector<Token>& tokens);
-// The tables that a SELECT reads, as it spells them, apart from those that it defines in WITH. The text may be
-// anything.
+// The tables that a SELECT reads, as it spells them, apart from those that it defines in WITH.
 std::vector<std::string> tables_named(std::string_view sql);
+// Calls `visit` for each expression, also for those in subqueries.
+void for_each_expression(const SelectTree& tree, const std::function<void(const Expression&)>& visit);
+
+// The expression itself or the first operand, at any depth, for which `wanted` holds. Null if there is none.
+template <class Wanted>
+const Expression* find_part(const Expression& expression, const Wanted& wanted) {
+  if (wanted(expression)) return &expression;
+  for (const Expression& operand : expression.operands)
+    if (const Expression* found = find_part(operand, wanted)) return found;
+  return nullptr;
+}
 
 }  // namespace edgelog::streams

@@ -82,6 +82,13 @@ class RareSyntax(Queries):
         ]
         self.expect([(sql, [100]) for sql in forms], readings('9.5', '100'), 'v = "text"', WINDOW)
 
+    def test_endless_nesting_is_refused_although_tables_are_loaded_first(self):
+        (self.folder / 'r.csv').write_text('id,day\na,01.03.2024\n')
+        for nested in ('(' * 50_000 + '1', '- ' * 50_000 + '1', '1' + '+1' * 50_000, '* FROM ' + '(' * 50_000):
+            self.query(f'SELECT {nested} FROM t, r', [record()], '', 'tables.r = "r.csv"', code=2)
+        chain = ' OR '.join(f'v = {n}' for n in range(900))
+        self.assertEqual(self.column(f'SELECT key AS r FROM t WHERE {chain}', readings('899', '900'), 'v = "text"'), '["k0"]')
+
 
 class TextsAndNumbers(Queries):
     def test_a_text_is_compared_by_its_value(self):
@@ -432,6 +439,12 @@ class Dates(Queries):
             with self.subTest(cells):
                 self.assertEqual(self.dated(cells, sql), ['2024-03-01'])
         self.assertEqual(self.dated(['3/1/2024 1:05:00 PM'], sql, ', dates = "month-first"'), ['2024-03-01 13:05:00'])
+        for hidden in (
+            "SELECT day AS r FROM t, (SELECT * FROM r WHERE day NOT BETWEEN '2025' AND '2027')",
+            "WITH old AS (SELECT * FROM r WHERE '2026' > day || ' 23:59') SELECT day AS r FROM t, old",
+            'SELECT (SELECT min(r.day) FROM r) AS r FROM t',
+        ):
+            self.assertEqual(self.dated(['01.03.24', '02.01.26'], hidden), ['2024-03-01'])
         self.assertEqual(self.dated(['8:00', '17:30'], "SELECT day AS r FROM t, r WHERE day < '12:00'"), ['08:00'])
         for cells, remedy in [
             (('01/03/2024', '02/01/2026'), 'r.csv:2: .*two readings.*day-first'),
@@ -635,6 +648,7 @@ class Compounds(Queries):
                 ('SELECT n AS r FROM t WHERE n > 8 UNION SELECT s FROM t WHERE s > 5 ORDER BY 1', ['007', 9, 21]),
                 ("SELECT j ->> 0 AS r FROM t EXCEPT VALUES ('7'), ('x') EXCEPT SELECT 8 ORDER BY 1", [None, 9]),
                 ('SELECT s AS r FROM t WHERE s > 5 EXCEPT SELECT 7 UNION ALL SELECT 1 ORDER BY r LIMIT 5', [1, '21.0']),
+                ('SELECT n AS r, n % 2, n % 5 FROM t WHERE n < 9 UNION SELECT 0, 0, s FROM t WHERE 0 ORDER BY n % 5', [7, 3]),
                 ('SELECT count(*) AS r FROM (SELECT key, s FROM t INTERSECT SELECT key, n FROM t)', [2]),
                 ('SELECT n AS r FROM t WHERE n IN (SELECT s FROM t EXCEPT SELECT 21)', [7]),
             ],
@@ -809,6 +823,10 @@ class ValuesOfTheWindow(Queries):
             '',
             WINDOW + 'empty = true\ntables.r = "r.csv"',
         )
+
+    def test_an_error_beside_them_names_its_line(self):
+        self.query('-- a comment\nSELECT window_end_ms,\nunknown FROM t', [record()], '', WINDOW, code=2)
+        self.assertIn('q.toml:5: sql: no such column: unknown', self.stderr)
 
     def test_selecting_them_names_each_once(self):
         rows = self.query('SELECT window_end_ms, window_start_ms FROM (SELECT * FROM t)', [record()], '', WINDOW + 'zone = "UTC"')

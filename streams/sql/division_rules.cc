@@ -1,0 +1,55 @@
+// A device may write 27 now and 27.5 next, in a text or in JSON, and a CSV column of whole numbers may get a fraction.
+// SQLite would divide only the first as a whole number. This rule makes the divisions of such values keep the fraction.
+#include <algorithm>
+
+#include "streams/sql/rules.h"
+
+namespace edgelog::streams {
+namespace {
+
+// In `x / 60 * 60`, the author counts on losing the fraction.
+bool rounds_to_multiple(const Draft& draft, const Expression& division) {
+  std::size_t next = division.last + 1, previous = division.first - 1;
+  const std::string_view divisor = draft.written(division.operands[1]);
+  const std::size_t size = division.operands[1].last + 1 - division.operands[1].first;
+  if (draft.tokens[next].is(")") && draft.tokens[previous].is("(") && previous > size) {
+    ++next;
+    if (draft.tokens[--previous].is("*") && draft.written({previous - size, previous - 1}) == divisor) return true;
+  }
+  return next + size < draft.tokens.size() && draft.tokens[next].is("*") &&
+         draft.written({next + 1, next + size}) == divisor;
+}
+
+}  // namespace
+
+bool has_whole_numbers(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  if (inner.column != nullptr) return inner.column->has_whole_numbers;
+  if (inner.select) return !inner.select->columns.empty() && inner.select->columns[0].has_whole_numbers;
+  if (is_operation(inner, {"+", "-", "*"}) || calls(inner, {"sum", "abs"}))
+    return std::ranges::any_of(inner.operands, has_whole_numbers);
+  return std::ranges::any_of(alternatives(inner), [](const Expression* each) { return has_whole_numbers(*each); });
+}
+
+bool is_reading(const Expression& expression) {
+  const Expression& inner = plain(expression);
+  if (inner.column != nullptr) return inner.column->is_reading;
+  if (inner.select) return !inner.select->columns.empty() && inner.select->columns[0].is_reading;
+  if (is_operation(inner, {"->", "->>"}) || calls(inner, {"json_extract"})) return true;
+  if (is_operation(inner, {"+", "-", "*", "/", "%", "||"}) ||
+      calls(inner, {"sum", "abs", "trim", "ltrim", "rtrim", "replace", "substr", "substring", "split_part"}))
+    return std::ranges::any_of(inner.operands, is_reading);
+  return std::ranges::any_of(alternatives(inner), [](const Expression* each) { return is_reading(*each); });
+}
+
+void keep_fraction(Draft& draft, const Expression& expression) {
+  if (!is_operation(expression, {"/"}) || rounds_to_multiple(draft, expression)) return;
+  // In `room / 100`, the author counts on losing the fraction too.
+  const bool with_table = plain(expression.operands[1]).form != Expression::Form::number &&
+                          std::ranges::any_of(expression.operands, has_whole_numbers);
+  if (!with_table && !is_reading(expression) && std::ranges::none_of(expression.operands, is_text_literal)) return;
+  draft.replace(expression.operands[0].last + 1, ",");
+  draft.call("quotient_of", expression);
+}
+
+}  // namespace edgelog::streams
