@@ -11,6 +11,7 @@ namespace edgelog::streams {
 namespace {
 
 const std::atomic<bool> never_stop{false};  // Ctrl-C ends the process
+constexpr std::size_t period_chunk_bytes = 256 << 10;
 
 std::int64_t distance_between(const Positions& from, const Positions& to) {
   std::int64_t sum = 0;
@@ -54,13 +55,14 @@ Status Period::read(KafkaReader& reader, const Progress& progress) {
 Status Period::take(const KafkaReader& reader, const Record& record) {
   const Event event = event_of(outline_, reader, record);
   if (event.time < question_.from.value_or(no_time) || event.time >= question_.to.value_or(end_of_time)) return Ok{};
-  reduced_ = "{}";
   Status usable = Ok{};
   if (!event.value)
     usable = Error{Code::invalid, "the record has no value"};
   else if (event.time < 0 || event.time >= end_of_time / 4)
     usable = Error{Code::invalid, "the record has no usable timestamp"};
-  else if (!event.revision.retracted)
+  else if (event.revision.retracted)
+    reduced_ = "{}";
+  else
     usable = surveys_[event.source].take(*event.value, reduced_);
   if (!usable) {
     skipped_.add(fmt::format("offset {} of {}-{}: {}", event.offset, outline_.sources[event.source].topic,
@@ -72,9 +74,20 @@ Status Period::take(const KafkaReader& reader, const Record& record) {
   has_results_ |= static_cast<bool>(event.revision);
   oldest_ = std::min(oldest_, event.time);
   newest_ = std::max(newest_, event.time);
-  pack(events_.tail, event.time);
-  StoredRow{event.source, {event.partition, event.offset, event.key, reduced_}, event.revision}.pack_into(events_.tail);
-  return events_.tail.size() > outline_.resident_bytes_max() ? scratch_.spill(events_) : Ok{};
+  std::string& tail = events_.back().tail;
+  pack(tail, event.time);
+  StoredRow{event.source, {event.partition, event.offset, event.key, reduced_}, event.revision}.pack_into(tail);
+  return tail.size() < period_chunk_bytes ? Ok{} : make_room();
+}
+
+// Small chunks are never copied to grow, and pass through the processor's cache on their way to a file and back.
+Status Period::make_room() {
+  if (events_.size() * period_chunk_bytes < outline_.resident_bytes_max())
+    events_.emplace_back();
+  else
+    TRY(scratch_.spill(events_.back()));
+  events_.back().tail.reserve(period_chunk_bytes + period_chunk_bytes / 64);
+  return Ok{};
 }
 
 // Without a record, every field would be unknown, so the topic's newest records tell them.
@@ -99,12 +112,20 @@ Status Period::survey_silent_topics(KafkaReader& reader, const Positions& first,
 }
 
 Status Period::replay(const std::function<Status(const Event&)>& take) const {
-  return events_.read([&](std::string_view& rest) {
-    const auto time = unpack<Millis>(rest);
+  Event event;
+  const auto take_next = [&](std::string_view& rest) {
+    event.time = event.timestamp = unpack<Millis>(rest);
     const StoredRow stored = StoredRow::unpack_from(rest);
-    const Row& row = stored.row;
-    return take({stored.source, row.partition, row.offset, time, time, row.key, row.cells, stored.revision});
-  });
+    event.source = stored.source;
+    event.partition = stored.row.partition;
+    event.offset = stored.row.offset;
+    event.key = stored.row.key;
+    event.value = stored.row.cells;
+    event.revision = stored.revision;
+    return take(event);
+  };
+  for (const Bucket& bucket : events_) TRY(bucket.read(take_next));
+  return Ok{};
 }
 
 std::vector<TopicFields> Period::topics() const {

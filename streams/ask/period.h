@@ -50,6 +50,7 @@ class Period {
 
  private:
   Status take(const KafkaReader& reader, const Record& record);
+  Status make_room();
   Status survey_silent_topics(KafkaReader& reader, const Positions& first, const Positions& ends);
 
   const Question& question_;
@@ -57,7 +58,7 @@ class Period {
   std::deque<Survey> surveys_;  // by source
   std::vector<bool> heard_;     // by source: the period has records of it
   Scratch scratch_;
-  Bucket events_;
+  std::deque<Bucket> events_ = std::deque<Bucket>(1);  // only the last one has chunks in scratch files
   std::string reduced_, shortened_topic_;
   Millis oldest_ = end_of_time, newest_ = no_time;
   const Millis now_;

@@ -35,7 +35,7 @@ void Survey::Seen::note(const json::Value& value) {
   nested |= value.kind == json::Kind::nested;
   if (value.kind != json::Kind::number) return;
   numbers = true;
-  if (value.raw.find_first_of(".eE") != std::string_view::npos) {
+  if (std::ranges::any_of(value.raw, [](char c) { return c == '.' || c == 'e' || c == 'E'; })) {
     fractions = true;
   } else if (value.raw.size() > exact_digits_max) {
     wide = true;
@@ -75,7 +75,8 @@ Status Survey::take(std::string_view value, std::string& reduced) {
     if (!members) return members.error();
     members_ = **members;
   }
-  reduced = '{';
+  reduced.clear();
+  reduced += '{';
   for (std::size_t i = 0; i < members_.size(); ++i) {
     Seen* const seen = find(members_[i].name, i);
     if (seen == nullptr || !seen->wanted) continue;

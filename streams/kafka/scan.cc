@@ -62,7 +62,12 @@ Result<std::vector<Place>> input_partitions(KafkaReader& reader, const Query& qu
 
 Event event_of(const Query& query, const KafkaReader& reader, const Record& record) {
   const Place& place = reader.place(record.place);
-  Event event{0, place.partition, record.offset, record.at_ms, record.at_ms, record.key.value_or(""), record.value};
+  Event event;
+  event.partition = place.partition;
+  event.offset = record.offset;
+  event.time = event.timestamp = record.at_ms;
+  event.key = record.key.value_or("");
+  event.value = record.value;
   while (event.source + 1 < query.sources.size() && query.sources[event.source].topic != place.topic) ++event.source;
   if (query.device_time)
     event.use_device_time(reader.header(record, "edgelog.clock"), reader.header(record, "edgelog.time"));

@@ -74,11 +74,23 @@ struct Row {
   std::string_view key, cells;
 };
 
+// Grows `to` only once, because each append is a call into the library.
 inline void pack_row(std::string& to, const Row& row) {
-  pack(to, row.partition);
-  pack(to, row.offset);
-  pack_text(to, row.key);
-  pack_text(to, row.cells);
+  const auto key_size = static_cast<std::uint32_t>(row.key.size());
+  const auto cells_size = static_cast<std::uint32_t>(row.cells.size());
+  const std::size_t before = to.size();
+  to.resize(before + sizeof row.partition + sizeof row.offset + sizeof key_size + sizeof cells_size + key_size +
+            cells_size);
+  char* at = to.data() + before;
+  const auto put = [&](const auto& value) {
+    at = static_cast<char*>(std::memcpy(at, &value, sizeof value)) + sizeof value;
+  };
+  put(row.partition);
+  put(row.offset);
+  put(key_size);
+  at += row.key.copy(at, key_size);
+  put(cells_size);
+  row.cells.copy(at, cells_size);
 }
 
 inline Row unpack_row(std::string_view& from) {

@@ -30,7 +30,7 @@ bool add_integer(std::string& row, std::string_view text) {
 }
 
 // Some devices send their readings as text, such as "21.5".
-bool add_real(std::string& row, const json::Value& value) {
+[[gnu::flatten]] bool add_real(std::string& row, const json::Value& value) {
   const bool is_text = value.kind == json::Kind::string;
   const std::string_view number = is_text ? text::trim(value.text) : value.raw;
   if (is_text ? !text::is_json_number(number, true) : value.kind != json::Kind::number) return false;

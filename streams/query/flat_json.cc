@@ -107,7 +107,8 @@ class FlatScanner {
 
 }  // namespace
 
-bool read_flat_object(std::string_view text, std::vector<json::Field>& members) {
+// Flattened, so that the scanner's position stays in a register.
+[[gnu::flatten]] bool read_flat_object(std::string_view text, std::vector<json::Field>& members) {
   return FlatScanner(text).object(members);
 }
 

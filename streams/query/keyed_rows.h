@@ -1,11 +1,12 @@
 #pragma once
 // The rows of one topic that one run of the SELECT sees, grouped by key. SQLite then needs no sorting for GROUP BY key,
 // and sums do not depend on the order in which partitions were read. One thread.
+#include <cstdint>
 #include <deque>
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "streams/query/cells.h"
@@ -36,12 +37,24 @@ class KeyedRows {
   Groups find_number(double number) const;  // 7 finds the keys 7, 007 and 7.0
 
  private:
+  struct Slot {
+    std::uint32_t hash = 0, number = 0;  // the group's place in groups_, counted from 1; 0 if the slot is free
+  };
+  // The slot that has the key, or else the free one that would get it.
+  std::size_t slot_of(std::string_view key, std::uint32_t hash) const;
+  void grow();
+  void distribute();
   Status spill();
 
   const Query& query_;
   Scratch scratch_;
   std::deque<Group> groups_;
-  std::unordered_map<std::string_view, Group*> by_key_;
+  // A hash table with linear probing, at most half full. The nodes of std::unordered_map cost two more cache misses for
+  // each row.
+  std::vector<Slot> slots_ = std::vector<Slot>(16);
+  // Rows that are not in their groups yet: each one's group and size, and the cells of them all.
+  std::vector<std::pair<Group*, std::size_t>> pending_;
+  std::string pending_cells_;
   std::vector<Group*> sorted_;
   std::vector<Group*> by_number_;  // those whose key is a number
   std::size_t resident_ = 0;       // bytes of cells in memory

@@ -77,6 +77,15 @@ class Ask(live.TestCase):
         self.ask('SELECT a.v, b.card FROM "odd-ones" a, "odd-ones" b', '--memory', '1MiB', code=1)
         self.assertRegex(self.stderr, 'exceeded memory.*--memory')
 
+    def test_events_keep_their_order_in_memory_and_in_scratch_files(self):
+        self.stage.topic('many')
+        for n in range(30_000):
+            self.stage.send('many', {'n': n}, key=f'device-{n % 1000}')
+        self.stage.flush()
+        self.assertEqual(self.rows('SELECT n FROM many', '--memory', '4MiB'), [(n,) for n in range(30_000)])
+        sums = self.rows('SELECT key, sum(n) FROM many GROUP BY key', '--memory', '4MiB')
+        self.assertEqual(dict(sums), {f'device-{k}': sum(range(k, 30_000, 1000)) for k in range(1000)})
+
     def test_a_field_that_another_hides_is_named(self):
         self.stage.topic('cases')
         for value in ({'Temp': 1, 'key': 'inner'}, {'temp': 2}, {'temp': 4}):
