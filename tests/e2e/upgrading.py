@@ -23,22 +23,31 @@ sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'e2e')]
 from brokers import Brokers  # noqa: E402
 from cluster import SKIPPED, Reader, Writer, await_replicas, choose_librdkafka, different_replicas, make_topic  # noqa: E402
 from moving import finish, step  # noqa: E402
-from procs import Trouble, has_librdkafka, programs, raise_when_stopped, say  # noqa: E402
+from procs import Process, Trouble, has_librdkafka, programs, raise_when_stopped, say  # noqa: E402
 
 RELEASE, BASE_PORT, RATE = '096dc84', 22_800, 500
+STOP_SECONDS = 90  # systemd's default
 
 
-def build_release(commit: str = RELEASE) -> Path | None:
+def build_release(commit: str = RELEASE, names: tuple[str, ...] = ('edgelog-broker',)) -> Path | None:
+    """Returns the folder of these programs as `commit` builds them, or None if git lacks that commit."""
     tree = ROOT / 'build' / 'released' / commit
     bin_dir = tree / 'build' / 'release' / 'bin'
-    if not (bin_dir / 'edgelog-broker').exists():
+    if not all((bin_dir / name).exists() for name in names):
         archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
         if archive.returncode:
             return None
         tree.mkdir(parents=True, exist_ok=True)
         subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
-        subprocess.run([tree / 'run', 'build', 'release', 'edgelog-broker'], cwd=tree, check=True)
+        subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, check=True)
     return bin_dir
+
+
+def stop_for_upgrade(process: Process, new: Path) -> None:
+    """Stops the process as a package's upgrade does. Its next start runs the program of the same name in `new`."""
+    if code := process.stop(STOP_SECONDS):
+        raise Trouble(f'{process.name} ended with code {code}:\n{process.tail()}')
+    process.command[0] = str(new / Path(process.command[0]).name)
 
 
 def bring_back(brokers: Brokers, index: int, writer: Writer) -> None:
@@ -65,9 +74,7 @@ def upgrade(brokers: Brokers, new: Path) -> dict[str, object]:
     writer.await_writes()
     for index, process in enumerate(brokers.processes):
         step(writer, f'upgrade broker {index + 1}')
-        if code := process.stop():
-            raise Trouble(f'{process.name} ended with code {code}:\n{process.tail()}')
-        process.command[0] = str(new / 'edgelog-broker')
+        stop_for_upgrade(process, new)
         bring_back(brokers, index, writer)
         if index < 2:
             disturb_mixed(brokers, writer, replace=index == 1)
