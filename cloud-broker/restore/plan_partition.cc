@@ -52,7 +52,10 @@ class PartitionPlanner {
         sources_.bucket->timeline.name == sources_.file->metadata.generation.name)
       return;
     Events earlier = events_from(name_, *newest_, newest_->tier.start);
-    earlier.count = std::min({made.start, held_->start, newest_->tier.end}) - newest_->tier.start;
+    // Where the partition continues from the file's own timeline, that one may have deleted more since.
+    const Offset agreed = std::min(agreed_with_file(*newest_, sources_.file->heading), held_->end);
+    const Offset unnamed_end = earlier_history() == newest_ ? held_->start : std::max(held_->start, agreed);
+    earlier.count = std::min({made.start, unnamed_end, newest_->tier.end}) - newest_->tier.start;
     add(plan_.left_in_bucket, std::move(earlier));
   }
 

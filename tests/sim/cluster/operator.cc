@@ -145,9 +145,10 @@ class Operator {
     if (choice == 1) return void(undelete());
     if (choice == 2) return random_.chance(1, 2) ? purge_one() : delete_records();
     if (is_cluster_) return choice <= 4 ? recover_from_stale_broker() : recover();
-    if (choice <= 5) return back_up();
+    if (choice <= 4) return back_up();
+    if (choice == 5) return restore_after_mistake();
     if (choice == 6) return rehearse();
-    choice == 7 ? clone_disk() : lose_and_restore();
+    choice == 7 ? clone_disk() : lose_and_restore(any_file());
   }
 
   void back_up() {
@@ -265,12 +266,24 @@ class Operator {
     return numbers;
   }
 
-  void lose_and_restore() {
+  // The file then has events that the bucket lacks, and the bucket later ones.
+  void restore_after_mistake() {
+    back_up();
+    delete_records();
+    write_some(*real_);
+    take_stock();
+    if (result_.failure.empty()) lose_and_restore(&files_.back());
+  }
+
+  const std::string* any_file() {
+    return files_.empty() || random_.chance(1, 4) ? nullptr : &files_[random_.below(files_.size())];
+  }
+
+  // Without a file it restores from the bucket alone.
+  void lose_and_restore(const std::string* file) {
     real_->pass(seconds(3));  // The bucket learns of a new topic within an interval.
     real_->kill();
     if (random_.chance(1, 3)) damage_metadata();
-    const std::string* const file =
-        files_.empty() || random_.chance(1, 4) ? nullptr : &files_[random_.below(files_.size())];
     const restore::Choices choices{.as_of_file = file != nullptr && random_.chance(1, 3),
                                    .take_over = random_.chance(1, 2)};
     note(restored,
