@@ -154,6 +154,15 @@ class PartitionPlanner {
     return std::clamp(then->second.end, held_->unbroken, held_->end);
   }
 
+  // A generation that was taken over keeps its manifests, but loses the objects whose records its heir deletes.
+  Offset first_kept(const History& history) const {
+    Offset start = std::max(held_->start, history.tier.start);
+    if (&history == newest_) return start;
+    for (const Loss& loss : history.losses)
+      if (loss.base <= start) start = std::max(start, loss.end);
+    return start;
+  }
+
   PartitionPlan from_file() {
     PartitionPlan made{Source::file, std::nullopt, Offset{0}, held_->first(), held_->end};
     const History* const history = earlier_history();
@@ -162,7 +171,7 @@ class PartitionPlanner {
     const Offset end = history == nullptr
                            ? Offset{0}
                            : std::min(agreed_with_file(*history, sources_.file->heading), stable_end(*history));
-    const Offset start = history == nullptr ? Offset{0} : std::max(held_->start, history->tier.start);
+    const Offset start = history == nullptr ? Offset{0} : first_kept(*history);
     if (start < end && end < held_->unbroken) return before_hole(*history, start, end);
     if (start < end && start <= held_->first()) made = {Source::file, *history, end, start, held_->end};
     note_lost(held_->start, made.start);
