@@ -158,8 +158,9 @@ class PartitionPlanner {
   Offset first_kept(const History& history) const {
     Offset start = std::max(held_->start, history.tier.start);
     if (&history == newest_) return start;
+    const Offset deleted_below = newest_ != nullptr ? newest_->tier.start : start;
     for (const Loss& loss : history.losses)
-      if (loss.base <= start) start = std::max(start, loss.end);
+      if (loss.base <= start || loss.end <= deleted_below) start = std::max(start, loss.end);
     return start;
   }
 
