@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Upgrades a whole installation of 0.4 to this version under traffic, one program at a time, as docs/upgrade.md says.
+"""Upgrades a whole installation of 0.3 or 0.4 to this version under traffic, one program at a time, as docs/upgrade.md says.
 
-Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, in the
+Every event must arrive once: in the topic, in the results of two queries and in the sinks' tables, and from 0.4 also in the
 lake and in the tier. One site is offline throughout, and is upgraded with its backlog.
 
   tests/e2e/upgrade_test.py --bin build/release/bin From04               builds the release once, into build/released
-  tests/e2e/upgrade_test.py --bin build/release/bin From04 --old DIR     takes its programs from DIR
+  tests/e2e/upgrade_test.py --bin build/release/bin From03 --old DIR     takes its programs from DIR
 """
 import collections
 import json
@@ -152,14 +152,19 @@ class Upgrade(harness.TestCase):
             self.assertEqual(worker.stop(TIMEOUT), 0)
             worker.start()
         self.interrupt(world.sites[0])
+        follow("When `edgelog group list` shows the old sink's group as empty")
+        harness.until(lambda: 'connect-counts' in self.empty_groups(), 'the last member leaves or times out', TIMEOUT, 2)
         world.edgelog(*follow('edgelog group delete connect-NAME').replace('NAME', 'counts').split()[1:], '--yes')
 
     def await_health(self) -> None:
         follow('Run `sudo edgelog status`')
         harness.until(lambda: not self.world.unready(), self.world.unready, TIMEOUT, 2)
         harness.until(lambda: self.world.status().returncode == 0, lambda: self.world.status().stdout, TIMEOUT, 2)
+        self.assertEqual(self.empty_groups(), [], 'their lag would raise an alert later')
+
+    def empty_groups(self) -> list[str]:
         groups = map(json.loads, self.world.edgelog('group', 'list', '--json').splitlines())
-        self.assertEqual([group for group in groups if group['state'] == 'empty'], [], 'their lag would raise an alert later')
+        return [group['name'] for group in groups if group['state'] == 'empty']
 
     def read(self, topic: str) -> list[dict]:
         return records(self.world.brokers.bootstrap, topic, '-F', self.world.security.properties)
@@ -232,6 +237,25 @@ class Upgrade(harness.TestCase):
 
 class From04(Upgrade):
     commit, history = '203ac82d', True
+
+    def test_every_event_arrives_once(self) -> None:
+        self.run_upgrade()
+
+
+class From03(Upgrade):
+    commit, history = '79aa7bc', False
+
+    def prepare(self) -> None:
+        self.world.edgelog(*follow('sudo edgelog topic set doors segment.ms=604800000 segment.bytes=1073741824').split()[2:])
+        super().prepare()
+        follow('Look for `*` and `ANONYMOUS` in `edgelog user list`')
+        self.assertFalse({'*', 'ANONYMOUS'} & set(self.world.edgelog('user', 'list', '--names').split()))
+
+    def finish_servers(self) -> None:
+        follow('Repeat `edgelog user add` for a gateway that is limited by `--topics`')
+        self.world.add_user('gateway')
+        self.world.edgelog(*follow('edgelog topic expire').split()[1:], '--yes')
+        super().finish_servers()
 
     def test_every_event_arrives_once(self) -> None:
         self.run_upgrade()
