@@ -33,6 +33,11 @@ def firing(alert):
 class Monitoring(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        # Only a broker with a bucket has the metrics of the tier.
+        world.log.stop()
+        (world.folder / 'bucket').mkdir()
+        world.log.process.command += ['--remote-url', str(world.folder / 'bucket')]
+        world.log.start()
         cls.site, = world.start_sites('house-1')
         world.commit('billing', 'climate', [0, 0, 0])
         world.produce('edgelog.fleet', [report('full', seen=now_ms() + 3_600_000, state='full')])
