@@ -23,9 +23,10 @@ class Broker(harness.TestCase):
                                self.log.config('admin'), '--timeout', '3s'], input=lines, capture_output=True, check=False)
 
     def fill_disk(self):
-        """Another program takes most of the broker's reserve, and whatever the broker frees."""
+        """Another program takes most of the broker's reserve, and whatever the broker frees. It leaves so little that
+        the broker cannot write again in between, even after it has given up its own spare room."""
         with open(self.data / 'other', 'ab') as other:
-            other.write(bytes(max(0, shutil.disk_usage(self.data).free - (12 << 20))))
+            other.write(bytes(max(0, shutil.disk_usage(self.data).free - (4 << 20))))
 
     def test_a_broker_with_an_open_port_refuses_viewers(self):
         self.process.command += ['--listen', f'127.0.0.1:{BASE + 100}']
@@ -57,7 +58,7 @@ class Broker(harness.TestCase):
             lines = (os.urandom(100_000).hex() + '\n') * 300
             self.edgelog('produce', 'bulk', lines=lines)
             until(lambda: self.fill_disk() or self.command('produce', 'bulk', lines=lines.encode()).returncode, 'a refusal')
-            until(lambda: self.fill_disk() or 'the disk is full' in self.process.tail(1), 'the broker has nothing left to free')
+            until(lambda: self.fill_disk() or 'disk_reserve' in self.process.tail(50), 'the broker says why')
             for count in (5000, 500, 50, 5, 1):  # The trail's file has room of its own.
                 while not self.command('produce', 'edgelog.audit', lines=b'{"action":"filler"}\n' * count).returncode:
                     self.fill_disk()
