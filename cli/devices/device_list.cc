@@ -72,13 +72,15 @@ class KeySearch {
     whole_site_ = search_.is_in(key_);
   }
 
-  bool finds(std::string_view device) {
-    if (whole_site_) return true;
-    if (!copy(device) || !site_plain_) return search_.is_in(key_);
-    return key_.find(search_.folded_text()) != std::string::npos;
+  bool finds_any(std::span<const Device* const> keys) {
+    return whole_site_ || std::ranges::any_of(keys, [this](const Device* key) { return finds(key->name); });
   }
 
  private:
+  bool finds(std::string_view device) {
+    if (!copy(device) || !site_plain_) return search_.is_in(key_);
+    return key_.find(search_.folded_text()) != std::string::npos;
+  }
   static bool is_plain(std::string_view text) {
     return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
   }
@@ -176,7 +178,7 @@ Result<DeviceListing> list(const Registry& registry, const std::vector<SiteDevic
     search.enter(site.first);
     for_each_device(site.second, [&](const WholeDevice& device) {
       if (!query.key.empty() && !has_key(device, std::string_view(query.key).substr(site_of_key.size() + 1))) return;
-      if (std::ranges::none_of(device.keys, [&](const Device* key) { return search.finds(key->name); })) return;
+      if (!search.finds_any(device.keys)) return;
       if (query.senders && std::ranges::any_of(device.keys, is_foreign)) return;
       const DeviceState state = device_state(summary, device);
       const auto passed = passes(device, state);

@@ -33,6 +33,7 @@ std::string_view device_of_key(std::string_view key, const std::set<std::string_
 }
 
 std::int64_t interval_of(const Site& site, std::string_view device) {
+  if (site.intervals.empty()) return unknown;
   const auto found = site.intervals.find(device);
   return found == site.intervals.end() ? unknown : found->second;
 }
@@ -63,12 +64,15 @@ std::int64_t quiet_limit_ms(const Device& key, std::int64_t interval_ms) {
   return interval_ms > 0 ? 3 * interval_ms : key.rhythm.limit_ms();
 }
 
+// A list asks these questions of a million devices, and most of them have one key.
 const Device& WholeDevice::newest() const {
+  if (keys.size() == 1) return *keys.front();
   return **std::ranges::max_element(keys, {},
                                     [](const Device* key) { return std::pair(!key->only_online, key->last_ms); });
 }
 
 bool WholeDevice::offline() const {
+  if (keys.size() == 1 && !keys.front()->offline) return false;
   const Device& last =
       **std::ranges::max_element(keys, {}, [](const Device* key) { return std::pair(key->last_ms, key->offline); });
   if (!last.offline || interval_ms == Site::exempt) return false;
@@ -78,11 +82,14 @@ bool WholeDevice::offline() const {
 
 bool WholeDevice::silent() const {
   if (interval_ms == Site::exempt) return false;
+  if (keys.size() == 1) return keys.front()->silent;
   const auto is_missed = [](const Device* key) { return key->silent && sends_regularly(*key); };
   return newest().silent || (interval_ms < 0 && std::ranges::any_of(keys, is_missed));
 }
 
-bool WholeDevice::low_battery() const { return std::ranges::any_of(keys, &Device::low_battery); }
+bool WholeDevice::low_battery() const {
+  return keys.size() == 1 ? keys.front()->low_battery() : std::ranges::any_of(keys, &Device::low_battery);
+}
 
 std::int8_t WholeDevice::battery_percent() const {
   std::int8_t lowest = unknown;

@@ -38,7 +38,7 @@ class FolderSurvey {
     for (const auto& [partition, latest] : metadata.controller.tiers()) leads[partition] = {latest};
     for (const auto& [folder, manifests] : tier::manifests_by_folder(*keys))
       add_folder(leads, manifests, metadata, metadata_end);
-    if (file_ != nullptr) add_asides(leads, metadata.controller.asides());
+    if (file_ != nullptr) add_asides(leads, metadata.controller.asides(), generation);
     listed_.insert(keys->begin(), keys->end());
     listed_generations_.insert(generation);
     for (const auto* const earlier : {&metadata.generation.owned, &metadata.generation.borrowed})
@@ -87,12 +87,23 @@ class FolderSurvey {
     return key ? key->birth : Offset{0};
   }
 
-  // A topic of the file that has been deleted since, or is no longer tiered, finds its history there.
-  void add_asides(Leads& leads, const broker::Asides& asides) const {
+  // Copies of one disk use the same topic ids and epochs, so the other copy's records would pass for the file's.
+  bool may_be_of_other_copy(const broker::Tier& kept, const std::string& timeline) const {
+    const std::string writer = tier::generation_of(kept.manifest);
+    const std::string& own = file_->metadata.generation.name;
+    return own.ends_with(tier::fork_ending) && writer.ends_with(tier::fork_ending) && writer != own &&
+           writer != timeline;
+  }
+
+  // A topic of the file that has been deleted since, or is no longer tiered, finds its history among the asides. What
+  // was already set aside when the file was written is not part of its topics.
+  void add_asides(Leads& leads, const broker::Asides& asides, const std::string& timeline) const {
     std::map<broker::TierKey, broker::Tier> kept;
     for (const auto& [id, aside] : asides) {
       if (aside.purged || aside.cause > broker::Aside::Cause::tiering_off) continue;
+      if (file_->metadata.controller.asides().contains(id)) continue;
       for (const broker::Aside::Part& part : aside.parts) {
+        if (may_be_of_other_copy(part.tier, timeline)) continue;
         broker::Tier& longest = kept[{aside.topic, part.index}];
         if (part.tier.end >= longest.end) longest = part.tier;
       }

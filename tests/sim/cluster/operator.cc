@@ -148,7 +148,8 @@ class Operator {
     if (choice <= 4) return back_up();
     if (choice == 5) return restore_after_mistake();
     if (choice == 6) return rehearse();
-    choice == 7 ? clone_disk() : lose_and_restore(any_file());
+    if (choice == 7) return random_.chance(1, 4) ? restore_after_clone() : clone_disk();
+    lose_and_restore(any_file());
   }
 
   void back_up() {
@@ -272,6 +273,17 @@ class Operator {
     delete_records();
     write_some(*real_);
     take_stock();
+    if (result_.failure.empty()) lose_and_restore(&files_.back());
+  }
+
+  // Original and clone may then have deleted the same topic, with different events at the same offsets.
+  void restore_after_clone() {
+    clone_disk();
+    take_stock();
+    back_up();
+    delete_topic();
+    take_stock();
+    if (undelete()) take_stock();
     if (result_.failure.empty()) lose_and_restore(&files_.back());
   }
 
