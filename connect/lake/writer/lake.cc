@@ -89,6 +89,10 @@ class Lake {
 void keep_freed_memory() {
   ::mallopt(M_TRIM_THRESHOLD, 2 * waiting_bytes_max);
   ::mallopt(M_MMAP_THRESHOLD, 8 << 20);
+  // librdkafka allocates each record in one thread and frees it in another. That costs less without glibc's fast bins,
+  // and with heaps that do not shrink after each batch.
+  ::mallopt(M_MXFAST, 0);
+  ::mallopt(M_TOP_PAD, 16 << 20);
 }
 
 // While the group is rebalancing, the writer of before goes on.
