@@ -8,7 +8,9 @@ record must be read once and in order. Exit code 0: all held; 1: not; 77: no lib
 """
 from __future__ import annotations
 
+import fcntl
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -33,13 +35,16 @@ def build_release(commit: str = RELEASE, names: tuple[str, ...] = ('edgelog-brok
     """Returns the folder of these programs as `commit` builds them, or None if git lacks that commit."""
     tree = ROOT / 'build' / 'released' / commit
     bin_dir = tree / 'build' / 'release' / 'bin'
-    if not all((bin_dir / name).exists() for name in names):
-        archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
-        if archive.returncode:
-            return None
-        tree.mkdir(parents=True, exist_ok=True)
-        subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
-        subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, check=True)
+    tree.mkdir(parents=True, exist_ok=True)
+    with tree.with_suffix('.lock').open('a') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # Several tests need the same release, and they may run side by side.
+        if not all((bin_dir / name).exists() for name in names):
+            archive = subprocess.run(['git', '-C', ROOT, 'archive', commit], capture_output=True, check=False)
+            if archive.returncode:
+                return None
+            subprocess.run(['tar', '-x', '-C', tree], input=archive.stdout, check=True)
+            # With CI=true a newer compiler's warning would be an error, in code that nobody can change any more.
+            subprocess.run([tree / 'run', 'build', 'release', *names], cwd=tree, env=os.environ | {'CI': ''}, check=True)
     return bin_dir
 
 
