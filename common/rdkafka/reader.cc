@@ -46,16 +46,22 @@ std::vector<Place> places_in(const Positions& positions) {
   return places;
 }
 
-// librdkafka 2.0 keeps asking a former leader for offsets until something else refreshes its metadata.
-Result<Positions> ask_leaders(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms, int wait_ms) {
-  auto offsets = list_offsets(client, places, time_ms, wait_ms);
-  if (offsets) return offsets;
-  std::map<std::string, Owned<rd_kafka_topic_t>> topics;  // the refresh covers the topics that have a handle
-  for (const Place& place : places) topics[place.topic].reset(rd_kafka_topic_new(client, place.topic.c_str(), nullptr));
-  const rd_kafka_metadata_t* metadata = nullptr;
-  if (rd_kafka_metadata(client, 0, nullptr, &metadata, wait_ms / 10)) return offsets;
-  rd_kafka_metadata_destroy(metadata);
-  return offsets.error().code == Code::timeout ? offsets : list_offsets(client, places, time_ms, wait_ms);
+Result<Positions> ask_known_leaders(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms,
+                                    int wait_ms) {
+  Positions offsets;
+  if (places.empty()) return offsets;
+  for (const Place& place : places) offsets[place] = time_ms;
+  const PartitionList list = list_of({offsets.begin(), offsets.end()});
+  if (const auto error = rd_kafka_offsets_for_times(client, list.get(), wait_ms))
+    return failed(fmt::format("look up offsets of topic {}", places.front().topic), error);
+  for (int i = 0; i < list->cnt; ++i) {
+    const auto& item = list->elems[i];
+    if (item.err || (time_ms < 0 && item.offset < 0))
+      return failed(fmt::format("look up offsets of {}-{}", item.topic, item.partition),
+                    item.err ? item.err : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE);
+    offsets[{item.topic, item.partition}] = item.offset;
+  }
+  return offsets;
 }
 
 // librdkafka aborts if a partition is unassigned again while its fetcher is still stopping. Stopping takes two turns
@@ -71,22 +77,17 @@ rd_kafka_resp_err_t assign_and_settle(rd_kafka_t* client, const rd_kafka_topic_p
 
 }  // namespace
 
+// librdkafka 2.0 keeps asking a former leader for offsets until something else refreshes its metadata.
 Result<Positions> list_offsets(rd_kafka_t* client, const std::vector<Place>& places, std::int64_t time_ms,
                                int wait_ms) {
-  Positions offsets;
-  if (places.empty()) return offsets;
-  for (const Place& place : places) offsets[place] = time_ms;
-  const PartitionList list = list_of({offsets.begin(), offsets.end()});
-  if (const auto error = rd_kafka_offsets_for_times(client, list.get(), wait_ms))
-    return failed(fmt::format("look up offsets of topic {}", places.front().topic), error);
-  for (int i = 0; i < list->cnt; ++i) {
-    const auto& item = list->elems[i];
-    if (item.err || (time_ms < 0 && item.offset < 0))
-      return failed(fmt::format("look up offsets of {}-{}", item.topic, item.partition),
-                    item.err ? item.err : RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE);
-    offsets[{item.topic, item.partition}] = item.offset;
-  }
-  return offsets;
+  auto offsets = ask_known_leaders(client, places, time_ms, wait_ms);
+  if (offsets) return offsets;
+  std::map<std::string, Owned<rd_kafka_topic_t>> topics;  // the refresh covers the topics that have a handle
+  for (const Place& place : places) topics[place.topic].reset(rd_kafka_topic_new(client, place.topic.c_str(), nullptr));
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (rd_kafka_metadata(client, 0, nullptr, &metadata, wait_ms / 10)) return offsets;
+  rd_kafka_metadata_destroy(metadata);
+  return offsets.error().code == Code::timeout ? offsets : ask_known_leaders(client, places, time_ms, wait_ms);
 }
 
 Result<std::unique_ptr<KafkaReader>> KafkaReader::open(const KafkaSettings& settings, const std::string& group,
@@ -289,7 +290,7 @@ void KafkaReader::wake() {
     rd_kafka_get_watermark_offsets(client_.get(), place.topic.c_str(), place.partition, &first, &end);
     if (end > next) behind.push_back(place);
   }
-  static_cast<void>(list_offsets(client_.get(), behind, RD_KAFKA_OFFSET_END, wake_ms));
+  static_cast<void>(ask_known_leaders(client_.get(), behind, RD_KAFKA_OFFSET_END, wake_ms));
 }
 
 Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>& offsets) {
@@ -302,7 +303,7 @@ Status KafkaReader::read_from(const std::vector<std::pair<Place, std::int64_t>>&
 }
 
 Result<Positions> KafkaReader::offsets_at(const std::vector<Place>& places, std::int64_t time_ms) {
-  auto offsets = ask_leaders(client_.get(), places, time_ms, settings_.request_ms);
+  auto offsets = list_offsets(client_.get(), places, time_ms, settings_.request_ms);
   if (!offsets) return with_cause(std::move(offsets).error());
   problem_.clear();
   return offsets;
@@ -333,7 +334,7 @@ Result<Positions> KafkaReader::high_watermarks() {
     uncommitted_ = std::move(*client);
   }
   rd_kafka_poll(uncommitted_.get(), 0);
-  auto ends = ask_leaders(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
+  auto ends = list_offsets(uncommitted_.get(), places_in(next_), RD_KAFKA_OFFSET_END, settings_.request_ms);
   if (!ends) return with_cause(std::move(ends).error());
   return ends;
 }

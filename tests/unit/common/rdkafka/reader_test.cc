@@ -57,6 +57,18 @@ TEST_F(KafkaReaderTest, SurvivesAssignmentsInQuickSuccession) {
   for (int i = 0; i < 500; ++i) ASSERT_TRUE(reader->read_from({{place, 0}}));
 }
 
+TEST(ListOffsets, FollowsANewLeaderWithAClientThatDoesNothingElse) {
+  const auto owner = *KafkaWriter::open({{}, {{"test.mock.num.brokers", "2"}}});
+  rd_kafka_mock_cluster_t* cluster = rd_kafka_handle_mock_cluster(owner->handle());
+  rd_kafka_mock_topic_create(cluster, "events", 1, 2);
+  const auto client = *make_client(RD_KAFKA_CONSUMER, {{rd_kafka_mock_cluster_bootstraps(cluster)}, {}}, {}, {}, {});
+  const auto ask = [&] { return list_offsets(client.get(), {{"events", 0}}, RD_KAFKA_OFFSET_END, 60'000); };
+  for (const int leader : {1, 2, 1}) {
+    rd_kafka_mock_partition_set_leader(cluster, "events", 0, leader);
+    for (int i = 0; !ask(); ++i) ASSERT_LT(i, 3) << "leader " << leader;
+  }
+}
+
 TEST(KafkaProperties, ThoseThatCannotWorkAreRefusedByName) {
   EXPECT_TRUE(check_properties({{"partition.assignment.strategy", "roundrobin"}}));
   for (const char* key : {"partition.assignment.strategy", "no.such.property"})
