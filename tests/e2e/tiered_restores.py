@@ -62,6 +62,7 @@ class Transactions(OneBroker):
 
     def rehearse(self, name):
         """The report; empty if the original has moved on meanwhile."""
+        wait_until(self.bucket.exists, "the first upload makes the bucket's folder", PATIENCE)
         shutil.rmtree(self.folder / name, ignore_errors=True)
         done = self.call('edgelog', 'restore', self.bucket, '--root', self.folder / 'root', '--data', self.folder / name)
         self.assertTrue(done.returncode == 0 or re.search('run the restore again|no backup', done.stderr), done.stderr)
