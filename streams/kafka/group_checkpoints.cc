@@ -7,7 +7,8 @@ namespace {
 
 Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
   if (rd_kafka_event_error(event) == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED) return GroupCheckpoints();
-  if (rd_kafka_event_error(event)) return Error{Code::io, rd_kafka_event_error_string(event)};
+  if (const auto error = rd_kafka_event_error(event))
+    return Error{error == RD_KAFKA_RESP_ERR__TIMED_OUT ? Code::timeout : Code::io, rd_kafka_event_error_string(event)};
   std::size_t count = 0;
   const auto* const* groups =
       rd_kafka_ListConsumerGroupOffsets_result_groups(rd_kafka_event_ListConsumerGroupOffsets_result(event), &count);
@@ -27,8 +28,6 @@ Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
   return checkpoints;
 }
 
-}  // namespace
-
 Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group, int wait_ms) {
   std::array<char, 256> ignored{};
   const rdkafka::Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client));
@@ -40,6 +39,21 @@ Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group
   const rdkafka::Owned<rd_kafka_event_t> answer(rd_kafka_queue_poll(queue.get(), wait_ms + 5'000));
   if (!answer) return Error{Code::timeout, "no answer from the group's coordinator"};
   return checkpoints_in(answer.get());
+}
+
+}  // namespace
+
+Result<GroupCheckpoints> GroupReader::read(const std::string& group) {
+  std::vector<Record> none;
+  if (own_) own_->poll(100, 1, Duration{}, none);  // Reports of lost connections would pile up otherwise.
+  auto checkpoints = read_group((own_ ? *own_ : borrowed_).handle(), group, settings_.request_ms);
+  if (checkpoints || (checkpoints.error().code != Code::io && checkpoints.error().code != Code::timeout))
+    return checkpoints;
+  auto fresh = KafkaReader::open_alone(settings_);
+  if (!fresh) return checkpoints;
+  own_ = std::move(*fresh);
+  if (checkpoints.error().code == Code::timeout) return checkpoints;  // The caller has waited long enough.
+  return read_group(own_->handle(), group, settings_.request_ms);
 }
 
 }  // namespace edgelog::streams

@@ -1,5 +1,6 @@
 #pragma once
 // Reads all that a query has committed, for whichever topics.
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +12,19 @@ namespace edgelog::streams {
 
 using GroupCheckpoints = std::vector<std::pair<Place, Checkpoint>>;
 
-// Gives none for a group that does not exist, or that the user may not read.
-Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group, int wait_ms);
+// librdkafka keeps asking a group's former coordinator for as long as a client asks regularly. So this class borrows
+// the client of `reader` only until a request fails, and after each failure it continues with a new one.
+class GroupReader {
+ public:
+  GroupReader(KafkaReader& reader, const rdkafka::KafkaSettings& settings) : borrowed_(reader), settings_(settings) {}
+
+  // Gives none for a group that does not exist, or that the user may not read.
+  Result<GroupCheckpoints> read(const std::string& group);
+
+ private:
+  KafkaReader& borrowed_;
+  const rdkafka::KafkaSettings& settings_;
+  std::unique_ptr<KafkaReader> own_;
+};
 
 }  // namespace edgelog::streams

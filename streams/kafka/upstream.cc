@@ -6,7 +6,6 @@
 
 #include "common/io/loop.h"
 #include "common/text/iso8601.h"
-#include "streams/kafka/group_checkpoints.h"
 #include "streams/query/reach.h"
 
 namespace edgelog::streams {
@@ -17,7 +16,7 @@ constexpr std::size_t seen_writers_max = 64;
 }  // namespace
 
 Upstream::Upstream(const Assignment& task, KafkaReader& reader, const std::vector<Checkpoint>& checkpoints)
-    : task_(task), reader_(reader) {
+    : task_(task), reader_(reader), groups_(reader, task.environment.kafka) {
   for (std::size_t i = 0; i < checkpoints.size(); ++i) {
     inputs_.push_back({checkpoints[i].writer});
     if (!checkpoints[i].writer.empty()) seen_[task.inputs[i].topic].insert(checkpoints[i].writer);
@@ -49,7 +48,7 @@ void Upstream::refresh() {
 }
 
 void Upstream::refresh(const std::string& name, Writer& writer, bool in_directory) {
-  const auto checkpoints = read_group(reader_.handle(), offsets_group(name), task_.environment.kafka.request_ms);
+  const auto checkpoints = groups_.read(offsets_group(name));
   writer.error = checkpoints ? "" : checkpoints.error().what;
   if (!checkpoints) return;
   const bool publishes =

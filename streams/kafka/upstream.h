@@ -9,6 +9,7 @@
 
 #include "streams/core/chain.h"
 #include "streams/kafka/assignment.h"
+#include "streams/kafka/group_checkpoints.h"
 
 namespace edgelog::streams {
 
@@ -45,6 +46,7 @@ class Upstream {
 
   const Assignment& task_;
   KafkaReader& reader_;
+  GroupReader groups_;
   std::vector<Input> inputs_;
   std::map<std::string, std::set<std::string>> seen_;             // by topic, the writers that headers named
   std::map<std::string, std::map<std::string, Writer>> writers_;  // by topic and name
