@@ -368,14 +368,19 @@ TEST_F(GatewayTest, WhatLayInASleepersHandsIsDiscarded) {
   for (std::int32_t i = 1; i <= 5; ++i) probe.send(topic_, batches.events(i, 1));
   auto other = start_gateway(topic_ + ":1");
   for (std::int32_t i = 1; i <= 3; ++i) EXPECT_TRUE(probe.insist(topic_, batches.events(i, 1)));
-  EXPECT_TRUE(probe.insist(topic_, batches.fence()));
+  const auto fence_answer = probe.insist(topic_, batches.fence());
+  ASSERT_TRUE(fence_answer);
+  EXPECT_EQ(fence_answer->offset, Offset{4});
   while (io::boottime_now() - slept_since < seconds(65)) await_metric(other, "edgelog_gateway_shards", 65, 1);
   sleeper.process->signal(SIGCONT);
   EXPECT_TRUE(await_metric(sleeper, "edgelog_gateway_pauses_total", 1, 10));
   EXPECT_TRUE(await_metric(sleeper, "edgelog_gateway_shards", 32, 30));
   EXPECT_EQ(metric(sleeper, "edgelog_gateway_batches_total"),
             metric(sleeper, "edgelog_gateway_released_total{reason=\"stale\"}") + 1);
-  EXPECT_EQ(consume(topic_).size(), 5u);  // 0..3 and the fence
+  auto events = consume(topic_);
+  std::erase(events,
+             " \n");  // Our broker hides the fence from consumers, and Apache Kafka shows it as an empty record.
+  EXPECT_EQ(events.size(), 4u);
 }
 
 }  // namespace
