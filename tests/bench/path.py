@@ -28,6 +28,7 @@ from procs import Trouble, programs, say
 
 SYSTEMS = {'edgelog': Edgelog, 'bridge': Bridge, 'nats': Nats, 'nats-syncing': SyncingNats}
 DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60
+READ_BYTES = 1 << 16  # Python maps a larger buffer anew for each read, which slows most the peers that deliver singly.
 STAMP = re.compile(rb'"sent_us":(\d+),')
 
 
@@ -65,7 +66,7 @@ class Load:
         """Returns the delay of each message that has reached the consumer, in microseconds."""
         stamps = []
         for source in select.select([self.system.arrivals, *self.devices], [], [], seconds)[0]:
-            received = os.read(source.fileno(), 1 << 20)
+            received = os.read(source.fileno(), READ_BYTES)
             if not received:
                 raise Trouble(f'{self.system.name} closed a connection')
             if source is self.system.arrivals:
