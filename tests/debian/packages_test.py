@@ -6,6 +6,7 @@
   cluster      docs/cluster.md: a server with data grows to three; the first is lost and replaced
   upgrade      docs/upgrade.md: an installation from source of the last release, with data and a backlog
   arm64        the site's agent is the cross-compiled one, under qemu-user
+  bacnet       docs/mappings.md: from a thermostat on BACnet to the log, with edgelog-bacnet as a service
 """
 import argparse
 import json
@@ -15,6 +16,7 @@ import re
 import shutil
 import subprocess
 import sys
+import textwrap
 import time
 from pathlib import Path
 
@@ -23,6 +25,7 @@ import harness
 
 # isort: split
 import systems
+import thermostat
 from systems import ROOT, booted, machines, until
 
 RELEASE = '096dc84'
@@ -37,7 +40,7 @@ def blocks(page, heading):
     """(the text before it, its commands) for each block of commands in that section."""
     section = (ROOT / 'docs' / page).read_text().split(f'## {heading}\n')[1].split('\n## ')[0]
     parts = section.split('```')
-    return [(text, code.strip().splitlines()) for text, code in zip(parts[::2], parts[1::2], strict=False)]
+    return [(text, textwrap.dedent(code).strip().splitlines()) for text, code in zip(parts[::2], parts[1::2], strict=False)]
 
 
 def await_ready(system, port, status=200):
@@ -75,9 +78,9 @@ class Events:
 
 def type_quick_start(server, site):
     printed = ''
-    for text, commands in blocks('install.md', 'Quick start'):
-        if not (place := re.findall(r'On the (server|site)\b', text)):
-            continue  # building the packages
+    for text, commands in blocks('install.md', 'Quick start')[1:]:  # The first block builds the packages.
+        place = re.findall(r'[Oo]n the (server|site)\b', text)
+        assert place, f'the page does not say on which machine to run {commands}'
         system = server if place[-1] == 'server' else site
         for command in commands:
             if 'EL1-...' in command:
@@ -391,6 +394,34 @@ def arm64(base, packages, agent):
         events.check(server)
 
 
+def bacnet(base, packages):
+    (_, install), (_, (discover, *_)), (_, (_, *settings)), (_, start) = blocks(
+        'mappings.md', 'From a thermostat on BACnet to its chart')
+    with booted(base, SERVER, 'site-1') as (server, site), thermostat.beside(site):
+        for system in (server, site):
+            system.receive(packages)
+        server.type(f'{INSTALL_SERVER}; sudo edgelog setup {SERVER}')
+        site.type(INSTALL_SITE)
+        enrol(server, site)
+        site.type('\n'.join([*install, discover.removeprefix('$ ')]))
+        site.type('sudo tee -a /etc/edgelog/agent.toml', textwrap.dedent('\n'.join(settings)) + '\n')
+        site.type('\n'.join(start))
+
+        def await_readings(count):
+            read = 'sudo edgelog consume climate --from start --json | grep "site-1/Room 12/Zone Temp"'
+            until(f'{count} readings', lambda: [json.loads(line)['value']['temperature_c']
+                                                for line in server.attempt(read).stdout.splitlines()] == [22] * count,
+                  lambda: server.attempt(read).stdout + site.journal())
+
+        await_readings(1)
+        site.type('echo nonsense | sudo tee /etc/edgelog/points.csv')
+        site.refusal('sudo systemctl restart edgelog-bacnet')
+        site.type('\n'.join(start))
+        await_readings(2)
+        site.type(install[-1])  # An upgrade restarts the service.
+        await_readings(3)
+
+
 def packaged(*flags):
     return ROOT / subprocess.check_output([ROOT / 'run', 'package', *flags], text=True).strip()
 
@@ -406,7 +437,8 @@ def built_release():
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('scenario', choices=('quick-start', 'cluster', 'upgrade', 'arm64'))
+    scenarios = {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64, 'bacnet': bacnet}
+    parser.add_argument('scenario', choices=scenarios)
     parser.add_argument('--packages', type=Path, help='their folder (default: packages the preset release)')
     parser.add_argument('--arm64', type=Path, help="the folder of that agent's package (default: builds it)")
     parser.add_argument('--released', type=Path, help=f'a checkout of {RELEASE}, built (default: builds it)')
@@ -428,9 +460,12 @@ def main():
         systems.prepare(base, release, packages, ['mosquitto-clients'])
         if args.scenario == 'arm64':
             systems.prepare(base, release, more, ['--no-install-recommends', 'qemu-user'], ['arm64'])
+        if args.scenario == 'bacnet':
+            systems.prepare(base, release, packages, ['python3-venv'])
+            thermostat.download()
         sys.argv[1:] = [args.scenario, *map(os.fspath, flags)]
         machines.enter()
-    {'quick-start': quick_start, 'cluster': cluster, 'upgrade': upgrade, 'arm64': arm64}[args.scenario](base, packages, *more)
+    scenarios[args.scenario](base, packages, *more)
     print(f'{args.scenario}: passed on Debian {release}')
     return 0
 

@@ -5,7 +5,7 @@ import ipaddress
 import logging
 import socket
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -29,7 +29,8 @@ APDU_BYTES_MAX = 1476
 TIMEOUT_SECONDS, RETRIES = 3, 2  # the timeout is the standard's default
 ANSWERS_MAX = 65_536  # devices that one search remembers
 WITH_CODE_PAGE = b'\x01'  # the character set "IBM/Microsoft DBCS"
-SIOCGIFFLAGS, SIOCGIFADDR, SIOCGIFNETMASK, IFF_UP_AND_BROADCAST = 0x8913, 0x8915, 0x891b, 0x3
+SIOCGIFFLAGS, IFF_UP_AND_BROADCAST = 0x8913, 0x3
+RTM_NEWADDR, RTM_GETADDR, NLM_F_REQUEST_AND_DUMP, IFA_ADDRESS = 20, 22, 0x301, 1
 
 
 class Property(NamedTuple):
@@ -42,18 +43,33 @@ class NoAnswer(Exception):
     """The device has answered none of the tries."""
 
 
+def own_networks() -> Iterator[tuple[int, ipaddress.IPv4Network]]:
+    """Yields the interface's index and the network of each IPv4 address. Only netlink tells an interface's second address,
+    and a building's controls are often on such a second subnet."""
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as kernel:
+        kernel.send(struct.pack('IHH8xB7x', 24, RTM_GETADDR, NLM_F_REQUEST_AND_DUMP, socket.AF_INET))
+        while messages := kernel.recv(65_536):
+            while messages:
+                length, kind = struct.unpack_from('IH', messages)
+                if kind != RTM_NEWADDR:  # the end of the list
+                    return
+                prefix, index, attribute, address = struct.unpack_from('17xB2xI2xH4s', messages)
+                if attribute == IFA_ADDRESS:  # Linux puts it first
+                    yield index, ipaddress.IPv4Network((address, prefix), strict=False)
+                messages = messages[length:]
+
+
 def broadcast_addresses(interface: str) -> list[str]:
-    """Returns the broadcast address of each IPv4 network of this machine, or only that of one interface."""
+    """Returns the broadcast address of each IPv4 network of this machine, or only those of one interface."""
     found = []
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        for name in [interface] if interface else [name for _, name in socket.if_nameindex()]:
-            request = struct.pack('40s', name.encode())
-            with suppress(OSError):  # it has no IPv4 address
-                flags, address, mask = (fcntl.ioctl(probe, ask, request) for ask in (SIOCGIFFLAGS, SIOCGIFADDR, SIOCGIFNETMASK))
-                if struct.unpack_from('H', flags, 16)[0] & IFF_UP_AND_BROADCAST == IFF_UP_AND_BROADCAST:
-                    network = f'{socket.inet_ntoa(address[20:24])}/{socket.inet_ntoa(mask[20:24])}'
-                    found.append(str(ipaddress.IPv4Network(network, strict=False).broadcast_address))
-    return found
+        for index, network in own_networks():
+            with suppress(OSError):  # the interface is gone
+                name = socket.if_indextoname(index)
+                flags = struct.unpack_from('H', fcntl.ioctl(probe, SIOCGIFFLAGS, struct.pack('40s', name.encode())), 16)[0]
+                if interface in ('', name) and flags & IFF_UP_AND_BROADCAST == IFF_UP_AND_BROADCAST:
+                    found.append(str(network.broadcast_address))
+    return list(dict.fromkeys(found))
 
 
 def unit_name(number: object) -> str:
