@@ -9,6 +9,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC reports these inside the standard library's own templates once sanitizers or LTO move code about.
   target_compile_options(edgelog_flags INTERFACE -Wno-maybe-uninitialized -Wno-stringop-overflow
     -Wno-array-bounds -Wno-restrict)
+  if(CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+    target_link_options(edgelog_flags INTERFACE -Wno-stringop-overflow -Wno-stringop-overread)
+  endif()
   # Not all of -Wshadow: in a unit it would report the file-local names of neighbouring files.
   target_compile_options(edgelog_flags INTERFACE $<IF:$<BOOL:${EDGELOG_UNITY}>,-Wshadow=local,-Wshadow>)
   # Fewer garbage collections in the compiler.

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <tuple>
 #include <utility>
 
 namespace edgelog::agent {
@@ -24,7 +25,7 @@ bool DiskReserve::take(std::int64_t bytes) {
 bool DiskReserve::take_again() { return take(2 * bytes_); }
 
 void DiskReserve::give_back() {
-  static_cast<void>(truncate(path_.c_str(), 0));  // a file that is gone takes no room either
+  std::ignore = truncate(path_.c_str(), 0);  // a file that is gone takes no room either
   held_ = false;
 }
 
