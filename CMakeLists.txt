@@ -35,4 +35,6 @@ add_subdirectory(enrol)
 add_subdirectory(examples)
 include(cmake/install.cmake)
 enable_testing()
-add_subdirectory(tests)
+if(EXISTS ${CMAKE_SOURCE_DIR}/tests)  # The image is built without them.
+  add_subdirectory(tests)
+endif()

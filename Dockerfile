@@ -1,15 +1,19 @@
-# Two stages on one Debian: `docker build .`, or with --build-arg DEBIAN=trixie-slim.
+# Three stages on one Debian: `docker build .`, or with --build-arg DEBIAN=trixie-slim.
 ARG DEBIAN=bookworm-slim
+
+# Keeps what the compiler reads, so that a change to a script or a page does not compile everything again.
+FROM debian:${DEBIAN} AS sources
+COPY . /src
+RUN cd /src && rm -r deploy examples/*/ && find . \( -name '*.py' -o -name '*.java' -o -name '*.md' \) -delete
 
 FROM debian:${DEBIAN} AS build
 WORKDIR /src
 # The packages alone first: this layer stays while only sources change.
 COPY run ./
 RUN ./run packages base
-COPY . .
-RUN ./run build package programs \
- && strip --strip-debug build/package/bin/* \
- && tools/runtime_packages.sh build/package/bin/* > build/package/packages.txt
+COPY --from=sources /src ./
+RUN CCACHE_DISABLE=1 ./run build package programs
+RUN strip --strip-debug build/package/bin/* && tools/runtime_packages.sh build/package/bin/* > build/package/packages.txt
 
 FROM debian:${DEBIAN}
 COPY --from=build /src/build/package/packages.txt /tmp/packages.txt
@@ -34,5 +38,7 @@ COPY deploy/ /opt/edgelog/deploy/
 COPY examples/ /opt/edgelog/examples/
 COPY firmware-sim/profiles/ /opt/edgelog/profiles/
 COPY edge-agent/mappings/ /opt/edgelog/mappings/
+# COPY keeps the modes of the checkout, which a strict umask closes to other users.
+RUN chmod -R a+rX /opt/edgelog
 USER edgelog
 WORKDIR /data

@@ -32,7 +32,7 @@ def docker(*words, stdin='', env=None, check=True, seconds=600):
 
 def build_around(programs):
     """Builds the Dockerfile with a first stage that only copies programs which were built here."""
-    first, _, last = (ROOT / 'Dockerfile').read_text().split('\nFROM ')
+    first, *_, last = (ROOT / 'Dockerfile').read_text().split('\nFROM ')
     with tempfile.TemporaryDirectory() as folder:
         for name in ('deploy', 'examples', 'firmware-sim/profiles', 'edge-agent/mappings'):
             shutil.copytree(ROOT / name, Path(folder, name))
