@@ -244,7 +244,8 @@ class Transport(ManagedWorld):
                 (earlier, 'this site has had a newer one')], 1):
             self.put_order(text)
             self.until(lambda number=number: site.log().count('ignored order') == number, f'order {number} is ignored')
-            self.assertTrue(site.log().rstrip().endswith(reason), site.log())
+            ignored = [line for line in site.log().splitlines() if 'ignored order' in line]
+            self.assertTrue(ignored[-1].endswith(reason), site.log())
         self.assertEqual((site.report()['running'], site.last_order()), (before['running'], before['last']))
         self.put_order(signed(document()))
         self.until(lambda: site.report()['running']['bundle'] == 'x', 'the same order, unaltered, is applied')

@@ -20,6 +20,8 @@ class MessageCopies {
     subscriptions_.insert(subscription_of(packet));
     digest_ = digest(packet);
   }
+  // A new subscription cannot bring a copy of a message that came before it.
+  void subscribing(std::uint32_t id) { subscriptions_.insert(id); }
 
  private:
   static std::uint32_t subscription_of(const mqtt::Publish& packet) {
@@ -31,7 +33,7 @@ class MessageCopies {
   }
 
   std::size_t digest_ = 0;                 // of the last message
-  std::set<std::uint32_t> subscriptions_;  // that have brought it
+  std::set<std::uint32_t> subscriptions_;  // that have brought it, or never will
 };
 
 }  // namespace edgelog::agent

@@ -101,7 +101,7 @@ void MqttInput::subscribe_to(const std::vector<std::string>& filters) {
                          [&](const std::string& filter) { return !listed(known->filters, filter); });
     notes_.put(identity_, std::move(note));
   }
-  ++changes_;
+  copies_.subscribing(++changes_);
   for (const std::string& filter : wanted)
     session_.subscribe({filter, mqtt::Qos::at_least_once, intake_.mapping().snapshots, false, changes_});
   for (const std::string& filter : filters_)
