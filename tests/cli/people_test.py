@@ -33,7 +33,9 @@ QUERIES = [{}, {'values': 1, 'show': 'all'}, {'text': 'sou'}, {'text': 'Mall'}, 
 
 
 def events_of(user, topic='climate', **query):
-    return estate.api(f'topics/{topic}/messages', user, **{'limit': 200, **query})['messages']
+    """Follows the cursor, since an answer ends early when the log is slow."""
+    step = estate.api(f'topics/{topic}/messages', user, **{'limit': 200, **query})
+    return step['messages'] + (events_of(user, topic, **{**query, 'cursor': step['next']}) if step['next'] else [])
 
 
 class Viewer(unittest.TestCase):

@@ -36,10 +36,10 @@ class Case(unittest.TestCase):
                               check=False).stdout
 
 
-def titles(hook):
-    """Without what a busy machine may add, such as a nearly full disk."""
+def titles(hook, kinds=('offline',)):
+    """Without what a busy machine may add, such as a nearly full disk, or a log that fails for a second."""
     return [post['title'] for post in hook.posts
-            if any(one['kind'] in ('offline', 'log_down') for one in post['opened'] + post['resolved'])]
+            if any(one['kind'] in kinds for one in post['opened'] + post['resolved'])]
 
 
 class Alerts(Case):
@@ -67,9 +67,11 @@ class Alerts(Case):
         self.watch(good.notify_table() + bad.notify_table(), wait=False)
         until(lambda: 'status 500' in self.status(), 'the command names the failure')
         self.assertNotIn('secret-path', self.status())
+        until(lambda: titles(good), 'the other destination has the alert')
         bad.status = 200
         until(lambda: 'status 500' not in self.status(), 'the failure is gone')
-        self.assertEqual([len(titles(good)), len(titles(bad))], [1, 1])
+        until(lambda: titles(bad), 'it catches up')
+        self.assertEqual([len(titles(good)), len(titles(bad))], [1, 1], (good.posts, bad.posts))
 
     def test_a_restored_server_sends_nothing_until_it_takes_over(self):
         hook, paused = self.enterContext(Webhook()), write_text(world.folder / 'paused', '')
@@ -100,13 +102,13 @@ class Failures(Case):
         self.assertEqual(titles(hook), ['1 agent offline: ams', 'Resolved: 1 agent offline: ams'])
 
     def test_a_dead_log_is_told_from_memory(self):
-        hook = self.enterContext(Webhook())
+        hook, kinds = self.enterContext(Webhook()), ('offline', 'log_down')
         self.watch(hook.notify_table(), alert_after='3s')
         world.log.kill()
-        until(lambda: titles(hook), 'the alert arrives')
+        until(lambda: titles(hook, kinds), 'the alert arrives')
         world.log.start()
-        until(lambda: len(titles(hook)) > 1, 'the resolve arrives')
-        self.assertEqual(titles(hook), ['The log does not answer', 'Resolved: The log does not answer'])
+        until(lambda: len(titles(hook, kinds)) > 1, 'the resolve arrives')
+        self.assertEqual(titles(hook, kinds), ['The log does not answer', 'Resolved: The log does not answer'])
 
 
 def alert_test(settings):
