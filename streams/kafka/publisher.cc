@@ -66,8 +66,9 @@ Status Publisher::ensure_topic(const std::string& topic, std::int32_t partitions
   if (places) return Ok{};
   if (places.error().code != Code::not_found) return places.error();
   TRY(rdkafka::create_topic(writer_->handle(), topic, partitions, settings, task_.environment.kafka.request_ms));
-  // The other brokers learn of the topic a moment later.
-  for (int tries = 0; tries < 10 && !reader_.partitions(topic); ++tries) rd_kafka_poll(writer_->handle(), 100);
+  // The other brokers learn of the topic later, and a busy Apache Kafka takes several seconds.
+  const Instant deadline = io::boottime_now() + milliseconds(task_.environment.kafka.request_ms);
+  while (!reader_.partitions(topic) && io::boottime_now() < deadline) rd_kafka_poll(writer_->handle(), 100);
   return Ok{};
 }
 
