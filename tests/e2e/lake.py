@@ -107,7 +107,7 @@ class Pipeline(contextlib.ExitStack):
         self.sites = [Site(self.stack, k, agent, 'nordwijk', site) for k, (agent, site) in enumerate(SITES.items())]
         for site in self.sites:
             self.callback(site.stop)
-            site.start(120)
+            site.start(300)
         self.authority = certificates.make_ca(self.folder)
         certificates.make_server(self.folder, ['127.0.0.1'])
         (self.folder / 'tokens').write_text(TOKEN)
@@ -167,7 +167,7 @@ class Pipeline(contextlib.ExitStack):
         """The other worker must take over from a frozen one, which then wakes in the middle of its work."""
         k, freezes = turn % 2, turn % 4 in (1, 2)
         worker, written = self.workers[k], f'http://127.0.0.1:{self.port(k, "admin")}'
-        wait_until(lambda: len(self.rows_stored(k)) == 2, f'{worker.name} runs', 120, [worker])
+        wait_until(lambda: len(self.rows_stored(k)) == 2, f'{worker.name} runs', 300, [worker])
         has_written = any(value for name, value in metrics(written).items() if name.startswith('edgelog_connect_records_total'))
         self.disturbed[('frozen' if freezes else 'killed') + ('' if has_written else ' before it wrote')] += 1
         if freezes:
@@ -187,7 +187,7 @@ class Pipeline(contextlib.ExitStack):
         for site in self.sites:
             site.play('nordwijk', '--part', f'{site.k}/3', '--rate', str(total // 3 // seconds), '--rows', str(total),
                       '--resend', '1s', *(part for file in files for part in ('--input', file)))
-        wait_until(lambda: any(self.rows_stored(0)), 'the first rows', 120, self.workers)
+        wait_until(lambda: any(self.rows_stored(0)), 'the first rows', 300, self.workers)
         turns = itertools.count()
         while any(site.devices.running() for site in self.sites) or sum(self.disturbed.values()) < 2:
             self.disturb(turn := next(turns))

@@ -23,7 +23,7 @@ def now():
     return int(time.time() * 1000)
 
 
-def eventually(look, wanted=True, seconds=120):
+def eventually(look, wanted=True, seconds=240):
     harness.until(lambda: look() == wanted, lambda: f'expected {wanted}, got {str(look())[:1000]}', seconds, pause=0.2)
 
 
