@@ -206,6 +206,12 @@ void LoopbackRelay::close() {
     pair->copy(pair->library, pair->server);
 }
 
+void LoopbackRelay::discard_unsent() {
+  auto* const tcp = pair_ ? dynamic_cast<TcpStream*>(pair_->server.stream.get()) : nullptr;
+  const linger reset{.l_onoff = 1, .l_linger = 0};
+  if (tcp != nullptr) ::setsockopt(tcp->descriptor(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
 bool LoopbackRelay::closed_by_server() const { return pair_ && pair_->closed_by_server; }
 
 Instant LoopbackRelay::heard_at() const { return pair_ ? pair_->heard_at : Instant{}; }

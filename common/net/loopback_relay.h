@@ -33,6 +33,8 @@ class LoopbackRelay {
   void dial(const Address& server, Opened opened, Duration address_timeout = DialOptions{}.address_timeout);
   // Passes on what the library has written, as far as that goes at once.
   void close();
+  // The present connection will end with a reset, so that its undelivered bytes do not compete with the next one.
+  void discard_unsent();
 
   // The connection ended by an orderly close from the other side, and not by a reset or by the library.
   bool closed_by_server() const;

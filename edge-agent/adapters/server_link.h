@@ -36,9 +36,10 @@ class ServerLink {
   // At QoS 0, without `published`. Nothing where that is not possible: use publish() then.
   std::optional<std::uint64_t> publish_unconfirmed(const std::string& topic, Bytes payload,
                                                    const io::UserProperties& properties);
-  // Both are of the present connection, and need one.
+  // These three are of the present connection, and need one.
   const mqtt::ServerLimits& limits() const { return client_->limits(); }
   io::Transfer transfer() const { return client_->transfer(); }
+  void discard_unsent() { client_->discard_unsent(); }
   // As the last handshake measured it.
   Duration round_trip() const { return timeouts_->round_trip(); }
   std::size_t servers() const { return ring_.size(); }

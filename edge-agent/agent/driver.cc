@@ -49,7 +49,7 @@ Taking Driver::take(Taken& message, std::span<const Content> contents) {
       const auto stream = core_.stream(content.topic);
       if (!stream) return {Outcome::refused, "too many streams", {}};
       known = streams_.emplace(content.topic, *stream).first;
-      new_stream_ = true;
+      new_stream_ = std::max(new_stream_, std::optional(core_.rank(*stream)));
     }
     message.events.push_back({known->second, static_cast<std::int32_t>(bytes_of(content))});
   }
@@ -118,13 +118,15 @@ void Driver::settle() {
   do {
     for (const auto& ended : {std::exchange(given_up_, {}), queue_.take_finished()})
       for (const PublishId id : ended) core_.step(ports_.clock(), HandedOver{id}, effects_);
+    for (const PublishId id : queue_.take_incomplete()) core_.step(ports_.clock(), Incomplete{id}, effects_);
     performing_.clear();
     std::swap(performing_, effects_);
     for (const Effect& effect : performing_) std::visit([this](const auto& one) { perform(one); }, effect);
     queue_.send();
   } while (!effects_.empty() || !given_up_.empty() || queue_.has_finished());
   settling_ = false;
-  if (std::exchange(new_stream_, false)) publish_due_heartbeat();
+  if (const auto rank = std::exchange(new_stream_, std::nullopt)) ask_for_topic(*rank);
+  probe_link();
   ports_.wake_at(core_.deadline());
 }
 

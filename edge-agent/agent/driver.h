@@ -97,6 +97,10 @@ class Driver {
   Moment now() const { return ports_.clock(); }
   bool disk_full() const { return disk_full_ || short_of_space_; }
   const LinkMeter& link() const { return link_; }
+  // As in SendQueue.
+  std::int64_t bytes_before_urgent() const {
+    return queue_.bytes_before_urgent(pulse_.awaits_urgent_answer(now().now));
+  }
   // A sentence if the site makes more than its link carries; else empty.
   const std::string& link_problem() const { return shortfall_.problem(); }
   std::uint64_t bytes_published() const { return bytes_published_; }
@@ -136,6 +140,9 @@ class Driver {
                                        std::optional<PartitionIndex> partition);
   std::optional<std::uint64_t> announce(const std::string& topic, Bytes payload, const uplink::Properties& properties,
                                         bool retain);
+  LinkBudget budget() const;
+  void probe_link();
+  void ask_for_topic(Rank rank);
   void adapt_to_link();
   void watch_backlog();
   void publish_heartbeat(HeartbeatDraft draft);
@@ -162,7 +169,7 @@ class Driver {
   std::int32_t stamped_question_ = 0;  // the last heartbeat that carried the present stamp; 0: one is due
   bool stamp_heard_ = false, report_requested_ = false;
   std::function<void(uplink::Carried)> document_handler_;
-  bool new_stream_ = false;  // it has had its first event since the last settle()
+  std::optional<Rank> new_stream_;  // the highest of those that have had their first event since the last settle()
   Effects effects_, performing_;
   bool settling_ = false;
   std::vector<Gathered> gathered_;    // by stream id

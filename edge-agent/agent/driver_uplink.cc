@@ -83,10 +83,31 @@ void Driver::perform(const PublishLook& effect) {
 
 SendQueue::Ports Driver::queue_ports() {
   return {[this](StreamId stream) { return core_.rank(stream); },
-          [this](const BatchRow& row) { return core_.is_wanted(now(), row); }, [this] { return link_.budget(); },
+          [this](const BatchRow& row) { return core_.is_wanted(now(), row); }, [this] { return budget(); },
           [this](const std::string& topic, Bytes payload, std::optional<PartitionIndex> partition) {
             return publish(topic, payload, partition);
           }};
+}
+
+LinkBudget Driver::budget() const {
+  LinkBudget allowed = link_.budget(now().now);
+  if (pulse_.awaits_urgent_answer(now().now)) allowed.free_bytes = 0;
+  return allowed;
+}
+
+// What waits on an idle link is large, so it needs a heartbeat as its announcement anyway.
+void Driver::probe_link() {
+  if (!link_.needs_probe(now().now) || !queue_.is_waiting()) return;
+  link_.probed(now().now);
+  pulse_.must_announce(now().now, LinkMeter::untested_bytes_max + 1);
+  publish_heartbeat();
+}
+
+// The first event of a stream follows its heartbeat and the answer. If it is urgent, the link is left to drain
+// meanwhile, so that only the heartbeat waits behind a backlog.
+void Driver::ask_for_topic(Rank rank) {
+  publish_due_heartbeat();
+  if (rank > Rank{}) pulse_.mark_urgent();
 }
 
 std::optional<std::uint64_t> Driver::publish(const std::string& topic, Bytes payload,
@@ -115,8 +136,8 @@ std::optional<std::uint64_t> Driver::announce(const std::string& topic, Bytes pa
 // Without pieces, whole batches must be small. A stream's window of them still has to fill the round trip.
 void Driver::adapt_to_link() {
   const uplink::LinkFigures link = link_.estimate();
-  const std::int64_t bytes = std::max(
-      {link_.budget().piece_bytes, link_batch_bytes_min, link.bytes_per_second * to_millis(link.round_trip) / 3000});
+  const std::int64_t bytes =
+      std::max({budget().piece_bytes, link_batch_bytes_min, link.bytes_per_second * to_millis(link.round_trip) / 3000});
   core_.set_link_batch_bytes(
       static_cast<std::int32_t>(queue_.cuts() ? LinkBudget::unlimited : std::min(bytes, LinkBudget::unlimited)));
   pulse_.set_link(link);

@@ -15,6 +15,8 @@ constexpr std::int64_t link_rate_max = 1'000'000'000;
 constexpr std::int64_t growth_max = 4;  // the estimate exceeds a proven rate by at most this factor
 constexpr std::size_t link_samples_max = 16;
 constexpr Duration sample_horizon = seconds(6), path_jitter = milliseconds(200);
+constexpr Duration quiet_jitter = milliseconds(25);  // of an idle link with a short round trip
+constexpr Duration estimate_lifetime = seconds(2);   // after a PUBACK, beyond a round trip
 
 std::int64_t rate_of(std::int64_t bytes, Duration time) {
   return std::clamp<std::int64_t>(bytes * 1'000'000 / std::max<std::int64_t>(time.value() / 1000, 1), 1, link_rate_max);
@@ -43,34 +45,52 @@ Duration LinkMeter::busy_with(const Flight& flight, Instant now) const {
   return std::max(now - std::max(confirmed_at_, flight.sent + round_trip_), Duration{0});
 }
 
+// The round trip includes the transfer of a small message. So if the link was idle, that many bytes have taken no time
+// beyond it.
+LinkMeter::Sample LinkMeter::sample_of(const Flight& flight, Instant now) const {
+  const std::int64_t included = flight.sent + round_trip_ > confirmed_at_ ? round_trip_bytes_ : 0;
+  const std::int64_t proven = rate_of(flight.ahead + flight.bytes, now - flight.sent);
+  if (flight.bytes <= included) return {0, Duration{0}, proven};
+  return {flight.bytes - included, busy_with(flight, now), proven};
+}
+
 void LinkMeter::confirmed(Instant now, std::uint64_t ticket) {
   const auto found = std::ranges::find(flights_, ticket, &Flight::ticket);
   if (found == flights_.end()) return;
   const Flight flight = *found;
   forget(ticket);
   const Duration took = std::max(now - flight.sent, microseconds(1));
-  const std::int64_t proven = rate_of(flight.ahead + flight.bytes, took);
   // A larger message spends much of its time on its own bytes, so it counts only if those cannot explain the delay.
   const Duration transfer = microseconds(flight.bytes * 1'000'000 / std::max<std::int64_t>(rate_, 1));
   const bool is_telling =
       flight.bytes <= tiny_message_bytes ||
       (flight.bytes <= small_message_bytes && is_jump(round_trip_, Duration{took.value() - transfer.value()}));
   const bool shows_round_trip = round_trip_ == Duration{0} || (flight.ahead == 0 && is_telling);
-  round_trip_ = std::min(round_trip_, took);
-  if (shows_round_trip) note_round_trip(took);
+  if (took < round_trip_) {
+    round_trip_ = took;
+    round_trip_bytes_ = flight.bytes;
+  }
+  const Sample sample = sample_of(flight, now);
+  // A message that had the link to itself, and is far later than the estimate allows, overrules what came before.
+  const Duration late{took.value() - round_trip_.value()};
+  if (flight.ahead == 0 && late.value() > 4 * transfer.value() + round_trip_.value() / 4 + quiet_jitter.value())
+    samples_.clear();
+  if (shows_round_trip) note_round_trip(took, flight.bytes);
   if (!shows_round_trip)
-    add({flight.bytes, busy_with(flight, now), proven});
-  else if (proven > rate_ || samples_.empty())
-    add({0, Duration{0}, proven});
+    add(sample);
+  else if (sample.proven > rate_ || samples_.empty())
+    add({0, Duration{0}, sample.proven});
   confirmed_at_ = now;
 }
 
-void LinkMeter::note_round_trip(Duration took) {
+void LinkMeter::note_round_trip(Duration took, std::int64_t bytes) {
   if (round_trip_ > Duration{0} && !is_jump(round_trip_, took)) {
     round_trip_ = Duration{(3 * round_trip_.value() + took.value()) / 4};
+    round_trip_bytes_ = (3 * round_trip_bytes_ + bytes) / 4;
     return;
   }
   round_trip_ = took;
+  round_trip_bytes_ = bytes;
   samples_.clear();
 }
 
@@ -79,14 +99,17 @@ void LinkMeter::add(Sample sample) {
   samples_.push_back(sample);
   std::int64_t bytes = 0, busy = 0, proven = 0;
   std::size_t kept = 0;
-  while (kept < std::min(samples_.size(), link_samples_max) && busy < sample_horizon.value() + round_trip_.value()) {
+  while (kept < std::min(samples_.size(), link_samples_max) &&
+         busy < sample_horizon.value() + 3 * round_trip_.value()) {
     const Sample& one = samples_[samples_.size() - ++kept];
     bytes += one.bytes;
     busy += one.busy.value();
     proven = std::max(proven, one.proven);
   }
   samples_.erase(samples_.begin(), samples_.end() - static_cast<std::ptrdiff_t>(kept));
-  rate_ = std::max(sample.proven, std::min(rate_of(bytes, Duration{busy}), growth_max * proven));
+  rate_ = std::min(rate_of(bytes, Duration{busy}), growth_max * proven);
+  // PUBACKs come in bunches, so a single sample overrules the mean only if it is far above it.
+  if (2 * sample.proven > 3 * rate_) rate_ = sample.proven;
   if (bytes >= measurable_bytes || Duration{busy} >= measurable_time) measured_rate_ = rate_;
 }
 
@@ -103,15 +126,21 @@ void LinkMeter::disconnected(Instant now) {
   under_way_ = 0;
 }
 
+bool LinkMeter::is_current(Instant now) const {
+  const Instant tested = flights_.empty() ? std::max(confirmed_at_, probed_at_) : confirmed_at_;
+  return now <= tested + round_trip_ + estimate_lifetime;
+}
+
 // The link stays full with a round trip's worth of bytes and two pieces. Those two pieces are all that an urgent event
 // has to wait for. A long round trip allows longer pieces, which spend less on headers.
-LinkBudget LinkMeter::budget() const {
+LinkBudget LinkMeter::budget(Instant now) const {
   if (rate_ == 0) return {};
-  const std::int64_t round_trip_ms = to_millis(round_trip_), piece_ms = 900 + round_trip_ms / 10;
+  const std::int64_t round_trip_ms = to_millis(round_trip_), piece_ms = 900 + round_trip_ms / 5;
   const std::int64_t piece = std::max(rate_ * piece_ms / 1000 - message_overhead_bytes, piece_bytes_min);
   const std::int64_t all = rate_ * (round_trip_ms + piece_ms * 22 / 10) / 1000;
+  const std::int64_t room = under_way_ == 0 ? LinkBudget::unlimited : all - under_way_ - message_overhead_bytes;
   return {std::min(piece, LinkBudget::unlimited),
-          under_way_ == 0 ? LinkBudget::unlimited : all - under_way_ - message_overhead_bytes};
+          is_current(now) ? room : std::min(room, untested_bytes_max - under_way_)};
 }
 
 }  // namespace edgelog::agent

@@ -20,6 +20,9 @@ struct LinkBudget {
 
 class LinkMeter {
  public:
+  // So much may be under way on a link that has not shown its speed lately. It takes 4 s on 2G.
+  static constexpr std::int64_t untested_bytes_max = 8 << 10;
+
   void sent(Instant now, std::uint64_t ticket, std::size_t payload_bytes);
   // The server's PUBACK for this publish has come.
   void confirmed(Instant now, std::uint64_t ticket);
@@ -29,7 +32,11 @@ class LinkMeter {
   void disconnected(Instant now);
 
   // Unlimited until the first PUBACK.
-  LinkBudget budget() const;
+  LinkBudget budget(Instant now) const;
+  // The link is idle and may have slowed down unseen. Only a small message can raise the budget again.
+  bool needs_probe(Instant now) const { return rate_ > 0 && flights_.empty() && !is_current(now); }
+  // Such a message was tried. If it ends without a PUBACK, the old estimate counts.
+  void probed(Instant now) { probed_at_ = now; }
   // The best guess for pacing, which may rest on very few bytes. Both figures are 0 until the first PUBACK.
   uplink::LinkFigures estimate() const { return {rate_, round_trip_}; }
   // The figures for the operator. The rate is 0 until enough bytes have crossed to measure it.
@@ -48,15 +55,18 @@ class LinkMeter {
     std::int64_t proven;  // a rate that the link has at least
   };
 
-  void note_round_trip(Duration took);
+  void note_round_trip(Duration took, std::int64_t bytes);
+  Sample sample_of(const Flight& flight, Instant now) const;
+  bool is_current(Instant now) const;
   void add(Sample sample);
   Duration busy_with(const Flight& flight, Instant now) const;
 
   std::deque<Flight> flights_;
   std::deque<Sample> samples_;
   std::int64_t under_way_ = 0;
-  Instant confirmed_at_{};
+  Instant confirmed_at_{}, probed_at_{};
   Duration round_trip_{0};
+  std::int64_t round_trip_bytes_ = 0;          // of the messages that showed it; their transfer is a part of it
   std::int64_t rate_ = 0, measured_rate_ = 0;  // bytes a second
 };
 

@@ -28,6 +28,7 @@ std::int32_t number_after(std::int32_t number) {
 
 void Pulse::connected() {
   was_connected_ = true;
+  urgent_question_ = 0;
   asked_at_ = unanswered_since_ = never;
   large_tickets_.clear();
   uploading_until_ = {};
@@ -93,6 +94,11 @@ bool Pulse::answered(const uplink::SiteList& list) {
   listens_ = false;
   spread_ = milliseconds(std::max(list.spread_ms, 0));
   return true;
+}
+
+bool Pulse::awaits_urgent_answer(Instant now) const {
+  return last_answered_ < urgent_question_ && !listens_ &&
+         (unanswered_since_ == never || now < unanswered_since_ + question_timeout);
 }
 
 bool Pulse::begins_to_listen(Instant now) {

@@ -37,6 +37,11 @@ class Pulse {
   // The MQTT server has taken a publish.
   void taken(Instant now, std::uint64_t ticket);
 
+  // An urgent event needs the answer to the latest question, if that is still open.
+  void mark_urgent() { urgent_question_ = last_asked_; }
+  // That answer has not come, and is not overdue.
+  bool awaits_urgent_answer(Instant now) const;
+
   // False: the list is for another run of the agent, or a later one has overtaken it.
   bool answered(const uplink::SiteList& list);
   // True once, when a question has gone unanswered: the gateway may be of 0.3 or earlier.
@@ -51,7 +56,7 @@ class Pulse {
   const Duration period_;
   Duration backlog_period_ = seconds(10);
   Duration spread_{0};  // as the gateway told it last
-  std::int32_t last_asked_ = 0, last_answered_ = 0;
+  std::int32_t last_asked_ = 0, last_answered_ = 0, urgent_question_ = 0;
   std::uint64_t question_ticket_ = 0;  // 0: the server has taken the last heartbeat
   Instant asked_at_ = never;           // on this connection
   Instant unanswered_since_ = never;   // the server took a question then, and no list has come since

@@ -14,8 +14,9 @@ constexpr std::int64_t express_bytes_min = 512;
 constexpr std::size_t spare_places = 2;  // for urgent events and heartbeats
 constexpr std::ptrdiff_t begun_max = 4;  // batches of one rank that are half sent; each takes room at the gateway
 constexpr std::size_t progress_max = 128;
-constexpr std::int32_t broadcasts_max = 5;  // a gateway sends one every 10 s during its first 30 s
-constexpr std::int64_t leader_share = 3;    // bytes of the highest rank for each byte of the others
+constexpr std::int8_t prompt_passes_max = 8;  // then a batch that keeps failing waits for the core's timeout
+constexpr std::int32_t broadcasts_max = 5;    // a gateway sends one every 10 s during its first 30 s
+constexpr std::int64_t leader_share = 3;      // bytes of the highest rank for each byte of the others
 
 }  // namespace
 
@@ -35,15 +36,42 @@ void SendQueue::taken(std::uint64_t ticket) {
 
 std::vector<PublishId> SendQueue::take_finished() { return std::exchange(finished_, {}); }
 
+// The core repeats nothing that is still leaving, so it hears of such a publish only after its PUBACK.
+std::vector<PublishId> SendQueue::take_incomplete() {
+  std::vector<PublishId> left;
+  for (const PublishId id : std::exchange(incomplete_, {})) {
+    const auto ends_it = [&](const auto& flight) { return flight.second.ends == id; };
+    (std::ranges::any_of(flights_, ends_it) ? incomplete_ : left).push_back(id);
+  }
+  return left;
+}
+
 void SendQueue::clear() {
   for (auto& [stream, line] : lines_) line.entries.clear();  // turns go on, or short connections would serve one stream
   flights_.clear();
   progress_.clear();
   finished_.clear();
+  incomplete_.clear();
 }
 
 bool SendQueue::is_waiting() const {
   return std::ranges::any_of(lines_, [](const auto& entry) { return !entry.second.entries.empty(); });
+}
+
+std::int64_t SendQueue::bytes_before_urgent(bool is_awaited) const {
+  if (!cuts_) return 0;
+  const auto bytes_before = [&](auto end) {
+    std::int64_t bytes = 0;
+    for (auto flight = flights_.begin(); flight != end; ++flight) bytes += flight->second.cuttable_bytes;
+    return bytes;
+  };
+  std::int64_t most = is_awaited ? bytes_before(flights_.end()) : 0;
+  for (const auto& [stream, line] : lines_) {
+    if (ports_.rank(stream) <= Rank{}) continue;
+    const auto own = std::ranges::find(flights_, stream, [](const auto& flight) { return flight.second.stream; });
+    if (own != flights_.end() || !line.entries.empty()) most = std::max(most, bytes_before(own));
+  }
+  return most;
 }
 
 // Question 0 stands for a broadcast list. A gateway that takes pieces broadcasts too when it starts, so only many
@@ -72,6 +100,9 @@ void SendQueue::follow(const uplink::PieceReceipt& receipt) {
   progress->pass = static_cast<std::int8_t>((progress->pass + 1) % 128);
   progress->offset = std::max(receipt.has.bytes, 0);
   progress->refusal = std::min(receipt.has.bytes, 0);
+  const auto ended = std::exchange(progress->ended, std::nullopt);
+  if (ended && progress->refusal != uplink::PieceReceipt::no_room && progress->pass <= prompt_passes_max)
+    incomplete_.push_back(*ended);
 }
 
 void SendQueue::send() {
@@ -140,7 +171,9 @@ SendQueue::Candidate SendQueue::candidate_of(StreamId stream, Line& line, const 
   // A little more than a piece goes as one message, since a short remainder would be mostly headers.
   const auto fits = [](std::int64_t bytes, std::int64_t piece) { return bytes <= piece + piece / 4; };
   if (offset == 0 && fits(total, std::max(budget.piece_bytes, express_bytes_min))) return candidate;
-  const std::int64_t piece = std::min(budget.piece_bytes, piece_bytes_max);
+  std::int64_t piece = std::min(budget.piece_bytes, piece_bytes_max);
+  // A somewhat shorter piece is better than a link that waits for the room for a full one.
+  if (budget.free_bytes >= piece - piece / 3) piece = std::min(piece, budget.free_bytes);
   candidate.offset = offset;
   candidate.bytes = fits(total - offset, piece) ? total - offset : piece;
   return candidate;
@@ -177,14 +210,17 @@ bool SendQueue::publish(const Candidate& candidate, bool express) {
     ticket = ports_.publish(uplink::look_topic(agent_, outgoing.topic), uplink::encode(piece), std::nullopt);
     if (ticket) progress.offset = piece.offset + static_cast<std::int32_t>(bytes.size());
     ends = piece.is_last();
+    if (ticket && ends) progress.ended = outgoing.id;
     if (progress_.size() > progress_max) progress_.pop_front();
   } else {
     const auto topic_of = outgoing.partition ? uplink::up_topic : uplink::look_topic;
     ticket = ports_.publish(topic_of(agent_, outgoing.topic), outgoing.payload, outgoing.partition);
   }
   if (!ticket) return false;
+  const Progress* const cut = outgoing.batch ? progress_of(entry) : nullptr;
+  const bool is_cuttable = outgoing.batch && (cut == nullptr || cut->refusal != uplink::PieceReceipt::send_whole);
   flights_[*ticket] = {candidate.stream, ends ? std::optional(outgoing.id) : std::nullopt, candidate.rank,
-                       express ? candidate.bytes : 0};
+                       express ? candidate.bytes : 0, is_cuttable ? candidate.bytes : 0};
   line.served = ++turn_;
   if (ends) line.entries.pop_front();
   return true;

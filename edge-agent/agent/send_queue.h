@@ -49,6 +49,8 @@ class SendQueue {
   // The publishes that were taken to their last byte, or given up, since the last call.
   std::vector<PublishId> take_finished();
   bool has_finished() const { return !finished_.empty(); }
+  // The finished publishes of which a receipt has said that the gateway lacks pieces, since the last call.
+  std::vector<PublishId> take_incomplete();
   // Forgets everything that belongs to a connection.
   void clear();
 
@@ -58,6 +60,9 @@ class SendQueue {
   bool cuts() const { return cuts_; }
   // Something waits for the link.
   bool is_waiting() const;
+  // The bytes under way that hold up an urgent stream, and that a new connection could send in pieces behind it.
+  // `is_awaited`: an urgent event waits for something that was sent outside this queue.
+  std::int64_t bytes_before_urgent(bool is_awaited) const;
 
  private:
   struct Entry {
@@ -73,7 +78,8 @@ class SendQueue {
     uplink::AssemblyId id;
     std::int32_t offset = 0;
     std::int8_t pass = 0;
-    std::int32_t refusal = 0;  // one of PieceReceipt's, or 0
+    std::int32_t refusal = 0;             // one of PieceReceipt's, or 0
+    std::optional<PublishId> ended = {};  // the publish whose last piece was sent in this pass
   };
   // The next message of a stream.
   struct Candidate {
@@ -87,7 +93,8 @@ class SendQueue {
     StreamId stream;
     std::optional<PublishId> ends;
     Rank rank;
-    std::int64_t express_bytes;  // 0 unless it was sent beyond the budget
+    std::int64_t express_bytes;   // 0 unless it was sent beyond the budget
+    std::int64_t cuttable_bytes;  // 0 if it could only go whole
   };
 
   bool send_one();
@@ -106,7 +113,7 @@ class SendQueue {
   std::map<StreamId, Line> lines_;
   std::map<std::uint64_t, Flight> flights_;  // by ticket
   std::deque<Progress> progress_;            // the oldest first
-  std::vector<PublishId> finished_;
+  std::vector<PublishId> finished_, incomplete_;
   std::uint64_t turn_ = 0;
   std::int64_t owed_bytes_ = 0;  // to the streams below the highest rank that waits
   std::int32_t question_ = 0;    // whose answers decided cuts_

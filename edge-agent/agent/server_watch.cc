@@ -28,6 +28,8 @@ constexpr std::size_t timeout_doublings_max = 4;
 constexpr Duration unconfirmed_round_trip_max = seconds(1);
 // Transfers that take longer show their progress through TCP.
 constexpr std::int64_t allowed_transfer_ms_max = 30'000;
+// About twice what a new connection takes: its pauses, its round trips, and the bytes of TLS and the first heartbeat.
+constexpr std::int64_t clogged_ms = 15'000, clogged_round_trips = 12, clogged_bytes = 10'000;
 
 }  // namespace
 
@@ -40,12 +42,15 @@ void ServerWatch::connected(Instant now) {
   was_answered_ = false;
   unanswered_ = 0;
   deaf_until_ = {};
-  delivered_ = deaf_until_delivered_ = 0;
+  delivered_ = deaf_until_delivered_ = delivered_before_oldest_ = 0;
+  upload_.clear();
+  too_slow_since_ = never;
   stuck_since_ = never;
   connected_at_ = heard_at_ = now;
 }
 
 void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
+  if (publishes_.empty()) delivered_before_oldest_ = delivered_;
   publishes_[ticket] = {now, bytes, topic};
   if (bytes > deafening_publish_bytes) {
     deaf_until_ = now + seconds(static_cast<std::int64_t>(bytes / slow_link_bytes_per_second));
@@ -58,7 +63,7 @@ void ServerWatch::sent(Instant now, std::uint64_t ticket, std::size_t bytes, con
 
 bool ServerWatch::may_skip_puback(std::size_t bytes) const {
   return bytes <= uplink::unconfirmed_bytes_max && was_answered_ && requests_.empty() && unanswered_ == 0 &&
-         !unconfirmed_ && link_.round_trip < unconfirmed_round_trip_max;
+         publishes_.empty() && link_.round_trip < unconfirmed_round_trip_max;
 }
 
 void ServerWatch::sent_without_puback(Instant now, std::uint64_t ticket, std::size_t bytes, const std::string& topic) {
@@ -83,6 +88,7 @@ void ServerWatch::taken(Instant now, std::uint64_t ticket) {
   if (unconfirmed_ && *unconfirmed_ <= ticket) take_unconfirmed();
   const auto publish = publishes_.extract(ticket);
   if (!publish) return;
+  delivered_before_oldest_ = delivered_;
   if (publish.mapped().asks) asked_at_ = std::min(asked_at_, now);
   if (publish.mapped().bytes > deafening_publish_bytes) deaf_until_ = now;
   const auto request = requests_.find(publish.mapped().topic);
@@ -122,6 +128,27 @@ void ServerWatch::transferred(Instant now, std::uint64_t delivered, std::uint64_
   stuck_since_ = waiting == 0 ? never : moves ? now : std::min(stuck_since_, now);
   if (moves && waiting > upload_bytes_min) heard_at_ = now;
   if (delivered >= deaf_until_delivered_) deaf_until_ = std::min(deaf_until_, now);
+  if (waiting <= upload_bytes_min) return upload_.clear();
+  upload_.push_back({now, delivered});
+  while (upload_.size() > 1 && now - upload_[1].at >= pace_span()) upload_.pop_front();
+}
+
+// Long enough that one lost packet does not decide the pace.
+Duration ServerWatch::pace_span() const { return Duration{seconds(4).value() + 4 * link_.round_trip.value()}; }
+
+// The pace must stay low for a while, since the first moments after a stall look like a slow link.
+bool ServerWatch::is_clogged(Instant now, std::int64_t bytes) {
+  too_slow_since_ = is_pace_too_slow(bytes) ? std::min(too_slow_since_, now) : never;
+  return too_slow_since_ != never && now - too_slow_since_ >= Duration{pace_span().value() / 2};
+}
+
+// A connection that delivers nothing is left to the timeouts.
+bool ServerWatch::is_pace_too_slow(std::int64_t bytes) const {
+  if (upload_.empty() || upload_.back().at - upload_.front().at < pace_span()) return false;
+  const auto moved = static_cast<std::int64_t>(upload_.back().bytes - upload_.front().bytes);
+  const std::int64_t left = bytes - static_cast<std::int64_t>(delivered_ - delivered_before_oldest_);
+  return moved > 0 && (left - clogged_bytes) * to_millis(upload_.back().at - upload_.front().at) / moved >
+                          clogged_ms + clogged_round_trips * to_millis(link_.round_trip);
 }
 
 void ServerWatch::resolve() {

@@ -3,6 +3,7 @@
 // arrive, from a server that hangs and from a gateway that does not answer. Pure.
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -41,6 +42,10 @@ class ServerWatch {
   // How many of this connection's bytes TCP has delivered, and how many wait for that. About twice a second.
   void transferred(Instant now, std::uint64_t delivered, std::uint64_t waiting);
 
+  // Whether TCP, at its present pace, needs much longer for so many of the bytes under way than a new connection would
+  // take. That happens when a fast link becomes slow. Call it after each transferred().
+  bool is_clogged(Instant now, std::int64_t bytes);
+
   // All timeouts grow by what a link with these figures needs. They outlast the connection.
   void set_link(const uplink::LinkFigures& link) { link_ = link; }
 
@@ -62,6 +67,12 @@ class ServerWatch {
     Instant taken_at = never;
     std::string error;
   };
+  struct Delivered {
+    Instant at;
+    std::uint64_t bytes;
+  };
+  Duration pace_span() const;
+  bool is_pace_too_slow(std::int64_t bytes) const;
   std::optional<Stall> stall(Instant now, std::int64_t timeout_factor, bool only_server) const;
   Duration allowance(std::size_t bytes) const;
   void resolve();
@@ -77,6 +88,9 @@ class ServerWatch {
   Instant deaf_until_{};  // the end of the last large transfer, expected or real; no timeout starts earlier
   std::uint64_t delivered_ = 0, deaf_until_delivered_ = 0;  // bytes
   Instant stuck_since_ = never;                             // bytes wait, and TCP delivers none
+  std::uint64_t delivered_before_oldest_ = 0;               // about when the oldest of publishes_ began to leave
+  std::deque<Delivered> upload_;                            // the latest seconds of an unbroken upload
+  Instant too_slow_since_ = never;
   std::optional<Instant> listed_at_;
   Instant asked_at_ = never;  // the server took a heartbeat then, and no list has come since
   std::optional<Stall> unresolved_;

@@ -101,6 +101,11 @@ void Agent::step(Moment moment, const HandedOver& in, Effects& out) {
   parts_->go_on(moment, out);
 }
 
+void Agent::step(Moment moment, const Incomplete& in, Effects& out) {
+  repeat_publish(parts_->state, in.publish);
+  parts_->go_on(moment, out);
+}
+
 void Agent::step(Moment moment, const Usage& in, Effects& out) {
   parts_->state.short_of_space = in.short_of_space;
   enforce_log(parts_->state, moment, in.log_bytes);

@@ -59,6 +59,7 @@ class Agent {
   void step(Moment, const Disconnected&, Effects&);
   void step(Moment, const Crowd&, Effects&);
   void step(Moment, const HandedOver&, Effects&);
+  void step(Moment, const Incomplete&, Effects&);
   void step(Moment, const Usage&, Effects&);
   void step(Moment, const uplink::TopicList&, Effects&);
   void step(Moment, const uplink::Answers&, Effects&);

@@ -103,6 +103,11 @@ struct HandedOver {
   PublishId publish;
 };
 
+// After HandedOver: the gateway lacks pieces of this publish, so no answer will come.
+struct Incomplete {
+  PublishId publish;
+};
+
 // What the log takes on disk: what deletions that are durable freed is no part of it.
 struct Usage {
   std::int64_t log_bytes = 0;
@@ -116,6 +121,6 @@ struct Hurry {};
 struct Tick {};
 
 using Input = std::variant<Taken, DeviceSays, Committed, CommitFailed, Connected, Disconnected, Crowd, HandedOver,
-                           Usage, uplink::TopicList, uplink::Answers, Hurry, Tick>;
+                           Incomplete, Usage, uplink::TopicList, uplink::Answers, Hurry, Tick>;
 
 }  // namespace edgelog::agent

@@ -20,6 +20,7 @@ using StreamId = Strong<struct StreamIdTag, std::int32_t>;
 struct PublishId {
   StreamId stream;
   std::uint64_t number = 0;
+  bool operator==(const PublishId&) const = default;
 };
 
 // The batch that was acknowledged last with all before it: what rule 9 looks for at its offset.

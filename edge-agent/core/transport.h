@@ -10,6 +10,8 @@ bool has_place(const State&, const Stream&);
 PublishId begin_publish(State&, Stream&);
 // Starts the timeout of what this publish carried.
 void end_publish(State&, Instant now, PublishId);
+// Ends that timeout at once.
+void repeat_publish(State&, PublishId);
 // The connection is gone, and with it all that was leaving.
 void forget_publishes(State&);
 

@@ -171,6 +171,12 @@ class Page(InBrowser):
             self.open(view).shows(text)
             self.examine(view)
 
+    def test_figures_of_a_link_are_shown(self):
+        self.open('agents/house-1').shows(r'house-1\s+Online[^]*Round trip\s+\d+ ms')
+        world.produce('edgelog.fleet', [report('depot', seen=now_ms(), link_bytes_per_s=2000, link_round_trip_ms=2188)])
+        self.open('agents/depot').shows(r'Link rate\s+2(\.0)? KiB/s\s+Round trip\s+2188 ms')
+        self.examine('link')
+
     def test_following_shows_markup_as_text_and_charts_a_field(self):
         world.topic('notes')
         page = self.open('topics/notes')

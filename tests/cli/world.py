@@ -36,14 +36,15 @@ def until(probe, what, seconds=SECONDS):
     return harness.until(probe, what, seconds)
 
 
-def report(agent, *, seen, online=True, received=0, sent=0, state='flowing', topics=('doors',)):
-    """A record of edgelog.fleet whose backlog, if it has one, is an hour old."""
+def report(agent, *, seen, online=True, received=0, sent=0, state='flowing', topics=('doors',), **more):
+    """A record of edgelog.fleet whose backlog, if it has one, is an hour old. `more` are further fields."""
     streams = [{'topic': topic, 'oldest': sent, 'newest': received, 'acknowledged': sent, 'backlog': received - sent,
                 'bytes': 40 * (received - sent), 'oldest_ms': seen - 3_600_000 if received > sent else -1, 'state': state}
                for topic in topics]
     return {'key': agent, 'value': json.dumps({
         'v': 1, 'agent': agent, 'online': online, 'since_ms': seen - 60_000, 'seen_ms': seen, 'gateway': 'edgelog-gateway-1',
-        'software': '0.1.0', 'agent_time_ms': seen, 'clock_trusted': True, 'disk_free_bytes': 1 << 33, 'streams': streams})}
+        'software': '0.1.0', 'agent_time_ms': seen, 'clock_trusted': True, 'disk_free_bytes': 1 << 33, 'streams': streams,
+        **more})}
 
 
 class World:

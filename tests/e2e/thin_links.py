@@ -12,6 +12,7 @@ import os
 import re
 import subprocess
 import sys
+import time
 import urllib.request
 from pathlib import Path
 
@@ -107,6 +108,49 @@ class GatewayRestart(ThinCase):
         self.assertEqual([len(base64.b64decode(event['noise'])) for event in self.consumed('cams')], [100_000])
         self.assertEqual(at_gateway('assembled_batches'), 1)
         self.assertNotIn('fencing', self.agent.log.read_text())
+
+
+class Fallback(ThinCase):
+    """Broadband falls to 2G within a connection. Order and counts show who waited; the delays are only printed."""
+
+    def setUp(self):
+        super().setUp()
+        self.enrol()
+        self.start_agent()
+        for count, stream in enumerate(('doors', 'cams', 'cams', 'cams'), 1):
+            self.post(stream, 100_000 if stream == 'cams' else 0)
+            self.await_acknowledged(count)
+
+    def door_passes(self, pictures):
+        for _ in range(pictures):
+            self.post('cams', 100_000)
+        time.sleep(3)
+        began = time.monotonic()
+        self.post('doors')
+        self.wait_long(lambda: len(self.consumed('doors')) == 2, 'the door event arrives')
+        print(f'the door event took {time.monotonic() - began:.1f} s, with {self.connections()} connections')
+        self.assertEqual(len(self.consumed('cams')), 3)
+        self.link.shape = BROADBAND
+        self.await_acknowledged(5 + pictures)
+        self.assertEqual(len(self.consumed('cams')), 3 + pictures)
+        self.assertNotIn('fencing', self.agent.log.read_text())
+
+    def test_an_idle_site_notices_before_it_sends_a_picture(self):
+        self.link.shape = TWO_G
+        time.sleep(3)
+        self.door_passes(1)
+        self.assertEqual(self.connections(), 1)
+
+    def test_it_also_notices_if_only_the_rate_falls(self):
+        self.link.shape = dataclasses.replace(BROADBAND, rate=TWO_G.rate)
+        time.sleep(3)
+        self.door_passes(1)
+        self.assertEqual(self.connections(), 1)
+
+    def test_a_site_that_was_sending_dials_again_for_a_door(self):
+        self.link.shape = dataclasses.replace(TWO_G, buffer=16_000)
+        self.door_passes(3)
+        self.assertGreater(self.connections(), 1)
 
 
 class LongRoundTrip(ThinCase):

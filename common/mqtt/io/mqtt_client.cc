@@ -645,5 +645,6 @@ Result<std::uint64_t> MqttClient::publish_unconfirmed(const std::string& topic, 
 const mqtt::ServerLimits& MqttClient::limits() const { return state_->limits; }
 bool MqttClient::server_failed() const { return state_->retry.server_failed(); }
 Transfer MqttClient::transfer() const { return state_->relay.transfer(); }
+void MqttClient::discard_unsent() { state_->relay.discard_unsent(); }
 
 }  // namespace edgelog::io

@@ -83,6 +83,8 @@ class MqttClient {
   // MqttOptions::relayed, every failure counts as the server's.
   bool server_failed() const;
   Transfer transfer() const;  // zero without MqttOptions::relayed
+  // When this connection ends, the kernel drops what it has not delivered. It needs MqttOptions::relayed.
+  void discard_unsent();
 
  private:
   struct State;

@@ -1,6 +1,7 @@
 // What the core, the queue and the timeouts do when the link is thin, one small story each.
 #include "common/mqtt/io/handshake_timeouts.h"
 #include "edge-agent/agent/link_shortfall.h"
+#include "edge-agent/agent/pulse.h"
 #include "edge-agent/agent/send_queue.h"
 #include "edge-agent/agent/server_watch.h"
 #include "tests/sim/scenarios/bench.h"
@@ -20,6 +21,18 @@ TEST(ThinLink, AResendWaitsUntilTheFirstCopyHasLeft) {
   b.pass(seconds(3));
   EXPECT_EQ(b.batches.size(), 1u);
   b.pass(seconds(4));
+  EXPECT_EQ(b.batches.size(), 2u);
+}
+
+TEST(ThinLink, ABatchWithMissingPiecesIsRepeatedWithoutATimeout) {
+  Bench b;
+  b.open();
+  b.connect();
+  b.take("climate");
+  b.pass(seconds(2));
+  ASSERT_EQ(b.batches.size(), 1u);
+  const agent::PublishId first = b.last_batch().publish;
+  for (int i = 0; i < 2; ++i) b.step(agent::Incomplete{first});
   EXPECT_EQ(b.batches.size(), 2u);
 }
 
@@ -123,6 +136,27 @@ TEST_F(SendQueueTest, GoesBackOnceForEachHole) {
   }
 }
 
+TEST_F(SendQueueTest, ReportsAHoleBehindTheLastPieceOnceThatHasLeft) {
+  add(climate, 2400);
+  pass(1);
+  ASSERT_TRUE(last_piece().is_last());
+  queue.follow({{last_piece().id, 0}, last_piece().pass});
+  EXPECT_TRUE(queue.take_incomplete().empty());
+  pass(1);
+  EXPECT_EQ(queue.take_incomplete().size(), 1u);
+  EXPECT_TRUE(queue.take_incomplete().empty());
+}
+
+TEST_F(SendQueueTest, CountsTheBytesBeforeADoorOnlyIfTheyCanBeCut) {
+  add(climate, 60'000);
+  EXPECT_EQ(queue.bytes_before_urgent(false), 0);
+  EXPECT_EQ(queue.bytes_before_urgent(true), 1200);
+  add(doors, 200);
+  EXPECT_EQ(queue.bytes_before_urgent(false), 1200);
+  queue.listed(2, std::nullopt);
+  EXPECT_EQ(queue.bytes_before_urgent(true), 0);
+}
+
 TEST_F(SendQueueTest, GivesUpAHalfSentBatchThatIsUnwantedOrFindsNoRoom) {
   add(climate, 60'000);
   queue.follow({{last_piece().id, uplink::PieceReceipt::no_room}, last_piece().pass});
@@ -162,7 +196,7 @@ TEST(LinkMeter, BroadbandSendsItsFirstBatchesWholeAndAFallbackIsNoticed) {
   meter.sent(at(0), 2, 20);
   meter.confirmed(at(30), 1);
   meter.confirmed(at(30), 2);
-  EXPECT_GT(meter.budget().piece_bytes, 30'000);
+  EXPECT_GT(meter.budget(at(30)).piece_bytes, 30'000);
   EXPECT_EQ(meter.measured().bytes_per_second, 0);
   meter.sent(at(100), 3, 100'000);
   meter.confirmed(at(230), 3);
@@ -170,7 +204,61 @@ TEST(LinkMeter, BroadbandSendsItsFirstBatchesWholeAndAFallbackIsNoticed) {
   meter.disconnected(at(1000));
   meter.sent(at(9000), 4, 300);
   meter.confirmed(at(11'000), 4);
-  EXPECT_LT(meter.budget().piece_bytes, 2000);
+  EXPECT_LT(meter.budget(at(11'000)).piece_bytes, 2000);
+}
+
+TEST(LinkMeter, AnIdleLinkIsProbedBeforeItGetsMuchAndALateProbeLowersTheRate) {
+  const auto at = [](std::int64_t ms) { return Instant{} + milliseconds(ms); };
+  for (const std::int64_t probe_ms : {25, 220, 4000}) {
+    agent::LinkMeter meter;
+    meter.sent(at(0), 1, 300);
+    meter.confirmed(at(20), 1);
+    meter.sent(at(100), 2, 100'000);
+    meter.confirmed(at(220), 2);
+    EXPECT_FALSE(meter.needs_probe(at(1000)));
+    EXPECT_TRUE(meter.needs_probe(at(5000)));
+    meter.probed(at(5000));
+    meter.sent(at(5000), 3, 300);
+    EXPECT_LT(meter.budget(at(5010)).free_bytes, agent::LinkMeter::untested_bytes_max);
+    meter.confirmed(at(5000 + probe_ms), 3);
+    const agent::LinkBudget budget = meter.budget(at(5000 + probe_ms));
+    EXPECT_EQ(budget.free_bytes, agent::LinkBudget::unlimited);
+    EXPECT_TRUE(probe_ms == 25 ? budget.piece_bytes > 100'000 : budget.piece_bytes < 2000) << budget.piece_bytes;
+    EXPECT_GT(meter.measured().bytes_per_second, 500'000);
+  }
+}
+
+TEST(ThinLink, ASlowPaceClogsAConnectionButAStallDoesNot) {
+  const auto clogs = [](const auto& bytes_in_step) {
+    agent::ServerWatch watch;
+    watch.set_link({1'000'000, milliseconds(80)});
+    watch.connected(Instant{});
+    std::uint64_t delivered = 0;
+    for (int step = 1; step <= 30 && delivered < 300'000; ++step) {
+      const Instant now = Instant{} + milliseconds(500 * step);
+      watch.transferred(now, delivered += bytes_in_step(step), 50'000);
+      if (watch.is_clogged(now, 300'000)) return true;
+    }
+    return false;
+  };
+  EXPECT_TRUE(clogs([](int) { return 1000u; }));
+  EXPECT_FALSE(clogs([](int) { return 20'000u; }));
+  EXPECT_FALSE(clogs([](int step) { return step < 12 ? 0u : step == 12 ? 1500u : 60'000u; }));
+}
+
+TEST(ThinLink, TheLinkDrainsForAnUrgentQuestionUntilItsAnswerIsThereOrOverdue) {
+  agent::Pulse pulse(seconds(900));
+  pulse.connected();
+  pulse.asked(Instant{}, 1, {});
+  EXPECT_FALSE(pulse.awaits_urgent_answer(Instant{}));
+  pulse.mark_urgent();
+  pulse.taken(Instant{} + seconds(10), 1);
+  EXPECT_TRUE(pulse.awaits_urgent_answer(Instant{} + seconds(12)));
+  EXPECT_FALSE(pulse.awaits_urgent_answer(Instant{} + seconds(14)));
+  uplink::SiteList list;
+  list.number = 1;
+  ASSERT_TRUE(pulse.answered(list));
+  EXPECT_FALSE(pulse.awaits_urgent_answer(Instant{} + seconds(12)));
 }
 
 TEST(ThinLink, TimeoutsGrowWithTheLinkAndFallBack) {
