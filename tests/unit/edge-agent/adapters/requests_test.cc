@@ -89,6 +89,8 @@ struct LargeBatches : ::testing::Test {
 
 TEST_F(LargeBatches, TravelOneAtATimeAndAreNotRepeatedDuringTheirTransfer) {
   for (const char* topic : {"front", "back", "front", "back", "front", "front"}) send_picture(topic);
+  // The first event of an urgent stream would hold the pictures back until its heartbeat is answered.
+  b.deliver("events/doors/gate", "{}");
   b.driver->connected();
   b.list_topics({"front", "back", "doors"});
   for (int transfer = 0; transfer < 6; ++transfer) {
