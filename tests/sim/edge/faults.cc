@@ -72,6 +72,7 @@ void make_thin(Plan& plan, Prng& random) {
   plan.small_bound = plan.small_messages = plan.small_log = plan.idles = false;
   plan.site_rate = 0;
   plan.rules.memory = seconds(86'400);
+  plan.modulus = 0;  // a burst of the backlog can run half a counter ahead, and then nobody can tell a repeat
   plan.devices = 3;
   plan.pace = seconds(random.between(20, 60));
   draw_link(plan, random);
