@@ -2,8 +2,10 @@
 import argparse
 import asyncio
 import logging
+import os
 import re
 import signal
+import socket
 import sys
 import time
 from pathlib import Path
@@ -90,6 +92,13 @@ async def print_points(args: argparse.Namespace) -> int:
     return 0 if complete else EXIT_INCOMPLETE
 
 
+def tell_systemd_ready() -> None:
+    """`systemctl start` waits for this, so it fails for a wrong file however slow the machine is."""
+    if address := os.environ.get('NOTIFY_SOCKET'):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.sendto(b'READY=1', re.sub('^@', '\0', address))
+
+
 async def run(args: argparse.Namespace, devices: list[Device], token: str) -> int:
     outbox = Outbox(args.agent, token)
     sending = asyncio.create_task(outbox.send_forever())
@@ -97,6 +106,7 @@ async def run(args: argparse.Namespace, devices: list[Device], token: str) -> in
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, polling.cancel)
     log.info('polling every %g s, for %s', args.every, args.agent)
+    tell_systemd_ready()
     ended, _ = await asyncio.wait([sending, polling], return_when=asyncio.FIRST_COMPLETED)
     for task in ended:
         if not task.cancelled():
