@@ -28,7 +28,7 @@ from procs import Trouble, programs, say
 
 SYSTEMS = {'edgelog': Edgelog, 'bridge': Bridge, 'nats': Nats, 'nats-syncing': SyncingNats}
 DEVICES, WINDOW, PACED_RATE, STALL_SECONDS = 8, 20, 1000, 60
-READ_BYTES = 1 << 16  # Python maps a larger buffer anew for each read, which slows most the peers that deliver singly.
+READ_BYTES = 1 << 16  # Python would map a larger buffer anew for each read.
 STAMP = re.compile(rb'"sent_us":(\d+),')
 
 
