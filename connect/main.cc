@@ -61,7 +61,8 @@ int main(int argc, char** argv) {
   std::vector<worker::Job*> jobs{&watchdog};
   for (const auto& connector : connectors) jobs.push_back(&connector->job());
   // Every connector survives a kill, so leaving a blocked one behind loses nothing.
-  if (!worker::stop_all(jobs, seconds(4))) std::_Exit(EXIT_SUCCESS);
+  // Leaving a group during a rebalance may take five seconds.
+  if (!worker::stop_all(jobs, seconds(6))) std::_Exit(EXIT_SUCCESS);
   admin.stop();
   return EXIT_SUCCESS;
 }

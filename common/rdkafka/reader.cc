@@ -7,12 +7,14 @@
 #include <set>
 #include <span>
 
+#include "common/base/log.h"
 #include "common/rdkafka/remedy.h"
 
 namespace edgelog::rdkafka {
 namespace {
 
 constexpr int close_turn_ms = 10, close_turns = 200;
+constexpr int leave_turns = 500;  // five seconds: the other members learn of a rebalance by a heartbeat, every three
 constexpr int wake_ms = 100;
 constexpr std::size_t poll_bytes_for_several = 1 << 20;
 constexpr std::size_t queued_min = 20'000;  // records; librdkafka fetches no more while it has these
@@ -75,6 +77,14 @@ rd_kafka_resp_err_t assign_and_settle(rd_kafka_t* client, const rd_kafka_topic_p
   return error;
 }
 
+bool has_member_id(rd_kafka_t* client) {
+  char* id = rd_kafka_memberid(client);
+  if (id == nullptr) return false;
+  const bool known = *id != '\0';
+  rd_kafka_mem_free(client, id);
+  return known;
+}
+
 }  // namespace
 
 // librdkafka 2.0 keeps asking a former leader for offsets until something else refreshes its metadata.
@@ -110,6 +120,7 @@ Result<std::unique_ptr<KafkaReader>> KafkaReader::open(const KafkaSettings& sett
   if (!client) return std::move(client).error();
   reader->client_ = std::move(*client);
   rd_kafka_poll_set_consumer(reader->client_.get());
+  reader->group_ = group;
   reader->topics_ = topics;
   reader->unverified_ = std::any_of(settings.properties.begin(), settings.properties.end(),
                                     [](const auto& property) { return property.first == "group.instance.id"; });
@@ -154,14 +165,33 @@ Result<std::unique_ptr<KafkaReader>> KafkaReader::open_alone(const KafkaSettings
   return reader;
 }
 
-// rd_kafka_consumer_close() has no time limit. A static member leaves its group only if it unsubscribes first.
+// A static member leaves its group only if it unsubscribes before it closes. librdkafka postpones that during a
+// rebalance, and forgets the member if the answer to its first JoinGroup is still to come. So this waits for a member
+// id, and then until librdkafka drops the id, which it does when it sends LeaveGroup.
+void KafkaReader::leave_group() {
+  bool unsubscribed = false;
+  for (int i = 0; i < leave_turns; ++i) {
+    if (!usable()) return;
+    if (has_member_id(client_.get())) {
+      rd_kafka_unsubscribe(client_.get());  // in each turn, since a postponed one would wait for a lost coordinator
+      unsubscribed = true;
+    } else if (unsubscribed || !problem_.empty()) {  // a problem, such as a missing topic, has kept it from joining
+      return;
+    }
+    if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), close_turn_ms)) {
+      if (message->err) problem_ = rd_kafka_message_errstr(message);
+      rd_kafka_message_destroy(message);
+    }
+  }
+  LOG(warning, "could not leave the group {} in time; the other members may wait for this one's session timeout",
+      group_);
+}
+
+// rd_kafka_consumer_close() has no time limit.
 KafkaReader::~KafkaReader() {
   if (!client_) return;
   static_cast<void>(KafkaReader::read_from({}));
-  if (!topics_.empty()) rd_kafka_unsubscribe(client_.get());
-  for (int i = 0; i < close_turns / 2 && !assigned_.empty(); ++i)
-    if (rd_kafka_message_t* message = rd_kafka_consumer_poll(client_.get(), close_turn_ms))
-      rd_kafka_message_destroy(message);
+  if (!topics_.empty()) leave_group();
   const Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client_.get()));
   if (Owned<rd_kafka_error_t>(rd_kafka_consumer_close_queue(client_.get(), queue.get()))) return;
   for (int i = 0; i < close_turns && rd_kafka_consumer_closed(client_.get()) == 0; ++i)

@@ -21,6 +21,7 @@ class KafkaReader : public LogReader {
                                                    const std::vector<std::string>& topics);
   // Without a group: nothing is assigned, and read_from() may name any partition.
   static Result<std::unique_ptr<KafkaReader>> open_alone(const KafkaSettings& settings);
+  // Leaves the group. During a rebalance, that takes until the other members have joined, or five seconds.
   ~KafkaReader() override;
 
   void poll(std::size_t records_max, std::size_t bytes_max, Duration wait, std::vector<Record>& to) override;
@@ -55,6 +56,7 @@ class KafkaReader : public LogReader {
   explicit KafkaReader(KafkaSettings settings) : settings_(std::move(settings)) {}
   Status subscribe();
   void verify_first_assignment();
+  void leave_group();
   Error with_cause(Error error);
   static void on_rebalance(rd_kafka_t*, rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*, void*);
   static void on_error(rd_kafka_t*, int, const char*, void*);
@@ -64,6 +66,7 @@ class KafkaReader : public LogReader {
   void wake();
 
   KafkaSettings settings_;
+  std::string group_;
   std::vector<std::string> topics_;  // of the subscription
   bool unverified_ = false;          // a static member that may have inherited an outdated assignment
   std::uint64_t generation_ = 1, outages_ = 0;

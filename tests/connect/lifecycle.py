@@ -6,7 +6,7 @@ from databases import Postgres
 from procs import get, ready, say
 from sinks import count, sink
 from sources import latest, source
-from world import World
+from world import Worker, World
 
 
 def pipeline(world: World, postgres: Postgres) -> str:
@@ -34,6 +34,48 @@ def a_successor_does_not_wait_for_the_session_timeout(world: World, postgres: Po
     assert worker.process.stop() == 0
     postgres.sql('INSERT INTO rooms VALUES (3)')
     world.expect(lambda: count(postgres, 'copy'), 6)
+
+
+def group_of_copy(world: World) -> tuple[str, int]:
+    """The state of the sink's group, and the number of its members."""
+    from confluent_kafka.admin import AdminClient
+    admin = AdminClient({'bootstrap.servers': world.brokers})
+    return next(((group.state, len(group.members)) for group in admin.list_groups('connect-copy', timeout=30)), ('', 0))
+
+
+def copying_worker(world: World, postgres: Postgres) -> Worker:
+    """Its session lasts longer than a test waits."""
+    return world.worker(sink(postgres, 'rooms', 'copy', table='copy') +
+                        '[kafka]\n"session.timeout.ms" = 200000\n"heartbeat.interval.ms" = 100\n').start()
+
+
+def a_stopped_standby_leaves_its_group(world: World, postgres: Postgres) -> None:
+    world.create('rooms')
+    workers = [copying_worker(world, postgres) for _ in range(2)]
+    world.expect(lambda: (group_of_copy(world), sorted(one.state('copy') for one in workers)),
+                 (('Stable', 2), ['running', 'standby']))
+    assert max(workers, key=lambda one: one.state('copy') == 'standby').process.stop() == 0
+    world.expect(lambda: group_of_copy(world), ('Stable', 1))
+
+
+def workers_that_stop_during_a_rebalance_leave_their_group(world: World, postgres: Postgres) -> None:
+    """A frozen member holds up the rebalance, so that an old member and a new one both wait for their JoinGroup."""
+    world.create('rooms', 3)
+    frozen, old = (copying_worker(world, postgres) for _ in range(2))
+    world.expect(lambda: (group_of_copy(world), frozen.state('copy'), old.state('copy')), (('Stable', 2), 'running', 'running'))
+    frozen.process.signal(signal.SIGSTOP)
+    new = copying_worker(world, postgres)
+    world.expect(lambda: group_of_copy(world), ('PreparingRebalance', 3))
+    time.sleep(0.5)  # for the old member's next heartbeat
+    for worker in (old, new):
+        worker.process.signal(signal.SIGTERM)
+    time.sleep(0.5)
+    frozen.process.signal(signal.SIGCONT)
+    assert [worker.process.child.wait(30) for worker in (old, new)] == [0, 0]
+    world.expect(lambda: group_of_copy(world), ('Stable', 1))
+    for partition in range(3):
+        world.produce('rooms', [(str(partition), {'id': partition})], partition)
+    world.expect(lambda: count(postgres, 'copy'), 3)
 
 
 def a_frozen_log_is_reported_and_does_not_hold_up_sigterm(world: World, postgres: Postgres) -> None:
@@ -77,5 +119,6 @@ def foreign_transactions_may_share_the_topics(world: World, postgres: Postgres) 
     assert postgres.sql('SELECT id FROM copy WHERE id > 2') == [['98']]
 
 
-ALL = [a_successor_does_not_wait_for_the_session_timeout, a_frozen_log_is_reported_and_does_not_hold_up_sigterm,
+ALL = [a_successor_does_not_wait_for_the_session_timeout, a_stopped_standby_leaves_its_group,
+       workers_that_stop_during_a_rebalance_leave_their_group, a_frozen_log_is_reported_and_does_not_hold_up_sigterm,
        foreign_transactions_may_share_the_topics]
