@@ -378,8 +378,8 @@ TEST_F(GatewayTest, WhatLayInASleepersHandsIsDiscarded) {
   EXPECT_EQ(metric(sleeper, "edgelog_gateway_batches_total"),
             metric(sleeper, "edgelog_gateway_released_total{reason=\"stale\"}") + 1);
   auto events = consume(topic_);
-  std::erase(events,
-             " \n");  // Our broker hides the fence from consumers, and Apache Kafka shows it as an empty record.
+  // Our broker hides the fence from consumers, and Apache Kafka shows it as an empty record.
+  std::erase(events, " \n");
   EXPECT_EQ(events.size(), 4u);
 }
 
