@@ -91,7 +91,7 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
   const auto links = task_.environment.links();
   if (starts_after(writer) || (links->knows(name) && !links->are_copies(name, query_.name))) return Ok{};
   if (has_moved_ && !query_.windows) return Ok{};  // It continues at its offsets, and repeats nothing.
-  const auto checkpoints = GroupReader(reader_, task_.environment.kafka).read(offsets_group(name));
+  const auto checkpoints = GroupReader(task_.environment.kafka).read(offsets_group(name));
   if (!checkpoints) return checkpoints.error();
   if (!checkpoints->empty() && !reads_any(query_, *checkpoints)) return Ok{};
   const Millis next = query_.windows ? query_.windows.end_of(query_.windows.pane_of(writer.newest)) : writer.newest + 1;
@@ -103,7 +103,7 @@ Status Edits::check_predecessor(const std::string& name, const Writer& writer) c
 }
 
 Result<bool> Edits::has_replaced_inputs() const {
-  const auto checkpoints = GroupReader(reader_, task_.environment.kafka).read(offsets_group(query_));
+  const auto checkpoints = GroupReader(task_.environment.kafka).read(offsets_group(query_));
   if (!checkpoints) return checkpoints.error();
   return !checkpoints->empty() && !reads_any(query_, *checkpoints);
 }

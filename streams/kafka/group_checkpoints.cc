@@ -28,32 +28,43 @@ Result<GroupCheckpoints> checkpoints_in(rd_kafka_event_t* event) {
   return checkpoints;
 }
 
+// librdkafka 2.0 to 2.8 uses freed memory if it times such a request out and reaches the coordinator afterwards. So the
+// request gets the longest timeout that librdkafka allows, and the caller destroys the client after Code::timeout.
 Result<GroupCheckpoints> read_group(rd_kafka_t* client, const std::string& group, int wait_ms) {
+  constexpr int longest_timeout_ms = 3'600'000;
   std::array<char, 256> ignored{};
   const rdkafka::Owned<rd_kafka_queue_t> queue(rd_kafka_queue_new(client));
   const rdkafka::Owned<rd_kafka_AdminOptions_t> options(rd_kafka_AdminOptions_new(client, RD_KAFKA_ADMIN_OP_ANY));
-  rd_kafka_AdminOptions_set_request_timeout(options.get(), wait_ms, ignored.data(), ignored.size());
+  rd_kafka_AdminOptions_set_request_timeout(options.get(), longest_timeout_ms, ignored.data(), ignored.size());
   rd_kafka_ListConsumerGroupOffsets_t* request = rd_kafka_ListConsumerGroupOffsets_new(group.c_str(), nullptr);
   rd_kafka_ListConsumerGroupOffsets(client, &request, 1, options.get(), queue.get());
   rd_kafka_ListConsumerGroupOffsets_destroy(request);
-  const rdkafka::Owned<rd_kafka_event_t> answer(rd_kafka_queue_poll(queue.get(), wait_ms + 5'000));
+  const rdkafka::Owned<rd_kafka_event_t> answer(rd_kafka_queue_poll(queue.get(), wait_ms));
   if (!answer) return Error{Code::timeout, "no answer from the group's coordinator"};
   return checkpoints_in(answer.get());
 }
 
 }  // namespace
 
-Result<GroupCheckpoints> GroupReader::read(const std::string& group) {
+Result<GroupCheckpoints> GroupReader::read_once(const std::string& group) {
+  if (!client_) {
+    auto opened = KafkaReader::open_alone(settings_);
+    if (!opened) return opened.error();
+    client_ = std::move(*opened);
+  }
   std::vector<Record> none;
-  if (own_) own_->poll(100, 1, Duration{}, none);  // Reports of lost connections would pile up otherwise.
-  auto checkpoints = read_group((own_ ? *own_ : borrowed_).handle(), group, settings_.request_ms);
-  if (checkpoints || (checkpoints.error().code != Code::io && checkpoints.error().code != Code::timeout))
-    return checkpoints;
-  auto fresh = KafkaReader::open_alone(settings_);
-  if (!fresh) return checkpoints;
-  own_ = std::move(*fresh);
-  if (checkpoints.error().code == Code::timeout) return checkpoints;  // The caller has waited long enough.
-  return read_group(own_->handle(), group, settings_.request_ms);
+  client_->poll(100, 1, Duration{}, none);  // Reports of lost connections would pile up otherwise.
+  auto checkpoints = read_group(client_->handle(), group, settings_.request_ms);
+  if (!checkpoints && (checkpoints.error().code == Code::io || checkpoints.error().code == Code::timeout))
+    client_.reset();
+  return checkpoints;
+}
+
+// A timeout is not retried, since the caller has waited long enough.
+Result<GroupCheckpoints> GroupReader::read(const std::string& group) {
+  auto checkpoints = read_once(group);
+  if (checkpoints || checkpoints.error().code != Code::io) return checkpoints;
+  return read_once(group);
 }
 
 }  // namespace edgelog::streams

@@ -12,19 +12,20 @@ namespace edgelog::streams {
 
 using GroupCheckpoints = std::vector<std::pair<Place, Checkpoint>>;
 
-// librdkafka keeps asking a group's former coordinator for as long as a client asks regularly. So this class borrows
-// the client of `reader` only until a request fails, and after each failure it continues with a new one.
+// librdkafka keeps asking a group's former coordinator for as long as a client asks regularly. So this class has a
+// client of its own, and replaces it after each failure.
 class GroupReader {
  public:
-  GroupReader(KafkaReader& reader, const rdkafka::KafkaSettings& settings) : borrowed_(reader), settings_(settings) {}
+  explicit GroupReader(const rdkafka::KafkaSettings& settings) : settings_(settings) {}
 
   // Gives none for a group that does not exist, or that the user may not read.
   Result<GroupCheckpoints> read(const std::string& group);
 
  private:
-  KafkaReader& borrowed_;
+  Result<GroupCheckpoints> read_once(const std::string& group);
+
   const rdkafka::KafkaSettings& settings_;
-  std::unique_ptr<KafkaReader> own_;
+  std::unique_ptr<KafkaReader> client_;  // opened on first use
 };
 
 }  // namespace edgelog::streams

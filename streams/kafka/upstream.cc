@@ -16,7 +16,7 @@ constexpr std::size_t seen_writers_max = 64;
 }  // namespace
 
 Upstream::Upstream(const Assignment& task, KafkaReader& reader, const std::vector<Checkpoint>& checkpoints)
-    : task_(task), reader_(reader), groups_(reader, task.environment.kafka) {
+    : task_(task), reader_(reader), groups_(task.environment.kafka) {
   for (std::size_t i = 0; i < checkpoints.size(); ++i) {
     inputs_.push_back({checkpoints[i].writer});
     if (!checkpoints[i].writer.empty()) seen_[task.inputs[i].topic].insert(checkpoints[i].writer);

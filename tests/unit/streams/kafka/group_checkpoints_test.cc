@@ -14,8 +14,7 @@ TEST(GroupReader, FollowsANewCoordinator) {
   const auto owner = *rdkafka::KafkaWriter::open({{}, {{"test.mock.num.brokers", "3"}}});
   rd_kafka_mock_cluster_t* cluster = rd_kafka_handle_mock_cluster(owner->handle());
   const rdkafka::KafkaSettings settings{{rd_kafka_mock_cluster_bootstraps(cluster)}, {}};
-  const auto reader = *KafkaReader::open_alone(settings);
-  GroupReader groups(*reader, settings);
+  GroupReader groups(settings);
   for (const int coordinator : {1, 2, 3}) {
     rd_kafka_mock_coordinator_set(cluster, "group", "writer", coordinator);
     const auto checkpoints = groups.read("writer");
@@ -24,6 +23,19 @@ TEST(GroupReader, FollowsANewCoordinator) {
       rd_kafka_mock_broker_push_request_error_rtts(cluster, coordinator, offset_fetch, 1,
                                                    RD_KAFKA_RESP_ERR_NOT_COORDINATOR, 0);
   }
+}
+
+TEST(GroupReader, SurvivesACoordinatorThatReturnsAfterATimeout) {
+  const auto owner = *rdkafka::KafkaWriter::open({{}, {{"test.mock.num.brokers", "1"}}});
+  rd_kafka_mock_cluster_t* cluster = rd_kafka_handle_mock_cluster(owner->handle());
+  rdkafka::KafkaSettings settings{{rd_kafka_mock_cluster_bootstraps(cluster)}, {{"reconnect.backoff.max.ms", "100"}}};
+  rd_kafka_mock_broker_set_down(cluster, 1);
+  GroupReader groups(settings);
+  settings.request_ms = 200;
+  EXPECT_EQ(groups.read("writer").error().code, Code::timeout);
+  rd_kafka_mock_broker_set_up(cluster, 1);
+  settings.request_ms = 60'000;
+  EXPECT_TRUE(groups.read("writer"));
 }
 
 }  // namespace
