@@ -193,6 +193,13 @@ class Bacnet(DeviceCase):
     def await_log(self, text):
         harness.wait_until(lambda: text in self.poller.log.read_text(), f'the log says "{text}"', 300, [self.poller])
 
+    def check_alarm(self):
+        """The old controller is asked for the value and then for its flags, and the smoke may come between the two."""
+        clear, smoke = {'smoke': False}, {'smoke': True, 'extra': {'in_alarm': True}}
+        self.await_events('alarms', lambda found: any(value['smoke'] for _, value, _ in found), 'the detector reports smoke')
+        self.assertIn(self.histories('alarms'), [{'Boiler/Detector': [clear, smoke]},
+                                                 {'Boiler/Detector': [clear, smoke | clear, smoke]}])
+
     def check_chart(self):
         address = f'127.0.0.1:{harness.free_port()}'
         self.start('console', self.bin / 'edgelog', 'console', '--brokers', f'127.0.0.1:{self.kafka}', '--listen', address)
@@ -232,9 +239,7 @@ class Bacnet(DeviceCase):
             'Cellar/Temp': [{'temperature_c': 9}, {'temperature_c': 10}],
             'Cellar/Pipe Temp': [{'fault': 'fault'}, {'temperature_c': 4}]})
         self.await_histories('energy', {'Boiler/Meter': [{'energy_wh': 1234500}]})
-        alarms = self.await_events('alarms', lambda found: len(found) >= 2, 'the detector reports smoke')
-        self.assertEqual([(key, value['smoke']) for key, value, _ in alarms[:2]],
-                         [('Boiler/Detector', False), ('Boiler/Detector', True)])
+        self.check_alarm()
         self.check_chart()
 
         peak_kb = int(Path(f'/proc/{self.poller.pid}/status').read_text().split('VmHWM:')[1].split()[0])
