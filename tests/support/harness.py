@@ -20,6 +20,7 @@ import tempfile
 import time
 import traceback
 import unittest
+from collections import deque
 from collections.abc import Callable
 from pathlib import Path
 from typing import NoReturn, TypeVar
@@ -32,6 +33,7 @@ __all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'sk
 
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
+LATEST_PORTS: deque[int] = deque(maxlen=1000)
 # Recorded buildings; docs/testing.md says where to get them. A test that needs them skips if they are absent.
 SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
 
@@ -62,9 +64,14 @@ def skip(reason: str) -> NoReturn:
 
 
 def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(('127.0.0.1', 0))
-        return int(probe.getsockname()[1])
+    """The kernel may offer a port again while its server has not started, so this returns none of the latest again."""
+    while True:
+        with socket.socket() as probe:
+            probe.bind(('127.0.0.1', 0))
+            port = int(probe.getsockname()[1])
+        if port not in LATEST_PORTS:
+            LATEST_PORTS.append(port)
+            return port
 
 
 class TestCase(unittest.TestCase):
