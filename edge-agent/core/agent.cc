@@ -4,6 +4,7 @@
 
 #include "edge-agent/core/bounds.h"
 #include "edge-agent/core/flow.h"
+#include "edge-agent/core/large_batches.h"
 #include "edge-agent/core/opening.h"
 #include "edge-agent/core/recovery.h"
 #include "edge-agent/core/state.h"
@@ -86,6 +87,7 @@ void Agent::step(Moment moment, const Connected& in, Effects& out) {
 
 void Agent::step(Moment moment, const Disconnected&, Effects& out) {
   State& state = parts_->state;
+  count_cut_offs(state);
   state.connected = state.listed = false;
   forget_publishes(state);
   parts_->go_on(moment, out);
@@ -177,10 +179,7 @@ bool Agent::is_busy() const {
 
 void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
 
-Rank Agent::rank(StreamId id) const {
-  const Stream& stream = parts_->state.stream(id);
-  return {stream.settings.priority, urgency_of(stream.row.topic)};
-}
+Rank Agent::rank(StreamId id) const { return parts_->state.stream(id).rank(); }
 
 bool Agent::is_wanted(Moment moment, const BatchRow& row) const {
   return awaits_answer(parts_->state, moment.now, parts_->state.stream(row.stream), row);

@@ -117,6 +117,7 @@ void flow(State& state, Moment moment, Stream& stream, Effects& out) {
   if (stream.lanes.empty()) return;
   if (stream.lanes.front().row.must_resolve)
     return begin_recovery(state, moment, stream, {stream.lanes.front().resolve_cause});
+  if (outlasts_connections(state, stream)) return begin_recovery(state, moment, stream, {"too large for the link"});
   set_limit(state, moment.now, stream);
   if (has_large_batch(state, stream)) {
     if (!split_oversize_batch(state, stream))

@@ -7,10 +7,14 @@
 namespace edgelog::agent {
 namespace {
 
+constexpr std::uint32_t cut_offs_max = 3;
+
 // Each part repeats the header and compresses worse, so the tolerance keeps parts from being split again.
 bool exceeds_link(const State& state, const BatchRow& row) {
-  return !row.published && !row.damaged && row.count() > 1 && row.bytes / 3 * 2 > state.link_batch_bytes;
+  return !row.damaged && row.count() > 1 && row.bytes / 3 * 2 > state.link_batch_bytes;
 }
+
+bool needs_split(const State& state, const BatchRow& row) { return !row.published && exceeds_link(state, row); }
 
 // The parts keep the sequence numbers of their events, so the batches behind them stay as they are. Their sizes are
 // estimates until the commit.
@@ -78,7 +82,7 @@ bool split_oversize_batch(State& state, Stream& stream) {
 
 bool waits_for_size(const State& state, const Stream& stream, std::size_t at) {
   const std::deque<Batch>& batches = stream.lanes.front().batches;
-  return at < batches.size() && exceeds_link(state, batches[at].row) && !state.journal.is_durable(batches[at].sized_in);
+  return at < batches.size() && needs_split(state, batches[at].row) && !state.journal.is_durable(batches[at].sized_in);
 }
 
 bool fit_to_link(State& state, Stream& stream, std::size_t at) {
@@ -87,9 +91,21 @@ bool fit_to_link(State& state, Stream& stream, std::size_t at) {
     return false;
   }
   const BatchRow& row = stream.lanes.front().batches[at].row;
-  if (exceeds_link(state, row))
+  if (needs_split(state, row))
     split_batch(state, stream, at, std::min<std::int64_t>(row.count(), row.bytes / state.link_batch_bytes + 1));
   return true;
+}
+
+// Nothing is sent on a connection before its list of topics has come.
+void count_cut_offs(State& state) {
+  if (!state.connected || !state.listed) return;
+  for (auto& [id, stream] : state.streams)
+    if (stream->in_state(Flowing{}) && !stream->window.empty()) ++stream->lanes.front().batches.front().cut_offs;
+}
+
+bool outlasts_connections(const State& state, const Stream& stream) {
+  const std::deque<Batch>& batches = stream.lanes.front().batches;
+  return !batches.empty() && batches.front().cut_offs >= cut_offs_max && exceeds_link(state, batches.front().row);
 }
 
 }  // namespace edgelog::agent

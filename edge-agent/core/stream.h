@@ -15,6 +15,7 @@
 
 #include "common/window/window.h"
 #include "edge-agent/core/config.h"
+#include "edge-agent/core/rank.h"
 #include "edge-agent/core/rows.h"
 
 namespace edgelog::agent {
@@ -35,6 +36,7 @@ struct Batch {
   Instant sent_at{};
   Instant refused_since = never;  // answered with an error that may last
   std::uint32_t refusals = 0;     // since it is the oldest in flight
+  std::uint32_t cut_offs = 0;     // connections that ended while it was the oldest in flight
 };
 
 struct Lane {
@@ -95,10 +97,11 @@ struct Settling {
 
 struct Stream {
   Stream(StreamRow r, const StreamSettings& s, window::Backoff backoff, std::uint64_t seed)
-      : row(std::move(r)), settings(s), window(backoff, seed), new_from(row.next) {}
+      : row(std::move(r)), settings(s), urgency(urgency_of(row.topic)), window(backoff, seed), new_from(row.next) {}
 
   StreamRow row;
   StreamSettings settings;
+  std::int32_t urgency;
   std::deque<Lane> lanes;
   window::Window window;                 // number window.begin() + i is lanes[0].batches[i]
   std::int64_t bytes = 0;                // of all lanes, with overhead
@@ -130,6 +133,7 @@ struct Stream {
   };
   std::deque<Mark> taken_marks;  // a few, over the last age_max
 
+  Rank rank() const { return {settings.priority, urgency}; }
   bool in_state(auto tag) const { return std::holds_alternative<decltype(tag)>(state); }
   bool has_earlier_lanes(std::int64_t opening) const;
 };

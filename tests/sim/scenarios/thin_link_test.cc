@@ -47,6 +47,21 @@ TEST(ThinLink, ABacklogCannotTakeThePlaceOfADoor) {
   EXPECT_EQ(b.last_batch().topic, "doors");
 }
 
+TEST(ThinLink, OnlyAnUrgentEventGoesBeforeTheAnswerToTheOneBeforeIt) {
+  for (const char* topic : {"doors", "climate"}) {
+    Bench b;
+    b.config.defaults.linger = agent::until_answered;
+    b.open();
+    b.connect();
+    b.take(topic);
+    b.answer(b.last_batch(), 0, Offset{0});
+    for (int i = 0; i < 2; ++i) b.take(topic);
+    EXPECT_EQ(b.batches.size(), 2u);
+    b.pass(seconds(1));
+    EXPECT_EQ(b.batches.size(), std::string_view(topic) == "doors" ? 3u : 2u);
+  }
+}
+
 TEST(ThinLink, WithoutPiecesASealedBatchIsSplitBeforeItIsPublished) {
   Bench b;
   b.config.batch_bytes = 6400;
@@ -58,6 +73,46 @@ TEST(ThinLink, WithoutPiecesASealedBatchIsSplitBeforeItIsPublished) {
   EXPECT_LE(b.last_batch().batch.bytes, 500);
   EXPECT_GE(b.last_batch().batch.count(), 20);
   EXPECT_TRUE(b.fences.empty());
+}
+
+// The batch went whole while the link seemed fast.
+class CutOffBatch : public ::testing::Test {
+ protected:
+  void cut_off_three_times(std::int32_t link_batch_bytes) {
+    b.thin_link = true;
+    b.config.batch_bytes = 6400;
+    b.open();
+    for (int i = 0; i < 100; ++i) b.take("climate");
+    b.connect();
+    b.core->set_link_batch_bytes(link_batch_bytes);
+    for (int i = 0; i < 3; ++i) {
+      ASSERT_TRUE(b.fences.empty());
+      b.step(agent::Disconnected{});
+      b.connect();
+    }
+  }
+
+  Bench b;
+};
+
+TEST_F(CutOffBatch, IsFencedAndSplitIfItIsTooLargeForTheLink) {
+  cut_off_three_times(500);
+  ASSERT_EQ(b.fences.size(), 1u);
+  const agent::BatchRow whole = b.last_batch().batch;
+  b.step(agent::HandedOver{b.fences.back().publish});
+  b.answer_fence(b.fences.back(), Offset{0});
+  ASSERT_EQ(b.looks.size(), 1u);
+  b.answer_look(b.looks.back(), Offset{1}, {fence_at(b.fences.back().id, 0)});
+  EXPECT_EQ(b.last_batch().batch.first, whole.first);
+  EXPECT_NE(b.last_batch().batch.producer, whole.producer);
+  EXPECT_LE(b.last_batch().batch.bytes, 500);
+  EXPECT_TRUE(b.gaps.empty());
+}
+
+TEST_F(CutOffBatch, IsOnlyRepeatedIfItSuitsTheLinkOrCanGoInPieces) {
+  cut_off_three_times(INT32_MAX);
+  EXPECT_TRUE(b.fences.empty());
+  EXPECT_EQ(b.batches.size(), 4u);
 }
 
 // A link with room for one piece at a time.
