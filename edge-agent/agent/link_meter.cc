@@ -1,6 +1,7 @@
 #include "edge-agent/agent/link_meter.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace edgelog::agent {
 namespace {
@@ -8,6 +9,8 @@ namespace {
 constexpr std::int64_t message_overhead_bytes = 130;  // MQTT's topic and header, TLS, TCP and IP
 constexpr std::int64_t tiny_message_bytes = 520, small_message_bytes = 1200;
 constexpr std::int64_t piece_bytes_min = 256;
+constexpr std::int64_t queued_tenths = 22;          // of a piece, that may wait before the link
+constexpr Duration drain_time_max = seconds(3600);  // keeps the product with a rate in range
 // With less than both, jitter would decide the rate.
 constexpr std::int64_t measurable_bytes = 16 << 10;
 constexpr Duration measurable_time = seconds(3);
@@ -28,7 +31,9 @@ bool is_jump(Duration round_trip, Duration took) { return took.value() > 2 * rou
 }  // namespace
 
 void LinkMeter::sent(Instant now, std::uint64_t ticket, std::size_t payload_bytes) {
-  flights_.push_back({ticket, now, static_cast<std::int64_t>(payload_bytes) + message_overhead_bytes, under_way_});
+  const Instant counted_from = flights_.empty() ? now : std::max(confirmed_at_, flights_.front().sent);
+  flights_.push_back(
+      {ticket, now, static_cast<std::int64_t>(payload_bytes) + message_overhead_bytes, under_way_, counted_from});
   under_way_ += flights_.back().bytes;
 }
 
@@ -49,7 +54,7 @@ Duration LinkMeter::busy_with(const Flight& flight, Instant now) const {
 // beyond it.
 LinkMeter::Sample LinkMeter::sample_of(const Flight& flight, Instant now) const {
   const std::int64_t included = flight.sent + round_trip_ > confirmed_at_ ? round_trip_bytes_ : 0;
-  const std::int64_t proven = rate_of(flight.ahead + flight.bytes, now - flight.sent);
+  const std::int64_t proven = rate_of(flight.ahead + flight.bytes, now - flight.counted_from);
   if (flight.bytes <= included) return {0, Duration{0}, proven};
   return {flight.bytes - included, busy_with(flight, now), proven};
 }
@@ -131,15 +136,42 @@ bool LinkMeter::is_current(Instant now) const {
   return now <= tested + round_trip_ + estimate_lifetime;
 }
 
+// A long round trip allows longer pieces, which spend less on headers.
+std::int64_t LinkMeter::piece_ms() const { return 900 + to_millis(round_trip_) / 5; }
+
+std::int64_t LinkMeter::piece_bytes_on_link() const {
+  return std::max(rate_ * piece_ms() / 1000, piece_bytes_min + message_overhead_bytes);
+}
+
+// The pace is above the estimate, so that PUBACKs set the speed of a link that is kept full.
+std::int64_t LinkMeter::pace() const { return rate_ + rate_ / 4; }
+
+// How many bytes may still join the queue before the link, which is assumed to empty at the pace.
+std::int64_t LinkMeter::room_in_queue(Instant now) const {
+  const auto drained = [this](std::int64_t bytes, Duration time) {
+    return std::max<std::int64_t>(bytes - pace() * to_millis(std::min(time, drain_time_max)) / 1000, 0);
+  };
+  std::int64_t queued = 0;
+  Instant at = flights_.empty() ? now : flights_.front().sent;
+  for (const Flight& flight : flights_)
+    queued = drained(queued, flight.sent - std::exchange(at, flight.sent)) + flight.bytes;
+  return piece_bytes_on_link() * queued_tenths / 10 - drained(queued, now - at);
+}
+
+Instant LinkMeter::next_piece_at(Instant now) const {
+  if (rate_ == 0) return never;
+  const std::int64_t lacking = piece_bytes_on_link() - room_in_queue(now);
+  return lacking > 0 ? now + milliseconds(lacking * 1000 / pace() + 1) : never;
+}
+
 // The link stays full with a round trip's worth of bytes and two pieces. Those two pieces are all that an urgent event
-// has to wait for. A long round trip allows longer pieces, which spend less on headers.
+// has to wait for, as long as the round trip's worth is not sent in one burst.
 LinkBudget LinkMeter::budget(Instant now) const {
   if (rate_ == 0) return {};
-  const std::int64_t round_trip_ms = to_millis(round_trip_), piece_ms = 900 + round_trip_ms / 5;
-  const std::int64_t piece = std::max(rate_ * piece_ms / 1000 - message_overhead_bytes, piece_bytes_min);
-  const std::int64_t all = rate_ * (round_trip_ms + piece_ms * 22 / 10) / 1000;
-  const std::int64_t room = under_way_ == 0 ? LinkBudget::unlimited : all - under_way_ - message_overhead_bytes;
-  return {std::min(piece, LinkBudget::unlimited),
+  const std::int64_t all = rate_ * (to_millis(round_trip_) + piece_ms() * queued_tenths / 10) / 1000;
+  const std::int64_t room =
+      under_way_ == 0 ? LinkBudget::unlimited : std::min(all - under_way_, room_in_queue(now)) - message_overhead_bytes;
+  return {std::min(piece_bytes_on_link() - message_overhead_bytes, LinkBudget::unlimited),
           is_current(now) ? room : std::min(room, untested_bytes_max - under_way_)};
 }
 

@@ -33,6 +33,8 @@ class LinkMeter {
 
   // Unlimited until the first PUBACK.
   LinkBudget budget(Instant now) const;
+  // When time alone may make room for another piece; `never` if only a PUBACK can.
+  Instant next_piece_at(Instant now) const;
   // The link is idle and may have slowed down unseen. Only a small message can raise the budget again.
   bool needs_probe(Instant now) const { return rate_ > 0 && flights_.empty() && !is_current(now); }
   // Such a message was tried. If it ends without a PUBACK, the old estimate counts.
@@ -47,7 +49,8 @@ class LinkMeter {
     std::uint64_t ticket;
     Instant sent;
     std::int64_t bytes;
-    std::int64_t ahead;  // bytes that were under way before it
+    std::int64_t ahead;    // bytes that were under way before it
+    Instant counted_from;  // since when their PUBACKs are outstanding; some had crossed the link when it was sent
   };
   struct Sample {
     std::int64_t bytes;
@@ -60,6 +63,10 @@ class LinkMeter {
   bool is_current(Instant now) const;
   void add(Sample sample);
   Duration busy_with(const Flight& flight, Instant now) const;
+  std::int64_t piece_ms() const;
+  std::int64_t piece_bytes_on_link() const;
+  std::int64_t pace() const;
+  std::int64_t room_in_queue(Instant now) const;
 
   std::deque<Flight> flights_;
   std::deque<Sample> samples_;

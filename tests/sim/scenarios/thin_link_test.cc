@@ -283,6 +283,49 @@ TEST(LinkMeter, AnIdleLinkIsProbedBeforeItGetsMuchAndALateProbeLowersTheRate) {
   }
 }
 
+// A link of 500 B/s with a round trip of 10 s, on which each message takes 2 s.
+class PacedMeter : public ::testing::Test {
+ protected:
+  static Instant at(std::int64_t ms) { return Instant{} + milliseconds(ms); }
+  void SetUp() override {
+    meter.sent(at(0), 1, 0);
+    meter.confirmed(at(10'260), 1);
+    for (std::uint64_t i = 0; i < 8; ++i) meter.sent(at(11'000), 2 + i, 870);
+    for (std::int64_t i = 0; i < 7; ++i) meter.confirmed(at(23'000 + 2000 * i), 2 + static_cast<std::uint64_t>(i));
+    ASSERT_EQ(meter.estimate().bytes_per_second, 500);
+  }
+
+  agent::LinkMeter meter;
+};
+
+TEST_F(PacedMeter, FillsAnIdleLinkPieceByPiece) {
+  meter.confirmed(at(37'000), 9);
+  std::uint64_t ticket = 10;
+  const auto send_all = [&](Instant now) {
+    const std::uint64_t first = ticket;
+    for (auto budget = meter.budget(now); budget.free_bytes >= budget.piece_bytes; budget = meter.budget(now))
+      meter.sent(now, ticket++, static_cast<std::size_t>(budget.piece_bytes));
+    return ticket - first;
+  };
+  EXPECT_EQ(send_all(at(37'000)), 2u);
+  const Instant next = meter.next_piece_at(at(37'000));
+  ASSERT_LT(next, at(40'000));
+  EXPECT_EQ(send_all(at(38'000)), 0u);
+  EXPECT_EQ(send_all(next), 1u);
+}
+
+TEST(LinkMeter, BytesThatHadCrossedAlreadyDoNotRaiseTheRate) {
+  agent::LinkMeter meter;
+  const auto at = [](std::int64_t ms) { return Instant{} + milliseconds(ms); };
+  meter.sent(at(0), 1, 0);
+  meter.confirmed(at(2065), 1);
+  meter.sent(at(3000), 2, 7870);  // It takes 4 s on 2G, and the door event follows when it has crossed.
+  meter.sent(at(7000), 3, 70);
+  meter.confirmed(at(9000), 2);
+  meter.confirmed(at(9100), 3);
+  EXPECT_LE(meter.estimate().bytes_per_second, 2100);
+}
+
 TEST(ThinLink, ASlowPaceClogsAConnectionButAStallDoesNot) {
   const auto clogs = [](const auto& bytes_in_step) {
     agent::ServerWatch watch;
