@@ -4,6 +4,7 @@
 // tests/power_cuts.py shows the table.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
@@ -23,17 +24,18 @@ using Sites = std::set<std::string>;
 
 constexpr std::array crashes{Crash::power_cut, Crash::mixed, Crash::kill, Crash::kill_and_write, Crash::starts_die};
 
-constexpr std::uint64_t seeds_to_notice = 2000;
+constexpr std::uint64_t seeds_to_notice = 2000, seeds_per_pass = 10;
 
 // tests/power_cuts.py looks at everything; as a unit test, the search for what nobody notices is sampled.
 bool whole() { return std::getenv("EDGELOG_POWER_CUTS_WHOLE") != nullptr; }
 
 constexpr std::uint64_t stride = 7;
 
-// The first failure with these sites left out, and where; empty: nobody notices. First every seventh effect, as far as
-// the story goes, then seeds, then the effects between. Calls by site are added up.
+// The first failure with these sites left out, and where; empty: nobody notices. Each pass tries every seventh effect,
+// as far as the story goes, and then a few seeds; the last pass tries the remaining ones. Calls by site are added up.
 std::string first_failure(const Sites& left_out, std::uint64_t passes, std::uint64_t seeds,
                           std::map<std::string, std::uint64_t>* calls = nullptr) {
+  std::uint64_t seed = 1;
   for (std::uint64_t pass = 1; pass <= passes; ++pass) {
     for (const Crash crash : crashes) {
       bool ended = false;
@@ -45,7 +47,7 @@ std::string first_failure(const Sites& left_out, std::uint64_t passes, std::uint
         if (!result.failure.empty()) return "effect " + std::to_string(effect) + ": " + result.failure;
       }
     }
-    for (std::uint64_t seed = 1; seed <= seeds && pass == 1; ++seed) {
+    for (; seed <= (pass == passes ? seeds : std::min(seeds, pass * seeds_per_pass)); ++seed) {
       const auto result = testing::run_store_sim(seed, {}, {.left_out = left_out});
       if (!result.failure.empty()) return "seed " + std::to_string(seed) + ": " + result.failure;
     }
@@ -63,8 +65,6 @@ const std::vector<Redundant>& redundant() {
   static const std::string removal = "checkpoint: directory partitions";
   static const std::string in_checkpoint = "checkpoint: partition's directory, with ";
   static const std::vector<Redundant> list{
-      {"checkpoint: checkpoint, first copy", "the second says the same", {"checkpoint: checkpoint, second copy"}},
-      {"checkpoint: checkpoint, second copy", "the first says the same", {"checkpoint: checkpoint, first copy"}},
       {"checkpoint: data directory, with checkpoint, first copy", "the start has made the name", {at_end}},
       {"checkpoint: data directory, with checkpoint, second copy", "the start has made the name", {at_end}},
       {removal, "a start takes away what no checkpoint and no round tells of", {removal + ", with segment"}},
