@@ -20,7 +20,7 @@ file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc CONTENT "${shipped}"
 add_library(edge-agent_mappings STATIC ${CMAKE_CURRENT_BINARY_DIR}/shipped.cc)
 target_link_libraries(edge-agent_mappings PUBLIC edgelog_flags)
 
-edgelog_library(edge-agent/proxy DEPENDS common_mqtt)
+edgelog_library(edge-agent/proxy HOT DEPENDS common_mqtt)
 edgelog_library(edge-agent/adapters/log DEPENDS edge-agent_agent common_sqlite PkgConfig::SQLITE)
 edgelog_library(edge-agent/adapters/inputs HOT DEPENDS edge-agent_agent edge-agent_proxy common_http common_mqtt_io
   nlohmann_json::nlohmann_json)
