@@ -158,9 +158,10 @@ class Scene:
         site.link.restore()
 
     def disturb(self, rounds):
-        """Goes through all kinds, `rounds` times or until the devices have nothing more to say."""
-        kinds = [self.kill_agent, self.kill_gateway, self.kill_mosquitto, self.kill_site_mosquitto, self.kill_broker,
-                 self.cut_link]
+        """Goes through all kinds, `rounds` times or until the devices have nothing more to say. The broker comes last,
+        because the restart of a Kafka node on a busy machine can outlast the devices."""
+        kinds = [self.kill_agent, self.kill_gateway, self.kill_mosquitto, self.kill_site_mosquitto, self.cut_link,
+                 self.kill_broker]
         for _, kind in itertools.product(range(rounds), kinds):
             if not self.playing():
                 return
