@@ -429,7 +429,7 @@ void describe_settings(config::Settings& settings, AgentConfig& config) {
   settings.add(
       "linger", config.linger,
       "how long a batch waits for more events, where [stream.NAME] says nothing; 0s: it goes at once, or when the "
-      "batch before it is answered; an urgent stream waits 1s at most for that",
+      "batch before it is answered; on a full link, urgent streams wait less",
       "the least delay; with 1s, a link that is paid by the byte carries a tenth, and a flash disk wears less");
   settings
       .add("link", config.link,

@@ -127,6 +127,7 @@ void Driver::settle() {
   settling_ = false;
   if (const auto rank = std::exchange(new_stream_, std::nullopt)) ask_for_topic(*rank);
   probe_link();
+  core_.set_urgent_linger(urgent_linger());
   ports_.wake_at(std::min(core_.deadline(), queue_.is_waiting() ? link_.next_piece_at(now().now) : never));
 }
 

@@ -142,6 +142,7 @@ class Driver {
                                         bool retain);
   LinkBudget budget() const;
   void probe_link();
+  std::optional<Duration> urgent_linger() const;
   void ask_for_topic(Rank rank);
   void adapt_to_link();
   void watch_backlog();

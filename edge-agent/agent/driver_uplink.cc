@@ -95,6 +95,12 @@ LinkBudget Driver::budget() const {
   return allowed;
 }
 
+// On a full link, an event that waited for the previous answer would pass through the link's queue twice. On any other
+// link that answer comes soon enough, and waiting for it saves bytes.
+std::optional<Duration> Driver::urgent_linger() const {
+  return queue_.is_waiting() ? std::optional(seconds(1)) : std::nullopt;
+}
+
 // What waits on an idle link is large, so it needs a heartbeat as its announcement anyway.
 void Driver::probe_link() {
   if (!link_.needs_probe(now().now) || !queue_.is_waiting()) return;

@@ -15,8 +15,8 @@ constexpr Duration drain_time_max = seconds(3600);  // keeps the product with a 
 constexpr std::int64_t measurable_bytes = 16 << 10;
 constexpr Duration measurable_time = seconds(3);
 constexpr std::int64_t link_rate_max = 1'000'000'000;
-constexpr std::int64_t growth_max = 4;  // the estimate exceeds a proven rate by at most this factor
-constexpr std::size_t link_samples_max = 16;
+constexpr std::int64_t growth_max = 4;         // the estimate exceeds a proven rate by at most this factor
+constexpr std::size_t link_samples_max = 256;  // on a thin link, even the smallest messages reach the horizon first
 constexpr Duration sample_horizon = seconds(6), path_jitter = milliseconds(200);
 constexpr Duration quiet_jitter = milliseconds(25);  // of an idle link with a short round trip
 constexpr Duration estimate_lifetime = seconds(2);   // after a PUBACK, beyond a round trip

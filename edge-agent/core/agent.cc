@@ -179,6 +179,8 @@ bool Agent::is_busy() const {
 
 void Agent::set_link_batch_bytes(std::int32_t bytes) { parts_->state.link_batch_bytes = bytes; }
 
+void Agent::set_urgent_linger(std::optional<Duration> linger) { parts_->state.urgent_linger = linger; }
+
 Rank Agent::rank(StreamId id) const { return parts_->state.stream(id).rank(); }
 
 bool Agent::is_wanted(Moment moment, const BatchRow& row) const {

@@ -92,6 +92,8 @@ class Agent {
   // A batch that is clearly larger than this is split before its first publish. This is for a thin link to a gateway
   // that takes no pieces.
   void set_link_batch_bytes(std::int32_t bytes);
+  // An urgent event waits at most so long for the answer to its stream's previous batch. Nothing: it waits for it.
+  void set_urgent_linger(std::optional<Duration> linger);
   Rank rank(StreamId) const;
   // Whether a batch that was published, and has waited for the link since, should still be sent.
   bool is_wanted(Moment, const BatchRow&) const;

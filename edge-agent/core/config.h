@@ -12,7 +12,7 @@ namespace edgelog::agent {
 enum class WhenFull : std::uint8_t { drop_oldest, drop_newest, block };
 
 // A batch goes out at once while none of its stream is in flight; else it grows until the answer comes, as TCP does
-// with small writes (RFC 896). An urgent stream waits one second at most.
+// with small writes (RFC 896). On a full link, urgent streams stop waiting sooner.
 inline constexpr Duration until_answered{-1};
 
 struct StreamSettings {

@@ -78,7 +78,7 @@ Batch* next_batch(State& state, Moment moment, Stream& stream) {
   Lane& lane = stream.lanes.front();
   const std::size_t at = in_flight(stream);
   if (at < lane.batches.size()) return &lane.batches[at];
-  if (lane.unsealed.empty() || linger_end(stream, lane) > moment.now) return nullptr;
+  if (lane.unsealed.empty() || linger_end(state, stream, lane) > moment.now) return nullptr;
   // What an earlier opening took may be published already, by another life of this log: it is not sealed anew
   // with other timestamps before it was looked for.
   const FrontRun run = front_run(lane, batch_bytes(state));
@@ -366,7 +366,7 @@ Instant pump_due(const State& state, const Stream& stream) {
   if (!stream.window.has_room() || waits_for_size(state, stream, in_flight(stream))) return due;
   if (in_flight(stream) < lane.batches.size() || lane.row.must_resolve) return Instant{};
   if (lane.empty() && !lane.is_current) return stream.lanes.size() > 1 ? Instant{} : due;
-  return std::min(due, linger_end(stream, lane));
+  return std::min(due, linger_end(state, stream, lane));
 }
 
 }  // namespace edgelog::agent

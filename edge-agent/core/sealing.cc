@@ -7,9 +7,6 @@
 namespace edgelog::agent {
 namespace {
 
-// On a thin link an answer takes many seconds, which a door event cannot spare.
-constexpr Duration urgent_linger_max = seconds(1);
-
 // Rules 6 and 8: timestamps of now for what was refused for its own, and for what grew old before its first publish.
 WallMillis stamp_for(const State& state, Moment moment, const Lane& lane, EventIndex first, WallMillis oldest,
                      WallMillis newest) {
@@ -82,12 +79,12 @@ void seal_anew(State& state, Moment moment, Stream& stream, Lane& lane, Batch& b
   state.journal.add(Reseal{stream.row.id, row.first, {row}, lane.row.late_before, stamp});
 }
 
-Instant linger_end(const Stream& stream, const Lane& lane) {
+Instant linger_end(const State& state, const Stream& stream, const Lane& lane) {
   if (lane.unsealed.empty()) return never;
   if (!lane.is_current) return Instant{};
   if (stream.settings.linger != until_answered) return lane.linger_from + stream.settings.linger;
   if (stream.window.empty()) return Instant{};
-  return stream.rank() > Rank{} ? lane.linger_from + urgent_linger_max : never;
+  return state.urgent_linger && stream.rank() > Rank{} ? lane.linger_from + *state.urgent_linger : never;
 }
 
 }  // namespace edgelog::agent

@@ -18,6 +18,6 @@ void seal_anew(State&, Moment, Stream&, Lane&, Batch&);
 // from a future that shows its own clock to have been wrong (rule 8). Not known: no.
 bool is_old(const State&, Instant now, WallMillis oldest, WallMillis newest);
 // When the front of the lane's unsealed events wants to be sealed.
-Instant linger_end(const Stream&, const Lane&);
+Instant linger_end(const State&, const Stream&, const Lane&);
 
 }  // namespace edgelog::agent

@@ -3,6 +3,7 @@
 // set of functions over it; Agent calls them.
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,6 +49,7 @@ struct State {
   std::uint64_t last_publish = 0;
   std::uint64_t large_publish = 0;             // the large batch among them; 0: there is none
   std::int32_t link_batch_bytes = INT32_MAX;   // see Agent::set_link_batch_bytes()
+  std::optional<Duration> urgent_linger;       // see Agent::set_urgent_linger()
   std::int32_t payload_bytes_max = INT32_MAX;  // of the latest MQTT server
   // Each opening begins anywhere: an answer to another life's question must not pass for one to ours.
   std::int64_t last_look_id = 0;

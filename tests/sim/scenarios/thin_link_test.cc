@@ -47,7 +47,7 @@ TEST(ThinLink, ABacklogCannotTakeThePlaceOfADoor) {
   EXPECT_EQ(b.last_batch().topic, "doors");
 }
 
-TEST(ThinLink, OnlyAnUrgentEventGoesBeforeTheAnswerToTheOneBeforeIt) {
+TEST(ThinLink, OnAFullLinkOnlyAnUrgentEventGoesBeforeThePreviousAnswer) {
   for (const char* topic : {"doors", "climate"}) {
     Bench b;
     b.config.defaults.linger = agent::until_answered;
@@ -56,8 +56,10 @@ TEST(ThinLink, OnlyAnUrgentEventGoesBeforeTheAnswerToTheOneBeforeIt) {
     b.take(topic);
     b.answer(b.last_batch(), 0, Offset{0});
     for (int i = 0; i < 2; ++i) b.take(topic);
+    b.pass(seconds(2));
     EXPECT_EQ(b.batches.size(), 2u);
-    b.pass(seconds(1));
+    b.core->set_urgent_linger(seconds(1));
+    b.tick();
     EXPECT_EQ(b.batches.size(), std::string_view(topic) == "doors" ? 3u : 2u);
   }
 }
@@ -323,6 +325,17 @@ TEST(LinkMeter, BytesThatHadCrossedAlreadyDoNotRaiseTheRate) {
   meter.sent(at(7000), 3, 70);
   meter.confirmed(at(9000), 2);
   meter.confirmed(at(9100), 3);
+  EXPECT_LE(meter.estimate().bytes_per_second, 2100);
+}
+
+TEST(LinkMeter, ABunchOfPubacksDoesNotRaiseTheRate) {
+  agent::LinkMeter meter;
+  const auto at = [](std::int64_t ms) { return Instant{} + milliseconds(ms); };
+  meter.sent(at(0), 1, 0);
+  meter.confirmed(at(2065), 1);
+  constexpr std::int64_t count = 19;  // They take 4.6 s on 2G. Their PUBACKs come together, behind a lost one.
+  for (std::int64_t i = 0; i < count; ++i) meter.sent(at(3000), 2 + static_cast<std::uint64_t>(i), i == 0 ? 1870 : 270);
+  for (std::int64_t i = 0; i < count; ++i) meter.confirmed(at(9665 + i), 2 + static_cast<std::uint64_t>(i));
   EXPECT_LE(meter.estimate().bytes_per_second, 2100);
 }
 
