@@ -197,8 +197,7 @@ class Bacnet(DeviceCase):
         """The old controller is asked for the value and then for its flags, and the smoke may come between the two."""
         clear, smoke = {'smoke': False}, {'smoke': True, 'extra': {'in_alarm': True}}
         self.await_events('alarms', lambda found: any(value['smoke'] for _, value, _ in found), 'the detector reports smoke')
-        self.assertIn(self.histories('alarms'), [{'Boiler/Detector': [clear, smoke]},
-                                                 {'Boiler/Detector': [clear, smoke | clear, smoke]}])
+        self.assertEqual(self.histories('alarms'), {'Boiler/Detector': [clear, smoke]})
 
     def check_chart(self):
         address = f'127.0.0.1:{harness.free_port()}'

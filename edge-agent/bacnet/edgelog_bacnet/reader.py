@@ -15,6 +15,7 @@ GROUP_MAX = 40  # properties in one request
 RESULT_BYTES = 16  # a numeric property in an answer, with its share of the object's header
 TEXT_WEIGHT = 4  # a name takes about as much room as this many numbers
 SMALLEST_APDU = 50
+READS_MAX = 3  # of one object in one poll
 UNANSWERED = Refused('no-answer')  # by a device that answers other requests
 # With these, some devices refuse a whole request because of one object in it.
 OBJECT_ERRORS = ('unknown-object', 'unknown-property', 'unsupported-object-type', 'invalid-array-index', 'read-access-denied')
@@ -102,10 +103,21 @@ class Reader:
                      self.device.instance, len(group), answer.reason, max(self.group_size // weight, 1))
         return await self.read(group, weight)
 
+    async def read_values(self, samples: dict[ObjectId, Sample]) -> dict[Property, object]:
+        """Returns values and flags. The flags may be newer than the value, so an object whose flags have changed is
+        read again, until they are the same before and after its value."""
+        values: dict[Property, object] = {}
+        unsure = {one: sample.flags for one, sample in samples.items()}
+        for _ in range(READS_MAX):
+            values |= await self.read([Property(one, name) for one in unsure for name in ('present-value', 'status-flags')])
+            unsure = {one: flags for one, before in unsure.items()
+                      if isinstance(before, list) and (flags := values[Property(one, 'status-flags')]) != before}
+        return values
+
     async def refresh(self, samples: dict[ObjectId, Sample], whole: bool) -> None:
         """Reads values and flags into the samples. Units and names of states are read again if `whole`, or if the
         value suggests that they have changed."""
-        values = await self.read([Property(one, name) for one in samples for name in ('present-value', 'status-flags')])
+        values = await self.read_values(samples)
         units, states = [], []
         for one, sample in samples.items():
             value = values[Property(one, 'present-value')]

@@ -102,7 +102,7 @@ class Controller:
 
     def __init__(self, refusal=lambda _group: None):
         self.refusal, self.refused, self.id, self.value, self.unit = refusal, 0, 1, 68.0, 64
-        self.ignores = lambda _wanted: False
+        self.ignores, self.flags = lambda _wanted: False, [0] * 4
 
     async def read(self, _address, wanted):
         if self.ignores(wanted):
@@ -111,7 +111,7 @@ class Controller:
             return ObjectId('analog-input', wanted.position) if wanted.position else 2
         if wanted.object.instance == 99 or (wanted.object.type == 'device' and wanted.object.instance != self.id):
             return Refused('unknown-object')
-        return {'present-value': self.value, 'units': self.unit, 'status-flags': [0] * 4}.get(wanted.name, 480)
+        return {'present-value': self.value, 'units': self.unit, 'status-flags': self.flags}.get(wanted.name, 480)
 
     async def read_multiple(self, address, group):
         refusal = self.refusal(group)
@@ -206,6 +206,18 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         await self.poll(poller)
         controller.value = 69.8
         self.assertEqual([await self.poll(poller, whole) for whole in (False, False, True)], [[21], [], [21, 'online']])
+
+    async def test_the_value_of_a_broken_sensor_does_not_get_the_flags_of_the_repaired_one(self):
+        controller = Controller(lambda _: Refused('unrecognized-service'))
+        controller.value, controller.flags = -40.0, [0, 1, 0, 0]
+        poller = self.poller(controller, [1])
+        self.assertEqual(await self.poll(poller), ['fault', 'online'])
+
+        def repair_before_the_flags(wanted):
+            if wanted.name == 'status-flags':
+                controller.value, controller.flags = 68.0, [0] * 4
+        controller.ignores = repair_before_the_flags
+        self.assertEqual(await self.poll(poller), [20])
 
     async def test_a_switch_to_celsius_is_seen_at_once(self):
         controller = Controller()
