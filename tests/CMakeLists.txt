@@ -39,7 +39,8 @@ edgelog_script(compat.cluster LABEL compat TIMEOUT 300
   COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --nodes 3)
 edgelog_script(compat.cluster.all LABEL full TIMEOUT 1800
   COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --nodes 3 --full)
-edgelog_script(compat.apache_kafka LABEL full TIMEOUT 1800 COMMAND ${PYTHON3} tests/compat/run.py --target apache)
+edgelog_script(compat.apache_kafka LABEL full TIMEOUT 1800
+  COMMAND ${PYTHON3} tests/compat/run.py --bin ${CMAKE_BINARY_DIR}/bin --target apache)
 edgelog_script(e2e.short LABEL e2e TIMEOUT 1800
   COMMAND ${PYTHON3} tests/e2e/run.py --short --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(e2e.acknowledged.kills LABEL e2e TIMEOUT 300

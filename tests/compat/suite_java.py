@@ -52,6 +52,7 @@ class Java(Case):
         if 'ClassNotFound' in kafka.java(name, '--version').stdout: name = 'kafka.admin.ConfigCommand'
         of = ['--entity-type', 'users', '--entity-name', self.unique('java-quota'), '--entity-type', 'clients', '--entity-default']
         self.tool(name, *of, '--alter', '--add-config', 'consumer_byte_rate=2048,producer_byte_rate=1024')
+        self.addCleanup(self.tool, name, *of, '--alter', '--delete-config', 'producer_byte_rate')  # the next round expects none
         self.tool(name, *of, '--alter', '--delete-config', 'consumer_byte_rate')
         described = self.tool(name, *of, '--describe')
         self.assertIn('producer_byte_rate=1024', described)

@@ -231,6 +231,7 @@ class Librdkafka(Base):
                 kills.pop(0)
                 self.target.kill()
                 self.target.start()
+                give_up = time.monotonic() + 120  # Apache Kafka may take a minute to start
             message = consumer.poll(0.05)
             if message is None or message.error(): continue
             read[message.partition()].add(int(message.value()))  # what was not committed a group reads again
