@@ -46,7 +46,10 @@ std::string Health::why_stuck() {
   if (*at_end && !behind) moved_ = clock_();
   if (*at_end) return behind && quiet ? "records wait behind a producer's open transaction" : "";
   if (!problem.empty()) fetch_problem_ = problem;
-  return clock_() - moved_ >= seconds(15) ? "the log has records that cannot be fetched. " + fetch_problem_ : "";
+  // After a long write, the first look can find a record that has only just arrived.
+  if (behind_since_ == never || behind_since_ < moved_) behind_since_ = clock_();
+  const bool stuck = clock_() - moved_ >= seconds(15) && clock_() - behind_since_ >= seconds(5);
+  return stuck ? "the log has records that cannot be fetched. " + fetch_problem_ : "";
 }
 
 void Health::busy() {

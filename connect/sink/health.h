@@ -41,8 +41,9 @@ class Health {
   std::string absent_, forbidden_;  // of look_for(): a topic does not exist, or may not be read
   Instant next_look_{};
   Positions positions_;
-  Instant moved_;    // when they last changed, or were known to be at the end
-  Instant asked_{};  // when a standby last asked the log whether its trouble is over
+  Instant moved_;                 // when they last changed, or were known to be at the end
+  Instant behind_since_ = never;  // the first look since then that found records to read
+  Instant asked_{};               // when a standby last asked the log whether its trouble is over
 };
 
 }  // namespace edgelog::connect

@@ -22,7 +22,7 @@ class Log : public LogReader {
   Result<Positions> high_watermarks() override { return next; }
   Result<bool> at_end() override {
     if (const auto found = ends({}); !found) return found.error();
-    return true;
+    return !has_unread;
   }
   Result<std::map<Place, std::int64_t>> committed() override { return std::map<Place, std::int64_t>{}; }
   void commit(const std::vector<std::pair<Place, std::int64_t>>&) override {}
@@ -38,7 +38,7 @@ class Log : public LogReader {
 
   std::vector<Place> places;
   Positions next;
-  bool up = true;
+  bool up = true, has_unread = false;
   std::string reason;
 };
 
@@ -86,6 +86,22 @@ TEST_F(HealthTest, AQuietTopicRunsAgainWithoutARecord) {
   health.running("");
   EXPECT_EQ(state, "running");
   EXPECT_EQ(report.waiting.value(), 0);
+}
+
+TEST_F(HealthTest, ARecordThatHasJustArrivedIsNotStuck) {
+  log.places = {{"climate", 0}};
+  for (int i = 0; i < 2; ++i) {
+    pass(seconds(30));
+    log.has_unread = true;
+    health.running("");
+    EXPECT_EQ(state, "running");
+    pass(seconds(5));
+    health.running("");
+    EXPECT_EQ(state, "waiting");
+    ++log.next[{"climate", 0}];
+    health.running("");
+    EXPECT_EQ(state, "running");
+  }
 }
 
 TEST_F(HealthTest, AStoppedPartitionCountsAsWaiting) {
