@@ -279,6 +279,7 @@ class RandomRecords(LakeTest):
             if self.args.spark and seed < self.args.first_seed + 2:
                 self.check_with_spark(topic, rows)
             self.check_erasures(topic, chance, records, rows)
+            print(f'seed {seed} holds with {len(records)} records', flush=True)
 
     def check_erasures(self, topic, chance, records, rows):
         columns = {name.lower() for name in rows[0]}
