@@ -11,8 +11,9 @@
 # This is a demo with simulated sites. For a server that real sites join, see docs/containers.md.
 # The same commands run without containers in tests/deploy/compose_test.py.
 
-# A health check costs the engine more processor time than an idle service takes, so the checks are rare.
-x-check-times: &check-times {interval: 15s, timeout: 15s, retries: 4, start_period: 2m}
+# A service that is healthy is checked once a minute. The script waits for that, so the timeout includes the minute.
+x-rarely: &rarely /opt/edgelog/deploy/compose/rarely.sh
+x-check-times: &check-times {interval: 5s, timeout: 80s, retries: 12, start_period: 2m}
 
 x-edgelog: &edgelog
   image: edgelog
@@ -33,7 +34,7 @@ x-broker: &broker
   depends_on: *after-secrets
   environment: {EDGELOG_BROKERS: *brokers , EDGELOG_KAFKA_CONFIG: /secrets/kafka.toml}
   healthcheck:
-    test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9292/readyz"]
+    test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9292/readyz"]
     <<: *check-times
 
 # What an acknowledgement needs there to survive the loss of a machine: docs/protocol.md. The gateway creates its topics
@@ -66,15 +67,15 @@ x-site: &site
   command: ["sh", "-c", "python3 /opt/edgelog/deploy/mosquitto.py site --dir /site --host 0.0.0.0 --port 1883 --users agent,devices && exec mosquitto -c /site/mosquitto.conf"]
   depends_on: *after-secrets
   healthcheck:
-    test: ["CMD", "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
+    test: ["CMD", "sh", *rarely , "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
     <<: *check-times
 
 x-agent-health: &agent-health
-  test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/healthz"]
+  test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/healthz"]
   <<: *check-times
 
 x-devices-health: &devices-health
-  test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9600/healthz"]
+  test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9600/healthz"]
   <<: *check-times
 
 services:
@@ -122,7 +123,7 @@ services:
     command: ["bash", "/opt/edgelog/deploy/compose/mqtt.sh", "/secrets", "mqtt:8443", "mqtt:8883", "0.0.0.0:1883"]
     volumes: ["secrets-mqtt:/secrets"]
     healthcheck:
-      test: ["CMD", "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
+      test: ["CMD", "sh", *rarely , "bash", "-c", "address=127.0.0.1:1883; : </dev/tcp/$${address/://}"]
       <<: *check-times
 
   # Gives each agent a code with which it enrols, and the gateway its password for Mosquitto.
@@ -197,7 +198,7 @@ services:
       users: {condition: service_completed_successfully}
     volumes: ["secrets-gateway:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9392/readyz"]
+      test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9392/readyz"]
       <<: *check-times
 
   console:
@@ -207,7 +208,7 @@ services:
     depends_on: {users: {condition: service_completed_successfully}}
     volumes: ["console:/data", "secrets-console:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "env", "CURL_CA_BUNDLE=/data/console.pem", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "https://127.0.0.1:8090/readyz"]
+      test: ["CMD", "sh", *rarely , "env", "CURL_CA_BUNDLE=/data/console.pem", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "https://127.0.0.1:8090/readyz"]
       <<: *check-times
 
   # Lists the devices. For alerts by mail or webhook, mount a file with [[notify]] tables over watch.toml.
@@ -217,7 +218,7 @@ services:
     depends_on: {users: {condition: service_completed_successfully}}
     volumes: ["secrets-watch:/secrets:ro"]
     healthcheck:
-      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8091/readyz"]
+      test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8091/readyz"]
       <<: *check-times
 
   # Three sites: each a Mosquitto, an agent in front of it, and devices that connect to the agent. Those of the first
@@ -287,7 +288,7 @@ services:
     volumes: ["secrets-streams:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/readyz"]
+      test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9500/readyz"]
       <<: *check-times
 
   # Keeps the events as tables in its volume, and serves them to DuckDB, Spark and others.
@@ -299,7 +300,7 @@ services:
     volumes: ["connect:/data", "secrets-connect:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8083/readyz"]
+      test: ["CMD", "sh", *rarely , "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:8083/readyz"]
       <<: *check-times
 
   # Plain Kafka clients, topic to topic.
@@ -310,7 +311,7 @@ services:
     volumes: ["secrets-overheating:/secrets:ro"]
     depends_on: {gateway: {condition: service_healthy}}
     healthcheck:
-      test: ["CMD", "python3", "/opt/edgelog/deploy/healthy.py", "group://${EDGELOG_LOG:-broker:9095,broker-2:9095,broker-3:9095}/overheating"]
+      test: ["CMD", "sh", *rarely , "python3", "/opt/edgelog/deploy/healthy.py", "group://${EDGELOG_LOG:-broker:9095,broker-2:9095,broker-3:9095}/overheating"]
       <<: *check-times
   who-is-in:
     <<: *edgelog
@@ -319,7 +320,7 @@ services:
     depends_on: {gateway: {condition: service_healthy}}
     # In no group, since its own topic tells it where it was: from outside, only that it reaches the log can be asked.
     healthcheck:
-      test: ["CMD", "kcat", "-F", "/secrets/kafka.properties", "-b", *log , "-L", "-t", "building"]
+      test: ["CMD", "sh", *rarely , "kcat", "-F", "/secrets/kafka.properties", "-b", *log , "-L", "-t", "building"]
       <<: *check-times
 
 networks:

@@ -30,6 +30,7 @@ SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
 APACHE = {'kafka': 9192, 'kafka-2': 9193, 'kafka-3': 9194}  # only with their profile
 ONCE = {'secrets', 'users', 'invitations'}  # they end when their work is done
+RARELY = ['CMD', 'sh', '/opt/edgelog/deploy/compose/rarely.sh']
 SERVICES = {*ONCE, 'mqtt', *BROKERS, *APACHE, 'gateway', 'console', 'watch', 'streams', 'connect', 'overheating', 'who-is-in',
             *(f'{what}-{k}' for what in ('site', 'agent', 'devices') for k in (1, 2, 3))}
 DURABLE = {**{name: '/data' for name in ('console', 'connect', *BROKERS)}, **{name: '/var/lib/kafka/data' for name in APACHE},
@@ -70,6 +71,8 @@ def complaints(compose):
             yield f'{name}: expected to be started again'
         if name not in ONCE and 'healthcheck' not in service:
             yield f'{name}: expected a health check'
+        elif name not in {*ONCE, *APACHE} and service['healthcheck']['test'][:len(RARELY)] != RARELY:
+            yield f'{name}: expected a health check that begins with {RARELY}'
         for other, how in service.get('depends_on', {}).items():
             if other not in services:
                 yield f'{name}: depends on {other}, which is not there'
@@ -222,7 +225,7 @@ class Running:
         if name in ONCE:
             assert self.processes[name].wait(SECONDS) == 0, f'{name} failed:\n{self.log(name).read_text()[-2000:]}'
             return
-        words = self.compose['services'][name]['healthcheck']['test'][1:]
+        words = self.compose['services'][name]['healthcheck']['test'][len(RARELY):]  # The script needs a container.
         while True:
             if name in APACHE and kafka.answers(self.loopback.port(name, APACHE[name])):  # as its image's nc sees it
                 return
