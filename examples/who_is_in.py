@@ -17,7 +17,7 @@ import sys
 import time
 from pathlib import Path
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 
 def connection(args):
@@ -29,11 +29,22 @@ def partitions(consumer, topic):
     return sorted(consumer.list_topics(topic, 30).topics[topic].partitions)
 
 
+def offset_range(consumer, place):
+    """A partition has no leader for a moment when a broker stops, so this asks again for up to half a minute."""
+    for _ in range(30):
+        try:
+            return consumer.get_watermark_offsets(place, 30)
+        except KafkaException:
+            time.sleep(1)
+            consumer.list_topics(place.topic, 30)  # This finds the new leader.
+    return consumer.get_watermark_offsets(place, 30)
+
+
 def remember(args, state, positions):
     """What this service knew when it was stopped or killed: its last records."""
     reader = Consumer({**connection(args), 'group.id': args.group, 'enable.auto.commit': False})
     for partition in partitions(reader, args.to):
-        low, end = reader.get_watermark_offsets(TopicPartition(args.to, partition), 30)
+        low, end = offset_range(reader, TopicPartition(args.to, partition))
         reader.assign([TopicPartition(args.to, partition, low)])
         while low < end:
             message = reader.poll(10)
