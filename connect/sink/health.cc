@@ -6,7 +6,7 @@
 namespace edgelog::connect {
 namespace {
 
-constexpr Duration ask_every = seconds(1), quiet_max = seconds(10);
+constexpr Duration ask_every = seconds(1), quiet_max = seconds(10), look_pause_max = seconds(60);
 
 }  // namespace
 
@@ -56,15 +56,26 @@ void Health::busy() {
   report_.state(forbidden_.empty() ? "running" : "waiting", forbidden_.empty() ? remark() : forbidden_);
 }
 
+// On a quiet log each question waits half a second behind a fetch. A long look is followed by a long pause.
 void Health::look_for(const std::vector<std::string>& topics) {
-  if (clock_() < next_look_) return;
-  next_look_ = clock_() + quiet_max;
+  const Instant began = clock_();
+  if (began < next_look_) return;
+  ask_for_unread(topics);
+  next_look_ = began + std::clamp(Duration{10 * (clock_() - began).value()}, quiet_max, look_pause_max);
+}
+
+// A reader without a group has positions, but no assignment.
+bool Health::reads(const std::string& topic) const {
+  const auto position = reader_.positions().lower_bound({topic, 0});
+  return (position != reader_.positions().end() && position->first.topic == topic) ||
+         std::ranges::count(reader_.assigned(), topic, &Place::topic) > 0;
+}
+
+void Health::ask_for_unread(const std::vector<std::string>& topics) {
   absent_.clear();
   forbidden_.clear();
-  const auto& assigned = reader_.assigned();
   for (const std::string& topic : topics) {
-    if (std::any_of(assigned.begin(), assigned.end(), [&](const Place& place) { return place.topic == topic; }))
-      continue;
+    if (reads(topic)) continue;
     const auto places = reader_.partitions(topic);
     if (places) continue;
     if (places.error().code == Code::timeout) return;  // why_stuck() reports that

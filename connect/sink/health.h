@@ -30,6 +30,8 @@ class Health {
 
  private:
   std::string why_stuck();
+  bool reads(const std::string& topic) const;
+  void ask_for_unread(const std::vector<std::string>& topics);
   void worked(bool good);
   const std::string& remark() const { return absent_.empty() ? notice_ : absent_; }
 

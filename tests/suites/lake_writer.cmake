@@ -7,7 +7,7 @@ edgelog_script(lake.year LABEL full TIMEOUT 3600
 set(lake_tools THROUGH ${PYTHON3} tests/support/lake_readers.py)
 set(lake_bin --bin ${CMAKE_BINARY_DIR}/bin)
 edgelog_script(lake.property LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/property_test.py ${lake_bin} --seeds 1)
-edgelog_script(lake.property.long LABEL full TIMEOUT 3600 ${lake_tools} --spark
+edgelog_script(lake.property.long LABEL full TIMEOUT 1800 ${lake_tools} --spark
   COMMAND ${PYTHON3} tests/lake/property_test.py ${lake_bin} --seeds 30 --spark)
 edgelog_script(lake.filters LABEL e2e ${lake_tools} COMMAND ${PYTHON3} tests/lake/filter_test.py ${lake_bin})
 edgelog_script(lake.filters.spark LABEL full TIMEOUT 900 ${lake_tools} --spark

@@ -17,7 +17,10 @@ class Log : public LogReader {
     reason.clear();
     return Ends{};
   }
-  Result<std::vector<Place>> partitions(const std::string&) override { return places; }
+  Result<std::vector<Place>> partitions(const std::string& topic) override {
+    asked_for.push_back(topic);
+    return places;
+  }
   const Positions& positions() const override { return next; }
   Result<Positions> high_watermarks() override { return next; }
   Result<bool> at_end() override {
@@ -38,6 +41,7 @@ class Log : public LogReader {
 
   std::vector<Place> places;
   Positions next;
+  std::vector<std::string> asked_for;
   bool up = true, has_unread = false;
   std::string reason;
 };
@@ -102,6 +106,13 @@ TEST_F(HealthTest, ARecordThatHasJustArrivedIsNotStuck) {
     health.running("");
     EXPECT_EQ(state, "running");
   }
+}
+
+TEST_F(HealthTest, OnlyTopicsThatAreNotReadAreLookedUp) {
+  log.places = {{"climate", 0}};
+  log.next[{"doors", 1}] = 0;
+  health.look_for({"alarms", "climate", "doors", "energy"});
+  EXPECT_EQ(log.asked_for, (std::vector<std::string>{"alarms", "energy"}));
 }
 
 TEST_F(HealthTest, AStoppedPartitionCountsAsWaiting) {
