@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 from .network import Network, NoAnswer, Property, unit_name
 from .points import MULTI_STATE_TYPES, NUMERIC_TYPES, ObjectId
-from .readings import Refused, Sample, may_have_new_unit
+from .readings import Refused, Sample, either, may_have_new_unit
 
 log = logging.getLogger(__name__)
 PAUSE_SECONDS = 0.05
@@ -105,14 +105,15 @@ class Reader:
 
     async def read_values(self, samples: dict[ObjectId, Sample]) -> dict[Property, object]:
         """Returns values and flags. The flags may be newer than the value, so an object whose flags have changed is
-        read again, until they are the same before and after its value."""
+        read again, until they are the same before and after its value. If they keep changing, it gets both sets."""
         values: dict[Property, object] = {}
         unsure = {one: sample.flags for one, sample in samples.items()}
         for _ in range(READS_MAX):
-            values |= await self.read([Property(one, name) for one in unsure for name in ('present-value', 'status-flags')])
-            unsure = {one: flags for one, before in unsure.items()
-                      if isinstance(before, list) and (flags := values[Property(one, 'status-flags')]) != before}
-        return values
+            before = unsure
+            values |= await self.read([Property(one, name) for one in before for name in ('present-value', 'status-flags')])
+            unsure = {one: flags for one in before
+                      if before[one] is not None and (flags := values[Property(one, 'status-flags')]) != before[one]}
+        return values | {Property(one, 'status-flags'): either(before[one], flags) for one, flags in unsure.items()}
 
     async def refresh(self, samples: dict[ObjectId, Sample], whole: bool) -> None:
         """Reads values and flags into the samples. Units and names of states are read again if `whole`, or if the

@@ -1,6 +1,7 @@
 """Turns what a device said about a point into the message for the agent. It does no I/O."""
 import math
 from dataclasses import dataclass
+from itertools import zip_longest
 
 from . import model
 from .points import BINARY_TYPES, MULTI_STATE_TYPES, Point
@@ -25,6 +26,13 @@ class Sample:
 
 def has_flag(sample: Sample, bit: int) -> bool:
     return isinstance(sample.flags, list) and sample.flags[bit:bit + 1] == [1]
+
+
+def either(before: object, after: object) -> object:
+    """Returns the flags of a value that was read between these two. A refusal of either leaves the value in doubt."""
+    if isinstance(before, list) and isinstance(after, list):
+        return [max(pair) for pair in zip_longest(before, after, fillvalue=0)]
+    return before if isinstance(after, list) else after
 
 
 def fault_of(point: Point, sample: Sample) -> str:

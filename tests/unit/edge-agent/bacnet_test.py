@@ -219,6 +219,20 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         controller.ignores = repair_before_the_flags
         self.assertEqual(await self.poll(poller), [20])
 
+    async def test_the_value_of_a_sensor_with_a_loose_wire_is_not_taken_for_good(self):
+        for first_flags in ([0, 1, 0, 0], reader.UNANSWERED):
+            controller = Controller(lambda _: Refused('unrecognized-service'))
+            poller = self.poller(controller, [1])
+            await self.poll(poller)
+            poller.samples[ObjectId('analog-input', 1)].flags = first_flags
+            controller.value, controller.flags = -40.0, [0, 1, 0, 0]
+
+            def flap_before_the_flags(wanted, controller=controller):
+                if wanted.name == 'status-flags':
+                    controller.value, controller.flags = (68.0, [0] * 4) if controller.value < 0 else (-40.0, [0, 1, 0, 0])
+            controller.ignores = flap_before_the_flags
+            self.assertEqual(await self.poll(poller), ['fault'])
+
     async def test_a_switch_to_celsius_is_seen_at_once(self):
         controller = Controller()
         poller = self.poller(controller, [1])
