@@ -6,6 +6,7 @@ set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 [ "$(id -u)" = 0 ] || { echo "Another Debian or architecture is built in a chroot, which needs root: use sudo." >&2; exit 3; }
 declare -A suites=([12]=bookworm [13]=trixie)
+keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 release=$1 root=$PWD/build/chroots/debian$1-$2
 shift 2
 
@@ -13,8 +14,10 @@ if [ ! -d "$root" ]; then
   echo "== installing Debian $release into $root" >&2
   rm -rf --one-file-system "$root.new"
   mkdir -p "$root.new"
-  debootstrap --variant=minbase "${suites[$release]}" "$root.new" "${EDGELOG_MIRROR:-http://deb.debian.org/debian}" \
-    >"$root.log" 2>&1 || { tail -20 "$root.log" >&2; exit 1; }
+  # Where Debian's keys are missing, as on Ubuntu, debootstrap would by default install packages without checking them.
+  [ -e $keyring ] || { echo "$keyring is missing: install the package debian-archive-keyring." >&2; exit 3; }
+  debootstrap --variant=minbase --keyring=$keyring "${suites[$release]}" "$root.new" \
+    "${EDGELOG_MIRROR:-http://deb.debian.org/debian}" >"$root.log" 2>&1 || { tail -20 "$root.log" >&2; exit 1; }
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root.new/usr/sbin/policy-rc.d"  # starts no service
   mv "$root.new" "$root"
 fi

@@ -57,7 +57,13 @@ jobs:
         with:
           fetch-depth: 0
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Make room for six Debians and the image
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       - run: sudo ./run release
-      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "docs/upgrade.md lists what has changed." "build/releases/${GITHUB_REF_NAME#v}"/*
+      - run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/*
         env:
+          NOTES: >-
+            docs/upgrade.md lists what has changed. Download only the packages for your Debian (deb12 or deb13) and
+            processor (amd64 or arm64), because the manual's commands install every file that matches.
           GH_TOKEN: ${{ github.token }}

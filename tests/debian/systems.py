@@ -22,6 +22,7 @@ from procs import Process
 ROOT = harness.ROOT
 SECONDS = int(os.environ.get('EDGELOG_PATIENCE', '300'))  # for anything to happen on a busy machine
 SUITES = {'12': 'bookworm', '13': 'trixie'}
+KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg'
 ENVIRONMENT = ['env', '-i', 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin', 'HOME=/home/admin', 'LANG=C.UTF-8']
 
 
@@ -49,8 +50,9 @@ def prepare(base, release, packages, more, architectures=()):
         new = base.with_suffix('.new')
         shutil.rmtree(new, ignore_errors=True)
         new.mkdir(parents=True)
-        subprocess.run(['debootstrap', '--variant=minbase', '--include=systemd-sysv,dbus,sudo,iproute2', SUITES[release], new,
-                        os.environ.get('EDGELOG_MIRROR', 'http://deb.debian.org/debian')], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(['debootstrap', '--variant=minbase', f'--keyring={KEYRING}', '--include=systemd-sysv,dbus,sudo,iproute2',
+                        SUITES[release], new, os.environ.get('EDGELOG_MIRROR', 'http://deb.debian.org/debian')],
+                       check=True, stdout=subprocess.DEVNULL)
         new.rename(base)
     (base / 'etc/apt/apt.conf.d/yes').write_text('APT::Get::Assume-Yes "true";\nDPkg::Options { "--force-unsafe-io"; };\n')
     (base / 'etc/sudoers.d/admin').write_text('admin ALL=(ALL) NOPASSWD: ALL\n')
