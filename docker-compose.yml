@@ -15,12 +15,16 @@
 x-rarely: &rarely /opt/edgelog/deploy/compose/rarely.sh
 x-check-times: &check-times {interval: 5s, timeout: 80s, retries: 12, start_period: 2m}
 
+# Docker's default driver keeps a container's log without a limit.
+x-logging: &logging {driver: local, options: {max-size: 5m}}
+
 x-edgelog: &edgelog
   image: edgelog
   pull_policy: never
   init: true
   restart: unless-stopped
   mem_limit: 128m
+  logging: *logging
 
 # Any one of the three brokers may die. Each has a port of its own, so that this machine reaches all of them.
 x-cluster: &cluster "1=broker:9192,2=broker-2:9192,3=broker-3:9192"
@@ -60,6 +64,7 @@ x-apache: &apache
   profiles: [kafka]
   restart: unless-stopped
   mem_limit: 1g
+  logging: *logging
 
 # A site's Mosquitto. Each site has a network of its own, on which this one is called "site" and the agent "agent".
 x-site: &site

@@ -25,6 +25,7 @@ WORKERS = ('connect', 'streams')
 DATA = {'enrol': ('edgelog-enrol', 'edgelog-enrol', 0o700), 'mosquitto': ('edgelog-enrol', 'edgelog-mosquitto', 0o2750),
         'broker': ('edgelog-broker', 'edgelog-broker', 0o700)}
 SETUP_RETRY_SECONDS = 30
+SET_UP = runit.FOLDER / 'set-up'  # server_healthy.sh waits for this file.
 
 
 def link_data(name: str) -> None:
@@ -42,14 +43,32 @@ def link_data(name: str) -> None:
 
 def has_work(worker: str) -> bool:
     """A worker whose settings cannot be read is started too, so that its log says why."""
-    if worker == 'streams':
-        return any((ETC / 'queries').glob('*.toml'))
     try:
-        return bool({'sink', 'source', 'lake'} & tomllib.loads((ETC / 'connect.toml').read_text()).keys())
+        settings = tomllib.loads((ETC / f'{worker}.toml').read_text())
     except FileNotFoundError:
         return False
     except ValueError:
         return True
+    if worker == 'streams':
+        return 'queries' in settings or any((ETC / 'queries').glob('*.toml'))
+    return bool({'sink', 'source', 'lake'} & settings.keys())
+
+
+def offer_systemctl() -> None:
+    """Our programs call systemctl only where systemd's folder exists."""
+    link = Path('/usr/local/bin/systemctl')
+    if not link.is_symlink():
+        link.symlink_to(Path(__file__).resolve().with_name('systemctl.py'))
+    Path('/run/systemd/system').mkdir(parents=True, exist_ok=True)
+
+
+def try_setup(host: str) -> bool:
+    """Setup starts every service, so it has to wait while one is stopped on purpose, as during a restore."""
+    with runit.without_setup():
+        if held := [f'edgelog-{name}' for name in CORE if runit.hold(name).exists()]:
+            print(f'Setup waits until these services are started again: {", ".join(held)}.', file=sys.stderr)
+            return False
+        return subprocess.run(['edgelog', 'setup', host], check=False).returncode == 0
 
 
 def control(verb: str, name: str) -> None:
@@ -61,11 +80,13 @@ def run_server(host: str) -> None:
     while not all(map(runit.is_supervised, (*CORE, *WORKERS))):
         time.sleep(0.1)
     if (ETC / 'watch.toml').exists():
-        for name in (*CORE, *filter(has_work, WORKERS)):
-            control('start', name)
-    while subprocess.run(['edgelog', 'setup', host], check=False).returncode != 0:
+        with runit.without_setup():
+            for name in (*CORE, *filter(has_work, WORKERS)):
+                control('start', name)
+    while not try_setup(host):
         print(f'Setup runs again in {SETUP_RETRY_SECONDS} s.', file=sys.stderr, flush=True)
         time.sleep(SETUP_RETRY_SECONDS)
+    SET_UP.touch()
     while True:
         signal.pause()
 
@@ -82,8 +103,10 @@ def main() -> int:
     if sys.argv[1:]:
         os.set_inheritable(lock, True)
         os.execvp(sys.argv[1], sys.argv[1:])
+    SET_UP.unlink(missing_ok=True)  # A container keeps /run when it restarts.
     for name in (*CORE, *WORKERS):
         runit.define(name)
+    offer_systemctl()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     supervisor = subprocess.Popen(['runsvdir', '-P', runit.FOLDER])
     try:

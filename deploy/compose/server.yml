@@ -1,5 +1,6 @@
 # A server for real sites, without simulated ones. docs/containers.md explains it.
 #   export COMPOSE_FILE=deploy/compose/server.yml EDGELOG_HOST=log.example.org
+#   docker volume create edgelog-server_settings && docker volume create edgelog-server_data
 #   docker compose up --build --detach --wait
 #   docker compose exec server edgelog agent invite site-1
 name: edgelog-server
@@ -14,20 +15,22 @@ services:
     # The ports are those of an installed server, and the broker sees each client's own address.
     network_mode: host
     entrypoint: ["/opt/edgelog/deploy/compose/server.py"]
-    working_dir: /
+    working_dir: /backup  # A file that a command writes there outlives the container.
     environment:
       EDGELOG_HOST: ${EDGELOG_HOST:?set it to the name under which sites reach this machine}
       SVDIR: /run/edgelog-services
     ulimits: {nofile: "${EDGELOG_OPEN_FILES:-65536}"}
     stop_grace_period: 1m
-    volumes: ["settings:/etc/edgelog", "data:/var/lib/edgelog"]
+    logging: {driver: local}  # It keeps 100 MB, whereas Docker's default has no limit.
+    volumes: ["settings:/etc/edgelog", "data:/var/lib/edgelog", "${EDGELOG_BACKUPS:-/backup}:/backup"]
     healthcheck:
-      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/healthy.sh", "http://127.0.0.1:9292/readyz", "http://127.0.0.1:9392/readyz", "http://127.0.0.1:9443/readyz", "http://127.0.0.1:8090/readyz"]
+      test: ["CMD", "sh", "/opt/edgelog/deploy/compose/server_healthy.sh"]
       interval: 10s
       timeout: 20s
       start_period: 2m
       retries: 3
 
+# Compose neither deletes an external volume with `down --volumes`, nor starts an empty server if one is missing.
 volumes:
-  settings:
-  data:
+  settings: {external: true, name: "${COMPOSE_PROJECT_NAME:-edgelog-server}_settings"}
+  data: {external: true, name: "${COMPOSE_PROJECT_NAME:-edgelog-server}_data"}

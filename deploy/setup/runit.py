@@ -1,6 +1,10 @@
 """The services of a server in a container, where runit takes the place of systemd."""
+import contextlib
+import fcntl
+import os
 import re
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 FOLDER = Path('/run/edgelog-services')  # It exists only in the container of deploy/compose/server.yml.
@@ -13,16 +17,45 @@ def user_of(name: str) -> str:
     return 'edgelog-mosquitto' if name == 'mqtt' else f'edgelog-{name}'
 
 
+def unit_of(name: str) -> dict[str, str]:
+    return dict(re.findall(r'^(\w+)=(.*)', (UNITS / f'edgelog-{name}.service').read_text(), re.M))
+
+
+def can_reload(name: str) -> bool:
+    """Each unit that can do so uses SIGHUP."""
+    return 'ExecReload' in unit_of(name)
+
+
+def hold(name: str) -> Path:
+    """This file exists from `systemctl stop` to `systemctl start`."""
+    return FOLDER / f'edgelog-{name}/held'
+
+
+@contextlib.contextmanager
+def without_setup() -> Iterator[None]:
+    """The container runs setup under this lock, so that setup cannot start a service while another command stops it."""
+    lock = os.open(FOLDER, os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(lock)
+
+
 def define(name: str) -> None:
-    """Creates a stopped service that runs the command of the systemd unit."""
-    unit, user = (UNITS / f'edgelog-{name}.service').read_text(), user_of(name)
-    lines = ['umask 077', 'cd /']
-    if 'StateDirectory=' in unit:
-        lines += [f'install -d -o {user} -g {user} -m 700 {VOLUME / name}', f'ln -sfT {VOLUME / name} /var/lib/edgelog-{name}']
-    lines.append(f'exec chpst -u {user} {re.findall("^ExecStart=(.*)", unit, re.M)[0]} 2>&1')
+    """Creates a stopped service that runs the commands of the systemd unit."""
+    unit, user = unit_of(name), user_of(name)
+    lines = ['exec 2>&1', 'umask 077']
+    if 'StateDirectory' in unit:
+        lines += [f'install -d -o {user} -g {user} -m {unit["StateDirectoryMode"]} {VOLUME / name}',
+                  f'ln -sfT {VOLUME / name} /var/lib/edgelog-{name}']
+    if 'ExecStartPre' in unit:
+        lines.append(f'{unit["ExecStartPre"].lstrip("-+")} || true')
+    lines += [f'cd {unit.get("WorkingDirectory", "/")}', f'exec chpst -u {user} {unit["ExecStart"]}']
     folder = FOLDER / f'edgelog-{name}'
     folder.mkdir(parents=True, exist_ok=True)
     (folder / 'down').touch()
+    hold(name).unlink(missing_ok=True)
     (folder / 'exits').write_text('')
     for script, line in {'run': '\n'.join(lines), 'finish': 'echo "$1" >>exits'}.items():
         (folder / script).write_text(f'#!/bin/sh -e\n{line}\n')
@@ -30,7 +63,7 @@ def define(name: str) -> None:
 
 
 def command(verb: str, name: str) -> list[str]:
-    """The command for `start` or `stop`. Both wait for the result."""
+    """The verbs `start` and `stop` wait for the result."""
     return ['sv', '-w', str(STOP_SECONDS), verb, str(FOLDER / f'edgelog-{name}')]
 
 

@@ -69,6 +69,8 @@ def complaints(compose):
             yield f'{name}: expected a command as a list of strings'
         if name not in ONCE and service.get('restart') != 'unless-stopped':
             yield f'{name}: expected to be started again'
+        if name not in ONCE and 'max-size' not in service.get('logging', {}).get('options', {}):
+            yield f'{name}: expected a limit on its log'
         if name not in ONCE and 'healthcheck' not in service:
             yield f'{name}: expected a health check'
         elif name not in {*ONCE, *APACHE} and service['healthcheck']['test'][:len(RARELY)] != RARELY:

@@ -20,6 +20,7 @@ import harness
 from harness import ROOT, until
 
 TESTCONTAINERS = 'testcontainers==4.13.2'
+DEMO = {'COMPOSE_FILE': 'docker-compose.yml', 'EDGELOG_LOG': ''}  # whatever the checkout's .env says
 SERVER = {'COMPOSE_FILE': 'deploy/compose/server.yml', 'EDGELOG_HOST': 'localhost', 'EDGELOG_OPEN_FILES': '16384'}
 
 
@@ -48,7 +49,7 @@ def setUpModule():
     if not shutil.which('docker') or subprocess.run(['docker', 'info'], capture_output=True, check=False).returncode:
         harness.skip('no Docker engine')
     if harness.TestCase.args.image == 'dockerfile':
-        docker('build', '--network', 'host', '--tag', 'edgelog', '.', seconds=3600)
+        subprocess.run(['docker', 'build', '--network', 'host', '--tag', 'edgelog', ROOT], check=True)
     elif harness.TestCase.args.image == 'local':
         build_around(Path(harness.TestCase.args.bin).resolve())
 
@@ -60,6 +61,7 @@ class Project(harness.TestCase):
     def setUp(self):
         super().setUp()
         self.project = f'edgelog-test-{os.getpid()}'
+        self.variables = {**self.variables, 'COMPOSE_PROJECT_NAME': self.project, 'EDGELOG_BACKUPS': str(self.folder)}
         self.addCleanup(self.compose, 'down', '--volumes')
 
     def compose(self, *words, **more):
@@ -80,6 +82,8 @@ class Image(harness.TestCase):
 
 
 class Demo(Project):
+    variables = DEMO
+
     def sites_with_events(self):
         records = self.compose('exec', '-T', 'broker', 'edgelog', 'consume', 'climate', '--from', '5m', check=False)
         return set(re.findall(r'house-\d', records))
@@ -97,11 +101,34 @@ class Demo(Project):
 class Server(Project):
     variables = SERVER
 
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.delete_volumes, 'settings', 'data', 'site')
+        self.create_volumes()
+
+    def create_volumes(self):
+        for name in ('settings', 'data'):
+            docker('volume', 'create', f'{self.project}_{name}')
+
+    def delete_volumes(self, *names):
+        self.compose('down')
+        docker('volume', 'rm', '--force', *(f'{self.project}_{name}' for name in names))
+
     def server(self, *words, **more):
         return self.compose('exec', '-T', 'server', *words, **more)
 
+    def shell(self, script, **more):
+        return self.server('sh', '-ec', f'exec 2>&1; {script}', **more)
+
+    def is_healthy(self):
+        return self.shell('sh /opt/edgelog/deploy/compose/server_healthy.sh && echo healthy', check=False).endswith('healthy\n')
+
+    def enrol(self):
+        code = re.search(r'EL1-\S+', self.server('edgelog', 'agent', 'invite', 'site-1'))[0]
+        self.site('enrol', code, '--data', '/data/agent', '--no-start')
+
     def site(self, *words, **more):
-        return docker('run', '--rm', '-i', '--network', 'host', '--volume', f'{self.project}-site:/data', 'edgelog',
+        return docker('run', '--rm', '-i', '--network', 'host', '--volume', f'{self.project}_site:/data', 'edgelog',
                       'edgelog-agent', *words, **more)
 
     def send(self, numbers):
@@ -113,20 +140,24 @@ class Server(Project):
         return [int(n) for n in re.findall(r'"n": ?(\d+)', self.server('edgelog', 'consume', 'doors', '--from', '1h'))]
 
     def test_a_site_delivers_through_a_killed_broker_and_a_restore(self):
-        self.addCleanup(docker, 'volume', 'rm', '--force', f'{self.project}-site')
         self.up()
-        code = re.search(r'EL1-\S+', self.server('edgelog', 'agent', 'invite', 'site-1'))[0]
-        self.site('enrol', code, '--data', '/data/agent', '--no-start')
+        self.enrol()
         self.send(range(10))
         self.server('sv', 'kill', 'edgelog-broker')
         self.send(range(10, 20))
         self.assertEqual(self.stored(), list(range(20)))
 
-        self.server('edgelog', 'backup', '/tmp/edgelog.backup')
-        self.compose('cp', 'server:/tmp/edgelog.backup', self.folder)
+        self.compose('kill')
+        self.up()
         self.compose('down', '--volumes')
-        self.compose('run', '--rm', '-T', '--volume', f'{self.folder}:/backup', 'server',
-                     'edgelog', 'restore', '/backup/edgelog.backup')
+        self.up()
+        self.assertEqual(self.stored(), list(range(20)))
+
+        self.server('edgelog', 'backup', 'edgelog.backup')
+        self.delete_volumes('settings', 'data')
+        self.assertRaisesRegex(AssertionError, 'external volume', self.compose, 'up', '--detach', '--no-build')
+        self.create_volumes()
+        self.compose('run', '--rm', '-T', 'server', 'edgelog', 'restore', '/backup/edgelog.backup')
         self.up()
         self.server('edgelog', 'restore', '--take-over')
         self.send(range(20, 30))  # with the certificate from before
@@ -136,6 +167,37 @@ class Server(Project):
         self.compose('up', '--detach', '--no-build', '--wait', '--force-recreate')
         until(lambda: self.server('sv', 'status', 'edgelog-connect').startswith('run'), 'the lake runs in a new container')
         self.assertTrue(self.server('ls', '/var/lib/edgelog/connect').strip(), 'the lake is in the volume')
+
+    def test_a_restore_stops_the_running_services_and_pauses_a_sink(self):
+        self.up()
+        self.shell('cat >>/etc/edgelog/connect.toml', stdin='[sink.doors]\ntopics = ["doors"]\ndatabase = "sqlite:doors.db"\n')
+        self.shell('install -D -m 600 /dev/null /var/lib/edgelog/connect/doors.db')  # as if root had copied it there
+        self.shell('systemctl enable --now edgelog-connect; edgelog backup edgelog.backup')
+        self.assertIn('Started: edgelog-connect', self.server('edgelog', 'restore', 'edgelog.backup', '--yes'))
+        until(lambda: 'paused' in self.shell('curl --silent 127.0.0.1:8083/readyz', check=False), 'the sink is paused')
+        self.server('edgelog', 'restore', '--take-over')
+        self.enrol()
+        self.send(range(3))
+        count = ("import sqlite3; doors = sqlite3.connect('file:/var/lib/edgelog-connect/doors.db?mode=ro', uri=True); "
+                 "print(len(doors.execute('SELECT * FROM doors').fetchall()))")
+        until(lambda: self.server('python3', '-c', count, check=False) == '3\n', 'the sink has the rows', pause=2)
+
+    def test_a_failing_service_or_setup_is_not_called_healthy(self):
+        self.up()
+        self.shell('install -m 600 /etc/hostname /etc/edgelog/watch/hook.password; cat >>/etc/edgelog/watch.toml',
+                   stdin='[[notify]]\nurl = "http://127.0.0.1:8090/"\npassword_file = "watch/hook.password"\n')
+        self.assertIn('chgrp edgelog-watch', self.shell('! edgelog alert test'))
+        self.assertIn('failed for edgelog-watch', self.shell('! systemctl restart edgelog-watch'))
+        self.assertFalse(self.is_healthy())
+        self.shell('sed -i "/^\\[\\[notify/,\\$d" /etc/edgelog/watch.toml; systemctl restart edgelog-watch')
+        until(self.is_healthy, 'the server is healthy again', pause=2)
+
+        self.variables['EDGELOG_HOST'] = '127.0.0.2'
+        self.compose('up', '--detach', '--no-build')
+        until(lambda: 'names this server localhost' in self.compose('logs'), 'setup refuses the name', pause=2)
+        self.assertFalse(self.is_healthy())
+        self.server('systemctl', 'stop', 'edgelog-enrol')
+        until(lambda: 'started again: edgelog-enrol' in self.compose('logs'), 'setup leaves a stopped service alone', pause=2)
 
 
 class Testcontainers(harness.TestCase):
