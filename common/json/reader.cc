@@ -4,7 +4,6 @@
 #include <simdjson.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "common/text/numbers.h"
 
@@ -144,7 +143,7 @@ std::string_view Reader::keep(std::string_view text) {
   } else {
     to = more_.emplace_back(size).data();
   }
-  std::memcpy(to, text.data(), text.size());
+  text.copy(to, text.size());
   return {to, text.size()};
 }
 
