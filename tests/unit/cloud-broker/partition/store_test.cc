@@ -571,8 +571,8 @@ TEST(Store, FindsByTime) {
   EXPECT_EQ(p.max_timestamp(Offset{10}).timestamp, 1041);
 }
 
-// A round of two segments, since the second one began in it; of the round's bytes in the journal only those reached the
-// disk that `reached` says, as sectors may.
+// Cuts the power during a round in which a second segment began. Of the round's frame in the journal, only the head,
+// the contents and the given part of the payload reach the disk.
 void cut_while_a_segment_rolls(StoreWorld& world, std::size_t payload_from, std::size_t payload_to) {
   world.config.direct_bytes = 1 << 20;
   world.open();
@@ -583,9 +583,14 @@ void cut_while_a_segment_rolls(StoreWorld& world, std::size_t payload_from, std:
   world.append(p, {.value_bytes = 600});
   ASSERT_EQ(p.segment_count(), 2u);
   const std::string path = "journal/1.journal";
-  const std::size_t before = world.disk.contents(path)->size();
+  const Buffer earlier = *world.disk.contents(path);
   world.store->end_of_turn();
   const Buffer all = *world.disk.contents(path);
+  // The frame overwrites zeros, so the size of the file does not tell where it begins.
+  const auto before = static_cast<std::size_t>(std::ranges::mismatch(earlier, all).in2 - all.begin());
+  ASSERT_LE(before + disklog::frame_head_bytes, all.size());
+  const auto payload = load_big<std::uint64_t>(all.data() + before + 36);
+  ASSERT_GT(payload, 900u);
   world.power_cut(Survival::nothing);
   const std::size_t head = disklog::frame_head_bytes + load_big<std::uint32_t>(all.data() + before + 28);
   const auto file = world.disk.open(path, port::OpenMode::existing);
@@ -595,7 +600,7 @@ void cut_while_a_segment_rolls(StoreWorld& world, std::size_t payload_from, std:
     EXPECT_TRUE(world.disk.write(*file, from, {&piece, 1}));
   };
   reach(before, before + head);
-  reach(before + head + payload_from, std::min(all.size() - before - head, payload_to) + before + head);
+  reach(before + head + payload_from, before + head + std::min<std::size_t>(payload, payload_to));
   EXPECT_TRUE(world.disk.sync_now(*file));
   world.disk.close(*file);
 }
