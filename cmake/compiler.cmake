@@ -26,17 +26,17 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(edgelog_flags INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # for ccache
 endif()
 if(EDGELOG_SANITIZE)
-  # Of a target with EDGELOG_NO_TSAN nothing is looked at by ThreadSanitizer: it does not know the threads of C11's
-  # thrd_create, with which librdkafka begins its own, and a program of two kinds of threads crashes.
-  set(wanted 1)
-  if(EDGELOG_SANITIZE STREQUAL "thread")
-    set(wanted "$<NOT:$<BOOL:$<TARGET_PROPERTY:EDGELOG_NO_TSAN>>>")
-  endif()
-  target_compile_options(edgelog_flags INTERFACE "$<${wanted}:-fsanitize=${EDGELOG_SANITIZE};-fno-sanitize-recover=all>")
-  target_link_options(edgelog_flags INTERFACE "$<${wanted}:-fsanitize=${EDGELOG_SANITIZE}>")
+  target_compile_options(edgelog_flags INTERFACE -fsanitize=${EDGELOG_SANITIZE} -fno-sanitize-recover=all)
+  target_link_options(edgelog_flags INTERFACE -fsanitize=${EDGELOG_SANITIZE})
   if(EDGELOG_SANITIZE STREQUAL "thread")
     # ThreadSanitizer does not know fences; Asio's are beside the mutexes that order everything here.
     target_compile_definitions(edgelog_flags INTERFACE BOOST_ASIO_DISABLE_FENCED_BLOCK)
+    add_library(c11_threads STATIC tests/c11_threads.cc)
+    target_link_libraries(edgelog_flags INTERFACE c11_threads)
+    target_link_options(edgelog_flags INTERFACE LINKER:-u,thrd_create)  # Only librdkafka refers to it.
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # Beside a shared ASan, UBSan ignores its log_path, and ./run would miss the reports of background processes.
+    target_link_options(edgelog_flags INTERFACE -static-libasan -static-libubsan)
   endif()
 endif()
 

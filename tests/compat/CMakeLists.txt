@@ -2,7 +2,7 @@
 if(RDKAFKA_FOUND)
   add_executable(compat_rdkafka rdkafka_compat.cc)
   target_link_libraries(compat_rdkafka PRIVATE edgelog_flags fmt::fmt PkgConfig::RDKAFKA)
-  set_target_properties(compat_rdkafka PROPERTIES EDGELOG_NO_TSAN ON RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  set_target_properties(compat_rdkafka PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endif()
 
 # Real processes of ours against a log, a real Mosquitto between them. EDGELOG_TEST_LOG=host:port names a log

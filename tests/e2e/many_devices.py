@@ -53,7 +53,7 @@ class Input(harness.TestCase):
         return int(re.search(rf'{field}:\s+(\d+)', Path(f'/proc/{self.agent.pid}/status').read_text())[1])
 
     def is_sanitized(self):
-        return re.search('lib[at]san', Path(f'/proc/{self.agent.pid}/maps').read_text())
+        return re.search(b'__[at]san_init', Path(f'/proc/{self.agent.pid}/exe').read_bytes())
 
     def await_metric(self, name, value):
         wait_until(lambda: metrics(self.admin).get(f'edgelog_agent_{name}') == value, f'{name} is {value}', SECONDS, [self.agent])
