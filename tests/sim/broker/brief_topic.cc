@@ -278,6 +278,10 @@ void World::read_offset_of_brief(std::size_t connection, std::function<void()> d
   ask<wire::OffsetFetchResponse>(
       connection, request, version_of<wire::OffsetFetchRequest>(7),
       [this](const auto& response) {
+        // The broker withholds an offset of an earlier life until it has removed it, which a lone broker does at once.
+        const bool put_off = response.error_code == ErrorCode::coordinator_load_in_progress;
+        model_.expect(!(std::exchange(brief_.put_off, put_off) && put_off) || model_.flips > 0, Check::deleted,
+                      "the group's offset is withheld twice in a row");
         if (response.error_code != ErrorCode::none) return;
         const auto& each = response.topics.at(0).partitions.at(0);
         if (each.error_code != ErrorCode::none || model_.flips > 0) return;

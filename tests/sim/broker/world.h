@@ -137,6 +137,7 @@ struct BriefTopic {
   std::int64_t life = 1, end = 0;  // of this life: acknowledged up to
   bool asking = false, asked = false, there = false, durable = false, ends = false, deleting = false;
   bool committed = false, forgotten = false;  // its group's offset: known to be there, or known to be gone
+  bool put_off = false;                       // the last question about that offset was told to come again
   Uuid id{}, id_before{};                     // of this life, and of the one before, where they were told
   // Producers of its own in each life. A batch is sent until it is known to be there.
   Buffer batch;
