@@ -72,15 +72,16 @@ bool Health::reads(const std::string& topic) const {
 }
 
 void Health::ask_for_unread(const std::vector<std::string>& topics) {
-  absent_.clear();
-  forbidden_.clear();
+  std::string absent, forbidden;
   for (const std::string& topic : topics) {
     if (reads(topic)) continue;
     const auto places = reader_.partitions(topic);
     if (places) continue;
-    if (places.error().code == Code::timeout) return;  // why_stuck() reports that
-    (places.error().code == Code::not_found ? absent_ : forbidden_) = places.error().what;
+    if (places.error().code == Code::timeout) return;  // why_stuck() reports that, and the last findings stand
+    (places.error().code == Code::not_found ? absent : forbidden) = places.error().what;
   }
+  absent_ = std::move(absent);
+  forbidden_ = std::move(forbidden);
 }
 
 void Health::running(const std::string& stopped, const std::string& note) {
