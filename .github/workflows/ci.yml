@@ -59,7 +59,6 @@ jobs:
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Make room for six Debians and the image
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
-      - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       - run: sudo ./run release
       - run: gh release create "$GITHUB_REF_NAME" --draft --notes "$NOTES" "build/releases/${GITHUB_REF_NAME#v}"/*
         env:
