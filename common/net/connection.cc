@@ -13,6 +13,8 @@ namespace edgelog::io {
 
 namespace {
 constexpr std::size_t length_bytes = 4;
+// A few bytes can ask for much work, so a connection gives way to the others when it has been served for this long.
+constexpr Duration turn_max = milliseconds(10);
 
 std::int32_t frame_length(Bytes data) { return load_big<std::int32_t>(data.data()); }
 
@@ -49,7 +51,7 @@ std::size_t Connection::frame_bytes_max() const {
 }
 
 bool Connection::may_take() const {
-  if (closing_ || paused_ || (stranger() && !slots_.empty())) return false;
+  if (closing_ || paused_ || awaits_turn_ || (stranger() && !slots_.empty())) return false;
   const auto& limits = host_.options();
   return !host_.stopping() && slots_.size() < limits.in_flight_max && in_flight_bytes_ < limits.in_flight_bytes_max &&
          unsent_ + unreleased_ < limits.unsent_bytes_max;
@@ -135,6 +137,7 @@ void Connection::note_pending(bool next_frame) {
 std::size_t Connection::serve(MutableBytes data) {
   std::size_t used = 0;
   serving_ = true;
+  const Instant turn_end = host_.now() + turn_max;
   while (open() && data.size() - used >= length_bytes && may_take()) {
     const std::int32_t length = frame_length(data.subspan(used));
     if (length < 0 || static_cast<std::size_t>(length) > frame_bytes_max()) {
@@ -154,6 +157,8 @@ std::size_t Connection::serve(MutableBytes data) {
     const auto self = shared_from_this();  // the service may close us
     host_.service().request(id_, ticket, data.subspan(used + length_bytes, size));
     used += length_bytes + size;
+    awaits_turn_ = used < data.size() && host_.now() >= turn_end;
+    if (awaits_turn_) host_.next_turn_soon(id_);
   }
   serving_ = false;
   return used;
@@ -196,6 +201,11 @@ void Connection::resume() {
     serve_pending();
   }
   wait_to_read();
+}
+
+void Connection::next_turn() {
+  awaits_turn_ = false;
+  resume();
 }
 
 void Connection::set_paused(bool paused) {

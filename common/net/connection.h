@@ -35,7 +35,8 @@ class ConnectionHost {
   virtual bool stopping() const = 0;
   virtual Instant now() const = 0;
   virtual void flush_soon(ConnectionId connection) = 0;
-  virtual void forget(ConnectionId connection) = 0;  // after closed(); may destroy the connection later
+  virtual void next_turn_soon(ConnectionId connection) = 0;  // calls next_turn() after the others have had theirs
+  virtual void forget(ConnectionId connection) = 0;          // after closed(); may destroy the connection later
   // Memory that may be refused: then resume() of the connection is called when some was given back.
   virtual bool reserve(ConnectionId connection, std::size_t bytes) = 0;
   virtual void add_memory(std::size_t bytes) = 0;  // what is already there is counted, not refused
@@ -58,6 +59,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void admit();
   void respond(Ticket request, std::optional<Reply> reply);  // no reply: the slot is simply passed over
   void flush();
+  void next_turn();
   void resume();                 // memory was given back, or a limit is no longer reached
   void set_paused(bool paused);  // while it is, no request is taken; call resume() afterwards
   void close();
@@ -108,7 +110,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t out_sent_ = 0;                 // of out_.front()
   std::size_t unsent_ = 0, unreleased_ = 0;  // bytes in out_; bytes of replies that wait for their turn
   bool reading_ = false, writing_ = false, serving_ = false, wants_memory_ = false, closing_ = false;
-  bool paused_ = false;
+  bool paused_ = false, awaits_turn_ = false;
   Instant moved_at_, frame_since_, owes_since_;
 };
 

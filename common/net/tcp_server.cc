@@ -73,6 +73,12 @@ struct TcpServer::State final : ConnectionHost, std::enable_shared_from_this<Sta
     }
   }
 
+  void next_turn_soon(ConnectionId id) override {
+    loop.post([weak = std::weak_ptr(find(id))] {
+      if (const auto connection = weak.lock()) connection->next_turn();
+    });
+  }
+
   void forget(ConnectionId id) override {
     const auto at = connections.find(id);
     if (at == connections.end()) return;

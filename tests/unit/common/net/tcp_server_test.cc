@@ -33,6 +33,8 @@ class Echo : public Service {
   void request(ConnectionId id, Ticket ticket, MutableBytes request) override {
     ++served;
     const std::string text(as_text(request));
+    if (text == "slow") std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    if (text == "served") return clients->respond(id, ticket, reply(std::to_string(served)));
     if (text == "none") return clients->no_response(id, ticket);
     if (text == "close") return clients->close(id);
     if (text == "login") clients->admit(id);
@@ -131,6 +133,20 @@ class TcpServerTest : public ::testing::Test {
   std::thread thread;
   std::uint16_t port = 0;
 };
+
+TEST_F(TcpServerTest, CostlyRequestsOfOneClientDoNotHoldUpAnother) {
+  serve();
+  const Client greedy(port);
+  constexpr int count = 100;
+  std::string requests;
+  for (int i = 0; i < count; ++i) requests += Client::frame("slow");
+  greedy.send_raw(requests);
+  ASSERT_EQ(greedy.receive(), "slow");
+  const Client other(port);
+  other.send("served");
+  EXPECT_LT(std::stoi(other.receive()), count);
+  for (int i = 1; i < count; ++i) ASSERT_EQ(greedy.receive(), "slow");
+}
 
 TEST_F(TcpServerTest, AnswersEachFrameWithItsReply) {
   serve();
