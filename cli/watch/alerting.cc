@@ -111,6 +111,7 @@ class Alerting {
       alerts.update_faults(surveyed.error.empty() ? observe(*surveyed.snapshot) : nothing_known, *surveyed.sites);
     }
     TRY(alerts.flush());
+    dispatcher_.note_marks_stored();
     if (board_.term() != term_->number) return Ok{};
     dispatcher_.send_news(alerts.alarms(), Channel::alarms);
     dispatcher_.send_news(alerts.faults(), Channel::faults);

@@ -41,6 +41,7 @@ struct Board {
   }
 
   std::atomic<bool> stopping{false};
+  std::atomic<bool> has_unmarked_messages{false};  // They are on their way, or not yet marked as sent in the log.
   std::atomic<std::int64_t> elected{0}, lease_end{0};
   http::Readiness readiness;  // by the subjects start, election, alerts, alarms, devices and notify
 

@@ -35,6 +35,7 @@ void Dispatcher::start(Line& line, const Destination& destination, Message messa
   if (!audience.labels.empty() || audience.level != Level::warning) message.id += '-' + audience.id.substr(0, 8);
   line.title = message.title;
   line.taken = std::move(taken);
+  board_.has_unmarked_messages = true;
   line.free_at = io::boottime_now() + message_pause;
   std::packaged_task<Result<Delivery>()> task(
       [destination, sent = std::move(message)] { return deliver(destination, sent); });
@@ -123,6 +124,11 @@ void Dispatcher::send_digests(Journal& journal, const Digests& digests) {
       its.set_memo(overdue_memo, overdue);
     });
   }
+}
+
+void Dispatcher::note_marks_stored() {
+  board_.has_unmarked_messages =
+      std::ranges::any_of(lines_, [](const auto& entry) { return entry.second.taken != nullptr; });
 }
 
 bool Dispatcher::is_sending() const {

@@ -21,6 +21,8 @@ class Dispatcher {
   // The same for the digests, which are by the destinations' ids. Their times are kept in `journal`.
   void send_digests(Journal& journal, const Digests& digests);
 
+  // Tells the board whether a stop would now make the next start repeat a message.
+  void note_marks_stored();
   bool is_sending() const;
   // Why messages cannot be sent, and which recipients of a mail are refused.
   std::vector<std::string> failures() const;

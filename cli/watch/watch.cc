@@ -142,8 +142,11 @@ int serve_watch(const WatchSettings& w) {
   while (signals.wait(seconds(3600)) < 0) {
   }
   // A thread may be waiting for a dead broker. Whatever it has not written is done again after the next start.
+  // People would notice a repeated message, so that gets as much time as a container's stop allows.
   board.stopping = true;
-  for (int waited = 0; running > 0 && waited < 40; ++waited) signals.wait(milliseconds(50));
+  const Instant asked = io::boottime_now();
+  while (running > 0 && io::boottime_now() - asked < seconds(board.has_unmarked_messages ? 8 : 2))
+    signals.wait(milliseconds(50));
   std::_Exit(0);
 }
 

@@ -60,6 +60,18 @@ class Alerts(Case):
         self.assertEqual([one[0] for one in mail.messages], [subject, '[test] Resolved: 10,000 agents offline'])
         self.assertEqual([(post['opened_count'], post['resolved_count']) for post in hook.posts], [(10_000, 0), (0, 10_000)])
 
+    def test_a_restart_while_a_destination_is_slow_to_answer_repeats_nothing(self):
+        hook, sites = self.enterContext(Webhook()), self.enterContext(Sites('ams'))
+        first = self.watch(hook.notify_table())
+        hook.delay = 3
+        sites.beat(online=False)
+        until(lambda: titles(hook), 'the webhook is called')
+        first.stop()
+        sites.beat(online=True)
+        self.watch(hook.notify_table())
+        until(lambda: 'Resolved' in titles(hook)[-1], 'the resolve arrives')
+        self.assertEqual(len(titles(hook)), 2, hook.posts)
+
     def test_a_failing_destination_is_shown_holds_up_no_other_and_catches_up(self):
         good, bad = self.enterContext(Webhook()), self.enterContext(Webhook())
         bad.status = 500

@@ -84,7 +84,7 @@ class Webhook:
     """Answers with `status`, and keeps what it has accepted."""
 
     def __init__(self):
-        self.reason, self.arrivals = b'', []
+        self.reason, self.arrivals, self.delay = b'', [], 0
         self.status, self.posts, self.refused, self.pings, self.authorization = 200, [], [], 0, None
         hook = self
 
@@ -94,6 +94,7 @@ class Webhook:
                 body = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
                 hook.arrivals.append(time.time())
                 (hook.posts if status == 200 else hook.refused).append(body)
+                time.sleep(hook.delay)
                 self.answer(status)
 
             def do_GET(self):
