@@ -1,8 +1,10 @@
 #include "connect/catalog/files.h"
 
-#include <fmt/chrono.h>
+#include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
+#include <ctime>
 
 #include "common/base/log.h"
 #include "common/bucket/signature.h"
@@ -37,8 +39,13 @@ http::Answer failure_of_store(const bucket::Failure& failure) {
                   "The lake's storage does not answer. The log of edgelog-connect says why.");
 }
 
+// Newer versions of clang reject fmt/chrono.h as Debian 13 ships it.
 std::string http_date(WallMillis at) {
-  return fmt::format("{:%a, %d %b %Y %H:%M:%S} GMT", fmt::gmtime(std::time_t{at.value() / 1000}));
+  const std::time_t second = at.value() / 1000;
+  std::tm parts{};
+  ::gmtime_r(&second, &parts);
+  std::array<char, 64> date{};
+  return {date.data(), std::strftime(date.data(), date.size(), "%a, %d %b %Y %H:%M:%S GMT", &parts)};
 }
 
 // The head of the answer, and the part of the file that it announces.
