@@ -52,10 +52,16 @@ TEST(Exchange, RefusesAnEndlessAnswer) {
   EXPECT_EQ(answer.error().what, "the answer is larger than 16 MiB");
 }
 
-TEST(Exchange, ALackOfDescriptorsIsAnError) {
-#ifdef __SANITIZE_ADDRESS__
-  GTEST_SKIP() << "UBSan needs a pipe to check the type of an exception";
+#if defined(__clang__)
+constexpr bool has_address_sanitizer = __has_feature(address_sanitizer);
+#elif defined(__SANITIZE_ADDRESS__)
+constexpr bool has_address_sanitizer = true;
+#else
+constexpr bool has_address_sanitizer = false;
 #endif
+
+TEST(Exchange, ALackOfDescriptorsIsAnError) {
+  if (has_address_sanitizer) GTEST_SKIP() << "UBSan needs a pipe to check the type of an exception";
   rlimit before{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   const rlimit none{0, before.rlim_max};
