@@ -286,7 +286,11 @@ Duration GatewayNode::way_to_log() {
 
 void GatewayNode::ask_range(const gateway::AskRange& effect) {
   later(way_to_log(), [this, effect] {
-    const bool stale = !cloud_.healed && base_.chance(plan_.stale_leader);
+    // A gateway that knows only the deposed leader's epoch keeps asking that leader.
+    const auto known = metadata_.find({effect.topic, effect.partition.value()});
+    const bool misled = plan_.stale_leader > 0 && known != metadata_.end() &&
+                        known->second < log_.epoch(effect.topic, effect.partition.value());
+    const bool stale = !cloud_.healed && (base_.chance(plan_.stale_leader) || misled);
     if (stale && log_.has_stale(effect.topic, effect.partition.value())) base_.injected(Fault::stale_leader);
     const auto view = log_.view(effect.topic, effect.partition.value(), stale);
     if (view.entries == nullptr || !view.available)
