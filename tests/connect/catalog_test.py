@@ -193,7 +193,13 @@ class Completeness(Lake):
                 return None
         except ConnectionRefusedError:  # The worker is still starting.
             return None
-        rows = lake_readers.duckdb_rows(self.place('edgelog.sites', CLIMATE), 'SELECT * FROM {table}')
+        import duckdb
+        try:
+            rows = lake_readers.duckdb_rows(self.place('edgelog.sites', CLIMATE), 'SELECT * FROM {table}')
+        except duckdb.HTTPException as error:  # The files that name a forgotten site are deleted at once.
+            if 'Run the query again' not in str(error):
+                raise
+            return None
         noon = datetime.fromtimestamp(NOON / 1000, UTC)
         return {row['site']: row['complete_until'] and (row['complete_until'] - noon).total_seconds() / 60 for row in rows}
 
