@@ -14,7 +14,8 @@ partitions  with 100 and with 10,000 partitions: how long creating them takes, a
 producer    1 KiB records with acks=all into one partition; the broker syncs before it answers. One client is librdkafka.
             The other, `sealed`, sends one finished batch of 1 MB again and again, so that the broker is the limit.
             Before each round, the earlier ones are flushed and leave the page cache. Otherwise the cache grows into memory
-            that was never used, which some virtual machines hand out more slowly than their disk writes
+            that was never used, which some virtual machines hand out more slowly than their disk writes.
+            `disk_mb_per_s` is the rate of one writer that appends as much to a plain file, and syncs every 4 MiB
 
 Nothing here asserts: it prints figures.
 """
@@ -39,7 +40,7 @@ ROOT = harness.ROOT
 sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests' / 'compat')]
 import kafka  # noqa: E402
 from batches import batch  # noqa: E402
-from disk import drop_from_cache  # noqa: E402
+from disk import bare_mb_per_s, drop_from_cache  # noqa: E402
 from procs import (  # noqa: E402
     Process,
     Stopped,
@@ -321,14 +322,21 @@ class Bench:
             ratio = Figure(ratios[1:])
             self.note(client, rate_ratio=round(ratio.median, 3), interval_95=[round(each, 3) for each in ratio.likely])
 
+    def disk_mb_per_s(self) -> int:
+        """Measured right after our rounds, since a virtual disk changes its speed from minute to minute."""
+        folders = (Path(self.args.dir) / f'plain-{time.monotonic_ns()}' for _ in range(3))
+        return round(Figure([bare_mb_per_s(folder, 1, self.args.records * 1024) for folder in folders]).median)
+
     def producer(self):
         say(f'producer: rounds of {self.args.records} records of 1 KiB{", with TLS and ACLs" if self.args.tls else ""}')
         ours, apache = (self.ours_with_tls, self.apache_with_tls) if self.args.tls else (self.ours, self.apache)
         for client in self.args.client or CLIENTS:
             self.client = client
             rates, cpu = ours()
+            disk = self.disk_mb_per_s()
             found = {'edgelog': rates, **(apache() if self.args.kafka else {})}
             self.note('producer' if client == 'librdkafka' else client, cpu_us_per_record=round(cpu, 2),
+                      disk_mb_per_s=disk,
                       **{f'{name}_mb_per_s': figure.median for name, figure in found.items()},
                       all={name: figure.values for name, figure in found.items()})
 
