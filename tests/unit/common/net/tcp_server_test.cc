@@ -7,6 +7,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
@@ -17,6 +18,8 @@
 
 namespace edgelog::io {
 namespace {
+
+constexpr std::chrono::milliseconds costly(20);  // This is longer than a connection's turn.
 
 // Echoes requests; one that begins with "hold" waits until "go" comes, "big" is answered with 4 MiB.
 class Echo : public Service {
@@ -33,7 +36,7 @@ class Echo : public Service {
   void request(ConnectionId id, Ticket ticket, MutableBytes request) override {
     ++served;
     const std::string text(as_text(request));
-    if (text == "slow") std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    if (text == "slow") std::this_thread::sleep_for(costly);  // allow: sleep, because it stands for work
     if (text == "served") return clients->respond(id, ticket, reply(std::to_string(served)));
     if (text == "none") return clients->no_response(id, ticket);
     if (text == "close") return clients->close(id);
