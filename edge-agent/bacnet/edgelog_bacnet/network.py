@@ -202,7 +202,9 @@ class Network:
 
     async def ask(self, request: Any) -> Any:
         try:
-            return await asyncio.wait_for(self.client.request(request), TIMEOUT_SECONDS * (RETRIES + 3))
+            # In Python 3.11, asyncio.wait_for would swallow a stop that comes together with the answer.
+            async with asyncio.timeout(TIMEOUT_SECONDS * (RETRIES + 3)):
+                return await self.client.request(request)
         except TimeoutError:
             raise NoAnswer from None
         except apdu.ErrorRejectAbortNack as error:

@@ -2,6 +2,7 @@
 """edgelog-bacnet without a building: the file of points, units and faults, devices that refuse groups, and the outbox."""
 import asyncio
 import gzip
+import itertools
 import json
 import socket
 import sys
@@ -177,7 +178,8 @@ class Polling(unittest.IsolatedAsyncioTestCase):
             await self.poll(poller, whole=True)
         self.assertEqual(poller.reader.group_size, 480 // reader.RESULT_BYTES)
 
-    async def test_a_device_on_another_port_is_read_with_its_code_page(self):
+    def connect_to_a_device(self):
+        """Returns a client, and the address of a device on loopback that answers each request with a Japanese name."""
         loop, device = asyncio.get_running_loop(), self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
         device.bind(('127.0.0.1', 0))
         device.setblocking(False)
@@ -196,9 +198,28 @@ class Polling(unittest.IsolatedAsyncioTestCase):
         with mock.patch.object(network, 'BACNET_PORT', 0):
             client = network.Network('')
         self.addCleanup(client.port.socket.close)
+        return client, f'127.0.0.1:{device.getsockname()[1]}'
+
+    async def test_a_device_on_another_port_is_read_with_its_code_page(self):
+        client, address = self.connect_to_a_device()
         for router in ('', '2001:5@'):
-            address = f'{router}127.0.0.1:{device.getsockname()[1]}'
-            self.assertEqual(await client.read(address, network.Property(INPUT, 'object-name')), '室温')
+            self.assertEqual(await client.read(router + address, network.Property(INPUT, 'object-name')), '室温')
+
+    async def test_a_stop_ends_a_request_at_every_moment(self):
+        client, address = self.connect_to_a_device()
+        errors = []
+        asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+        for turns in itertools.count():
+            reading = asyncio.create_task(client.read(address, network.Property(INPUT, 'object-name')))
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            if not reading.cancel():
+                break
+            await asyncio.wait([reading])
+            self.assertTrue(reading.cancelled(), f'a stop after {turns} turns of the event loop was ignored')
+            await client.read(address, network.Property(INPUT, 'object-name'))  # the late answer has come by then
+        self.assertEqual(reading.result(), '室温')
+        self.assertEqual(errors, [])
 
     async def test_only_changes_are_sent_until_a_full_reading(self):
         controller = Controller()
