@@ -236,7 +236,7 @@ TEST_F(DISABLED_Store, NamesWrongKeysAndReadsCorrectedOnes) {
   EXPECT_THAT(bucket->get("a").error().text(), HasSubstr("/keys: No such file"));
   std::ofstream(settings.credentials_file)
       << "aws_access_key_id=" << read_credentials(right)->access_key << "\naws_secret_access_key=wrong\n";
-  EXPECT_EQ(bucket->put("a", std::string(20'000'000, 'x')).error().kind, Kind::wrong_keys);
+  EXPECT_EQ(bucket->put("a", std::string(20 << 20, 'x')).error().kind, Kind::wrong_keys);
   EXPECT_EQ(bucket->head("a").error().kind, Kind::wrong_keys);
   std::filesystem::copy_file(right, settings.credentials_file, std::filesystem::copy_options::overwrite_existing);
   granted(bucket->put("a", "1"));
