@@ -69,7 +69,8 @@ class Announced(Limited):
         self.assertEqual(self.connections(), 1)
 
     def test_events_flow_without_qos_1_and_retained_messages(self):
-        self.start_mosquitto('max_qos 0\nretain_available false\nmax_keepalive 10\nmax_inflight_messages 1')
+        # Only the uplink asks for a longer keep-alive. Mosquitto 2.0.21 would drop other clients that are held to it.
+        self.start_mosquitto('max_qos 0\nretain_available false\nmax_keepalive 100\nmax_inflight_messages 1')
         self.start_gateway()
         self.start_agent('--uplink-port', self.mqtt, settings=self.subscribing_input(self.mqtt))
         self.await_ready()
@@ -78,7 +79,7 @@ class Announced(Limited):
         self.await_acknowledged(2)
         self.assertEqual(self.connections(), 1)
         self.assertIn('has no QoS 1', self.agent.log.read_text())
-        self.assertRegex((self.folder / 'mosquitto.log').read_text(), r"as a1 \(p5, c1, k10[,)]")
+        self.assertRegex((self.folder / 'mosquitto.log').read_text(), r"as a1 \(p5, c1, k90[,)]")
 
 
 class Unannounced(Limited):

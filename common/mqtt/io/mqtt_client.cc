@@ -111,6 +111,13 @@ mqtt::ServerLimits limits_of(const ::mqtt::properties& connack) {
   return mqtt::ServerLimits::from(ours);
 }
 
+// A tenth less than the server's limit, in whole seconds. Mosquitto 2.0.21, which Debian 13 ships, takes a busy client
+// for a silent one and drops it if its keep-alive is exactly the limit.
+Duration keep_alive_below(Duration limit) {
+  const auto whole_seconds = to_millis(limit) / 1000;
+  return seconds(whole_seconds - whole_seconds / 10);
+}
+
 std::size_t encoded_bytes(const UserProperties& list) {
   std::size_t bytes = 0;
   for (const auto& [key, value] : list) bytes += 1 + 2 + key.size() + 2 + value.size();
@@ -271,7 +278,7 @@ struct MqttClient::State : std::enable_shared_from_this<MqttClient::State> {
     limits = accepted.limits;
     // Paho 1.3.12 ignores the server's keep-alive, and cannot change its own on an open connection.
     if (limits.keep_alive && *limits.keep_alive < keep_alive) {
-      keep_alive = *limits.keep_alive;
+      keep_alive = keep_alive_below(*limits.keep_alive);
       return connect_on_other_terms();
     }
     window = std::max<std::size_t>(1, std::min(options.in_flight_max, limits.receive_maximum));
