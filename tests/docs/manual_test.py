@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Every link of the manual leads somewhere, and the commands of the README and of the first hour work as they stand."""
+import ast
 import functools
 import os
 import re
@@ -62,6 +63,17 @@ class Troubleshooting(harness.TestCase):
         quoted = {words for symptom in symptoms for words in re.findall(r'`([^`]+)`', symptom)}
         self.assertIn('no answer in time', quoted)
         self.assertEqual({words for words in quoted if words not in sources}, {'Address already in use'})  # the C library's
+
+
+class Upgrade(harness.TestCase):
+    def test_the_page_has_the_steps_that_the_upgrade_test_follows(self):
+        """That test runs only with --full, so it would notice a reworded step late."""
+        source = ast.parse((harness.ROOT / 'tests/e2e/upgrade_test.py').read_text())
+        steps = [node.args[0].value for node in ast.walk(source)
+                 if isinstance(node, ast.Call) and ast.unparse(node.func) == 'follow']
+        self.assertIn('Upgrade the sites', steps)
+        page = (harness.ROOT / 'docs/upgrade.md').read_text()
+        self.assertEqual([step for step in steps if step not in page], [], 'change tests/e2e/upgrade_test.py with the page')
 
 
 class Checkout(harness.TestCase):

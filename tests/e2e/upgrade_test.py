@@ -143,7 +143,7 @@ class Upgrade(harness.TestCase):
 
     def replace_table_of_results(self) -> None:
         world = self.world
-        follow('`edgelog status` warns after the next one')
+        follow('`edgelog status` warns after the next correction')
         harness.until(lambda: 'a new name and a new table' in world.status().stdout, lambda: world.status().stdout, TIMEOUT, 2)
         follow('give the sink a new name and a new table')
         world.sinks['current_counts'] = world.sinks.pop('counts')
