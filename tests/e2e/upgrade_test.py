@@ -144,7 +144,12 @@ class Upgrade(harness.TestCase):
     def replace_table_of_results(self) -> None:
         world = self.world
         follow('`edgelog status` warns after the next correction')
-        harness.until(lambda: 'a new name and a new table' in world.status().stdout, lambda: world.status().stdout, TIMEOUT, 2)
+
+        def warns_after_outage() -> bool:
+            """An outage that begins between two windows replaces no result, so it may take more than one."""
+            self.interrupt(world.sites[0])
+            return 'a new name and a new table' in world.status().stdout
+        harness.until(warns_after_outage, lambda: world.status().stdout, TIMEOUT, 2)
         follow('give the sink a new name and a new table')
         world.sinks['current_counts'] = world.sinks.pop('counts')
         world.write_connect_config()
