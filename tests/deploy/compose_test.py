@@ -13,7 +13,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import sys
@@ -22,9 +21,10 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / 'tests/compat'), str(ROOT / 'deploy')]
+sys.path += [str(ROOT / 'tests/compat'), str(ROOT / 'tests/support'), str(ROOT / 'deploy')]
 import kafka  # noqa: E402
 import mosquitto  # noqa: E402
+from harness import free_port  # noqa: E402
 from procs import wait_until  # noqa: E402
 SECONDS = 120  # for everything to become healthy on a busy machine
 BROKERS = {'broker': 9092, 'broker-2': 9093, 'broker-3': 9094}  # and the port by which this machine reaches each
@@ -108,9 +108,7 @@ class Loopback:
     def port(self, name, number):
         key = (name, int(number))
         if key not in self.ports:
-            with socket.socket() as probe:
-                probe.bind(('127.0.0.1', 0))
-                self.ports[key] = probe.getsockname()[1]
+            self.ports[key] = free_port()
         return self.ports[key]
 
     def mounts(self, name):
@@ -193,6 +191,11 @@ class Running:
     def log(self, name):
         return self.folder / (f'volumes/{name}/server.log' if name in APACHE else f'{name}.log')
 
+    def path_logs(self):
+        """The ends of the logs of the services that events pass through. The folder is deleted after a failure too."""
+        names = (name for name in self.processes if name.startswith(('devices-', 'agent-', 'mqtt', 'gateway')))
+        return '\n'.join(f'== {name}\n{self.log(name).read_text()[-2000:]}' for name in names)
+
     def start_apache(self, name):
         """By the settings that the file gives its image, which makes server.properties of them."""
         service, port = self.compose['services'][name], self.loopback.port(name, APACHE[name])
@@ -263,7 +266,9 @@ class Running:
         consumer.assign([TopicPartition(*place, 0) for place in places])
         seen, wanted, first, end = set(), {'house-1', 'house-2', 'house-3'}, {}, {}
         while seen != wanted or not all(end.get(place, 0) >= offset for place, offset in since.items()):
-            assert time.monotonic() < self.until, f'new events of {sorted(seen)} only'
+            assert time.monotonic() < self.until, f'new events of {sorted(seen)} only; read up to {end}\n{self.path_logs()}'
+            for name, process in self.processes.items():
+                assert name in ONCE or process.poll() is None, f'{name} has ended:\n{self.log(name).read_text()[-2000:]}'
             message = consumer.poll(1)
             if message and not message.error():
                 place = message.topic(), message.partition()

@@ -10,15 +10,10 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / 'deploy'))
+sys.path[:0] = [str(ROOT / 'deploy'), str(ROOT / 'tests/support')]
 import mosquitto  # noqa: E402
+from harness import free_port  # noqa: E402
 from procs import find_mosquitto  # noqa: E402
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(('127.0.0.1', 0))
-        return probe.getsockname()[1]
 
 
 class Server:
