@@ -42,7 +42,8 @@ def copy_events(brokers):
     common = {'bootstrap.servers': brokers, 'log_level': 0}
     producer = Producer({**common, 'transactional.id': 'copier', 'transaction.timeout.ms': 10_000})
     producer.init_transactions()
-    consumer = Consumer({**common, 'group.id': 'copier', 'enable.auto.commit': False})
+    # After a restore its position may lie beyond the end. With `latest` it would then sit idle and never be fenced.
+    consumer = Consumer({**common, 'group.id': 'copier', 'enable.auto.commit': False, 'auto.offset.reset': 'earliest'})
     places = consumer.committed([TopicPartition('doors', i) for i in range(PARTITIONS)])
     consumer.assign([TopicPartition('doors', p.partition, max(p.offset, 0)) for p in places])
     while True:
