@@ -90,8 +90,7 @@ class Bench:
         self.await_uploads()
 
         def local_bytes(index: int) -> int:
-            return sum(path.stat().st_blocks * 512 for path in self.brokers.directory(index).glob('partitions/*/*.log')
-                       if path.exists())
+            return sum(stat.st_blocks * 512 for stat in harness.segment_stats(self.brokers.directory(index)))
         wait_until(lambda: all(local_bytes(index) < 3 * TAIL_BYTES for index in range(NODES)), 'only the tail is local', 300)
 
     def peak_mb(self) -> float:

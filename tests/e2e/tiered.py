@@ -293,8 +293,8 @@ class OneBroker(Base):
         wait_until(lambda: words in get(f'{broker.admin}/readyz')[1], f'/readyz says "{words}"', PATIENCE, [broker])
 
     def await_trimmed(self, name):
-        wait_until(lambda: sum(path.stat().st_size for path in (self.folder / name).glob('partitions/*/*.log')
-                               if path.exists()) < 3 << 20, 'the disk holds only the tail', PATIENCE)
+        wait_until(lambda: sum(stat.st_size for stat in harness.segment_stats(self.folder / name)) < 3 << 20,
+                   'the disk holds only the tail', PATIENCE)
 
 
 class Restores(OneBroker):

@@ -22,6 +22,7 @@ import traceback
 import unittest
 from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import NoReturn, TypeVar
 
@@ -61,6 +62,15 @@ def skip(reason: str) -> NoReturn:
     if any(frame.f_globals['__name__'].startswith('unittest.') for frame, _ in traceback.walk_stack(None)):
         raise unittest.SkipTest(reason)  # unittest would count an exit as an error
     sys.exit(SKIPPED)
+
+
+def segment_stats(data: Path) -> list[os.stat_result]:
+    """The status of each segment in a broker's folder. The broker may delete one while they are listed."""
+    found = []
+    for path in data.glob('partitions/*/*.log'):
+        with suppress(FileNotFoundError):
+            found.append(path.stat())
+    return found
 
 
 def free_port() -> int:
