@@ -191,7 +191,7 @@ class Running:
     def log(self, name):
         return self.folder / (f'volumes/{name}/server.log' if name in APACHE else f'{name}.log')
 
-    def path_logs(self):
+    def log_tails(self):
         """The ends of the logs of the services that events pass through. The folder is deleted after a failure too."""
         names = (name for name in self.processes if name.startswith(('devices-', 'agent-', 'mqtt', 'gateway')))
         return '\n'.join(f'== {name}\n{self.log(name).read_text()[-2000:]}' for name in names)
@@ -266,7 +266,7 @@ class Running:
         consumer.assign([TopicPartition(*place, 0) for place in places])
         seen, wanted, first, end = set(), {'house-1', 'house-2', 'house-3'}, {}, {}
         while seen != wanted or not all(end.get(place, 0) >= offset for place, offset in since.items()):
-            assert time.monotonic() < self.until, f'new events of {sorted(seen)} only; read up to {end}\n{self.path_logs()}'
+            assert time.monotonic() < self.until, f'new events of {sorted(seen)} only; read up to {end}\n{self.log_tails()}'
             for name, process in self.processes.items():
                 assert name in ONCE or process.poll() is None, f'{name} has ended:\n{self.log(name).read_text()[-2000:]}'
             message = consumer.poll(1)
