@@ -1,5 +1,5 @@
-// The engine stays in edgelog-streams (docs/decisions/0142). This command finds the brokers, the login and the period
-// as every other command does, and then becomes that program.
+// The engine stays in edgelog-streams (docs/internals/decisions/0142). This command finds the brokers, the login and
+// the period as every other command does, and then becomes that program.
 #include "cli/commands/query.h"
 
 #include <fmt/format.h>

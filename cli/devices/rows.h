@@ -1,5 +1,5 @@
 #pragma once
-// Devices and sites as records of edgelog.devices and edgelog.watch (docs/formats.md, "Watch").
+// Devices and sites as records of edgelog.devices and edgelog.watch (docs/internals/formats.md, "Watch").
 #include "cli/devices/registry.h"
 
 namespace edgelog::cli {

@@ -19,7 +19,7 @@ using Patterns = std::vector<std::string>;
 
 constexpr const char* connect_dead_letters = "edgelog.connect.dead-letters";
 
-// A scope is stored as rights to describe transactional ids that nobody uses (docs/decisions/0180).
+// A scope is stored as rights to describe transactional ids that nobody uses (docs/internals/decisions/0180).
 constexpr std::string_view site_scope_prefix = "edgelog.view.sites:", topic_scope_prefix = "edgelog.view.topics:";
 
 bool is_scope_right(const Right& right) {

@@ -1,5 +1,5 @@
 #pragma once
-// The fleet, from the records of edgelog.fleet (docs/formats.md, "Fleet"). Times are by the gateways' clocks.
+// The fleet, from the records of edgelog.fleet (docs/internals/formats.md, "Fleet"). Times are by the gateways' clocks.
 #include <map>
 #include <memory>
 

@@ -1,5 +1,6 @@
 #pragma once
-// How each site is in its own words, and its labels, from the records of edgelog.sites (docs/formats.md, "Sites").
+// How each site is in its own words, and its labels, from the records of edgelog.sites (docs/internals/formats.md,
+// "Sites").
 #include "cli/model/fleet.h"
 
 namespace edgelog::cli {

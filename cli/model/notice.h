@@ -1,6 +1,6 @@
 #pragma once
-// The records of edgelog.alerts (docs/formats.md, "Watch"): faults and alarms from their beginning to their end, and
-// mutes. They hold no device's name and no value, so they may be part of a snapshot.
+// The records of edgelog.alerts (docs/internals/formats.md, "Watch"): faults and alarms from their beginning to their
+// end, and mutes. They hold no device's name and no value, so they may be part of a snapshot.
 #include <memory>
 
 #include "cli/model/document.h"

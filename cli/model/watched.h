@@ -1,6 +1,6 @@
 #pragma once
 // What `edgelog watch` tells about itself and about each site's devices, from the records of edgelog.watch
-// (docs/formats.md, "Watch"). It holds counts and no device's name, so it may be part of a snapshot.
+// (docs/internals/formats.md, "Watch"). It holds counts and no device's name, so it may be part of a snapshot.
 #include "cli/model/fleet.h"
 
 namespace edgelog::cli {

@@ -1,5 +1,6 @@
 #pragma once
-// Users, ACLs and quotas as records of `__cluster_metadata`: docs/formats.md, "Cluster metadata", kinds 4, 5, 9 and 20.
+// Users, ACLs and quotas as records of `__cluster_metadata`: docs/internals/formats.md, "Cluster metadata", kinds 4, 5,
+// 9 and 20.
 #include <optional>
 #include <string>
 #include <variant>

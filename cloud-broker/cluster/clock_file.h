@@ -1,5 +1,5 @@
 #pragma once
-// The file `clock` of a data directory (docs/formats.md). Shard thread only.
+// The file `clock` of a data directory (docs/internals/formats.md). Shard thread only.
 #include <memory>
 #include <optional>
 

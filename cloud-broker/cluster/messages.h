@@ -19,7 +19,7 @@ inline constexpr wire::Api hello_api{.key = 1000, .name = "Hello", .first = 1, .
 inline constexpr wire::Api prove_api{.key = 1001, .name = "Prove", .first = 1, .last = 1};
 inline constexpr wire::Api ping_api{.key = 1002, .name = "Ping", .first = 0, .last = 2};
 inline constexpr wire::Api votes_api{.key = 1003, .name = "Votes", .first = 1, .last = 1};
-// Its version is the format of what it has in common with the log: markers and horizons (docs/formats.md).
+// Its version is the format of what it has in common with the log: markers and horizons (docs/internals/formats.md).
 inline constexpr wire::Api replicate_api{.key = 1004, .name = "Replicate", .first = 4, .last = 6};
 inline constexpr wire::Api forward_api{.key = 1005, .name = "Forward", .first = 0, .last = 1};
 inline constexpr wire::Api producers_api{.key = 1006, .name = "Producers", .first = 0, .last = 0};

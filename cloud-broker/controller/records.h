@@ -1,5 +1,5 @@
 #pragma once
-// The records of `__cluster_metadata`, our own format: docs/formats.md, "Cluster metadata". Keys are the
+// The records of `__cluster_metadata`, our own format: docs/internals/formats.md, "Cluster metadata". Keys are the
 // identity of what they describe, so that compaction keeps the latest.
 #include <cstdint>
 #include <map>

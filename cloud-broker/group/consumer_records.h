@@ -1,6 +1,6 @@
 #pragma once
 // What `__consumer_offsets` holds of groups of the consumer protocol (KIP-848). Each part has a key of its own, so a
-// step writes only what it changes. The keys and values are Kafka's; docs/formats.md, "Groups".
+// step writes only what it changes. The keys and values are Kafka's; docs/internals/formats.md, "Groups".
 #include <cstdint>
 #include <map>
 #include <optional>

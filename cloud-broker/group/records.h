@@ -2,7 +2,7 @@
 // The records of `__consumer_offsets`, byte for byte as Kafka writes them (GroupMetadataKey/Value and
 // OffsetCommitKey/Value of its message definitions), so that Kafka's own tools read them. Written: offset
 // key v1, value v3 (v1 where a client asked for a retention time of its own); group key v2, value v3. Read:
-// every version that is not flexible. docs/formats.md, "Groups".
+// every version that is not flexible. docs/internals/formats.md, "Groups".
 #include <cstdint>
 #include <optional>
 #include <string>

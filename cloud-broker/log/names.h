@@ -1,5 +1,5 @@
 #pragma once
-// Where things lie in the data directory (docs/formats.md, "Broker's data directory"). Pure functions.
+// Where things lie in the data directory (docs/internals/formats.md, "Broker's data directory"). Pure functions.
 #include <bit>
 #include <compare>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #pragma once
-// The file `started`, by which a data directory notices that it is a copy: docs/formats.md, "Broker's data directory".
+// The file `started`, by which a data directory notices that it is a copy: docs/internals/formats.md, "Broker's data
+// directory".
 #include <optional>
 #include <string>
 

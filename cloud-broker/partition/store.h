@@ -1,6 +1,6 @@
 #pragma once
 // All partitions of one shard on one data directory: identity, recovery, commit rounds, journal, checkpoints,
-// retention, compaction. docs/formats.md, "Broker's data directory", says what lies there. Shard thread only.
+// retention, compaction. docs/internals/formats.md, "Broker's data directory", says what lies there. Shard thread only.
 //
 // The driver's duties: after every loop turn in which something was appended, created, removed or changed:
 // end_of_turn(). When deadline() has come: tick(). On SIGTERM: close(), and leave when it is done. When `on_fatal` is

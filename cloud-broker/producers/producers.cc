@@ -103,7 +103,7 @@ ProducerVerdict Producers::check(const ProducerBatch& batch) const {
   const Entry* const known = find(batch.id);
   if (known == nullptr) {
     // Kafka takes any beginning. An agent's ids begin at 0, so another beginning means that this log has lost
-    // or forgotten the id, and the agent must look before it goes on (docs/delivery.md).
+    // or forgotten the id, and the agent must look before it goes on (docs/internals/delivery.md).
     if (kind_of(batch.id) == ProducerKind::agent && batch.first != Sequence{0}) return {.error = out_of_order};
     return {};
   }

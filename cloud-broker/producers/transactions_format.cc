@@ -1,4 +1,4 @@
-// The transactions' part of a producer snapshot: docs/formats.md, "Transactions".
+// The transactions' part of a producer snapshot: docs/internals/formats.md, "Transactions".
 #include "cloud-broker/producers/transactions.h"
 #include "common/wire/codec.h"
 

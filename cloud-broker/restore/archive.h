@@ -1,6 +1,6 @@
 #pragma once
 // The backup file: a first line with the format's version, then frames whose checksums form a chain.
-// docs/formats.md, "Backup", has every byte.
+// docs/internals/formats.md, "Backup", has every byte.
 #include <functional>
 #include <iosfwd>
 #include <string>

@@ -1,5 +1,6 @@
 #pragma once
-// The keys of objects (docs/formats.md, "Bucket"). No key is written twice with different bytes. Pure functions.
+// The keys of objects (docs/internals/formats.md, "Bucket"). No key is written twice with different bytes. Pure
+// functions.
 //
 //   GENERATION/data/TOPIC_ID-PARTITION-BIRTH/VERSION-RANDOM.KIND
 //

@@ -1,7 +1,7 @@
 #pragma once
 // A manifest lists the objects that hold a partition's records, in the order of their offsets and without a gap (T2).
-// Runs of older entries are folded into pages, so that an upload rewrites little. docs/formats.md, "Bucket", has the
-// bytes. Pure functions.
+// Runs of older entries are folded into pages, so that an upload rewrites little. docs/internals/formats.md, "Bucket",
+// has the bytes. Pure functions.
 #include <cstdint>
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 // An object of batches: blocks that are compressed one by one, then a footer that lists them, then the footer's size.
-// The batches keep their bytes. docs/formats.md, "Bucket", has the layout. Pure functions, for any thread.
+// The batches keep their bytes. docs/internals/formats.md, "Bucket", has the layout. Pure functions, for any thread.
 #include <cstdint>
 #include <span>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // The records of `__transaction_state`: the whole state of a transactional id, keyed by that id.
-// docs/formats.md, "Transactions".
+// docs/internals/formats.md, "Transactions".
 #include <optional>
 #include <string>
 #include <string_view>

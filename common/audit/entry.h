@@ -1,5 +1,6 @@
 #pragma once
-// One entry of the audit trail, and its record in the topic edgelog.audit (docs/formats.md, "Audit trail"). Pure.
+// One entry of the audit trail, and its record in the topic edgelog.audit (docs/internals/formats.md, "Audit trail").
+// Pure.
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -19,7 +19,7 @@ using EventIndex =
 using Uuid = std::array<std::byte, 16>;          // Kafka topic ids, directory ids
 
 inline constexpr ProducerId no_producer{-1};
-// Bits 01: made by an agent (docs/formats.md, "Uplink"); no cluster hands out such an id.
+// Bits 01: made by an agent (docs/internals/formats.md, "Uplink"); no cluster hands out such an id.
 constexpr bool is_agent_producer_id(ProducerId id) { return id.value() >> 62 == 1; }
 
 constexpr Offset operator+(Offset at, std::int64_t count) { return Offset{at.value() + count}; }

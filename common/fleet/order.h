@@ -1,5 +1,5 @@
 #pragma once
-// What an operator sends to one site, as JSON (docs/formats.md, "Sites"). Orders and questions travel signed
+// What an operator sends to one site, as JSON (docs/internals/formats.md, "Sites"). Orders and questions travel signed
 // (common/enrol/signed.h). Each names its kind and its agent, so none can pass for another. Pure.
 #include <cstdint>
 #include <map>

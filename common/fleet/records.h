@@ -1,5 +1,5 @@
 #pragma once
-// The records of the compacted topic edgelog.sites, which has one partition (docs/formats.md, "Sites"). Pure.
+// The records of the compacted topic edgelog.sites, which has one partition (docs/internals/formats.md, "Sites"). Pure.
 //
 //   report/AGENT   written by gateways           how the site is, in its own words
 //   order/AGENT    written by `edgelog fleet`    its settings, signed (order.h)

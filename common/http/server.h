@@ -1,8 +1,8 @@
 #pragma once
 // The HTTP server of every program. cpp-httplib listens and accepts, parses the request line, answers Expect and HEAD,
 // and writes each answer. Headers and bodies are read by our own code, and a connection has a thread only while it has
-// a request (docs/decisions/0066). Handlers run on the server's threads, several at once, and may block; everything
-// else is for the owner's thread.
+// a request (docs/internals/decisions/0066). Handlers run on the server's threads, several at once, and may block;
+// everything else is for the owner's thread.
 //
 //   http::Server server({.threads = 8, .body_bytes_max = 1 << 20});
 //   server.post("/events/*", [](const http::Request& request) { return store(request.rest, request.body); },

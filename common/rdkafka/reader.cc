@@ -21,7 +21,7 @@ constexpr std::size_t queued_min = 20'000;  // records; librdkafka fetches no mo
 
 void destroy_message(void* message) { rd_kafka_message_destroy(static_cast<rd_kafka_message_t*>(message)); }
 
-// A mark of the transport between edge and cloud, not an event: docs/formats.md, "Uplink".
+// A mark of the transport between edge and cloud, not an event: docs/internals/formats.md, "Uplink".
 bool is_fence(const rd_kafka_message_t* message) {
   rd_kafka_headers_t* headers = nullptr;
   if (rd_kafka_message_headers(message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
@@ -349,7 +349,7 @@ Result<Ends> KafkaReader::ends(const Place& place) {
 
 Result<std::int64_t> KafkaReader::leader_epoch(const Place& place) { return went_back_to(place, -1); }
 
-// Timestamps that no record has carry both questions: docs/formats.md, "Backup".
+// Timestamps that no record has carry both questions: docs/internals/formats.md, "Backup".
 Result<std::int64_t> KafkaReader::went_back_to(const Place& place, std::int64_t since_epoch) {
   constexpr std::int64_t first_question = std::int64_t{1} << 62;
   const auto answers = offsets_at({place}, first_question + since_epoch);

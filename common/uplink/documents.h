@@ -1,6 +1,6 @@
 #pragma once
-// How a site's report, order, questions and answers travel (docs/formats.md, "Sites"). Each is one byte for its kind,
-// and then the document, which gateways only carry.
+// How a site's report, order, questions and answers travel (docs/internals/formats.md, "Sites"). Each is one byte for
+// its kind, and then the document, which gateways only carry.
 //
 //   edgelog/1/hb/<agent>   agent    a report with its Stamp, or an answer; only when a gateway has asked for it
 //   edgelog/1/ack/<agent>  gateway  a request for the report, an order, or a question

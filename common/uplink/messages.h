@@ -1,6 +1,6 @@
 #pragma once
 // What an agent and a gateway say to each other over MQTT, beside the record batches themselves.
-// docs/formats.md has every byte. Each payload begins with a version byte; a version that is not known
+// docs/internals/formats.md has every byte. Each payload begins with a version byte; a version that is not known
 // is counted and dropped. Integers are big-endian, strings and arrays as in the Kafka protocol's
 // classic (not flexible) encoding, through the same visitor codec.
 //
@@ -56,7 +56,7 @@ struct BatchAnswer {
   }
 };
 
-// Read the partition for what the agent has in it: rule 7 and 9 of docs/delivery.md. The range goes
+// Read the partition for what the agent has in it: rule 7 and 9 of docs/internals/delivery.md. The range goes
 // from `from` to the end offset that the gateway asks for after it has received this.
 struct LookRequest {
   std::int8_t format = version;

@@ -1,6 +1,6 @@
 #pragma once
 // Backup: our own API, by which `edgelog backup` copies a consistent cut of all partitions. Only the superuser may call
-// it, and ApiVersions does not list it. docs/formats.md, "Backup".
+// it, and ApiVersions does not list it. docs/internals/formats.md, "Backup".
 #include "common/base/time.h"
 #include "common/wire/message.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 // Stores the table edgelog.sites, and beside it the claim of each agent, which a restarted worker takes over.
-// docs/formats.md has both.
+// docs/internals/formats.md has both.
 #include <string>
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
-// The results of a query's windows, which later records correct or retract. docs/formats.md, "Queries", has their
-// format.
+// The results of a query's windows, which later records correct or retract. docs/internals/formats.md, "Queries", has
+// their format.
 #include <cstdint>
 #include <optional>
 #include <span>

@@ -61,13 +61,13 @@ void StatusBoard::describe() {
           [](Board b) { return b.driver_.core().counts().batches_acknowledged; });
   counter("edgelog_agent_events_acknowledged_total", "Events that the cloud's log has.",
           [](Board b) { return b.driver_.core().counts().events_acknowledged; });
-  counter("edgelog_agent_fences_total", "Fences published (docs/delivery.md, rule 7).",
+  counter("edgelog_agent_fences_total", "Fences published (docs/internals/delivery.md, rule 7).",
           [](Board b) { return b.driver_.core().counts().fences; });
   counter("edgelog_agent_looks_total", "Requests to look for unresolved batches in the cloud's log.",
           [](Board b) { return b.driver_.core().counts().looks; });
   counter("edgelog_agent_checks_total", "Requests to check that the cloud's log still has the last acknowledged batch.",
           [](Board b) { return b.driver_.core().counts().checks; });
-  counter("edgelog_agent_recoveries_total", "Recoveries of unresolved batches (docs/delivery.md, rule 7).",
+  counter("edgelog_agent_recoveries_total", "Recoveries of unresolved batches (docs/internals/delivery.md, rule 7).",
           [](Board b) { return b.driver_.core().counts().recoveries; });
   counter("edgelog_agent_published_bytes_total", "Payload bytes handed to the uplink.",
           [](Board b) { return b.driver_.bytes_published(); });

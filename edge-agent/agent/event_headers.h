@@ -9,7 +9,7 @@
 
 namespace edgelog::agent {
 
-// Names of the headers that events carry: docs/formats.md, "Events".
+// Names of the headers that events carry: docs/internals/formats.md, "Events".
 inline constexpr std::string_view header_time = "edgelog.time";
 inline constexpr std::string_view header_clock = "edgelog.clock";
 inline constexpr std::string_view header_boot = "edgelog.boot";

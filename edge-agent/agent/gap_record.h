@@ -1,6 +1,6 @@
 #pragma once
 // The record of a gap in the stream edgelog.gaps, and a dead letter's in edgelog.dead-letters: keys and
-// JSON values as docs/formats.md, "Events", has them. Pure.
+// JSON values as docs/internals/formats.md, "Events", has them. Pure.
 #include <string>
 #include <string_view>
 

@@ -1,7 +1,7 @@
 #pragma once
 // Rules that make events of what devices say: which MQTT topics and payload fields become which Kafka
 // topic, key, JSON value, headers and source. A mapping is read from TOML (mapping_file.h) and is immutable
-// afterwards; apply() is pure. docs/formats.md, "Mapping" and "Events", describes file and result.
+// afterwards; apply() is pure. docs/internals/formats.md, "Mapping" and "Events", describes file and result.
 #include <algorithm>
 #include <cstdint>
 #include <memory>

@@ -1,6 +1,6 @@
 #pragma once
-// An XML document as the JSON object that mappings read: docs/formats.md, "Mapping". expat parses it, and is included
-// in payload_xml.cc only. Pure.
+// An XML document as the JSON object that mappings read: docs/internals/formats.md, "Mapping". expat parses it, and is
+// included in payload_xml.cc only. Pure.
 #include <string>
 #include <string_view>
 

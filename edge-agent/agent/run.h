@@ -1,6 +1,6 @@
 #pragma once
 // A run: the events of one stream that one round made durable, encoded one after another, ready to be
-// sealed. docs/formats.md, "The agent's log", has the bytes. Timestamps lie in the run as differences to the
+// sealed. docs/internals/formats.md, "The agent's log", has the bytes. Timestamps lie in the run as differences to the
 // one before; what the first one is added to, the base time, stands in the row beside it.
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 // The agent's core: what is taken, when it is committed, sealed, published, sent again, acknowledged, fenced,
-// looked for, renumbered, dropped and named as a gap. Rules 1-12 of docs/delivery.md. It opens nothing,
+// looked for, renumbered, dropped and named as a gap. Rules 1-12 of docs/internals/delivery.md. It opens nothing,
 // waits for nothing and holds no payload bytes. Belongs to the driver's thread.
 //
 //   Agent agent(config, persisted, seed, moment);  // the log was read

@@ -1,5 +1,5 @@
 #pragma once
-// What the agent's log remembers, row by row, as the core knows it: docs/formats.md, "The agent's log".
+// What the agent's log remembers, row by row, as the core knows it: docs/internals/formats.md, "The agent's log".
 // Payload bytes are the driver's; here an event is (stream, index) with a size and a timestamp.
 #include <cstdint>
 #include <deque>

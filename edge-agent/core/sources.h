@@ -1,6 +1,6 @@
 #pragma once
 // What was taken from each source last, and what a new message therefore is: the next, a repeat, behind a hole
-// (docs/delivery.md, "Sources"). Numbers change here at once; their rows go into
+// (docs/internals/delivery.md, "Sources"). Numbers change here at once; their rows go into
 // the transaction of the message's events.
 #include <cstdint>
 #include <deque>

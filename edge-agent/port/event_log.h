@@ -1,6 +1,6 @@
 #pragma once
 // The agent's durable log as the driver uses it. One transaction at a time; completions come on the
-// driver's thread. docs/formats.md, "The agent's log", says what lies on disk.
+// driver's thread. docs/internals/formats.md, "The agent's log", says what lies on disk.
 #include <cstdint>
 #include <functional>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 // What a device has made and nobody has taken over yet: numbers only, the payloads lie with the owner in the
-// same order. Three kinds of firmware (docs/delivery.md, "Sources"):
+// same order. Three kinds of firmware (docs/internals/delivery.md, "Sources"):
 //   plain, numbered  an event is done when MQTT acknowledged it; what was on its way when the connection broke
 //                    is sent again
 //   ring             an event is done when the agent confirmed it ({boot, through}); at most `in_flight` at once;

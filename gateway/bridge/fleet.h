@@ -1,6 +1,6 @@
 #pragma once
 // The fleet's state: from agents' heartbeats and wills to the compacted topic edgelog.fleet, one record an
-// agent, keyed by it (docs/formats.md, "Fleet"). Written for the shards that this gateway owns; the state of
+// agent, keyed by it (docs/internals/formats.md, "Fleet"). Written for the shards that this gateway owns; the state of
 // the others is remembered, so that a shard that comes over is written at once. An agent's record is written
 // when it comes or goes, else every 10 s at most; what does not reach the log is written with the next. Who came
 // or went is written first, then who was not written for longest: where there are more than can be written every

@@ -18,7 +18,7 @@ bool wanted(const Read& what, ProducerId id) {
   return std::binary_search(what.prefixes.begin(), what.prefixes.end(), prefix);
 }
 
-// cloud-broker shows consumers a control batch of this type in the place of a fence (docs/formats.md).
+// cloud-broker shows consumers a control batch of this type in the place of a fence (docs/internals/formats.md).
 bool is_hidden_fence(Bytes batch, const record::BatchHeader& header, record::Scratch& scratch) {
   constexpr std::int16_t hidden_fence_type = 0x4547;
   if (!header.control() || batch.size() > fence_bytes_max) return false;

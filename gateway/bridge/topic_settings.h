@@ -1,6 +1,6 @@
 #pragma once
-// What the log's settings should be, rule 11 of docs/delivery.md: creates topics with them, and describes topics
-// that differ. Pure.
+// What the log's settings should be, rule 11 of docs/internals/delivery.md: creates topics with them, and describes
+// topics that differ. Pure.
 #include <map>
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 // The gateway's core: which batches are forwarded, in which order, what is answered, and how looks are
-// read (docs/delivery.md, README.md of this folder). It remembers only what is in hand: any gateway
+// read (docs/internals/delivery.md, README.md of this folder). It remembers only what is in hand: any gateway
 // may forward any batch any number of times. Pure; owned by the gateway's one thread.
 //
 //   Core core(config, seed);

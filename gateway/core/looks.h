@@ -1,5 +1,5 @@
 #pragma once
-// Reading partitions for agents that look for their batches (rules 7 and 9 of docs/delivery.md). Per
+// Reading partitions for agents that look for their batches (rules 7 and 9 of docs/internals/delivery.md). Per
 // partition one round at a time serves all who wait: it asks for the range after the last of them has
 // come, finds each one's expected batch, reads once from the least offset asked for, and answers all. Few
 // questions are open at a time, and partitions take turns with each: none waits for one that has much to read,

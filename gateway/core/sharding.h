@@ -31,7 +31,7 @@ struct ShardClaim {
 std::map<std::string, ShardClaim> divide_by_server(const std::map<std::string, ShardClaim>& held);
 
 // What members tell and are told in the group: version byte 1, then 64 bits, shard 0 the lowest
-// (docs/formats.md).
+// (docs/internals/formats.md).
 Buffer encode(const Shards& shards);
 std::optional<Shards> decode_shards(Bytes bytes);
 // Version 2 appends the server's token.

@@ -1,6 +1,6 @@
 #pragma once
 // All that a task stores about one input partition: its committed offset and that offset's metadata. The format is in
-// docs/formats.md, "Queries".
+// docs/internals/formats.md, "Queries".
 #include <cstdint>
 #include <string>
 #include <string_view>

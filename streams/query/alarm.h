@@ -1,6 +1,6 @@
 #pragma once
 // A query with `alarm = "TITLE"` marks its results with headers, of which `edgelog watch` makes alarms
-// (docs/formats.md, "Queries").
+// (docs/internals/formats.md, "Queries").
 #include <string>
 #include <utility>
 #include <vector>

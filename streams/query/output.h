@@ -1,5 +1,5 @@
 #pragma once
-// What a query writes: results and dead letters. The formats are in docs/formats.md, "Queries".
+// What a query writes: results and dead letters. The formats are in docs/internals/formats.md, "Queries".
 #include <cstdint>
 #include <optional>
 #include <string>

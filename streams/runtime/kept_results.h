@@ -1,6 +1,6 @@
 #pragma once
 // The SQLite file in which `keep` holds a query's current results. It is a copy of the result topic and may be deleted.
-// The schema is in docs/formats.md, "Queries".
+// The schema is in docs/internals/formats.md, "Queries".
 #include <optional>
 #include <string>
 #include <vector>

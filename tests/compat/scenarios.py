@@ -144,7 +144,7 @@ def idempotence(p):
 
 @scenario
 def fence(p):
-    """Rule 7 of docs/delivery.md: one marker at epoch 32767 shuts an id out for good."""
+    """Rule 7 of docs/internals/delivery.md: one marker at epoch 32767 shuts an id out for good."""
     t = p.topic('fence')
     for name, id in (('known', AGENT_ID + 1), ('unknown', AGENT_ID + 2)):
         if name == 'known':

@@ -49,7 +49,7 @@ class Links(harness.TestCase):
         self.assertEqual(broken, [], '\n' + '\n'.join(broken))
 
     def test_every_page_and_decision_is_in_its_index(self):
-        for folder in (harness.ROOT / 'docs', harness.ROOT / 'docs/decisions'):
+        for folder in (harness.ROOT / 'docs', harness.ROOT / 'docs/internals/decisions'):
             index = folder / 'README.md'
             self.assertEqual(set(folder.glob('*.md')) - {index} - {file for file, _ in links(index)}, set())
 

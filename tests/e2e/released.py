@@ -41,7 +41,7 @@ from procs import (  # noqa: E402
 from sites import agent_config  # noqa: E402
 
 SKIPPED = 77
-STREAM_ROW = 2  # docs/formats.md, "The agent's log", table `state`
+STREAM_ROW = 2  # docs/internals/formats.md, "The agent's log", table `state`
 GAPS = 'edgelog.gaps'
 
 

@@ -16,7 +16,7 @@
 
 Every event carries its own number; a reader of librdkafka that shares no code with the pipeline gives the account:
 which events went in, which came out how often, in what order, and which gaps name what is missing. Where events are of
-plain sources the expectation is stricter than docs/delivery.md, rule 12, has to allow: each event exactly once,
+plain sources the expectation is stricter than docs/internals/delivery.md, rule 12, has to allow: each event exactly once,
 and what is missing named. Exit code 0: all held; 1: not; 77: skipped.
 """
 import argparse

@@ -1,4 +1,4 @@
-# The rules of docs/style.md that a tool can check. Each checker shows by --self-test that it can fail.
+# The rules of docs/internals/style.md that a tool can check. Each checker shows by --self-test that it can fail.
 # The limits only end a check that hangs. With empty caches, the headers take a core for 14 minutes, and clang-tidy 19 for 37.
 find_program(PYTHON3 python3 HINTS /usr/bin REQUIRED)
 foreach(check layers bans format sizes mutants)

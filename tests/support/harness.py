@@ -35,7 +35,7 @@ __all__ = ['ROOT', 'SHARED_DATA', 'TestCase', 'free_port', 'main', 'parser', 'sk
 Found = TypeVar('Found')
 SKIPPED = 77  # ctest counts this exit code as a skip
 LATEST_PORTS: deque[int] = deque(maxlen=1000)
-# Recorded buildings; docs/testing.md says where to get them. A test that needs them skips if they are absent.
+# Recorded buildings; docs/internals/testing.md says where to get them. A test that needs them skips if they are absent.
 SHARED_DATA = Path(os.environ.get('EDGELOG_RECORDINGS', ROOT / 'recordings'))
 
 

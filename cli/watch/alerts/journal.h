@@ -1,5 +1,6 @@
 #pragma once
-// The notices of one sort, faults or alarms, and what each destination has yet to be told (docs/formats.md, "Watch").
+// The notices of one sort, faults or alarms, and what each destination has yet to be told (docs/internals/formats.md,
+// "Watch").
 //
 // Each change of a notice gets a rising id. A destination remembers the last id that it was sent, and its next message
 // is made of all later changes. So there is no queue: one that was down for a day gets one message.

@@ -7,7 +7,7 @@ namespace {
 
 using Says = Signal::Says;
 
-// docs/formats.md, "Queries".
+// docs/internals/formats.md, "Queries".
 constexpr std::string_view alarm_header = "edgelog.alarm", personal_header = "edgelog.personal";
 
 constexpr std::pair<std::string_view, const char*> alarm_fields[] = {{"smoke", "Smoke"},

@@ -1,6 +1,6 @@
 #pragma once
 // One version of an Iceberg table, and where a table's objects are. The source is https://iceberg.apache.org/spec/,
-// format version 2; docs/formats.md has our additions. Below a table's prefix, such as "topics/climate":
+// format version 2; docs/internals/formats.md has our additions. Below a table's prefix, such as "topics/climate":
 //
 //   metadata/vN.metadata.json     a version; the highest N counts
 //   metadata/version-hint.text    that N, for readers that do not list

@@ -1,6 +1,6 @@
 #pragma once
-// What `edgelog lake erase` and the lakes tell each other, in one compacted topic. docs/formats.md has the records.
-// Requests stay there and in each lake, so a table that is rebuilt or restored obeys them too.
+// What `edgelog lake erase` and the lakes tell each other, in one compacted topic. docs/internals/formats.md has the
+// records. Requests stay there and in each lake, so a table that is rebuilt or restored obeys them too.
 #include <cstdint>
 #include <map>
 #include <optional>

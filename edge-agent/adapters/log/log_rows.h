@@ -1,6 +1,6 @@
 #pragma once
 // The small rows of the agent's log as bytes: big-endian fields, as the uplink's messages are written.
-// docs/formats.md, "The agent's log", table `state`.
+// docs/internals/formats.md, "The agent's log", table `state`.
 #include <vector>
 
 #include "common/base/bytes.h"

@@ -1,7 +1,7 @@
 #pragma once
 // The statements by which rows of the agent's log are written and read. Each row has a checksum of its key and
-// columns, `crc`, since SQLite has none (docs/formats.md, "The agent's log"); the function row_crc is of sqlite.h.
-// A column `whole` says whether it is as it was written: 0 or NULL, it is not.
+// columns, `crc`, since SQLite has none (docs/internals/formats.md, "The agent's log"); the function row_crc is of
+// sqlite.h. A column `whole` says whether it is as it was written: 0 or NULL, it is not.
 namespace edgelog::agent::log_sql {
 
 inline constexpr const char* put_state =

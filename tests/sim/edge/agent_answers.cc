@@ -1,5 +1,5 @@
-// What an agent makes of answers when the leader has changed (docs/delivery.md, rule 9). A slip here loses or repeats
-// an event only if a second rare fault follows, so each answer is judged as it comes.
+// What an agent makes of answers when the leader has changed (docs/internals/delivery.md, rule 9). A slip here loses or
+// repeats an event only if a second rare fault follows, so each answer is judged as it comes.
 #include <algorithm>
 
 #include "tests/sim/edge/agent_node.h"

@@ -1,5 +1,5 @@
-// The rules of docs/delivery.md, one small story each. Where a story was first told by the simulator, its seed
-// at that time stands with it.
+// The rules of docs/internals/delivery.md, one small story each. Where a story was first told by the simulator, its
+// seed at that time stands with it.
 #include <algorithm>
 
 #include "tests/sim/scenarios/bench.h"

@@ -122,7 +122,7 @@ TEST(Controller, ValuesAreJudgedByTheirType) {
   EXPECT_EQ(config_percent({{"min.cleanable.dirty.ratio", "0.25"}}, "min.cleanable.dirty.ratio"), 25);
 }
 
-// docs/formats.md, "Cluster metadata", version 1.
+// docs/internals/formats.md, "Cluster metadata", version 1.
 TEST(MetadataRecords, TheBytesOfVersion1) {
   const EncodedMetadata topic = encode(TopicRecord{"ab", TopicRecord::Value{Uuid{std::byte{7}}, 3, {{"k", "v"}}}});
   EXPECT_EQ(topic.key, from_hex("01 01 0002 6162"));

@@ -1,6 +1,6 @@
-// Yesterday's files must be read: the bytes of every format in a data directory, as docs/formats.md has them, stand in
-// tests/golden/broker_data.txt, a name and hex a line; "manifest.1" is one in format 1. EDGELOG_WRITE_GOLDEN=1 writes
-// those of the present formats, and leaves the older ones.
+// Yesterday's files must be read: the bytes of every format in a data directory, as docs/internals/formats.md has them,
+// stand in tests/golden/broker_data.txt, a name and hex a line; "manifest.1" is one in format 1. EDGELOG_WRITE_GOLDEN=1
+// writes those of the present formats, and leaves the older ones.
 #include <gtest/gtest.h>
 
 #include <cstdlib>

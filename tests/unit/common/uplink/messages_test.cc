@@ -34,7 +34,7 @@ Answers sample_answers() {
   return answers;
 }
 
-// The bytes of docs/formats.md, "Uplink". A change here is a change of format and needs a version.
+// The bytes of docs/internals/formats.md, "Uplink". A change here is a change of format and needs a version.
 TEST(Messages, AnswersGolden) {
   std::ifstream file("tests/golden/uplink_answers.hex");
   const std::string golden{std::istreambuf_iterator<char>(file), {}};

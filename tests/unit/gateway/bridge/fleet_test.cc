@@ -9,7 +9,7 @@
 namespace edgelog::gateway {
 namespace {
 
-// The golden record of docs/formats.md, "Fleet".
+// The golden record of docs/internals/formats.md, "Fleet".
 TEST(FleetJsonTest, IsAsTheFormatSays) {
   AgentState state;
   state.online = true;
