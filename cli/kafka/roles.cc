@@ -182,8 +182,9 @@ void Granting::reader() {
   allow({read}, Resource::group, given("groups", {user_ + "*"}));
 }
 
+// Its first record creates a topic that is missing, as it does on a log without logins.
 void Granting::writer() {
-  allow({write}, Resource::topic, required("topics"));
+  allow({write, create}, Resource::topic, required("topics"));
   allow({write}, Resource::transactional_id, given("transactional-ids"));
 }
 
